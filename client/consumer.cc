@@ -166,7 +166,7 @@ Result<void> Consumer::Impl::set_paused(const std::vector<TopicPartition>& parti
     if (is_paused) {
       out.insert(where);
     } else if (assigned.position >= 0) {  // else it awaits a seek()
-      in[where] = {assigned.position, generation_};
+      in[where] = {assigned.position, generation_, assigned.log};
     }
   }
   drop_outdated();
@@ -284,6 +284,7 @@ Polled Consumer::Impl::read(size_t max_records, milliseconds wait) {
       last_given_.try_emplace(where, assigned.position);
       reader_->read(max_records - out.records.size(), assigned.position, out);
       assigned.is_sought = false;
+      assigned.log = reader_->run().group;
     }
     take_troubles(out);
     if (!out.records.empty() || !out.events.empty()) return given(std::move(out));

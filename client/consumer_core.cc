@@ -11,8 +11,7 @@ namespace strandlog::client {
 namespace {
 constexpr size_t kMaxItems = 1024;
 constexpr uint64_t kLeastAsked = 16u << 10;  // a longer batch comes all the same
-// Elections and restarts take less.
-constexpr int64_t kIdlePauseMs = 5;  // where a broker is not to wait for records
+constexpr int64_t kIdlePauseMs = 5;          // where a broker is not to wait for records
 }  // namespace
 
 ConsumerCore::ConsumerCore(RequestTable& requests, Router& router, FetchSink& sink,
@@ -31,11 +30,14 @@ void ConsumerCore::assign(const std::map<TopicPartition, StartAt>& positions) {
   for (const auto& [address, fetch] : fetches_) requests_.cancel(fetch.request);
   fetches_.clear();
   partitions_.clear();
-  for (const auto& [where, start] : positions) {
-    Partition& partition = partitions_[where];
-    partition.next = start.offset;
-    partition.generation = start.generation;
-  }
+  for (const auto& [where, start] : positions) begin(where, start);
+}
+
+void ConsumerCore::begin(const TopicPartition& where, const StartAt& start) {
+  Partition& partition = partitions_[where] = Partition{};
+  partition.next = start.offset;
+  partition.generation = start.generation;
+  partition.log = start.log;
 }
 
 void ConsumerCore::change(const std::set<TopicPartition>& out,
@@ -44,18 +46,12 @@ void ConsumerCore::change(const std::set<TopicPartition>& out,
     interrupt(where);
     partitions_.erase(where);
   }
-  for (const auto& [where, start] : in) {
-    Partition& partition = partitions_[where] = Partition{};
-    partition.next = start.offset;
-    partition.generation = start.generation;
-  }
+  for (const auto& [where, start] : in) begin(where, start);
 }
 
 void ConsumerCore::seek(const TopicPartition& where, StartAt position) {
   interrupt(where);
-  Partition& partition = partitions_[where] = Partition{};
-  partition.next = position.offset;
-  partition.generation = position.generation;
+  begin(where, position);
 }
 
 // A long poll that asks for the old position would hold up the new one.
@@ -79,6 +75,10 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
   std::map<std::string, std::vector<TopicPartition>> leaders;
   for (auto& [where, partition] : partitions_) {
     if (partition.paused || now < partition.retry_at) continue;
+    if (auto replaced = why_replaced(where, partition)) {
+      stop({where, {}, {}, partition.generation, partition.next}, partition, std::move(*replaced));
+      continue;
+    }
     std::string address = address_for(where);
     if (!address.empty()) requests_.want(now, address);
     if (!address.empty() && requests_.is_up(address)) {
@@ -99,6 +99,20 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
     partition.refresh_at = now.plus_ms(partition.refresh_backoff.next_ms());
   }
   return leaders;
+}
+
+// Reading on at the same offset of another log would skip its first records. At 0 it skips none.
+std::optional<Error> ConsumerCore::why_replaced(const TopicPartition& where,
+                                                const Partition& partition) const {
+  if (partition.log.is_nil() || partition.next == 0) return std::nullopt;
+  const TopicRoute* route = router_.topic(where.topic);
+  const auto number = static_cast<size_t>(where.partition);
+  const bool is_there = route && number < route->partitions.size();
+  if (!is_there || route->partitions[number].group == partition.log) return std::nullopt;
+  return public_error(strandlog::Code::kOutOfRange,
+                      "the topic was deleted and created again; offset " +
+                          std::to_string(partition.next) +
+                          " belongs to the old one: choose where to begin in the new one");
 }
 
 std::string ConsumerCore::address_for(const TopicPartition& where) const {
@@ -228,6 +242,7 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
   auto start = static_cast<int64_t>(item.log_start.value);
   bool is_gone = item.error && (item.error->code == strandlog::Code::kExpired ||
                                 item.error->code == strandlog::Code::kLost);
+  if (is_gone || !item.error) partition->log = asked.group;
   if (is_gone && start > asked.from) {
     partition->answered();
     partition->next = start;

@@ -34,6 +34,7 @@ class FetchSink {
 struct StartAt {
   int64_t offset = 0;
   uint64_t generation = 0;  ///< comes back with what is fetched for this
+  GroupId log = {};         ///< that the offset is of; nil: whichever answers first
 };
 
 /// Fetches ahead of the application: at most 2 × fetch.max.bytes are on their way or delivered and
@@ -61,6 +62,7 @@ class ConsumerCore {
   struct Partition {
     int64_t next = 0;
     uint64_t generation = 0;
+    GroupId log;  ///< as in StartAt
     uint64_t buffered = 0;
     bool paused = false;  ///< after trouble
     Time retry_at;
@@ -89,6 +91,8 @@ class ConsumerCore {
     std::vector<Asked> asked;
   };
 
+  void begin(const TopicPartition& where, const StartAt& start);
+  std::optional<Error> why_replaced(const TopicPartition& where, const Partition& partition) const;
   void tell_end(const Asked& asked, Partition& partition, const wire::FetchAnswer::Item& item);
   std::string address_for(const TopicPartition& where) const;
   void doubt_silent(Time now);

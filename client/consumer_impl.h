@@ -101,6 +101,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     bool is_paused = false;
     /// Nothing was given from there yet: it may lie outside the log.
     bool is_sought = false;
+    GroupId log = {};  ///< that gave what lies before the position; nil: none has
   };
 
   Runtime& runtime() { return client_->runtime; }

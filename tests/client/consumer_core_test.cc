@@ -383,5 +383,39 @@ TEST(ConsumerCore, ReportsAPartitionThatTheTopicNoLongerHas) {
   EXPECT_EQ(consumer.troubles[0].error.text, "topic \"t\" has 1 partitions, no 1");
 }
 
+/// Before the client has heard that the old one is gone.
+void create_again(FakeWorld& world) {
+  world.metadata.topics[0].id = uuid_of<TopicId>(8);
+  world.metadata.topics[0].partitions[0].group = group_of(50);
+  ++world.metadata.catalog_index;
+}
+
+TEST(ConsumerCore, DoesNotReadOnAtItsOffsetInATopicThatWasCreatedAgain) {
+  ConsumerTester consumer;
+  consumer.assign({{0, 0}});
+  consumer.give(consumer.world.take(), 0, {"a", "b"});
+  create_again(consumer.world);
+  consumer.fail(consumer.world.take(), {strandlog::Code::kNotFound, "gone", {}, {}});
+  consumer.world.pass_ms(1000);
+  ASSERT_EQ(consumer.troubles.size(), 1u);
+  EXPECT_EQ(consumer.troubles[0].error.code, Code::kOutOfRange);
+  EXPECT_EQ(consumer.troubles[0].offset, 2);
+
+  consumer.world.inbox.clear();
+  consumer.core.seek({"t", 0}, {1, 2});
+  consumer.world.settle();
+  EXPECT_EQ(ConsumerTester::text(consumer.world.take()), "0@1");
+}
+
+TEST(ConsumerCore, DoesNotResumeAtItsOffsetInATopicThatWasCreatedAgain) {
+  ConsumerTester consumer;
+  create_again(consumer.world);
+  consumer.core.change({}, {{{"t", 0}, {2, 1, group_of(0)}}});
+  consumer.world.pass_ms(1000);
+  EXPECT_TRUE(consumer.world.inbox.empty());
+  ASSERT_EQ(consumer.troubles.size(), 1u);
+  EXPECT_EQ(consumer.troubles[0].error.code, Code::kOutOfRange);
+}
+
 }  // namespace
 }  // namespace strandlog::client
