@@ -15,6 +15,7 @@ strandlog_library(broker
     cut_logs.cc
     disk_patience.cc
     context.cc
+    expired_groups.cc
     fence.cc
     fetch.cc
     founding.cc

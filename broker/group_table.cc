@@ -21,6 +21,7 @@ void forget_member(ConsumerGroup& group, const std::string& member) {
 /// What it changes of the groups.
 struct Apply {
   std::map<std::string, ConsumerGroup>& all;
+  ExpiredGroups& expired;
   int64_t now_ms;
   std::vector<TopicPartition> refused = {};
 
@@ -94,8 +95,16 @@ struct Apply {
   }
   void operator()(const groups::Forget& command) {
     auto group = all.find(command.group);
-    if (group == all.end() || !group->second.members.empty()) return;
-    if (command.used_ms < 0 || command.used_ms == group->second.used_ms) all.erase(group);
+    if (group != all.end() && !group->second.members.empty()) return;
+    if (command.used_ms < 0) {
+      all.erase(command.group);
+      expired.erase(command.group);
+    } else if (group != all.end() && command.used_ms == group->second.used_ms) {
+      std::vector<TopicPartition> committed;
+      for (const auto& [where, offset] : group->second.offsets) committed.push_back(where);
+      expired.add(command.group, command.used_ms, committed);
+      all.erase(group);
+    }
   }
   void operator()(const groups::SnapshotPart&) {}
 };
@@ -122,7 +131,7 @@ std::map<std::string, std::set<TopicPartition>> ConsumerGroup::owned() const {
 }
 
 std::vector<TopicPartition> GroupTable::apply(const groups::Command& command, int64_t time_ms) {
-  Apply apply{groups_, time_ms};
+  Apply apply{groups_, expired_, time_ms};
   std::visit(apply, command);
   return std::move(apply.refused);
 }
@@ -130,6 +139,14 @@ std::vector<TopicPartition> GroupTable::apply(const groups::Command& command, in
 const ConsumerGroup* GroupTable::find(const std::string& name) const {
   auto found = groups_.find(name);
   return found == groups_.end() ? nullptr : &found->second;
+}
+
+std::optional<wire::GroupState> GroupTable::describe(const std::string& name) const {
+  const ConsumerGroup* group = find(name);
+  wire::GroupState state = group ? state_of(name, *group) : state_of(name, {});
+  state.expired = expired_.of(name);
+  if (!group && state.expired.empty()) return std::nullopt;
+  return state;
 }
 
 wire::GroupState state_of(const std::string& name, const ConsumerGroup& group) {
@@ -170,6 +187,7 @@ std::vector<std::string> GroupTable::rows() const {
     for (auto& one : whole.offsets) add(row.offsets, one, kOverhead + one.metadata.size());
     rows.emplace_back(wire::encode(row).text());
   }
+  for (const auto& row : expired_.rows()) rows.emplace_back(wire::encode(row).text());
   return rows;
 }
 
@@ -177,6 +195,10 @@ Result<GroupTable> GroupTable::from(const std::vector<std::string>& rows) {
   GroupTable table;
   for (const std::string& row : rows) {
     ASSIGN(wire::GroupState state, wire::decode_group(view_of(row)));
+    if (!state.expired.empty()) {
+      table.expired_.add(state.name, state.used_ms, state.expired);
+      continue;
+    }
     ConsumerGroup& group = table.groups_[state.name];
     group.generation = state.generation;
     group.used_ms = state.used_ms;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/expired_groups.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {
@@ -45,6 +46,8 @@ class GroupTable {
   const std::map<std::string, ConsumerGroup>& groups() const { return groups_; }
   /// nullptr: there is none.
   const ConsumerGroup* find(const std::string& name) const;
+  /// With what has expired of it, which may be all there is. None: nothing is known of it.
+  std::optional<wire::GroupState> describe(const std::string& name) const;
 
   /// Everything; a table put together from them is the same.
   std::vector<std::string> rows() const;
@@ -52,6 +55,7 @@ class GroupTable {
 
  private:
   std::map<std::string, ConsumerGroup> groups_;
+  ExpiredGroups expired_;
 };
 
 wire::GroupState state_of(const std::string& name, const ConsumerGroup& group);

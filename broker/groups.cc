@@ -149,7 +149,7 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
 void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) {
   const Led led = locate(to, request.group);
   if (!led.partition) return;
-  const ConsumerGroup* group = led.partition->log.table().find(request.group);
+  const auto group = led.partition->log.table().describe(request.group);
   if (!group) {
     return context_.fail(to, Code::kNotFound, "there is no group \"" + request.group + "\"");
   }
@@ -206,8 +206,7 @@ void Groups::answer_questions() {
     wire::DescribeGroupsAnswer answer;
     const std::set<std::string> names(question.names.begin(), question.names.end());
     for (const std::string& name : names) {
-      const ConsumerGroup* group = log.table().find(name);
-      if (group) answer.groups.push_back(state_of(name, *group));
+      if (auto group = log.table().describe(name)) answer.groups.push_back(std::move(*group));
     }
     if (question.names.empty()) {
       for (const auto& [name, group] : log.table().groups()) {

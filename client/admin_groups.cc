@@ -77,7 +77,12 @@ Result<GroupDescription> AdminCore::describe_group(const std::string& name) {
   if (!groups || groups->groups.empty()) {
     return public_error(strandlog::Code::kNotFound, "there is no group \"" + name + "\"");
   }
-  return described(groups->groups[0], *topics);
+  const wire::GroupState& group = groups->groups[0];
+  if (group.members.empty() && group.offsets.empty() && !group.expired.empty()) {
+    return public_error(strandlog::Code::kNotFound,
+                        "group \"" + name + "\" expired: nobody used it for offsets.retention");
+  }
+  return described(group, *topics);
 }
 
 Result<void> AdminCore::delete_group(const std::string& name) {

@@ -226,19 +226,18 @@ void Consumer::Impl::let_go(const std::set<TopicPartition>& partitions) {
 Result<void> Consumer::Impl::take_in(const std::set<TopicPartition>& partitions, Polled& out) {
   std::set<std::string> names;
   for (const TopicPartition& where : partitions) names.insert(where.topic);
-  auto known = committed({names.begin(), names.end()});
+  auto known = kept_of({names.begin(), names.end()});
   if (!known.ok()) return known.error();
   std::map<TopicPartition, int64_t> starts;
-  std::vector<TopicPartition> unknown, never_committed;
+  std::vector<TopicPartition> unknown;
   for (const TopicPartition& where : partitions) {
-    auto committed = known->find(where);
-    if (committed != known->end()) {
+    auto committed = known->offsets.find(where);
+    if (committed != known->offsets.end()) {
       starts[where] = committed->second;
     } else if (config_.auto_offset_reset != OffsetReset::kNone) {
       unknown.push_back(where);
     } else {
       starts[where] = kUntilSought;
-      never_committed.push_back(where);
     }
   }
   // One without a leader does not hold up the others.
@@ -253,15 +252,32 @@ Result<void> Consumer::Impl::take_in(const std::set<TopicPartition>& partitions,
   if (gate_.with([this] { return lost_.has_value(); })) return {};
   begin(starts);
   if (config_.auto_offset_reset == OffsetReset::kEnd) say_where_it_began(begun);
-  for (const TopicPartition& where : never_committed) {
-    if (assigned_[where].position != kUntilSought) continue;  // its listener knew better
-    out.events.push_back(
-        {ConsumerEvent::Kind::kError, where, 0, 0,
-         public_error(strandlog::Code::kOutOfRange,
-                      "the group has committed nothing there, and auto.offset.reset is none")});
-  }
+  tell_resets(*known, starts, out);
   if (!found.missing) return {};
   return *found.missing;
+}
+
+// Only a group that never committed there begins as auto.offset.reset says without a word.
+void Consumer::Impl::tell_resets(const Kept& kept, const std::map<TopicPartition, int64_t>& starts,
+                                 Polled& out) {
+  for (const auto& [where, start] : starts) {
+    const bool is_sought = assigned_[where].position != start;  // its listener knew better
+    if (kept.offsets.contains(where) || is_sought) continue;
+    const std::string cause = kept.has_expired(where)
+                                  ? "the group's offsets expired (offsets.retention)"
+                                  : "the group has committed nothing there";
+    if (start == kUntilSought) {
+      out.events.push_back(
+          {ConsumerEvent::Kind::kError, where, 0, 0,
+           public_error(strandlog::Code::kOutOfRange, cause + ", and auto.offset.reset is none")});
+    } else if (kept.has_expired(where)) {
+      Error why = public_error(strandlog::Code::kExpired, cause + ": it begins anew at offset " +
+                                                              std::to_string(start) +
+                                                              ", as auto.offset.reset says");
+      why.retry = Retry::kSafe;  // it reads on
+      out.events.push_back({ConsumerEvent::Kind::kError, where, start, start, std::move(why)});
+    }
+  }
 }
 
 // What came to it before it was found came since the member began at the end of the others.
@@ -395,6 +411,12 @@ void Consumer::Impl::commit_now_and_then() {
 Result<std::map<TopicPartition, int64_t>> Consumer::Impl::committed(
     const std::vector<std::string>& topics) {
   if (config_.group_id.empty()) return no_group("committed()");
+  auto kept = kept_of(topics);
+  if (!kept.ok()) return kept.error();
+  return std::move(kept->offsets);
+}
+
+Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::string>& topics) {
   std::map<TopicId, std::string> names;
   for (const std::string& topic : topics) {
     auto route =
@@ -406,16 +428,20 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::committed(
                                 wire::DescribeGroupsRequest{0, {config_.group_id}},
                                 client_->config.request_timeout.count(), true);
   if (!answer.ok()) return answer.error();
-  std::map<TopicPartition, int64_t> offsets;
+  Kept kept;
   const auto* described = std::get_if<wire::DescribeGroupsAnswer>(&*answer);
-  if (!described || described->groups.empty()) return offsets;
+  if (!described || described->groups.empty()) return kept;
   for (const wire::CommittedOffset& one : described->groups[0].offsets) {
     auto name = names.find(one.where.topic);
     if (name == names.end()) continue;
-    offsets[{name->second, static_cast<int32_t>(one.where.partition)}] =
+    kept.offsets[{name->second, static_cast<int32_t>(one.where.partition)}] =
         static_cast<int64_t>(one.offset.value);
   }
-  return offsets;
+  for (const wire::TopicPartition& highest : described->groups[0].expired) {
+    auto name = names.find(highest.topic);
+    if (name != names.end()) kept.expired[name->second] = static_cast<int32_t>(highest.partition);
+  }
+  return kept;
 }
 
 }  // namespace strandlog::client

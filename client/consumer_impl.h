@@ -104,6 +104,16 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     GroupId log = {};  ///< that gave what lies before the position; nil: none has
   };
 
+  /// What the coordinator has of the group.
+  struct Kept {
+    std::map<TopicPartition, int64_t> offsets;
+    std::map<std::string, int32_t> expired;  ///< up to this partition of a topic
+    bool has_expired(const TopicPartition& where) const {
+      const auto topic = expired.find(where.topic);
+      return topic != expired.end() && where.partition <= topic->second;
+    }
+  };
+
   Runtime& runtime() { return client_->runtime; }
   /// Changes what is under gate_ and wakes the owner thread: in poll(), or by its fd().
   template <class Change>
@@ -129,6 +139,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   void let_go(const std::set<TopicPartition>& partitions);
   void give_away(const std::set<TopicPartition>& partitions);
   Result<void> take_in(const std::set<TopicPartition>& partitions, Polled& out);
+  Result<Kept> kept_of(const std::vector<std::string>& topics);
+  void tell_resets(const Kept& kept, const std::map<TopicPartition, int64_t>& starts, Polled& out);
   bool is_added(const TopicPartition& where) const;
   void say_where_it_began(const std::map<TopicPartition, int64_t>& offsets);
   void begin(const std::map<TopicPartition, int64_t>& offsets);

@@ -17,7 +17,8 @@ Result<void> Misses::take(const client::ConsumerEvent& event) {
   client::Error error = event.error;
   if (!event.where.topic.empty()) error.text = name_of(event.where) + ": " + error.text;
   if (error.retry != client::Retry::kSafe) return lifted(error);
-  if (error.text != last_warning_) invocation_.note("waiting: " + error.text);
+  const std::string label = error.code == client::Code::kExpired ? "reset: " : "waiting: ";
+  if (error.text != last_warning_) invocation_.note(label + error.text);
   last_warning_ = error.text;
   return {};
 }

@@ -40,6 +40,7 @@ void put(const GroupState& group, schema::GroupState::Builder builder) {
   put_all(group.owners, builder.initOwners(count_of(group.owners)));
   put_all(group.offsets, builder.initOffsets(count_of(group.offsets)));
   builder.setUsedMs(group.used_ms);
+  put_all(group.expired, builder.initExpired(count_of(group.expired)));
 }
 
 void put(const groups::Commit& commit, schema::GroupCommit::Builder builder) {
@@ -112,6 +113,7 @@ GroupState get(schema::GroupState::Reader reader, Reading& reading) {
   group.owners = reading.all(reader.getOwners());
   group.offsets = reading.all(reader.getOffsets());
   group.used_ms = reader.getUsedMs();
+  group.expired = reading.all(reader.getExpired());
   return group;
 }
 

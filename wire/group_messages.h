@@ -51,6 +51,9 @@ struct GroupState {
   std::vector<OwnedPartition> owners;
   std::vector<CommittedOffset> offsets;
   int64_t used_ms = 0;  ///< when it last had a member or a commit
+  /// Of each topic in which offsets of it have expired, the highest such partition. A row of a
+  /// snapshot with these tells of nothing else.
+  std::vector<TopicPartition> expired = {};
   bool operator==(const GroupState&) const = default;
 };
 
@@ -91,7 +94,8 @@ struct Commit {
   uint64_t number = 0;      ///< it counts its commits; 0: it does not
   bool operator==(const Commit&) const = default;
 };
-/// With its offsets, if it has no members, and nobody used it since `used_ms` (-1: whenever).
+/// With its offsets, if it has no members, and nobody used it since `used_ms`: it expires, which
+/// is remembered. With -1 it is deleted, whenever it was used, and nothing is remembered.
 struct Forget {
   std::string group;
   int64_t used_ms = -1;

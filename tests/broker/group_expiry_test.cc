@@ -34,6 +34,31 @@ TEST_F(GroupExpiryTest, AGroupWithoutMembersIsForgottenAfterItsTime) {
   grow_older_ms(kKeptMs);
   EXPECT_EQ(committed(), 5u);
   grow_older_ms(1);
+  EXPECT_EQ(committed(), std::nullopt);
+}
+
+TEST_F(GroupExpiryTest, WhereOffsetsExpiredIsToldUntilTheGroupIsDeleted) {
+  const std::vector<wire::TopicPartition> first{{topic_, 0}};
+  be_left_alone();
+  EXPECT_TRUE(described().value().expired.empty());
+  grow_older_ms(2 * kKeptMs);
+  EXPECT_EQ(described().value().expired, first);
+  Member b{"b"};
+  beat(b);
+  EXPECT_EQ(described().value().expired, first);
+  beat(b, true);
+  grow_older_ms(2 * kKeptMs);
+  EXPECT_EQ(described().value().expired, first) << "it expired again, without a commit";
+  groups_.handle(client(++requests_), wire::DeleteGroupRequest{"g"});
+  act();
+  EXPECT_FALSE(described());
+}
+
+TEST_F(GroupExpiryTest, NothingIsLeftOfAGroupThatNeverCommitted) {
+  Member a{"a"};
+  beat(a);
+  beat(a, true);
+  grow_older_ms(2 * kKeptMs);
   EXPECT_FALSE(described());
 }
 

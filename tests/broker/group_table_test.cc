@@ -125,5 +125,44 @@ TEST_F(GroupTableTest, RowsMakeTheSameTable) {
   EXPECT_EQ(again->find("g")->offsets.at(where(0)).metadata, "note");
 }
 
+TEST_F(GroupTableTest, RowsTellWhatExpiredOfGroupsThatAreGoneOrBack) {
+  for (const char* name : {"gone", "back"}) {
+    apply(groups::Commit{name, "", {{where(0), Offset{5}}, {where(2), Offset{7}}}});
+    apply(groups::Forget{name, table_.find(name)->used_ms});
+  }
+  apply(groups::Commit{"back", "", {{where(0), Offset{1}}}});
+
+  const GroupTable again = GroupTable::from(table_.rows()).value();
+
+  EXPECT_EQ(again.rows(), table_.rows());
+  EXPECT_EQ(again.find("gone"), nullptr);
+  EXPECT_EQ(again.describe("gone").value().expired, std::vector{where(2)});
+  EXPECT_EQ(again.describe("back").value().expired, std::vector{where(2)});
+  EXPECT_EQ(again.describe("back").value().offsets.size(), 1u);
+}
+
+TEST(ExpiredGroups, AtTheBoundTheOneUnusedForLongestIsForgotten) {
+  ExpiredGroups expired;
+  expired.add("again", 1, {where(0)});
+  expired.add("oldest", 2, {where(0)});
+  expired.add("again", 3, {where(0)});
+  for (size_t i = 1; i < ExpiredGroups::kMostGroups; ++i)
+    expired.add(std::to_string(i), 4, {where(0)});
+  EXPECT_EQ(expired.rows().size(), ExpiredGroups::kMostGroups);
+  EXPECT_TRUE(expired.of("oldest").empty());
+  EXPECT_FALSE(expired.of("again").empty());
+}
+
+TEST(ExpiredGroups, AtTheBoundTopicsThatExpiredEarlierMakeRoom) {
+  std::vector<TopicPartition> many;
+  for (size_t i = 0; i < ExpiredGroups::kMostTopics; ++i) {
+    many.push_back({{{8, static_cast<uint8_t>(i / 256), static_cast<uint8_t>(i)}}, 0});
+  }
+  ExpiredGroups expired;
+  expired.add("g", 1, {where(0)});
+  expired.add("g", 2, many);
+  EXPECT_EQ(expired.of("g"), many);
+}
+
 }  // namespace
 }  // namespace strandlog::broker

@@ -535,5 +535,25 @@ TEST_F(ConsumerGroup, TellsOnceThatItsTopicIsGone) {
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(is_quiet(*consumer));
 }
 
+TEST_F(ConsumerGroup, SaysWhereItBeginsAnewOnceItsOffsetsHaveExpired) {
+  broker_.groups.expire(0);
+  broker_.groups.give({0, 1});  // the second one was added since
+  ConsumerConfig config;
+  config.auto_offset_reset = OffsetReset::kEnd;
+  auto consumer = member(config);
+  const ConsumerEvent event = next_event(*consumer);
+  EXPECT_EQ(event.where, kFirst);
+  EXPECT_EQ(event.error.code, Code::kExpired);
+  EXPECT_EQ(event.error.retry, Retry::kSafe);
+  EXPECT_EQ(event.offset, 10);
+}
+
+TEST_F(ConsumerGroup, SaysNothingOfExpiredOffsetsWhereItHasCommittedSince) {
+  broker_.groups.expire(0);
+  broker_.groups.commit(0, 8);
+  auto consumer = member();
+  EXPECT_EQ(read(*consumer, 1), Offsets{8});
+}
+
 }  // namespace
 }  // namespace strandlog::client

@@ -51,6 +51,11 @@ void TinyCoordinator::commit(uint32_t partition, uint64_t offset) {
   committed_[partition] = offset;
 }
 
+void TinyCoordinator::expire(uint32_t partition) {
+  std::lock_guard lock(mutex_);
+  expired_ = {{kTopic, partition}};
+}
+
 int64_t TinyCoordinator::committed(uint32_t partition) const {
   std::lock_guard lock(mutex_);
   auto found = committed_.find(partition);
@@ -100,6 +105,7 @@ wire::Answer TinyCoordinator::answer(const wire::RequestBody& body) {
   std::lock_guard lock(mutex_);
   wire::GroupState group;
   group.name = describe->names.at(0);
+  group.expired = expired_;
   for (auto [partition, offset] : committed_) {
     group.offsets.push_back({{kTopic, partition}, Offset{offset}});
   }

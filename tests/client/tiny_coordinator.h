@@ -32,6 +32,8 @@ class TinyCoordinator {
   void refuse_commits(std::optional<strandlog::Code> why);
   /// As if a member had committed it.
   void commit(uint32_t partition, uint64_t offset);
+  /// The group once had offsets up to this partition.
+  void expire(uint32_t partition);
   /// -1: nothing.
   int64_t committed(uint32_t partition) const;
 
@@ -51,6 +53,7 @@ class TinyCoordinator {
   std::set<uint32_t> owned_;  ///< given, or not let go of yet
   Said said_;
   std::map<uint32_t, uint64_t> committed_;
+  std::vector<wire::TopicPartition> expired_;
   std::optional<strandlog::Code> refusal_;
   std::string member_;
   std::set<std::string> gone_;

@@ -123,6 +123,20 @@ def offsets_are_kept_and_put_back():
     run("offsets", "get", "nobody", code=3)
 
 
+def a_group_that_expired_says_so():
+    with c.Cluster(1, settings={"offsets.retention": "2s"}) as own:
+        own.on_cluster("topic", "create", "t")
+        own.produced(own.start_produce("t", own.corpus(1)))
+        own.on_cluster("offsets", "set", "idle", "t", "--to", "5", "--yes")
+        c.wait_for("it expires", lambda: own.json("group", "list") == [])
+        holds("expired", own.on_cluster("group", "describe", "idle", code=3).stderr.decode())
+        own.dev("kill", 1)
+        own.dev("start", 1)
+        said = own.on_cluster("consume", "t", "-g", "idle", "-n", "1").stderr.decode()
+        holds("reset: t/0: the group's offsets expired", said)
+        holds("at offset 0", said)
+
+
 ROWS = (a_group_shows_who_reads_what, a_member_reads_what_is_left_and_ends,
         a_member_does_not_wait_for_ever, a_member_that_saw_nothing_leaves_no_gap, offsets_in_every_form,
-        offsets_are_kept_and_put_back)
+        offsets_are_kept_and_put_back, a_group_that_expired_says_so)

@@ -119,7 +119,8 @@ GroupState sample_group() {
           {member("m"), {}},
           {{where(1), "m"}, {where(2), ""}},
           {{where(1), {kBig}, "note", -4}, {where(2), {0}}},
-          5};
+          5,
+          {where(3)}};
 }
 
 std::vector<groups::Command> sample_group_commands() {

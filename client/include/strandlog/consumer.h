@@ -14,7 +14,8 @@ namespace strandlog::client {
 
 /// auto.offset.reset: where a group begins in a partition of which it has committed nothing. What
 /// was committed once never resets by itself, as long as the cluster keeps it: offsets.retention, 7
-/// days, after its last commit or the last member left.
+/// days, after its last commit or the last member left. After that poll() tells where each
+/// partition begins anew, by an event of kExpired that is safe to read on behind.
 enum class OffsetReset {
   kStart,  ///< earliest (Kafka's default is latest)
   kEnd,    ///< latest
