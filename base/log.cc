@@ -66,7 +66,7 @@ void set_log_level(LogLevel level) { threshold.store(level, std::memory_order_re
 void set_log_clock(std::function<int64_t()> clock) { log_clock() = std::move(clock); }
 LogLevel log_level() { return threshold.load(std::memory_order_relaxed); }
 
-void log_event(LogLevel level, std::string_view event, std::initializer_list<LogField> fields) {
+void log_event(LogLevel level, std::string_view event, const std::vector<LogField>& fields) {
   std::string line(event);
   for (const LogField& field : fields) {
     line.push_back(' ');

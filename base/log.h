@@ -2,9 +2,9 @@
 #pragma once
 
 #include <functional>
-#include <initializer_list>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 
@@ -41,7 +41,7 @@ LogLevel log_level();
 /// empty one is the system's clock, as at the start. No other thread may log meanwhile.
 void set_log_clock(std::function<int64_t()> clock);
 /// Prints "time level event key=value …". Any thread.
-void log_event(LogLevel level, std::string_view event, std::initializer_list<LogField> fields);
+void log_event(LogLevel level, std::string_view event, const std::vector<LogField>& fields);
 
 }  // namespace strandlog
 

@@ -7,6 +7,7 @@ strandlog_library(broker
     catalog_keeper.cc
     catalog_log.cc
     catalog_losses.cc
+    catalog_news.cc
     catalog_operations.cc
     catalog_replicas.cc
     catalog_requests.cc
@@ -15,6 +16,7 @@ strandlog_library(broker
     cut_logs.cc
     disk_patience.cc
     context.cc
+    events.cc
     expired_groups.cc
     fence.cc
     fetch.cc

@@ -265,6 +265,12 @@ std::string Admin::state() const {
   return "ready";
 }
 
+void Admin::handle(const ReplyTo& to, const wire::EventsRequest& request) {
+  wire::EventsAnswer answer = context_.events.answer(request);
+  answer.broker = context_.self.address.broker;
+  context_.answer(to, std::move(answer));
+}
+
 void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   wire::StatusAnswer answer;
   answer.broker = context_.self.address.broker;
@@ -275,6 +281,7 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   answer.state = state();
   answer.boot_epoch = context_.self.boot_epoch;
   answer.counters = context_.metrics.counters;
+  for (const auto& counter : context_.events.counters()) answer.counters.insert(counter);
   auto figures = context_.store.figures();
   answer.counters["journal_rounds_total"] = figures.rounds;
   answer.counters["journal_round_bytes_total"] = figures.round_bytes;

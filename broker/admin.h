@@ -17,6 +17,7 @@ class Admin {
   void handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::DescribePartitionsRequest& request);
   void handle(const ReplyTo& to, const wire::StatusRequest& request);
+  void handle(const ReplyTo& to, const wire::EventsRequest& request);
   /// One sentence; "ready" when the broker can serve.
   std::string state() const;
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "broker/catalog_news.h"
 
 namespace strandlog::broker {
 namespace {
@@ -128,9 +129,8 @@ bool CatalogKeeper::apply_run(ByteView run, Index up_to) {
 }
 
 void CatalogKeeper::apply_entry(const EntryView& entry) {
-  if (entry.header.index <= known_at_start_) {
-    ++context_.metrics.counters["catalog_entries_replayed"];
-  }
+  const bool is_replay = entry.header.index <= known_at_start_;
+  if (is_replay) ++context_.metrics.counters["catalog_entries_replayed"];
   if (entry.header.kind == EntryKind::kLossMarker) {
     context_.catalog.lose(entry.header.index);
     return;
@@ -147,7 +147,7 @@ void CatalogKeeper::apply_entry(const EntryView& entry) {
     context_.catalog.skip(entry.header.index);
     return;
   }
-  context_.catalog.apply(entry.header.index, *command);
+  apply_and_tell(context_, entry.header.index, *command, is_replay);
   settle_requests(*command);
 }
 
@@ -340,8 +340,8 @@ void CatalogKeeper::cancel_hopeless_moves() {
     const bool is_new = propose_once("cancel " + std::to_string(to.uid.value),
                                      wire::catalog::CancelMove{where, partition.creation, to.uid});
     if (is_new) {
-      LOG(kWarn, "a new replica is given up: its broker is gone, or cannot trust what it has of it",
-          kv("broker", to.broker), kv("partition", name_of(context_.catalog, where)));
+      context_.tell(events::kMoveFailed,
+                    {kv("broker", to.broker), kv("partition", name_of(context_.catalog, where))});
     }
   }
 }
@@ -359,8 +359,9 @@ void CatalogKeeper::make_room() {
     BrokerId broker = context_.catalog.partition(retreat.where)->move->to.broker;
     if (refusals_.is_recent(context_.now, broker, news_ms)) continue;
     refusals_.add(context_.now, retreat.to, broker);
-    LOG(kWarn, "a new replica is given up: its broker has no room for it", kv("broker", broker),
-        kv("partition", name_of(context_.catalog, retreat.where)));
+    context_.tell(
+        events::kMoveWithoutRoom,
+        {kv("broker", broker), kv("partition", name_of(context_.catalog, retreat.where))});
     propose_once("cancel " + std::to_string(retreat.to.value), retreat);
   }
 }
@@ -373,8 +374,9 @@ Uid CatalogKeeper::move_replicas() {
     const bool is_new = propose_once(
         "move " + move.where.topic.text() + " " + std::to_string(move.where.partition), move);
     if (is_new) {
-      LOG(kInfo, "a replica is made", kv("partition", name_of(context_.catalog, move.where)),
-          kv("broker", move.to.broker), kv("uid", move.to.uid), kv("instead_of", move.from));
+      context_.tell(events::kMoveBegun, {kv("partition", name_of(context_.catalog, move.where)),
+                                         kv("broker", move.to.broker), kv("uid", move.to.uid),
+                                         kv("instead_of", move.from)});
     }
     next = std::max(next, move.to.uid.plus(1));  // nobody comes where there are too many
   }
@@ -471,9 +473,8 @@ void CatalogKeeper::on_registration(const wire::RegisterReport& report, Time sai
       propose_once("register " + std::to_string(report.address.broker.value),
                    wire::catalog::RegisterBroker{report.address, report.boot_epoch});
   if (is_new && has_new_disk) {
-    LOG(kWarn, "a broker is back with another disk: what it had is made anew",
-        kv("broker", report.address.broker), kv("store", store),
-        kv("was", found->second.address.store));
+    context_.tell(events::kDiskReplaced, {kv("broker", report.address.broker), kv("store", store),
+                                          kv("was", found->second.address.store)});
   }
 }
 

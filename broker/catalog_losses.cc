@@ -116,8 +116,7 @@ void CatalogKeeper::write_off_catalog(const ReplyTo& to, bool dry_run) {
                           [this](const auto& voter) { return has_another_store(voter); });
   if (!losses.ok()) return context_.fail(to, losses.error().code, losses.error().text);
   if (!dry_run) {
-    LOG(kWarn, "the catalog goes on without the brokers whose disks are gone",
-        kv("brokers", copies_text(losses->lost)));
+    context_.tell(events::kCatalogForced, {kv("brokers", copies_text(losses->lost))});
     written_off_ = losses->lost;
     context_.replicas.go_on_with(replica->spec.uid, losses->left);
   }

@@ -127,6 +127,18 @@ bool Context::is_rotten_everywhere(const Replica& replica, Index index) const {
          });
 }
 
+void Context::tell_of(Uid uid, const EventKind& kind, std::vector<LogField> fields) {
+  fields.insert(fields.begin(), kv("uid", uid));
+  // Damage may have left no more of a replica than its number.
+  const auto found = store.replicas().find(uid);
+  if (found != store.replicas().end() && !found->second.spec.topic_name.empty()) {
+    const store::ReplicaSpec& spec = found->second.spec;
+    fields.insert(fields.begin(),
+                  kv("partition", spec.topic_name + "/" + std::to_string(spec.partition)));
+  }
+  tell(kind, std::move(fields));
+}
+
 void Context::hear_of_space(BrokerId broker, bool full, bool crowded) {
   auto note = [broker](std::set<BrokerId>& all, bool is_one) {
     if (is_one) all.insert(broker);

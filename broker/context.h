@@ -11,6 +11,7 @@
 #include "base/metrics.h"
 #include "broker/catalog.h"
 #include "broker/config.h"
+#include "broker/events.h"
 #include "broker/leaders.h"
 #include "broker/replicas.h"
 #include "store/store.h"
@@ -41,6 +42,7 @@ struct Context {
   Catalog& catalog;
   Leaders& leaders;
   Metrics& metrics;
+  Events& events;
   Time now;  ///< of this turn
   int64_t wall_ms = 0;
   wire::FoundingState founding = wire::FoundingState::kBlank;
@@ -64,6 +66,12 @@ struct Context {
   void fail(const ReplyTo& to, Code code, std::string text) {
     fail(to, wire::WireError{code, std::move(text), {}, {}});
   }
+
+  void tell(const EventKind& kind, std::vector<LogField> fields) {
+    events.tell(wall_ms, kind, std::move(fields));
+  }
+  /// Of a replica in this store, which is named by its partition and uid.
+  void tell_of(Uid uid, const EventKind& kind, std::vector<LogField> fields);
 
   /// What a broker says of its disk: whether it takes no records, and no more replicas.
   void hear_of_space(BrokerId broker, bool full, bool crowded);

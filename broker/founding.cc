@@ -106,7 +106,8 @@ Result<void> Founding::commit(const wire::FoundingDocument& document) {
   keep(wire::FoundingState::kFounded, document);
   context_.cluster = document.cluster;
   just_founded_ = true;
-  LOG(kInfo, "founded", kv("cluster", document.cluster), kv("brokers", document.founders.size()));
+  context_.tell(events::kFounded,
+                {kv("cluster", document.cluster), kv("brokers", document.founders.size())});
   return {};
 }
 
@@ -166,7 +167,7 @@ void Founding::on_peer_document(const wire::FoundingDocument& document) {
   keep(wire::FoundingState::kFounded, document);
   context_.cluster = document.cluster;
   just_founded_ = true;
-  LOG(kInfo, "joined", kv("cluster", document.cluster));
+  context_.tell(events::kJoined, {kv("cluster", document.cluster)});
 }
 
 void Founding::found_alone() {

@@ -122,11 +122,12 @@ void allow_many_files() {
 }
 
 // What lies there can be computed again: whatever is wrong with it, the broker starts.
-Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path) {
+Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path, Clock& clock,
+                                                      Events& told) {
   auto opened = store::RocksStateStore::open(path);
   if (opened.ok()) {
     if (!opened->dropped.empty()) {
-      LOG(kWarn, "state/ was damaged: its tables are made again", kv("why", opened->dropped));
+      told.tell(clock.wall_ms(), events::kStateDamaged, {kv("why", opened->dropped)});
     }
     return std::unique_ptr<store::StateStore>(std::move(opened->store));
   }
@@ -138,7 +139,7 @@ Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path) {
 
 /// A life of the process on its directory. kCorruption, kStale: which is not to be trusted, and
 /// nobody acts on it.
-Result<int> live(const Settings& settings, int signals) {
+Result<int> live(const Settings& settings, int signals, Events& told) {
   SystemClock clock;
   SystemRandom random;
   ASSIGN(auto directory,
@@ -149,16 +150,16 @@ Result<int> live(const Settings& settings, int signals) {
   TRY(transport.listen(ListenerKind::kPeer, settings.broker.listen_peer));
   StoreId store_id = directory.identity().store;
   ASSIGN(auto opened, store::Store::open(settings.broker.store, *disk, random, store_id));
-  ASSIGN(auto state, open_state(settings.data_dir + "/state"));
+  ASSIGN(auto state, open_state(settings.data_dir + "/state", clock, told));
   // One that was set aside left nothing, whatever is in its lock file.
   const bool is_first = opened->boot_epoch() == BootEpoch{1};
   const auto past = is_first ? store::DataDirectory::Past::kFresh : directory.past();
-  LOG(kInfo, "started", kv("version", kVersion), kv("broker", settings.broker.id),
-      kv("store", store_id), kv("directory", store::name_of(past)),
-      kv("boot", opened->boot_epoch()), kv("listen", settings.broker.listen),
-      kv("peers", settings.broker.listen_peer));
+  told.tell(clock.wall_ms(), events::kStarted,
+            {kv("version", kVersion), kv("broker", settings.broker.id), kv("store", store_id),
+             kv("directory", store::name_of(past)), kv("boot", opened->boot_epoch()),
+             kv("listen", settings.broker.listen), kv("peers", settings.broker.listen_peer)});
   ASSIGN(auto shard,
-         Shard::open(settings.broker, store_id, clock, random, *opened, *state, transport));
+         Shard::open(settings.broker, store_id, clock, random, *opened, *state, transport, told));
   const ClusterId& marked = directory.identity().cluster;
   if (!marked.is_nil() && shard->cluster() != marked) {
     return Error{Code::kCorruption,
@@ -189,17 +190,17 @@ bool may_begin_anew(const BrokerConfig& config, const Error& why) {
 
 /// A store that cannot be trusted is no use to anybody: as one whose disk is new the broker gets
 /// its replicas back. False: said why not.
-bool set_aside(const Settings& settings, const Error& why) {
+bool set_aside(const Settings& settings, const Error& why, Events& told) {
+  SystemClock clock;
   SystemRandom random;
   auto fresh = store::DataDirectory::set_aside(settings.data_dir, settings.broker.id, random);
   if (!fresh.ok()) {
     LOG(kError, "the directory could not be set aside", kv("why", fresh.error().text));
     return false;
   }
-  LOG(kError,
-      "this store cannot be trusted: it is set aside, and the broker begins with an empty one",
-      kv("why", why.text), kv("to", settings.data_dir + "/lost"),
-      kv("store", fresh->identity().store));
+  told.tell(clock.wall_ms(), events::kSetAside,
+            {kv("why", why.text), kv("to", settings.data_dir + "/lost"),
+             kv("store", fresh->identity().store)});
   return true;
 }
 
@@ -215,10 +216,11 @@ int run(const Settings& settings) {
   umask(077);  // RocksDB asks for 0644
   int signals = signalfd(-1, &stop_signals, SFD_NONBLOCK | SFD_CLOEXEC);
 
-  auto code = live(settings, signals);
+  Events told(SystemRandom().next());  // they outlive a store that is set aside
+  auto code = live(settings, signals, told);
   while (!code.ok() && may_begin_anew(settings.broker, code.error()) &&
-         set_aside(settings, code.error())) {
-    code = live(settings, signals);
+         set_aside(settings, code.error(), told)) {
+    code = live(settings, signals, told);
   }
   close(signals);
   if (code.ok()) return *code;

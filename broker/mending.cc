@@ -148,16 +148,16 @@ void Mending::on_entries(BrokerId from, const wire::RaftMessage& message,
   if (auto mended = context_.store.mend(message.to, run[0]); !mended.ok()) {
     if (mended.error().code == Code::kNotFound) return;  // in no segment yet
     leave(message.to, first);
-    LOG(kWarn, "damaged entries cannot be written anew where they were: their replica is replaced",
-        kv("uid", message.to), kv("first", first), kv("last", message.last),
-        kv("why", mended.error().text));
+    context_.tell_of(
+        message.to, events::kMendingFailed,
+        {kv("first", first), kv("last", message.last), kv("why", mended.error().text)});
     return;
   }
   mark<"broker: damaged entries are written anew">();
   ++context_.metrics.counters["mends_total"];
   context_.replicas.forget_damage(message.to, first, message.last);
-  LOG(kInfo, "damaged entries were written anew from another copy", kv("uid", message.to),
-      kv("first", first), kv("last", message.last), kv("from", from));
+  context_.tell_of(message.to, events::kEntriesMended,
+                   {kv("first", first), kv("last", message.last), kv("from", from)});
 }
 
 }  // namespace strandlog::broker

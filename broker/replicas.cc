@@ -222,25 +222,22 @@ void Replicas::on_fault(Uid uid, const std::string& what) {
 }
 
 // Who reads on comes to the next one: the one just found must be told, whatever has to go for it.
-void Replicas::on_damage(const store::EntriesDamaged& event) {
-  if (!find(event.uid)) return;
+bool Replicas::on_damage(const store::EntriesDamaged& event) {
+  if (!find(event.uid)) return false;
   const auto& [first, end, next] = event.entries;
   const wire::DamagedEntries damage{event.uid, first, end, next};
   auto known = damaged_.lower_bound({event.uid, first, {}, {}});
   bool is_known = known != damaged_.end() && known->uid == event.uid && known->first == first;
-  if (is_known && *known == damage) return;
-  if (is_known) {
-    damaged_.erase(known);
-  } else {
-    LOG(kError, "entries of a replica cannot be read", kv("uid", event.uid), kv("why", event.what));
-  }
+  if (is_known && *known == damage) return false;
+  if (is_known) damaged_.erase(known);
   damaged_.insert(damage);
   // What is left out stands in one empty note: it is not mended, and its replica goes.
   auto [begin, behind] = damage_of(damaged_, event.uid);
-  if (std::distance(begin, behind) <= kMostDamageTold) return;
+  if (std::distance(begin, behind) <= kMostDamageTold) return !is_known;
   auto oldest = begin->first == Index{} ? std::next(begin) : begin;
   damaged_.erase(oldest->first == first ? std::next(oldest) : oldest);
   damaged_.insert({event.uid, Index{}, Index{}, Offset{}});
+  return !is_known;
 }
 
 bool Replicas::is_damaged(Uid uid, Index first, Index last) const {

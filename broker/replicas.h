@@ -110,8 +110,8 @@ class Replicas {
   void on_durable(const store::RoundDurable& event);
   bool on_read(const store::ReadDone& event);
   void on_fault(Uid uid, const std::string& what);
-  /// Of a replica that serves on, without some of its entries.
-  void on_damage(const store::EntriesDamaged& event);
+  /// Of a replica that serves on, without some of its entries. True: that place is news.
+  bool on_damage(const store::EntriesDamaged& event);
   void tick();
   /// The disk does not answer: give up this leadership, or every one.
   void step_down(Uid uid);

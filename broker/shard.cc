@@ -17,7 +17,7 @@ constexpr uint32_t kMostDeadlineMs = 300'000;
 }  // namespace
 
 Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random,
-             store::Store& store, store::StateStore& state, Transport& transport)
+             store::Store& store, store::StateStore& state, Transport& transport, Events& told)
     : config_(config),
       self_(std::move(self)),
       clock_(clock),
@@ -25,8 +25,8 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
       transport_(transport),
       peers_(self_, transport),
       replicas_(config_, store, peers_, random),
-      context_{config_,  self_,    store, transport, random, replicas_, catalog_,
-               leaders_, metrics_, {},    0,         {},     {},        {}},
+      context_{config_,  self_, store, transport, random, replicas_, catalog_, leaders_,
+               metrics_, told,  {},    0,         {},     {},        {}},
       founding_(context_),
       keeper_(context_, state),
       produce_(context_),
@@ -43,12 +43,13 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
 
 Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId store_id,
                                            Clock& clock, Random& random, store::Store& store,
-                                           store::StateStore& state_store, Transport& transport) {
+                                           store::StateStore& state_store, Transport& transport,
+                                           Events& told) {
   Self self{{config.id, store_id, config.advertise, config.advertise_peer},
             store.boot_epoch(),
             store.boot_id()};
   std::unique_ptr<Shard> shard(
-      new Shard(config, self, clock, random, store, state_store, transport));
+      new Shard(config, self, clock, random, store, state_store, transport, told));
   shard->context_.now = clock.now();
   shard->context_.wall_ms = clock.wall_ms();
   shard->next_tick_ = shard->context_.now;
@@ -66,16 +67,18 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
     if (state.life == store::Life::kDead) continue;
     shard->replicas_.open(uid, state.life == store::Life::kLive);
     if (state.fault) {
-      LOG(kError, "a replica is out of service", kv("topic", state.spec.topic_name),
-          kv("partition", state.spec.partition), kv("uid", uid), kv("why", *state.fault));
+      shard->context_.tell_of(uid, events::kReplicaFaulty, {kv("why", *state.fault)});
+    } else if (state.is_short()) {
+      shard->context_.tell_of(uid, events::kLogCut,
+                              {kv("ends", state.last), kv("ended", state.had.last)});
     }
   }
   if (config.found_alone) shard->founding_.found_alone();
   for (const std::string& seed : config.seeds) shard->peers_.add_seed(seed);
   shard->join_cluster_if_founded();
   if (shard->context_.founding == wire::FoundingState::kBlank) {
-    LOG(kInfo, "blank: waiting to join, or: strandlog cluster found", kv("broker", config.id),
-        kv("listen", config.advertise), kv("seeds", config.seeds.size()));
+    shard->context_.tell(events::kBlank, {kv("broker", config.id), kv("listen", config.advertise),
+                                          kv("seeds", config.seeds.size())});
   }
   return shard;
 }
@@ -146,7 +149,8 @@ void Shard::on_request(const ReplyTo& to, wire::Request& request,
                        const std::vector<Bytes>& frames) {
   ++metrics_.counters["requests_total"];
   bool may_be_blank = std::holds_alternative<wire::FoundRequest>(request.body) ||
-                      std::holds_alternative<wire::StatusRequest>(request.body);
+                      std::holds_alternative<wire::StatusRequest>(request.body) ||
+                      std::holds_alternative<wire::EventsRequest>(request.body);
   if (!may_be_blank && context_.founding != wire::FoundingState::kFounded) {
     context_.fail(to, Code::kBlank,
                   "broker " + std::to_string(self_.address.broker.value) +
@@ -205,6 +209,8 @@ void Shard::on_request(const ReplyTo& to, wire::Request& request,
     admin_.handle(to, *describe);
   } else if (auto* status = std::get_if<wire::StatusRequest>(&request.body)) {
     admin_.handle(to, *status);
+  } else if (auto* news = std::get_if<wire::EventsRequest>(&request.body)) {
+    admin_.handle(to, *news);
   } else if (auto* want = std::get_if<wire::WantBrokerRequest>(&request.body)) {
     keeper_.handle(to, *want, deadline);
   } else if (auto* move = std::get_if<wire::MoveReplicaRequest>(&request.body)) {
@@ -274,7 +280,7 @@ void Shard::finish_disk() {
     } else if (const auto* damaged = std::get_if<store::EntriesDamaged>(&event)) {
       on_damage(*damaged);
     } else if (const auto* fault = std::get_if<store::ReplicaFault>(&event)) {
-      LOG(kError, "a replica is out of service", kv("uid", fault->uid), kv("why", fault->what));
+      context_.tell_of(fault->uid, events::kReplicaFaulty, {kv("why", fault->what)});
       replicas_.on_fault(fault->uid, fault->what);
     } else if (const auto* failed = std::get_if<store::StoreFailed>(&event)) {
       failure_ = failed->error;
@@ -322,8 +328,7 @@ void Shard::watch_disk() {
   replicas_.step_down_all();
   mark<"broker: a stalled disk gives up leaderships">();
   ++metrics_.counters["disk_stalls_total"];
-  LOG(kWarn, "the disk does not answer: giving up leaderships",
-      kv("limit_ms", config_.disk_stall_ms));
+  context_.tell(events::kDiskStalled, {kv("limit_ms", config_.disk_stall_ms)});
 }
 
 void Shard::settle() {

@@ -36,10 +36,11 @@ namespace strandlog::broker {
 class Shard {
  public:
   /// Restores every replica the store holds. kCorruption when what the journal holds about the
-  /// cluster cannot be read.
+  /// cluster cannot be read. All references must outlive it; `told` has what happened before.
   static Result<std::unique_ptr<Shard>> open(const BrokerConfig& config, StoreId store_id,
                                              Clock& clock, Random& random, store::Store& store,
-                                             store::StateStore& state_store, Transport& transport);
+                                             store::StateStore& state_store, Transport& transport,
+                                             Events& told);
 
   /// One turn.
   void run_once();
@@ -65,7 +66,7 @@ class Shard {
 
  private:
   Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random, store::Store& store,
-        store::StateStore& state, Transport& transport);
+        store::StateStore& state, Transport& transport, Events& told);
 
   // ---- the turn, in order
   void receive();

@@ -46,14 +46,16 @@ void Shard::watch_space() {
   const bool is_full = store_.figures().disk_full != 0;
   if (is_full) full_until_ = context_.now.plus_ms(kFullForMs);
   const bool news = is_full && !full_;
-  full_ = context_.now < full_until_;
+  const bool was_full = std::exchange(full_, context_.now < full_until_);
+  if (was_full && !full_) {
+    context_.tell(events::kDiskHasRoom, {kv("free_bytes", store_.figures().free_bytes)});
+  }
   context_.hear_of_space(self_.address.broker, full_, retention_.is_near_budget());
   if (!news) return;
   peers_.speak_now();
   drains_again_at_ = context_.now.plus_ms(kHearOthersMs);  // who is full, too, says so until then
   mark<"broker: a full disk gives up leaderships">();
-  LOG(kWarn, "the disk is full: others take over what they have room for",
-      kv("free_bytes", store_.figures().free_bytes));
+  context_.tell(events::kDiskFull, {kv("free_bytes", store_.figures().free_bytes)});
 }
 
 bool Shard::is_well(const raft::Member& member) const {
@@ -102,7 +104,9 @@ bool Shard::has_all_copies() const {
 // Another replica has what this one cannot read any more; where all are damaged, each in another
 // place, they take turns. It is made anew meanwhile.
 void Shard::on_damage(const store::EntriesDamaged& event) {
-  replicas_.on_damage(event);
+  if (replicas_.on_damage(event)) {
+    context_.tell_of(event.uid, events::kEntriesDamaged, {kv("why", event.what)});
+  }
   if (event.is_unreadable) mending_.leave(event.uid, event.entries.first);
   Replica* replica = replicas_.find(event.uid);
   const Index first = event.entries.first;

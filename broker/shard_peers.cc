@@ -77,7 +77,8 @@ void Shard::refuse(const NetEvent& event, const wire::PeerMessage& message,
   ++metrics_.counters["peer_messages_refused_total"];
   if (refusals_.size() >= Peers::kMostPeers) refusals_.clear();
   std::string& told = refusals_[message.from];
-  if (told != why) LOG(kWarn, "refused a peer", kv("broker", message.from), kv("why", why));
+  if (told != why)
+    context_.tell(events::kPeerRefused, {kv("broker", message.from), kv("why", why)});
   told = why;
   if (context_.cluster.is_nil()) return;
   if (!message.cluster.is_nil() && message.cluster != context_.cluster) return;
@@ -120,9 +121,10 @@ void Shard::on_refusal(const wire::PeerMessage& reminder) {
     context_.waits_until = context_.now.plus_ms(config_.replace_after_ms);
   }
   if (is_meant && !std::exchange(place_taken_, true)) {
-    LOG(kError, "another broker runs under this number: give this one a broker.id of its own",
-        kv("broker", self_.address.broker), kv("said_by", reminder.from),
-        kv("which", "strandlog broker describe " + std::to_string(self_.address.broker.value)));
+    context_.tell(
+        events::kNumberTaken,
+        {kv("broker", self_.address.broker), kv("said_by", reminder.from),
+         kv("which", "strandlog broker describe " + std::to_string(self_.address.broker.value))});
   }
   compare_past(reminder);
 }
@@ -141,8 +143,7 @@ void Shard::compare_past(const wire::PeerMessage& message) {
     context_.outcast = "this store is an older copy: broker " + std::to_string(message.from.value) +
                        " remembers round " + std::to_string(known->durable_round.value) +
                        " of its boot " + std::to_string(known->boot_epoch.value);
-    LOG(kError, "taking part in nothing until the others can spare this store",
-        kv("why", context_.outcast));
+    context_.tell(events::kOlderCopy, {kv("why", context_.outcast)});
     store_.put_note(kOutcastNote, Bytes::copy(context_.outcast));  // it stays one when it starts
     replicas_.step_down_all();
   }

@@ -12,8 +12,11 @@
 namespace strandlog::client {
 namespace {
 
-AdminCore::Timeouts timeouts(const ClientConfig& config) {
-  return {config.request_timeout.count(), config.connect_timeout.count()};
+AdminCore::Timeouts timeouts(const ClientConfig& config,
+                             std::optional<milliseconds> patience = {}) {
+  const milliseconds connect =
+      std::min(config.connect_timeout, patience.value_or(milliseconds::max()));
+  return {config.request_timeout.count(), connect.count()};
 }
 
 }  // namespace
@@ -99,9 +102,11 @@ Result<void> Admin::set_offsets(const std::string& group,
 }
 Result<BrokerStatus> Admin::broker_status(const std::string& address,
                                           std::optional<milliseconds> patience) {
-  AdminCore::Timeouts within = timeouts(impl_->config);
-  if (patience) within.connect_ms = std::min<int64_t>(within.connect_ms, patience->count());
-  return AdminCore(impl_->runtime, within).broker_status(address);
+  return AdminCore(impl_->runtime, timeouts(impl_->config, patience)).broker_status(address);
+}
+Result<BrokerEvents> Admin::broker_events(const std::string& address, EventCursor after,
+                                          std::optional<milliseconds> patience) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config, patience)).broker_events(address, after);
 }
 Result<ClusterDescription> Admin::found(const std::vector<std::string>& addresses) {
   return found_cluster(impl_->runtime, timeouts(impl_->config), addresses);

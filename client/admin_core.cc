@@ -339,4 +339,17 @@ Result<BrokerStatus> AdminCore::broker_status(const std::string& address) {
   return out;
 }
 
+Result<BrokerEvents> AdminCore::broker_events(const std::string& address, EventCursor after) {
+  if (auto checked = check_address(address); !checked.ok()) return checked.error();
+  const wire::EventsRequest request{after.series, after.count};
+  auto answer =
+      body_of<wire::EventsAnswer>(port_.call(address, request, timeouts_.connect_ms), address);
+  if (!answer.ok()) return answer.error();
+  BrokerEvents out{number_of(answer->broker), {}, answer->missed, {answer->series, answer->last}};
+  for (const wire::Event& one : answer->events) {
+    out.events.push_back({one.time_ms, one.level, one.name, one.text, one.fields});
+  }
+  return out;
+}
+
 }  // namespace strandlog::client

@@ -44,6 +44,7 @@ class AdminCore {
   Result<void> set_offsets(const std::string& group,
                            const std::map<TopicPartition, int64_t>& offsets);
   Result<BrokerStatus> broker_status(const std::string& address);
+  Result<BrokerEvents> broker_events(const std::string& address, EventCursor after);
 
  private:
   Result<wire::MetadataAnswer> metadata(wire::MetadataRequest request);

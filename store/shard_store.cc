@@ -127,8 +127,6 @@ void ShardStore::tell_of_cuts() {
   for (auto& [uid, log] : table_.logs) {
     const ReplicaState& state = log.state();
     if (!log.in_service() || !state.is_short()) continue;
-    LOG(kWarn, "log cut where its journal is damaged: the other replicas have the rest",
-        kv("uid", uid), kv("ends", state.last), kv("ended", state.had.last));
     log.cut_in = gathering();
     draft_.touch(log, gathering());
     draft_.add({.kind = ItemKind::kTruncation,

@@ -13,6 +13,7 @@ strandlog_library(strandlog_tools
     dev_cluster.cc
     dev_copies.cc
     dev_process.cc
+    events.cc
     explain.cc
     group.cc
     health.cc

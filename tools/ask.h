@@ -15,6 +15,9 @@ namespace strandlog::tools {
 
 using Offsets = std::map<client::TopicPartition, int64_t>;
 
+/// A silent broker may run all the same, and say why nobody hears it.
+constexpr client::milliseconds kSilentPatience{300};
+
 /// Adds who was asked and what to try next; `list` shows what exists, unless that is said already.
 Error explained(const Invocation& invocation, const Error& error,
                 const std::string& list = "topic list");

@@ -116,9 +116,7 @@ Result<Exit> show_status(Invocation& invocation) {
   return Exit::kDone;
 }
 
-/// A silent broker may run all the same, and say why nobody hears it.
 constexpr int kMostSilentAsked = 3;
-constexpr client::milliseconds kSilentPatience{300};
 
 Statuses ask_brokers(client::Admin& admin, const client::ClusterDescription& cluster) {
   Statuses statuses;

@@ -124,9 +124,9 @@ const std::vector<Command>& commands() {
     std::vector<Command> all;
     for (auto part : {produce_commands(), consume_commands(), replay_commands(), topic_commands(),
                       partition_commands(), group_commands(), offsets_commands(), broker_commands(),
-                      restore_commands(), loss_commands(), cluster_commands(), dev_commands(),
-                      log_commands(), top_commands(), bench_commands(), explain_commands(),
-                      completion_commands(), help_commands()})
+                      restore_commands(), loss_commands(), cluster_commands(), events_commands(),
+                      dev_commands(), log_commands(), top_commands(), bench_commands(),
+                      explain_commands(), completion_commands(), help_commands()})
       all.insert(all.end(), part.begin(), part.end());
     return all;
   }();

@@ -94,6 +94,7 @@ std::vector<Command> topic_commands();
 std::vector<Command> produce_commands();
 std::vector<Command> consume_commands();
 std::vector<Command> cluster_commands();
+std::vector<Command> events_commands();
 std::vector<Command> broker_commands();
 std::vector<Command> partition_commands();
 std::vector<Command> group_commands();

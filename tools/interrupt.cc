@@ -65,6 +65,14 @@ void watch_interrupts() {
 
 bool interrupted() { return first_ms.load() != 0; }
 
+void sleep_or_interrupt(std::chrono::milliseconds time) {
+  using std::chrono::steady_clock;
+  constexpr std::chrono::milliseconds kNoticedWithin{50};
+  for (const auto end = steady_clock::now() + time; steady_clock::now() < end && !interrupted();) {
+    std::this_thread::sleep_for(std::min(time, kNoticedWithin));
+  }
+}
+
 OnInterrupt::OnInterrupt(std::function<void()> hurry) : event_(eventfd(0, EFD_CLOEXEC)) {
   // Taken from here on: whoever sees the thread by its name may count on that.
   wakes_up.store(event_);

@@ -1,6 +1,7 @@
 // Interrupts: Ctrl-C and SIGTERM, and how a command that has something to finish hears of them.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <thread>
 
@@ -12,6 +13,9 @@ void watch_interrupts();
 
 /// True after a signal that an OnInterrupt took.
 bool interrupted();
+
+/// Returns after `time`, or soon after interrupted().
+void sleep_or_interrupt(std::chrono::milliseconds time);
 
 /// While it lives the first signal sets interrupted() and runs `hurry`, once, on a thread of its
 /// own; another one, a second later or more, ends the process. One at a time.

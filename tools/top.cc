@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <thread>
 
 #include "tools/ask.h"
 #include "tools/interrupt.h"
@@ -11,7 +10,6 @@ namespace strandlog::tools {
 namespace {
 
 using Clock = std::chrono::steady_clock;
-constexpr std::chrono::milliseconds kStep{50};  // an interrupt is noticed within it
 
 struct Look {
   Clock::time_point at;
@@ -94,12 +92,6 @@ Report compare(const Look& before, const Look& now) {
   return report;
 }
 
-void pause(std::chrono::milliseconds time) {
-  for (const auto end = Clock::now() + time; Clock::now() < end && !interrupted();) {
-    std::this_thread::sleep_for(std::min(time, kStep));
-  }
-}
-
 Result<Exit> top(Invocation& invocation) {
   const bool is_shown = isatty(STDOUT_FILENO) != 0 && invocation.format == OutputFormat::kTable;
   std::optional<int64_t> left;
@@ -110,7 +102,7 @@ Result<Exit> top(Invocation& invocation) {
   auto admin = client.admin();
   auto before = look(admin);
   while (before.ok() && left != 0) {
-    pause(invocation.values.duration("interval"));
+    sleep_or_interrupt(invocation.values.duration("interval"));
     auto now = look(admin);
     if (!now.ok() || interrupted()) {
       before = std::move(now);

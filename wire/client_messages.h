@@ -120,6 +120,13 @@ struct StatusRequest {  ///< every counter and histogram of the asked broker
   bool operator==(const StatusRequest&) const = default;
 };
 
+/// What happened to the asked broker, behind what an earlier answer had.
+struct EventsRequest {
+  uint64_t series = 0;  ///< of that answer; of another one than the broker's, all is wanted
+  uint64_t after = 0;   ///< its `last`
+  bool operator==(const EventsRequest&) const = default;
+};
+
 struct FoundRequest {
   enum class Step : uint8_t { kInspect = 0, kPrepare = 1, kCommit = 2 };
   Step step = Step::kInspect;
@@ -173,7 +180,7 @@ using RequestBody =
                  FoundRequest, AlterTopicRequest, TrimRequest, WantBrokerRequest,
                  MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
                  ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
-                 DescribeGroupsRequest, DeleteGroupRequest>;
+                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest>;
 
 struct Request {
   uint64_t id = 0;
@@ -365,6 +372,24 @@ struct StatusAnswer {
   bool operator==(const StatusAnswer&) const = default;
 };
 
+struct Event {
+  int64_t time_ms = 0;  ///< since 1970, by its broker's clock
+  std::string level;    ///< info, warn, error
+  std::string name;     ///< stable, for programs
+  std::string text;     ///< for people
+  std::map<std::string, std::string> fields;
+  bool operator==(const Event&) const = default;
+};
+
+struct EventsAnswer {
+  BrokerId broker;
+  uint64_t series = 0;        ///< names the process, which counts its events from 1
+  uint64_t last = 0;          ///< so many it has had
+  uint64_t missed = 0;        ///< were asked for, and are kept no longer
+  std::vector<Event> events;  ///< oldest first, up to `last`
+  bool operator==(const EventsAnswer&) const = default;
+};
+
 struct FoundAnswer {
   FoundingState state = FoundingState::kBlank;
   BrokerAddress address;                     ///< of the asked broker
@@ -390,7 +415,7 @@ using AnswerBody =
     std::variant<std::monostate, MetadataAnswer, ProduceAnswer, FetchAnswer, ListOffsetsAnswer,
                  CreateTopicAnswer, DeleteTopicAnswer, DescribePartitionsAnswer, StatusAnswer,
                  FoundAnswer, DoneAnswer, TrimAnswer, ProducerIdAnswer, GroupHeartbeatAnswer,
-                 CommitOffsetsAnswer, DescribeGroupsAnswer>;
+                 CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer>;
 
 struct Answer {
   uint64_t id = 0;

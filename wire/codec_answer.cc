@@ -134,6 +134,14 @@ static void put(const std::pair<const std::string, StatusAnswer::Histogram>& his
   builder.setMax(histogram.second.max);
 }
 
+static void put(const Event& event, schema::Event::Builder builder) {
+  builder.setTimeMs(event.time_ms);
+  builder.setLevel(text_ptr(event.level));
+  builder.setName(text_ptr(event.name));
+  builder.setText(text_ptr(event.text));
+  put(event.fields, builder.initFields(count_of(event.fields)));
+}
+
 namespace {
 /// Puts the body of an answer, by its type.
 struct PutAnswer {
@@ -192,6 +200,14 @@ struct PutAnswer {
     i = 0;
     auto histograms = builder.initHistograms(count_of(answer.histograms));
     for (const auto& histogram : answer.histograms) put(histogram, histograms[i++]);
+  }
+  void operator()(const EventsAnswer& answer) {
+    auto builder = body.initEvents();
+    builder.setBroker(answer.broker.value);
+    builder.setSeries(answer.series);
+    builder.setLast(answer.last);
+    builder.setMissed(answer.missed);
+    put_each(answer.events, builder.initEvents(count_of(answer.events)));
   }
   void operator()(const FoundAnswer& answer) {
     auto builder = body.initFound();
@@ -370,6 +386,16 @@ static StatusAnswer get(schema::StatusAnswer::Reader reader, Reading& reading) {
   return answer;
 }
 
+static Event get(schema::Event::Reader reader, Reading& reading) {
+  return {reader.getTimeMs(), reading.text(reader.getLevel()), reading.text(reader.getName()),
+          reading.text(reader.getText()), get(reader.getFields(), reading)};
+}
+
+static EventsAnswer get(schema::EventsAnswer::Reader reader, Reading& reading) {
+  return {BrokerId{reader.getBroker()}, reader.getSeries(), reader.getLast(), reader.getMissed(),
+          reading.all(reader.getEvents())};
+}
+
 static FoundAnswer get(schema::FoundAnswer::Reader reader, Reading& reading) {
   FoundAnswer answer;
   answer.state = get(reader.getState(), reading);
@@ -399,6 +425,8 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return DescribePartitionsAnswer{reading.all(body.getDescribePartitions().getItems())};
     case Which::STATUS:
       return get(body.getStatus(), reading);
+    case Which::EVENTS:
+      return get(body.getEvents(), reading);
     case Which::FOUND:
       return get(body.getFound(), reading);
     case Which::GROUP_HEARTBEAT:

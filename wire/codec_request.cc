@@ -84,6 +84,11 @@ struct PutRequest {
     put_all(request.items, body.initDescribePartitions(count_of(request.items)));
   }
   void operator()(const StatusRequest&) { body.setStatus(); }
+  void operator()(const EventsRequest& request) {
+    auto builder = body.initEvents();
+    builder.setSeries(request.series);
+    builder.setAfter(request.after);
+  }
   void operator()(const ProducerIdRequest&) { body.setProducerId(); }
   void operator()(const GroupHeartbeatRequest& request) {
     auto builder = body.initGroupHeartbeat();
@@ -217,6 +222,8 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return DescribePartitionsRequest{reading.all(body.getDescribePartitions())};
     case Which::STATUS:
       return StatusRequest{};
+    case Which::EVENTS:
+      return EventsRequest{body.getEvents().getSeries(), body.getEvents().getAfter()};
     case Which::PRODUCER_ID:
       return ProducerIdRequest{};
     case Which::GROUP_HEARTBEAT: {

@@ -10,6 +10,7 @@ strandlog_test(broker_test
     confirmed_reads_test.cc
     disk_budget_test.cc
     disk_patience_test.cc
+    events_test.cc
     fence_test.cc
     fetch_test.cc
     group_changes_test.cc

@@ -201,8 +201,10 @@ class BrokerOne : public testing::Test {
   Catalog catalog_;
   Leaders leaders_;
   Metrics metrics_;
-  Context context_{config_,  self_,    *store_, transport_, dice_, replicas_, catalog_,
-                   leaders_, metrics_, {},      0,          {},    {},        {}};
+  Events broker_events_{1};
+  Context context_{config_,   self_,    *store_,  transport_, dice_,
+                   replicas_, catalog_, leaders_, metrics_,   broker_events_,
+                   {},        0,        {},       {},         {}};
 
  private:
   std::unique_ptr<store::Store> opened(const store::StoreOptions& options) {

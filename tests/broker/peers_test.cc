@@ -9,7 +9,7 @@
 namespace strandlog::broker {
 namespace {
 
-StoreId store_number(uint8_t n) {
+StoreId peers_store(uint8_t n) {
   StoreId id;
   id.bytes[0] = n;
   return id;
@@ -17,13 +17,13 @@ StoreId store_number(uint8_t n) {
 
 class PeersTest : public testing::Test {
  protected:
-  PeersTest() { peers_.meet({BrokerId{2}, store_number(2), "127.0.0.1:1", "127.0.0.1:2"}); }
+  PeersTest() { peers_.meet({BrokerId{2}, peers_store(2), "127.0.0.1:1", "127.0.0.1:2"}); }
 
   wire::PeerMessage from_two(uint64_t epoch, uint64_t boot, uint64_t round = 1) {
     wire::PeerMessage message;
     message.cluster = cluster_;
     message.from = BrokerId{2};
-    message.store = store_number(2);
+    message.store = peers_store(2);
     message.boot_epoch = BootEpoch{epoch};
     message.boot_id = BootId{boot};
     message.durable_round = RoundNumber{round};
@@ -43,7 +43,7 @@ class PeersTest : public testing::Test {
 
   SentTransport transport_;
   ClusterId cluster_{{1}};
-  Peers peers_{{{BrokerId{1}, store_number(1), "127.0.0.1:7400", "127.0.0.1:7500"},
+  Peers peers_{{{BrokerId{1}, peers_store(1), "127.0.0.1:7400", "127.0.0.1:7500"},
                 BootEpoch{3},
                 BootId{100}},
                transport_};
@@ -109,7 +109,7 @@ TEST_F(PeersTest, TellsAPeerWhatItRemembersOfItsStore) {
   EXPECT_TRUE(told.compared) << "what it remembers of this store was in its message";
   ASSERT_TRUE(told.known.has_value());
   EXPECT_EQ(*told.known,
-            (wire::RememberedStore{store_number(2), BootEpoch{5}, BootId{7}, RoundNumber{900}}));
+            (wire::RememberedStore{peers_store(2), BootEpoch{5}, BootId{7}, RoundNumber{900}}));
 }
 
 // So the other one can tell a message that is minutes late from one that answers it.
@@ -170,7 +170,7 @@ TEST_F(PeersTest, RemembersNothingOfAStrangerWhoClaimsAKnownStore) {
 
 TEST_F(PeersTest, MeetsABoundedNumberOfBrokers) {
   for (uint64_t i = 3; i < 3 + 2 * Peers::kMostPeers; ++i) {
-    peers_.meet({BrokerId{i}, store_number(3), "127.0.0.1:1", "127.0.0.1:2"});
+    peers_.meet({BrokerId{i}, peers_store(3), "127.0.0.1:1", "127.0.0.1:2"});
   }
   EXPECT_EQ(transport_.addresses.size(), 2 * Peers::kMostPeers);
 }
@@ -224,7 +224,7 @@ TEST_F(PeersTest, RemembersBootsAcrossARestart) {
   trusted(from_two(5, 7, 2));
   EXPECT_EQ(peers_.take_remembered_changed(), Peers::Changed::kRounds);
   EXPECT_EQ(peers_.take_remembered_changed(), Peers::Changed::kNothing);
-  Peers restarted({{BrokerId{1}, store_number(1), "a:1", "b:1"}, BootEpoch{4}, BootId{101}},
+  Peers restarted({{BrokerId{1}, peers_store(1), "a:1", "b:1"}, BootEpoch{4}, BootId{101}},
                   transport_);
   restarted.remember(peers_.remembered());
 
@@ -245,7 +245,7 @@ TEST_F(PeersTest, ConnectsToItselfWhereAReplicaHasItsSuccessorBesideIt) {
   EXPECT_EQ(transport_.addresses[3], "127.0.0.1:7500");
   wire::PeerMessage own = from_two(3, 100);
   own.from = BrokerId{1};
-  own.store = store_number(1);
+  own.store = peers_store(1);
 
   EXPECT_EQ(judge(own), Peers::Verdict::kConfirmed);
 
@@ -294,7 +294,7 @@ TEST_F(PeersTest, AppendsTravelOnTheirOwnLane) {
 }
 
 TEST_F(PeersTest, FollowsAPeerToItsNewAddress) {
-  peers_.meet({BrokerId{2}, store_number(2), "127.0.0.1:1", "127.0.0.1:3"});
+  peers_.meet({BrokerId{2}, peers_store(2), "127.0.0.1:1", "127.0.0.1:3"});
 
   EXPECT_EQ(transport_.closed.size(), 2u);
   EXPECT_EQ(transport_.addresses[4], "127.0.0.1:3");
@@ -302,7 +302,7 @@ TEST_F(PeersTest, FollowsAPeerToItsNewAddress) {
 
 // Who spoke from the new one may have been a copy, and be gone.
 TEST_F(PeersTest, LooksForASilentPeerWhereTheCatalogKnowsIt) {
-  const wire::BrokerAddress known{BrokerId{2}, store_number(2), "127.0.0.1:1", "127.0.0.1:2"};
+  const wire::BrokerAddress known{BrokerId{2}, peers_store(2), "127.0.0.1:1", "127.0.0.1:2"};
   constexpr int64_t kLongUs = 1'000'000;
   auto greeted = [&, now = Time{0}](const std::vector<wire::BrokerAddress>& silent) mutable {
     transport_.sent.clear();
@@ -318,7 +318,7 @@ TEST_F(PeersTest, LooksForASilentPeerWhereTheCatalogKnowsIt) {
   using Addresses = std::vector<std::string>;
 
   EXPECT_EQ(greeted({known}), Addresses{"127.0.0.1:2"}) << "once: it is met there";
-  peers_.meet({BrokerId{2}, store_number(2), "127.0.0.1:1", "127.0.0.1:3"});
+  peers_.meet({BrokerId{2}, peers_store(2), "127.0.0.1:1", "127.0.0.1:3"});
   EXPECT_EQ(greeted({known}), (Addresses{"127.0.0.1:3", "127.0.0.1:2"}));
   EXPECT_EQ(greeted({known}), (Addresses{"127.0.0.1:3", "127.0.0.1:2"}));
   EXPECT_EQ(transport_.addresses.size(), 5u) << "over the same link";

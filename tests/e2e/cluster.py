@@ -204,6 +204,19 @@ class Cluster:
                         code=None)
         return json.loads(done.stdout)["counters"] if done.returncode == 0 else {}
 
+    def events(self, broker):
+        """Their names, oldest first; none while the broker does not answer."""
+        done = self.run("events", self.server(broker), "--timeout", "1s", "-o", "names", code=None)
+        return done.stdout.decode().split()
+
+    def tells(self, broker, *names):
+        """Waits until the broker has had these events, in this order."""
+        def has_had():
+            events = iter(self.events(broker))
+            return all(name in events for name in names)
+
+        wait_for(f"broker {broker} tells of {', '.join(names)}", has_had, quietly=True)
+
     def partitions(self, topic):
         """What `topic describe` says of each; none while it cannot be asked.
 

@@ -173,6 +173,7 @@ def damaged_entry_is_mended():
         c.require(hurt == [("t", 1)], f"log verify says damaged: {hurt}")
         k.dev("start", 3)
         c.wait_for("what is damaged was mended", lambda: k.counters(3).get("mends_total", 0) > 0)
+        k.tells(3, "entries-damaged", "entries-mended")
         c.wait_for("every replica in sync again", lambda: k.in_sync("t", 3))
         c.require(k.uids("t") == before, f"replicas {before} are {k.uids('t')}")
         again = k.produced(k.start_produce("t", source, "-z", "none"))
@@ -311,6 +312,7 @@ def older_copy_is_replaced():
         c.wait_for("the copy is set aside", lambda: os.listdir(os.path.join(k.data(2), "lost")),
                    began=began)
         c.wait_for("whole again", lambda: k.in_sync("t", 2), began=began)
+        k.tells(2, "started", "older-copy", "set-aside", "started", "wiped", "move-done")
         sent.append(k.produced(flowing))
         c.require(all(one["failed"] == 0 for one in sent), f"{sent}")
         lines = sum(len(c.numbers(k.consume("t", p))) for p in range(3))

@@ -74,8 +74,9 @@ Result<void> SimBroker::compose(Process& p) {
   TRY(p.transport->listen(ListenerKind::kClient, options_.config.listen));
   TRY(p.transport->listen(ListenerKind::kPeer, options_.config.listen_peer));
   ASSIGN(p.store, store::Store::open(options_.config.store, *p.disk, p.dice, store_id()));
+  p.events = std::make_unique<broker::Events>(p.store->boot_id().value);
   ASSIGN(p.shard, broker::Shard::open(options_.config, store_id(), p.clock, p.dice, *p.store,
-                                      directory_.state, *p.transport));
+                                      directory_.state, *p.transport, *p.events));
   return {};
 }
 

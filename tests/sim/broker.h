@@ -150,6 +150,7 @@ class SimBroker {
     std::unique_ptr<SimDisk> disk;
     std::unique_ptr<Transport> transport;
     std::unique_ptr<store::Store> store;
+    std::unique_ptr<broker::Events> events;
     std::unique_ptr<broker::Shard> shard;
     Time next_turn{INT64_MAX};
     uint64_t errors_before = 0;  ///< made up by the disk

@@ -84,6 +84,26 @@ TEST(Restoration, ALeaderThatWasWipedComesBackUnderOtherUids) {
   tell([] { return a_broker_is_wiped(true); });
 }
 
+Violations a_wipe_is_told_once() {
+  Story story;
+  story.send(0, 20);
+  wipe_for_good_and_start(story, 2);
+  expect_whole(story, 2);
+  story.wait_ms(3'000);
+  story.expect(story.events(2, "wiped") == 1, "it does not say that it was wiped");
+  story.expect(story.events(2, "move-done") == 3, "it does not tell of each replica");
+  story.expect(story.events(1, "wiped") + story.events(1, "move-done") == 0, "another one does");
+  story.kill(2);
+  story.start(2);
+  story.wait_ms(3'000);
+  story.expect(story.events(2, "wiped") + story.events(2, "move-done") == 0, "it does again");
+  return story.end(true);
+}
+
+TEST(Restoration, AWipedBrokerTellsOnceOfThatAndOfEachReplicaThatIsBack) {
+  tell(a_wipe_is_told_once);
+}
+
 const store::ReplicaState& catalog_of(Story& story, size_t broker) {
   const auto& all = story.cluster.broker(broker).store().replicas();
   return std::find_if(all.begin(), all.end(),

@@ -178,6 +178,14 @@ uint64_t Story::refusals(size_t broker) {
   return status.ok() ? status->counters["peer_messages_refused_total"] : 0;
 }
 
+size_t Story::events(size_t broker, const std::string& name) {
+  auto told = cluster.admin().broker_events(cluster.broker(broker).config().listen, {});
+  expect(told.ok(), "a broker does not tell its events");
+  if (!told.ok()) return 0;
+  return static_cast<size_t>(std::count_if(told->events.begin(), told->events.end(),
+                                           [&](const auto& one) { return one.name == name; }));
+}
+
 // -------------------------------------------------------------------------------- what must hold
 
 void Story::expect(bool condition, const std::string& otherwise) {

@@ -53,6 +53,8 @@ class Story {
   store::FakeDisk& disk(size_t broker) { return cluster.broker(broker).disk(); }
   /// How many messages of peers this broker has refused.
   uint64_t refusals(size_t broker);
+  /// How many events of this name its process has had.
+  size_t events(size_t broker, const std::string& name);
 
   // ---- what must hold
   void expect(bool condition, const std::string& otherwise);

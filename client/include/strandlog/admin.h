@@ -157,6 +157,28 @@ struct BrokerStatus {
   std::map<std::string, Histogram> histograms;
 };
 
+/// Something that happened to a broker's directory, disk or replicas; docs/EVENTS.md lists them.
+struct BrokerEvent {
+  int64_t time_ms = 0;  ///< since 1970, by that broker's clock
+  std::string level;    ///< info, warn, error
+  std::string name;     ///< stable: "wiped", "move-done"
+  std::string text;     ///< for people
+  std::map<std::string, std::string> fields;
+};
+
+/// How far the events of one broker have been read; as it is made: not at all.
+struct EventCursor {
+  uint64_t series = 0;  ///< another one with each process
+  uint64_t count = 0;   ///< of its events
+};
+
+struct BrokerEvents {
+  int32_t broker = 0;
+  std::vector<BrokerEvent> events;  ///< oldest first
+  uint64_t missed = 0;              ///< before these, and kept no longer: its log has them
+  EventCursor next;
+};
+
 /// Any thread; each call blocks until its outcome or the client's timeouts.
 class STRANDLOG_API Admin {
  public:
@@ -223,6 +245,10 @@ class STRANDLOG_API Admin {
                            const std::map<TopicPartition, int64_t>& offsets);
   /// Waits for connect_timeout at most, or for `patience`.
   Result<BrokerStatus> broker_status(const std::string& address,
+                                     std::optional<milliseconds> patience = {});
+  /// What happened to that broker behind `after`; all that it keeps, if it was started again since.
+  /// Needs no leader, nor a cluster. Waits as broker_status() does, not for events.
+  Result<BrokerEvents> broker_events(const std::string& address, EventCursor after = {},
                                      std::optional<milliseconds> patience = {});
   /// Founds a cluster of exactly these brokers; two phases, resumes after an interruption.
   /// kConflict when one is not blank or holds another document, kUnreachable when one is absent.
