@@ -242,6 +242,7 @@ def one_full_disk_of_three_stops_nothing():
                 stream.flows()
                 k.volumes[full].leave_free(None)
                 c.wait_for("it has all again", lambda: not full_ones() and k.in_sync("t", full))
+                k.tells(full, "disk-full", "disk-has-room")
 
 
 def what_was_set_aside_makes_room():

@@ -359,6 +359,7 @@ def two_of_three_disks_are_gone():
                    began=began)
         c.require(plan() == [], f"{plan()}")
         c.require(all(one["failed"] == 0 for one in sent), f"{sent}")
+        k.tells(2, "catalog-forced", "written-off")
         # Exit code 7: there is a gap, where records might have been lost.
         lines = sum(len(c.numbers(k.consume("t", p, code=7))) for p in range(3))
         wanted = len(sent) * len(c.numbers(source))
