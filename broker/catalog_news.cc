@@ -42,7 +42,8 @@ void tell_change(Context& context, const CatalogPartition& before, const Catalog
 void apply_and_tell(Context& context, Index index, const wire::catalog::Command& command,
                     bool is_replay) {
   const StoreId was = registered_store(context);
-  const auto before = is_replay ? std::nullopt : changed_by(context.catalog, command);
+  const bool may_be_told = is_replay && context.self.boot_epoch != BootEpoch{1};
+  const auto before = may_be_told ? std::nullopt : changed_by(context.catalog, command);
   context.catalog.apply(index, command);
   if (before) tell_change(context, *before, changed_by(context.catalog, command).value());
 

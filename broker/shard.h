@@ -158,7 +158,7 @@ class Shard {
     Time both;          ///< the first one was alive then
   };
   std::map<std::pair<BrokerId, StoreId>, Second> doubled_;
-  std::map<BrokerId, std::string> refusals_;  ///< last reason told per peer: said once
+  std::map<std::pair<BrokerId, BootId>, std::string> refusals_;  ///< last reason told per process
   RoundNumber worth_telling_;    ///< the last durable round that held something of a replica
   bool rounds_to_keep_ = false;  ///< peers' durable rounds moved since they were journalled
   Time keep_rounds_at_;

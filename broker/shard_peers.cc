@@ -76,7 +76,7 @@ void Shard::refuse(const NetEvent& event, const wire::PeerMessage& message,
                    const std::string& why) {
   ++metrics_.counters["peer_messages_refused_total"];
   if (refusals_.size() >= Peers::kMostPeers) refusals_.clear();
-  std::string& told = refusals_[message.from];
+  std::string& told = refusals_[{message.from, message.boot_id}];
   if (told != why)
     context_.tell(events::kPeerRefused, {kv("broker", message.from), kv("why", why)});
   told = why;

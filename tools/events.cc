@@ -10,6 +10,7 @@ namespace strandlog::tools {
 namespace {
 
 constexpr client::milliseconds kFollowEvery{250};
+constexpr uint64_t kLooksPerSearch = 20;  // for brokers that came or moved
 
 struct EventAt {
   int32_t broker = 0;
@@ -24,7 +25,7 @@ class EventReader {
 
   /// In the order of their brokers' clocks. An error when no broker has ever answered.
   Result<std::vector<EventAt>> next() {
-    find_brokers();
+    if (looks_++ % kLooksPerSearch == 0) find_brokers();
     std::vector<EventAt> all;
     std::map<std::string, Error> failed;
     for (const auto& [address, is_heard] : brokers_) {
@@ -45,23 +46,23 @@ class EventReader {
   bool all_answered() const { return failed_.empty(); }
 
  private:
-  // Blank brokers and older copies name no cluster, and have the most to tell.
+  // The servers, too: blank brokers and older copies are in no cluster, and have the most to tell.
   void find_brokers() {
-    for (const auto& address : invocation_.positionals)
-      brokers_[address] = !failed_.contains(address);
+    for (const auto& address : invocation_.positionals) brokers_[address] = true;
     if (!invocation_.positionals.empty()) return;
-    if (const auto cluster = admin_.describe_cluster(); cluster.ok() && !cluster->brokers.empty()) {
+    const auto cluster = admin_.describe_cluster();
+    if (cluster.ok()) {
       brokers_.clear();
       for (const auto& broker : cluster->brokers) brokers_[broker.address] = broker.alive;
-    } else if (brokers_.empty()) {
-      for (const auto& address : invocation_.servers) brokers_[address] = false;
     }
+    for (const auto& address : invocation_.servers) brokers_.try_emplace(address, false);
   }
 
   Result<void> ask(const std::string& address, bool is_heard, std::vector<EventAt>& into) {
     const auto known = cursors_.find(address);
     const auto after = known == cursors_.end() ? client::EventCursor{} : known->second;
-    const auto patience = is_heard ? std::nullopt : std::optional(kSilentPatience);
+    const bool is_expected = is_heard && !failed_.contains(address);
+    const auto patience = is_expected ? std::nullopt : std::optional(kSilentPatience);
     ASSIGN(auto told, lift(admin_.broker_events(address, after, patience)));
     // One process may have answered under another name before.
     uint64_t shown = 0;
@@ -82,9 +83,10 @@ class EventReader {
 
   const Invocation& invocation_;
   client::Admin& admin_;
-  std::map<std::string, bool> brokers_;  ///< by address: whether it is expected to answer
+  std::map<std::string, bool> brokers_;  ///< by address: whether the others hear it
   std::map<std::string, client::EventCursor> cursors_;
   std::map<std::string, Error> failed_;  ///< when last asked; said once
+  uint64_t looks_ = 0;
 };
 
 /// Columns of fixed widths, for more lines may follow.
