@@ -16,14 +16,16 @@ void ExpiredGroups::add(const std::string& group, int64_t used_ms,
   for (const auto& where : partitions) keep(where);
   for (const auto& where : of(group)) keep(where);
   erase(group);
+  pairs_ += expired.highest.size();
   groups_[group] = std::move(expired);
   by_age_.insert({used_ms, group});
-  if (groups_.size() > kMostGroups) erase(by_age_.begin()->second);
+  while (pairs_ > kMostPairs) erase(by_age_.begin()->second);
 }
 
 void ExpiredGroups::erase(const std::string& group) {
   const auto found = groups_.find(group);
   if (found == groups_.end()) return;
+  pairs_ -= found->second.highest.size();
   by_age_.erase({found->second.used_ms, found->first});
   groups_.erase(found);
 }

@@ -14,8 +14,9 @@ namespace strandlog::broker {
 /// A part of GroupTable, and as pure. It keeps a name and a number for each topic, no offsets.
 class ExpiredGroups {
  public:
-  static constexpr size_t kMostGroups = 10'000;  ///< then the one unused for longest is forgotten
-  static constexpr size_t kMostTopics = 1'000;   ///< of one group: as many as a member may read
+  /// Of a group and a topic, in all; beyond, the groups unused for longest are forgotten.
+  static constexpr size_t kMostPairs = 20'000;
+  static constexpr size_t kMostTopics = 1'000;  ///< of one group: as many as a member may read
 
   /// Offsets in `partitions` expired, of a group last used at `used_ms`. What expired of it before
   /// is kept as far as there is room.
@@ -34,6 +35,7 @@ class ExpiredGroups {
   };
   std::map<std::string, Expired> groups_;
   std::set<std::pair<int64_t, std::string>> by_age_;
+  size_t pairs_ = 0;
 };
 
 }  // namespace strandlog::broker

@@ -146,9 +146,9 @@ TEST(ExpiredGroups, AtTheBoundTheOneUnusedForLongestIsForgotten) {
   expired.add("again", 1, {where(0)});
   expired.add("oldest", 2, {where(0)});
   expired.add("again", 3, {where(0)});
-  for (size_t i = 1; i < ExpiredGroups::kMostGroups; ++i)
+  for (size_t i = 1; i < ExpiredGroups::kMostPairs; ++i)
     expired.add(std::to_string(i), 4, {where(0)});
-  EXPECT_EQ(expired.rows().size(), ExpiredGroups::kMostGroups);
+  EXPECT_EQ(expired.rows().size(), ExpiredGroups::kMostPairs);
   EXPECT_TRUE(expired.of("oldest").empty());
   EXPECT_FALSE(expired.of("again").empty());
 }
