@@ -132,7 +132,8 @@ Result<void> Consumer::Impl::seek(const TopicPartition& where, Position position
   StartAt start{offsets->at(where), ++generation_};
   const bool is_paused = found->second.is_paused;
   const bool is_sought = position.kind == Position::Kind::kOffset;
-  found->second = {start.offset, start.generation, is_paused, is_sought};
+  if (is_sought && !found->second.is_gone) start.log = found->second.log;
+  found->second = {start.offset, start.generation, is_paused, is_sought, start.log};
   last_given_.erase(where);
   if (reader_ && reader_->run().where == where) release();
   drop_outdated();
@@ -246,6 +247,7 @@ void Consumer::Impl::take_troubles(Polled& out) {
     // Nobody was given what lies before an offset that is not there: it must not be committed.
     const bool is_outside = !trouble.is_end && trouble.error.code == Code::kOutOfRange;
     if (is_outside) assigned_[trouble.where].position = kUntilSought;
+    assigned_[trouble.where].is_gone |= !trouble.is_end && trouble.error.code == Code::kNotFound;
     tell_event({trouble.is_end ? Kind::kEnd : Kind::kError, trouble.where, trouble.offset,
                 trouble.offset, std::move(trouble.error)},
                out);

@@ -75,7 +75,9 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
   std::map<std::string, std::vector<TopicPartition>> leaders;
   for (auto& [where, partition] : partitions_) {
     if (partition.paused || now < partition.retry_at) continue;
-    if (auto replaced = why_replaced(where, partition)) {
+    // Reading on at the same offset of another log would skip its first records; at 0, none.
+    if (auto replaced = router_.why_replaced(where, partition.log);
+        replaced && partition.next > 0) {
       stop({where, {}, {}, partition.generation, partition.next}, partition, std::move(*replaced));
       continue;
     }
@@ -99,20 +101,6 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
     partition.refresh_at = now.plus_ms(partition.refresh_backoff.next_ms());
   }
   return leaders;
-}
-
-// Reading on at the same offset of another log would skip its first records. At 0 it skips none.
-std::optional<Error> ConsumerCore::why_replaced(const TopicPartition& where,
-                                                const Partition& partition) const {
-  if (partition.log.is_nil() || partition.next == 0) return std::nullopt;
-  const TopicRoute* route = router_.topic(where.topic);
-  const auto number = static_cast<size_t>(where.partition);
-  const bool is_there = route && number < route->partitions.size();
-  if (!is_there || route->partitions[number].group == partition.log) return std::nullopt;
-  return public_error(strandlog::Code::kOutOfRange,
-                      "the topic was deleted and created again; offset " +
-                          std::to_string(partition.next) +
-                          " belongs to the old one: choose where to begin in the new one");
 }
 
 std::string ConsumerCore::address_for(const TopicPartition& where) const {

@@ -92,7 +92,6 @@ class ConsumerCore {
   };
 
   void begin(const TopicPartition& where, const StartAt& start);
-  std::optional<Error> why_replaced(const TopicPartition& where, const Partition& partition) const;
   void tell_end(const Asked& asked, Partition& partition, const wire::FetchAnswer::Item& item);
   std::string address_for(const TopicPartition& where) const;
   void doubt_silent(Time now);

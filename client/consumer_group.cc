@@ -357,12 +357,9 @@ Result<void> Consumer::Impl::commit(const std::map<TopicPartition, int64_t>& off
     std::optional<Result<void>> result;
   };
   auto outcome = std::make_shared<Outcome>(runtime().turns());
-  runtime().post([this, offsets, outcome](Core&, Time now) {
-    if (!group_) return;
-    group_->commit(now, offsets, [outcome](Result<void> result) {
-      outcome->gate.with([&] { outcome->result.emplace(std::move(result)); });
-      outcome->gate.notify();
-    });
+  post_commit(offsets, [outcome](Result<void> result) {
+    outcome->gate.with([&] { outcome->result.emplace(std::move(result)); });
+    outcome->gate.notify();
   });
   runtime().watch(outcome->gate);
   outcome->gate.wait([&] { return outcome->result.has_value() || runtime().interrupted(); });
@@ -383,10 +380,25 @@ void Consumer::Impl::processed(const std::map<TopicPartition, int64_t>& offsets)
 
 void Consumer::Impl::commit_async(std::function<void(Result<void>)> done) {
   processed(positions());
-  runtime().post([this, offsets = positions(), done = std::move(done)](Core&, Time now) {
-    if (group_ && !offsets.empty()) return group_->commit(now, offsets, done);
-    if (!done) return;
-    done(group_ ? Result<void>() : no_group("commit_async()"));
+  post_commit(
+      positions(), done ? std::move(done) : [](const Result<void>&) {});
+}
+
+// A member commits to the topics that it was given. Others go by names, which may be those of new
+// topics by now.
+void Consumer::Impl::post_commit(const std::map<TopicPartition, int64_t>& offsets,
+                                 GroupCore::Committed done) {
+  std::map<TopicPartition, GroupId> logs;
+  for (const auto& [where, assigned] : assigned_) {
+    if (!is_subscribed_ && offsets.contains(where)) logs[where] = assigned.log;
+  }
+  runtime().post([this, offsets, logs, done = std::move(done)](Core& core, Time now) {
+    if (!group_) return done(no_group("a commit"));
+    if (offsets.empty()) return done({});
+    for (const auto& [where, log] : logs) {
+      if (auto replaced = core.router().why_replaced(where, log)) return done(*replaced);
+    }
+    group_->commit(now, offsets, done);
   });
 }
 

@@ -101,7 +101,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     bool is_paused = false;
     /// Nothing was given from there yet: it may lie outside the log.
     bool is_sought = false;
-    GroupId log = {};  ///< that gave what lies before the position; nil: none has
+    GroupId log = {};      ///< that gave what lies before the position; nil: none has
+    bool is_gone = false;  ///< poll() has told so: the next seek() means its successor
   };
 
   /// What the coordinator has of the group.
@@ -144,6 +145,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   bool is_added(const TopicPartition& where) const;
   void say_where_it_began(const std::map<TopicPartition, int64_t>& offsets);
   void begin(const std::map<TopicPartition, int64_t>& offsets);
+  void post_commit(const std::map<TopicPartition, int64_t>& offsets, GroupCore::Committed done);
   void commit_now_and_then();
   std::set<TopicPartition> now_read() const;
   void want_topics(const std::map<TopicPartition, Position>& positions);

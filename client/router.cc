@@ -331,4 +331,15 @@ Time Router::next_deadline() const {
   return next;
 }
 
+std::optional<Error> Router::why_replaced(const TopicPartition& where, const GroupId& log) const {
+  const TopicRoute* route = log.is_nil() ? nullptr : topic(where.topic);
+  const auto number = static_cast<size_t>(where.partition);
+  const bool is_there = route && number < route->partitions.size();
+  if (!is_there || route->partitions[number].group == log) return std::nullopt;
+  return public_error(
+      strandlog::Code::kNotFound,
+      "topic \"" + where.topic +
+          "\" was deleted and created again: offsets of the old one mean nothing in the new one");
+}
+
 }  // namespace strandlog::client

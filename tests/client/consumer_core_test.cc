@@ -398,7 +398,7 @@ TEST(ConsumerCore, DoesNotReadOnAtItsOffsetInATopicThatWasCreatedAgain) {
   consumer.fail(consumer.world.take(), {strandlog::Code::kNotFound, "gone", {}, {}});
   consumer.world.pass_ms(1000);
   ASSERT_EQ(consumer.troubles.size(), 1u);
-  EXPECT_EQ(consumer.troubles[0].error.code, Code::kOutOfRange);
+  EXPECT_EQ(consumer.troubles[0].error.code, Code::kNotFound);
   EXPECT_EQ(consumer.troubles[0].offset, 2);
 
   consumer.world.inbox.clear();
@@ -414,7 +414,7 @@ TEST(ConsumerCore, DoesNotResumeAtItsOffsetInATopicThatWasCreatedAgain) {
   consumer.world.pass_ms(1000);
   EXPECT_TRUE(consumer.world.inbox.empty());
   ASSERT_EQ(consumer.troubles.size(), 1u);
-  EXPECT_EQ(consumer.troubles[0].error.code, Code::kOutOfRange);
+  EXPECT_EQ(consumer.troubles[0].error.code, Code::kNotFound);
 }
 
 }  // namespace

@@ -555,5 +555,25 @@ TEST_F(ConsumerGroup, SaysNothingOfExpiredOffsetsWhereItHasCommittedSince) {
   EXPECT_EQ(read(*consumer, 1), Offsets{8});
 }
 
+TEST_F(ConsumerGroup, CommitsNoOffsetOfADeletedTopicToTheNextOfItsName) {
+  ConsumerConfig config;
+  config.group_id = "g";
+  config.fetch_max_wait = milliseconds(10);
+  auto consumer = client_.consumer(config);
+  ASSERT_TRUE(consumer->assign({{kFirst, Position::start()}}).ok());
+  ASSERT_EQ(read(*consumer, 10).size(), 10u);
+  ASSERT_TRUE(consumer->pause({kFirst}).ok());
+  broker_.recreations = 1;
+  ASSERT_TRUE(consumer->seek(kFirst, Position::at(7)).ok());
+  ASSERT_TRUE(consumer->resume({kFirst}).ok());
+  EXPECT_EQ(next_event(*consumer).error.code, Code::kNotFound);
+  EXPECT_EQ(code_of(consumer->commit()), Code::kNotFound);
+  EXPECT_EQ(committed(), -1);
+
+  ASSERT_TRUE(consumer->seek(kFirst, Position::at(2)).ok());
+  EXPECT_TRUE(consumer->commit().ok()) << "it was told, and means the new one";
+  EXPECT_EQ(committed(), 2);
+}
+
 }  // namespace
 }  // namespace strandlog::client

@@ -39,6 +39,7 @@ class TinyBroker {
   std::atomic<bool> mute{false};          ///< answers nothing
   std::atomic<bool> mute_produce{false};  ///< takes records and does not answer
   std::atomic<bool> has_no_topic{false};  ///< any more
+  std::atomic<uint8_t> recreations{0};    ///< "t" has other ids; nothing can be read there
   std::atomic<uint32_t> partitions{1};
   std::atomic<int> metadata_requests{0};
   std::atomic<uint64_t> start{0};          ///< of "t", partition 0: what is below has expired
@@ -108,18 +109,22 @@ class TinyBroker {
   wire::MetadataAnswer metadata(const std::vector<std::string>& names) {
     ++metadata_requests;
     wire::MetadataAnswer out;
+    const uint8_t again = recreations.load();
+    out.catalog_index = again;
     out.catalog_leader = BrokerId{1};
     out.brokers.push_back({{BrokerId{1}, {}, address, ""}, true});
     for (const std::string& name : names) {
       auto& topic = out.topics.emplace_back();
       topic.name = name;
       topic.id = kTopic;
+      GroupId group = kGroup;
+      if (name == "t") topic.id.bytes[1] = group.bytes[1] = again;
       if (has_no_topic.load() && name == "t") {
         topic.error = wire::WireError{strandlog::Code::kNotFound, "gone", {}, {}};
         continue;
       }
       for (uint32_t p = 0; p < partitions.load(); ++p) {
-        topic.partitions.push_back({p, kGroup, true, BrokerId{1}, Term{1}, {}});
+        topic.partitions.push_back({p, group, true, BrokerId{1}, Term{1}, {}});
       }
     }
     return out;
@@ -154,7 +159,7 @@ class TinyBroker {
     for (const auto& asked : request.items) {
       auto& item = out.items.emplace_back();
       item.where = asked.where;
-      if (has_no_topic.load()) {
+      if (has_no_topic.load() || recreations.load() > 0) {
         item.error = wire::WireError{strandlog::Code::kNotFound, "gone", {}, {}};
         continue;
       }

@@ -123,10 +123,11 @@ class STRANDLOG_API Consumer {
 
   /// Replaces the assignment; reading begins at the given positions. kNotFound for a topic or
   /// partition that does not exist. An offset outside a log is not looked for here: poll() reports
-  /// it, once. Above the end, or of a topic that was deleted and created again while it was read:
-  /// an error of kOutOfRange. Below the start, there or later on the way: a gap of kExpired up to
-  /// the start, and reading goes on behind it. Likewise, of kLost, where a partition went on after
-  /// a majority of its disks was gone for good. Not after subscribe(), nor the other way round.
+  /// it, once. Above the end: an error of kOutOfRange. Below the start, there or later on the way:
+  /// a gap of kExpired up to the start, and reading goes on behind it. Likewise, of kLost, where a
+  /// partition went on after a majority of its disks was gone for good. A topic that is deleted is
+  /// an error of kNotFound, also when another has its name by now: seek() begins that one. Not
+  /// after subscribe(), nor the other way round.
   Result<void> assign(const std::map<TopicPartition, Position>& positions);
   /// Joins the group of group.id, which shares the partitions of these topics evenly among its
   /// members, and takes them back one by one as others come and go. What begins with ^ is a POSIX
