@@ -57,15 +57,21 @@ Accumulator::Partition* Accumulator::choose(Topic& topic, const Record& record, 
                          std::to_string(count - 1) + ", not " + std::to_string(*record.partition));
     return nullptr;
   }
-  if (record.key) {
-    auto hash = static_cast<uint32_t>(murmur2(record.key->data(), record.key->size()));
-    return topic.partitions[(hash & 0x7fffffff) % count];
+  auto hash = static_cast<uint32_t>(murmur2(record.key->data(), record.key->size()));
+  return topic.partitions[(hash & 0x7fffffff) % count];
+}
+
+// The next partition after a batch's worth of bytes (KIP-794), not after each small batch that left
+// early: those would keep all leaders flushing at once (ADR 34). A trickle moves on with time.
+Accumulator::Partition* Accumulator::stick(Topic& topic, Time now, size_t bytes) const {
+  constexpr int64_t kStickyMs = 100;
+  const bool has_had_enough =
+      topic.sticky_bytes + bytes > batch_limit() || now >= topic.sticky_since.plus_ms(kStickyMs);
+  if (topic.sticky_bytes > 0 && has_had_enough && !topic.partitions[topic.sticky]->open) {
+    topic.sticky = (topic.sticky + 1) % static_cast<uint32_t>(topic.partitions.size());
+    topic.sticky_bytes = 0;
   }
-  // The next partition, whenever the batch of the last one was closed or taken.
-  if (topic.sticky_used && !topic.partitions[topic.sticky]->open) {
-    topic.sticky = (topic.sticky + 1) % count;
-  }
-  topic.sticky_used = true;
+  if (topic.sticky_bytes == 0) topic.sticky_since = now;
   return topic.partitions[topic.sticky];
 }
 
@@ -84,7 +90,9 @@ Accumulator::Verdict Accumulator::append(Time now, int64_t wall_ms, const Record
                               : "buffer.memory = " + std::to_string(config_.buffer_memory)));
     return Verdict::kRefused;
   }
-  Partition* partition = choose(topic->second, record, refusal);
+  const bool is_sticky = !record.partition && !record.key;
+  Partition* partition =
+      is_sticky ? stick(topic->second, now, alone) : choose(topic->second, record, refusal);
   if (partition == nullptr) {
     return *record.partition < 0 ? Verdict::kRefused : Verdict::kUnknownPartition;
   }
@@ -92,9 +100,10 @@ Accumulator::Verdict Accumulator::append(Time now, int64_t wall_ms, const Record
   while (partition->open && partition->open->builder.estimated_bytes_with(view) > batch_limit()) {
     close_batch(*partition);
     closed = true;
-    if (!record.partition && !record.key) partition = choose(topic->second, record, refusal);
+    if (is_sticky) partition = stick(topic->second, now, alone);
   }
   Verdict verdict = add(now, *partition, record, view, done, refusal);
+  if (is_sticky && verdict != Verdict::kFull) topic->second.sticky_bytes += alone;
   return closed && verdict == Verdict::kGathered ? Verdict::kOpenedOrClosed : verdict;
 }
 

@@ -100,11 +100,13 @@ class Accumulator : public BatchSource {
   };
   struct Topic {
     std::vector<Partition*> partitions;
-    uint32_t sticky = 0;
-    bool sticky_used = false;
+    uint32_t sticky = 0;      ///< the partition of records without a key
+    size_t sticky_bytes = 0;  ///< of those that went there, each as a batch of its own
+    Time sticky_since;
   };
 
   Partition* choose(Topic& topic, const Record& record, Error& refusal);
+  Partition* stick(Topic& topic, Time now, size_t bytes) const;
   Verdict add(Time now, Partition& partition, const Record& record, const RecordView& view,
               Callback& done, Error& refusal);
   void open_batch(Time now, Partition& partition);

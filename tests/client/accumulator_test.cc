@@ -17,7 +17,7 @@ class AccumulatorTester {
   Verdict add(Record record) {
     record.topic = record.topic.empty() ? "t" : record.topic;
     Callback none;
-    return accumulator.append(Time{1}, 1, record, none, refusal);
+    return accumulator.append(now, 1, record, none, refusal);
   }
   Verdict add(const std::string& value) {
     Record record;
@@ -38,6 +38,7 @@ class AccumulatorTester {
 
   Accumulator accumulator;
   Error refusal;
+  Time now{1};
 };
 
 TEST(Accumulator, TakesTheNamedPartition) {
@@ -85,6 +86,25 @@ TEST(Accumulator, ChangesThePartitionWithEachBatchWithoutAKey) {
     partitions.push_back(batch.where.partition);
   }
   EXPECT_EQ(partitions, (std::vector<int32_t>{0, 1, 2, 0}));
+}
+
+/// Of records without a key, each of which leaves at once.
+std::vector<int32_t> partitions_taken(size_t bytes, int64_t every_ms) {
+  AccumulatorTester tester;
+  std::vector<int32_t> partitions;
+  for (int i = 0; i < 7; ++i, tester.now = tester.now.plus_ms(every_ms)) {
+    tester.add(std::string(bytes, 'x'));
+    partitions.push_back(tester.take(true).at(0).where.partition);
+  }
+  return partitions;
+}
+
+TEST(Accumulator, KeepsThePartitionOfSmallBatchesUntilTheyComeToAFullOne) {
+  EXPECT_EQ(partitions_taken(40'000, 1), (std::vector<int32_t>{0, 0, 0, 1, 1, 1, 2}));
+}
+
+TEST(Accumulator, SpreadsATrickleOverAllPartitions) {
+  EXPECT_EQ(partitions_taken(10, 50), (std::vector<int32_t>{0, 0, 1, 1, 2, 2, 0}));
 }
 
 TEST(Accumulator, AsksForAnUnknownTopic) {
