@@ -214,7 +214,8 @@ class Target {
   std::optional<client::Producer> producer_;
 };
 
-/// Partitions merged by the time of their records, as far as those are in order.
+/// Partitions merged by the time of their records, as far as those are in order; or, by --order
+/// partition, one after the other.
 class Merge {
  public:
   Merge(Invocation& invocation, Target& target, Bookmark& bookmark, Misses& misses, Pace pace)
@@ -271,7 +272,8 @@ class Merge {
   }
   Result<void> queue(std::unique_ptr<Cursor> cursor) {
     ASSIGN(const ConsumedRecord* record, cursor->head(misses_));
-    if (record != nullptr) next_.emplace(record->timestamp_ms, std::move(cursor));
+    if (record == nullptr) return {};
+    next_.emplace(by_time_ ? record->timestamp_ms : record->where.partition, std::move(cursor));
     return {};
   }
 
@@ -280,8 +282,9 @@ class Merge {
   Bookmark& bookmark_;
   Misses& misses_;
   Pace pace_;
+  const bool by_time_ = invocation_.values.text("order") == "time";
   std::vector<std::unique_ptr<Cursor>> begun_;            ///< their first records are on their way
-  std::multimap<int64_t, std::unique_ptr<Cursor>> next_;  ///< by the time of their next record
+  std::multimap<int64_t, std::unique_ptr<Cursor>> next_;  ///< in the order of their turns
 };
 
 /// What --from says is for partitions that the name does not know yet.
@@ -304,6 +307,9 @@ Result<Exit> replay(Invocation& invocation) {
   ASSIGN(const auto begin, parse_position(values.text("from"), now_ms));
   ASSIGN(const auto end, parse_position(values.text("to"), now_ms));
   ASSIGN(const auto pace, Pace::of(values.text("speed")));
+  if (values.text("order") != "time" && values.text("speed") != "max") {
+    return Error{Code::kInvalidArgument, "--speed needs --order time: partitions share their time"};
+  }
   ASSIGN(auto view, RecordView::of(invocation));
   ASSIGN(auto client, invocation.connect());
   const OnInterrupt on_interrupt([&client] { client.interrupt(); });
@@ -366,6 +372,11 @@ std::vector<Command> replay_commands() {
        .help =
            "write them there with their keys, headers and timestamps; to partitions of the same "
            "number where it has as many, else by key"},
+      {.name = "order",
+       .type = OptionType::kChoice,
+       .fallback = "time",
+       .choices = {"time", "partition"},
+       .help = "merged by their timestamps, or one partition after the other"},
       {.name = "speed",
        .fallback = "max",
        .help = "let their time pass so fast: 1x as it was, 10x, 0.5x, or max: do not wait"},

@@ -28,6 +28,8 @@ def a_range_is_replayed():
     same(run("replay", t, "-f", "%h\\n").lines(), [b"n=%d" % i for i in range(6)])
     same(run("replay", t, "--from", "+1", "--key", "k4").lines(), [b"4"])
     same(run("replay", t, "--speed", "100x", "--to", "1").lines(), [b"0", b"1", b"2"])
+    same(run("replay", t, "--order", "partition").lines(), b"0 3 1 4 2 5".split())
+    run("replay", t, "--order", "partition", "--speed", "2x", code=2)
     run("replay", t, "--speed", "fast", code=2)
     run("replay", t, "--from", "3", code=3)
     for i in range(3):  # by a name it goes on where it was
