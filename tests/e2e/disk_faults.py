@@ -10,6 +10,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 
 import cluster as c
 import damage
@@ -155,6 +156,10 @@ def stuck_disk_costs_leaderships_alone():
             if led:
                 c.wait_for("another leads", lambda: k.leader(load.TOPIC) not in (None, stuck))
             records.flows("records are acknowledged without it")
+            until = time.monotonic() + (c.SECONDS if c.SECONDS > 30 else 0)  # a minute in `accept`
+            c.wait_for("it stayed stuck", lambda: time.monotonic() >= until, quietly=True)
+            records.flows("records are still acknowledged")
+            k.tells(stuck, "disk-stalled")
             c.require(led or k.leader(load.TOPIC) == leader, "a follower's disk cost a leadership")
             faults.release(k.path("fault"))
             c.wait_for("it is in sync again", lambda: k.in_sync(load.TOPIC, stuck))
@@ -217,14 +222,16 @@ def damage_is_found_and_never_served():
             reader = subprocess.Popen([k.tool, "-s", k.servers, "consume", "t", "-p", "0", "--from",
                                        "start", "--to", "end"], env=k.env, stdout=lines)
 
-        for broker in (1, 3):
-            c.wait_for(f"broker {broker} mended some where it was",
-                       lambda: k.counters(broker).get("mends_total", 0) > 0)
-        # Files that are gone or another's cannot be: their replicas are made anew.
-        c.wait_for("broker 2 has other replicas",
-                   lambda: all(k.uids("t").get((2, p)) not in (None, before[2, p])
-                               for p in (0, 1, 2)))
-        c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0)
+        k.on_cluster("topic", "create", "calm", "-r", "3")
+        with flow.Flow(k, "calm"):
+            for broker in (1, 3):
+                c.wait_for(f"broker {broker} mended some where it was",
+                           lambda: k.counters(broker).get("mends_total", 0) > 0)
+            # Files that are gone or another's cannot be: their replicas are made anew.
+            c.wait_for("broker 2 has other replicas",
+                       lambda: all(k.uids("t").get((2, p)) not in (None, before[2, p])
+                                   for p in (0, 1, 2)))
+            c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0)
         c.require(reader.wait(c.DEADLINE) == 0, f"consume: exit {reader.returncode}")
         c.check_same_lines(k, source, "t", 3, sent["possible_duplicates"])
         c.require(filecmp.cmp(early, k.consume("t", 0), shallow=False), "something else was read")
@@ -273,6 +280,12 @@ def hurt_one(k, name, what):
     return f"{os.path.relpath(path, k.data(2))}, {what}"
 
 
+def replicas_of(k, topics):
+    """All, as (broker, uid)."""
+    return {(broker, uid) for topic in topics for (broker, _), uid in
+            c.wait_for("replicas", lambda: k.uids(topic), quietly=True).items()}
+
+
 def each_file_of_a_broker_is_hurt_in_its_turn():
     """The others notice nothing, and it is whole again: one harm a file, in `accept` all of them."""
     with c.Cluster(settings={**SMALL, "scrub.interval": "1s"}) as k:
@@ -284,16 +297,24 @@ def each_file_of_a_broker_is_hurt_in_its_turn():
         files = files_of_each_kind(k.data(2), ("*", "journal/*", "state/*", "partitions/*/*"))
         names = [os.path.relpath(path, k.data(2)) for path in files]
 
+        may_go = set()
         with flow.Flow(k, "calm") as stream:
             for turn in range(len(names) * (len(HARMS) if c.SECONDS > 30 else 1)):
                 what = list(HARMS)[(turn + turn // len(names)) % len(HARMS)]
+                before = replicas_of(k, ("t", "calm"))
                 k.dev("kill", 2)
                 hurt = hurt_one(k, names[turn % len(names)], what)
+                if hurt.startswith("partitions/"):  # it may be found in a later turn
+                    may_go.add(int(hurt.split("/")[1]))
+                elif hurt.startswith("journal/"):  # all replicas of its broker share it
+                    may_go.update(uid for broker, uid in before if broker == 2)
                 shutil.rmtree(os.path.join(k.data(2), "lost"))  # of what is set aside, three are kept
                 k.dev("start", 2)
                 c.wait_for(f"healthy after {hurt}",
                            lambda: k.on_cluster("health", code=None).returncode == 0)
                 stream.flows(quietly=True)
+                gone = {uid for _, uid in before - replicas_of(k, ("t", "calm"))}
+                c.require(gone <= may_go, f"{hurt} cost replicas {gone - may_go}")
             c.wait_for("no damage is left", lambda: is_sound(k, 2))
         c.check_same_lines(k, source, "t", 1, sent["possible_duplicates"])
 

@@ -197,7 +197,7 @@ def another_member_joins_a_hundred_partitions():
         c.require(not before[0] and len(moved) >= 10, f"{len(moved)} partitions changed hands")
         c.report("longest time without a record of a partition, before", max(before[1]), "s")
         c.report(f"of {len(moved)} partitions that moved", max(moved), "s", 1)
-        c.report("of the others meanwhile", max(others), "s", 1)
+        c.report("of the others meanwhile", max(others), "s", 2 * max(before[1]))
 
 
 if __name__ == "__main__":

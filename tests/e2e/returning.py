@@ -166,6 +166,7 @@ def another_clusters_disk_changes_nothing():
             stream.flows()
             c.require(k.run("-s", k.server(2), "topic", "list", "-o", "names").stdout == b"t\n",
                       "it brought a topic with it")
+            k.tells(1, "peer-refused")
             k.dev("kill", 1)
             shutil.rmtree(k.data(1))
             os.rename(k.path("own"), k.data(1))

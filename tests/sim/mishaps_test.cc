@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/log_trim.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {
@@ -139,6 +140,58 @@ Violations the_power_goes(const std::vector<size_t>& brokers) {
 TEST(Mishaps, WhatIsAcknowledgedSurvivesALossOfPower) {
   tell([] { return the_power_goes({2}); });
   tell([] { return the_power_goes({1, 2, 3}); });
+}
+
+// D3. The majority that is left is one who slept through it and one whose power went.
+Violations a_sleeper_and_a_power_cut_are_the_majority() {
+  Story story;
+  story.send(0, 5);
+  const size_t leader = story.leader(0);
+  const auto [sleeper, other] = story.followers(0);
+  SimCluster& cluster = story.cluster;
+  cluster.broker(sleeper).pause();
+  cluster.network().cut(cluster.broker(leader).host(), cluster.broker(sleeper).host());
+  story.send(0, 20);
+  cluster.broker(other).lose_power({true, true});
+  cluster.broker(leader).pause();
+  cluster.broker(sleeper).resume();
+  story.start(other);
+  story.send(0, 5);
+  story.read();
+  return story.end();
+}
+
+TEST(Mishaps, WhoSleptAndWhoLostPowerForgetNothingTogether) {
+  tell(a_sleeper_and_a_power_cut_are_the_majority);
+}
+
+// A log's start is its snapshot (ADR 15). The power goes so long after a follower was given one.
+Violations the_power_goes_behind_a_snapshot(int64_t us) {
+  Story story;
+  const size_t late = story.followers(0).first;
+  story.kill(late);
+  story.send(0, 100);
+  story.expect(client::trim_logs(story.cluster.port(), {{{"t", 0}, 60}}, false, 30'000).ok(),
+               "the trim was not taken");
+  story.start(late);
+  const Uid uid = story.uid(late, 0);
+  Schedule& schedule = story.cluster.schedule();
+  const auto has_it = [&] { return story.replica(late, 0).start.index > Index{}; };
+  for (int i = 0; i < 200'000 && !has_it(); ++i) schedule.run_until(Time{schedule.now().us + 50});
+  story.expect(has_it(), "it is given no snapshot");
+  schedule.run_until(Time{schedule.now().us + us});
+  story.cluster.broker(late).lose_power({true, true});
+  story.start(late);
+  story.expect_soon([&] { return story.replica(late, 0).next_offset == Offset{100}; }, "it lags");
+  story.expect(story.uid(late, 0) == uid, "it cost its replica");
+  return story.end();
+}
+
+TEST(Mishaps, AFollowerMayLosePowerWhileItTakesASnapshot) {
+  for (int64_t us = 0; us < 20'000; us += 100 + us / 2) {
+    SCOPED_TRACE("after " + std::to_string(us) + " us");
+    tell([us] { return the_power_goes_behind_a_snapshot(us); });
+  }
 }
 
 }  // namespace

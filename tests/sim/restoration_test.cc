@@ -193,6 +193,26 @@ TEST(Restoration, BrokersOnNewDisksFindEachOtherWithoutTheirTables) {
   tell(all_are_killed_and_lose_their_tables);
 }
 
+Violations a_leader_loses_its_tables() {
+  Story story;
+  story.send(0, 20);
+  const size_t leader = story.leader(0);
+  SimBroker& broker = story.cluster.broker(leader);
+  const std::set<Uid> uids = uids_of(broker);
+  story.begin_send(0, 10);
+  SimBroker::Directory directory = broker.backup();
+  directory.state = {};
+  broker.restore(std::move(directory));
+  story.start(leader);
+  story.send(0, 10);
+  story.wait_ms(10'000);
+  story.expect(is_whole(story, leader) && uids_of(broker) == uids, "it has other replicas");
+  story.read();
+  return story.end();
+}
+
+TEST(Restoration, LostTablesCostNeitherARecordNorAUid) { tell(a_leader_loses_its_tables); }
+
 Violations a_newcomer_is_killed_half_way(int64_t ms) {
   Story story;
   story.send(0, 20);
