@@ -162,6 +162,10 @@ Violations what_the_leader_alone_has() {
   for (size_t follower : {one, other}) story.start(follower);
   story.expect(story.leader_now(0) == leader, "it does not lead any more");
   story.send(0, 10);
+  story.wait_ms(10'000);
+  story.expect(story.events(leader, "entries-damaged") > 0, "it found no damage");
+  story.expect(story.events(leader, "move-done") == 0,
+               "damage that was truncated cost its replica");
   return story.end();
 }
 
