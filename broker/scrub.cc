@@ -7,7 +7,7 @@ namespace strandlog::broker {
 namespace {
 constexpr int64_t kScrubLookMs = 1000;
 constexpr int64_t kScrubReadBytes = 1 << 20;
-constexpr int64_t kScrubbedBytes = 16 << 20;  // in one look: a tenth of a slow disk
+constexpr int64_t kScrubbedBytes = 16 << 20;  // in one look
 constexpr int kMostPassed = 100;              // replicas with nothing to read, in one look
 }  // namespace
 
@@ -20,6 +20,8 @@ void Scrub::tick() {
   int64_t looks = std::max(context_.config.scrub_interval_ms / kScrubLookMs, int64_t{1});
   share_ = std::min(static_cast<int64_t>(bytes) / looks + 1, kScrubbedBytes);
   due_bytes_ = std::min(due_bytes_ + share_, share_);  // what was missed is not made up for at once
+  floor_bytes_ = due_bytes_ - kScrubReadBytes;
+  rests_at_ = context_.now.plus_ms(kScrubLookMs / 10);
   read_on();
 }
 
@@ -31,9 +33,15 @@ Uid Scrub::first_replica() const {
   return std::next(replicas.begin(), static_cast<ptrdiff_t>(place % replicas.size()))->first;
 }
 
+// One read at a time for a tenth of the time is a tenth of any disk at most.
+bool Scrub::may_read() const {
+  const bool has_time = context_.now < rests_at_ || due_bytes_ > floor_bytes_;
+  return !is_reading_ && due_bytes_ > 0 && has_time;
+}
+
 // Whatever was looked at is paid for, also in memory.
 void Scrub::read_on() {
-  for (int passed = 0; passed < kMostPassed && !is_reading_ && due_bytes_ > 0; ++passed) {
+  for (int passed = 0; passed < kMostPassed && may_read(); ++passed) {
     const auto& replicas = context_.store.replicas();
     auto found = replicas.find(uid_);
     if (found == replicas.end() || !is_left(found->second)) {

@@ -6,7 +6,8 @@
 
 namespace strandlog::broker {
 
-/// Goes once through all logs in `scrub.interval`, a mebibyte at a time, on the readers' lane. What
+/// Goes once through all logs in `scrub.interval`, a mebibyte at a time, on the readers' lane, and
+/// beyond a second's first mebibyte only in its first tenth. What
 /// it finds is the store's to tell (store::EntriesDamaged). Used by the shard's thread.
 class Scrub {
  public:
@@ -17,6 +18,7 @@ class Scrub {
 
  private:
   Uid first_replica() const;
+  bool may_read() const;
   void read_on();
   bool is_left(const store::ReplicaState& state);
   void go_on_behind(Index damaged_end);
@@ -24,10 +26,12 @@ class Scrub {
 
   Context& context_;
   Time next_look_;
-  int64_t share_ = 0;      ///< bytes to read in one look
-  int64_t due_bytes_ = 0;  ///< to read by now; below 0 after a long read
-  Uid uid_;                ///< whose log is read now …
-  Index next_{1};          ///< … and from where on
+  int64_t share_ = 0;        ///< bytes to read in one look
+  int64_t due_bytes_ = 0;    ///< to read by now; below 0 after a long read
+  int64_t floor_bytes_ = 0;  ///< until no more than these are due, it reads however long that takes
+  Time rests_at_;            ///< else until then
+  Uid uid_;                  ///< whose log is read now …
+  Index next_{1};            ///< … and from where on
   bool is_reading_ = false;
 };
 

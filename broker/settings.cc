@@ -163,8 +163,8 @@ OptionTable daemon_options() {
        .fallback = "7d",
        .min = 0,
        .max = 365 * 24 * int64_t{3'600'000},
-       .help = "all segments are read once in this time, to find damage, at 16 MiB a second at "
-               "most; 0: never"},
+       .help = "all segments are read once in this time, to find damage, with 16 MiB a second and "
+               "a tenth of the disk's time at most; 0: never"},
       {.name = "log.level",
        .type = OptionType::kChoice,
        .fallback = "info",

@@ -33,6 +33,7 @@ strandlog_test(broker_test
     replicas_test.cc
     restore_pace_test.cc
     retention_test.cc
+    scrub_test.cc
     topic_changes_test.cc
     topic_settings_test.cc
     trim_request_test.cc

@@ -1,0 +1,59 @@
+// Scrub: how much of the disk it takes.
+#include "broker/scrub.h"
+
+#include <gtest/gtest.h>
+
+#include "base/record_batch.h"
+#include "tests/broker/broker_one.h"
+
+namespace strandlog::broker {
+namespace {
+
+/// Forty segments of 256 KiB, all of which are due each second.
+class ScrubTest : public BrokerOne {
+ protected:
+  ScrubTest() : BrokerOne(small_segments()) {
+    config_.scrub_interval_ms = 1000;
+    elect();
+    BatchBuilder builder;
+    CHECK(builder.add({.value = view_of(std::string(256u << 10, 'x'))}).ok());
+    for (int i = 0; i < 40; ++i) {
+      CHECK(
+          replicas_.propose(replica(), EntryKind::kData, 1, *builder.build(Codec::kNone), 0).ok());
+      follow();
+      for (int polls = 0; polls < 10; ++polls) poll();
+    }
+    reads_.clear();
+  }
+  int reads_in_a_second(int64_t ms_each) {
+    context_.now = context_.now.plus_ms(1000);
+    scrub_.tick();
+    int reads = 0;
+    for (int polls = 0; polls < 1000; ++polls) {
+      poll();
+      for (const auto& done : std::exchange(reads_, {})) {
+        ++reads;
+        context_.now = context_.now.plus_ms(ms_each);
+        scrub_.on_read(done);
+      }
+    }
+    return reads;
+  }
+
+  Scrub scrub_{context_};
+};
+
+TEST_F(ScrubTest, ReadsAllThatIsDueFromAFastDisk) { EXPECT_GE(reads_in_a_second(1), 40); }
+
+TEST_F(ScrubTest, KeepsASlowDiskBusyForATenthOfEachSecond) {
+  EXPECT_EQ(reads_in_a_second(10), 10);
+  EXPECT_EQ(reads_in_a_second(20), 5);
+}
+
+TEST_F(ScrubTest, ReadsAMebibyteHoweverBusyTheDiskIs) {
+  reads_in_a_second(10);
+  EXPECT_EQ(reads_in_a_second(200), 4);
+}
+
+}  // namespace
+}  // namespace strandlog::broker
