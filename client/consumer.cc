@@ -9,6 +9,8 @@
 namespace strandlog::client {
 namespace {
 
+constexpr int64_t kFreshRouteMs = 1'000;
+
 Error not_assigned(const TopicPartition& where) {
   return public_error(strandlog::Code::kInvalidArgument,
                       where.topic + "/" + std::to_string(where.partition) + " is not assigned");
@@ -28,13 +30,14 @@ Error Consumer::Impl::two_threads() {
                       "alone comes from others");
 }
 
-// What is not known, all at once: one lookup after the other would have a request each.
+// What is not known, or old, all at once: one lookup after the other would have a request each.
 void Consumer::Impl::want_topics(const std::map<TopicPartition, Position>& positions) {
   std::set<std::string> names;
   for (const auto& [where, position] : positions) names.insert(where.topic);
   runtime().post([names = std::move(names)](Core& core, Time) {
     for (const std::string& name : names) {
       if (core.router().topic(name) == nullptr) core.router().want(name);
+      core.router().want_if_older(name, kFreshRouteMs);
     }
   });
 }
@@ -102,16 +105,39 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
   return offsets;
 }
 
+// An offset in a partition that is being read is of that log, until poll() has told of its end.
+// Other positions are of the log that has the name now.
+Result<std::map<TopicPartition, GroupId>> Consumer::Impl::logs_of(
+    const std::map<TopicPartition, Position>& positions) {
+  const Time since = runtime().now().plus_ms(-kFreshRouteMs);
+  std::map<TopicPartition, GroupId> logs;
+  want_topics(positions);
+  for (const auto& [where, position] : positions) {
+    const auto read = assigned_.find(where);
+    const bool is_read = read != assigned_.end() && !read->second.is_gone;
+    if (is_read && position.kind == Position::Kind::kOffset) {
+      logs[where] = read->second.log;
+    } else if (where.partition >= 0) {  // resolve() refuses the others
+      auto route = runtime().lookup(where, client_->config.request_timeout.count(), since);
+      if (!route.ok()) return route.error();
+      logs[where] = route->partitions[static_cast<size_t>(where.partition)].group;
+    }
+  }
+  return logs;
+}
+
 Result<void> Consumer::Impl::assign(const std::map<TopicPartition, Position>& positions) {
   if (is_subscribed_) return either_or();
+  auto logs = logs_of(positions);
+  if (!logs.ok()) return logs.error();
   auto offsets = resolve(positions);
   if (!offsets.ok()) return offsets.error();
   ++generation_;
   assigned_.clear();
   std::map<TopicPartition, StartAt> starts;
   for (const auto& [where, offset] : *offsets) {
-    assigned_[where] = {offset, generation_};
-    starts[where] = {offset, generation_};
+    assigned_[where] = {.position = offset, .generation = generation_, .log = logs->at(where)};
+    starts[where] = {offset, generation_, logs->at(where)};
   }
   reader_.reset();
   gate_.with([this] {
@@ -127,12 +153,13 @@ Result<void> Consumer::Impl::assign(const std::map<TopicPartition, Position>& po
 Result<void> Consumer::Impl::seek(const TopicPartition& where, Position position) {
   auto found = assigned_.find(where);
   if (found == assigned_.end()) return not_assigned(where);
+  auto logs = logs_of({{where, position}});
+  if (!logs.ok()) return logs.error();
   auto offsets = resolve({{where, position}});
   if (!offsets.ok()) return offsets.error();
-  StartAt start{offsets->at(where), ++generation_};
+  StartAt start{offsets->at(where), ++generation_, logs->at(where)};
   const bool is_paused = found->second.is_paused;
   const bool is_sought = position.kind == Position::Kind::kOffset;
-  if (is_sought && !found->second.is_gone) start.log = found->second.log;
   found->second = {start.offset, start.generation, is_paused, is_sought, start.log};
   last_given_.erase(where);
   if (reader_ && reader_->run().where == where) release();

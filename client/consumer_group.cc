@@ -390,7 +390,8 @@ void Consumer::Impl::post_commit(const std::map<TopicPartition, int64_t>& offset
                                  GroupCore::Committed done) {
   std::map<TopicPartition, GroupId> logs;
   for (const auto& [where, assigned] : assigned_) {
-    if (!is_subscribed_ && offsets.contains(where)) logs[where] = assigned.log;
+    if (!is_subscribed_ && offsets.contains(where) && offsets.at(where) > 0)
+      logs[where] = assigned.log;
   }
   runtime().post([this, offsets, logs, done = std::move(done)](Core& core, Time now) {
     if (!group_) return done(no_group("a commit"));

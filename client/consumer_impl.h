@@ -101,7 +101,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     bool is_paused = false;
     /// Nothing was given from there yet: it may lie outside the log.
     bool is_sought = false;
-    GroupId log = {};      ///< that gave what lies before the position; nil: none has
+    GroupId log = {};      ///< that the position is of; nil: of a member, before its first record
     bool is_gone = false;  ///< poll() has told so: the next seek() means its successor
   };
 
@@ -149,6 +149,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   void commit_now_and_then();
   std::set<TopicPartition> now_read() const;
   void want_topics(const std::map<TopicPartition, Position>& positions);
+  Result<std::map<TopicPartition, GroupId>> logs_of(
+      const std::map<TopicPartition, Position>& positions);
   Result<void> check_exists(const TopicPartition& where);
   bool next_run();
   void take_troubles(Polled& out);

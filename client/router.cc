@@ -199,9 +199,10 @@ void Router::absorb_topic(const wire::MetadataAnswer::Topic& topic, uint64_t cat
 }
 
 uint64_t Router::lookup(Time now, const std::string& name, size_t partitions, Time deadline,
-                        LookupHandler handler) {
+                        LookupHandler handler, Time since) {
   uint64_t id = next_lookup_++;
   const TopicRoute* route = topic(name);
+  if (route != nullptr && told_.at(name).told_at < since) route = nullptr;
   if (route != nullptr && route->partitions.size() >= partitions) {
     handler(*route);
     return id;
@@ -209,7 +210,7 @@ uint64_t Router::lookup(Time now, const std::string& name, size_t partitions, Ti
   if (auto told = told_.find(name); told != told_.end()) told->second.missing = false;
   if (route != nullptr) miss(name, partitions);
   want(name);
-  lookups_[id] = {name, partitions, now, deadline, std::move(handler)};
+  lookups_[id] = {name, partitions, now, deadline, std::move(handler), since};
   return id;
 }
 
@@ -280,7 +281,7 @@ void Router::turn_from(const wire::MetadataAnswer& answer) {
 
 std::optional<Result<TopicRoute>> Router::outcome(Time now, const Lookup& lookup) const {
   const TopicRoute* route = topic(lookup.topic);
-  if (route != nullptr) {
+  if (route != nullptr && told_.at(lookup.topic).told_at >= lookup.since) {
     const Told& told = told_.at(lookup.topic);
     const bool is_sure = told.asked_at >= lookup.started && told.looked_for >= lookup.partitions;
     if (is_sure || route->partitions.size() >= lookup.partitions) return Result<TopicRoute>(*route);

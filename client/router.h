@@ -61,9 +61,10 @@ class Router {
   void learn(const std::string& topic, uint32_t partition, const wire::WireError& error);
   /// What is known, if the topic has so many partitions there; else what metadata says that is
   /// asked for from now on, which may be fewer. kNotFound, kUnreachable, kTimeout or what the
-  /// brokers answered last. The handler may run inside this call.
+  /// brokers answered last. The handler may run inside this call. What was told before `since`
+  /// does not count as known.
   uint64_t lookup(Time now, const std::string& topic, size_t partitions, Time deadline,
-                  LookupHandler handler);
+                  LookupHandler handler, Time since = {});
   void cancel(uint64_t lookup) { lookups_.erase(lookup); }
   void turn(Time now);
   Time next_deadline() const;
@@ -95,6 +96,7 @@ class Router {
     Time started;
     Time deadline;
     LookupHandler handler;
+    Time since;
   };
 
   const Told* find(const std::string& name) const;

@@ -560,8 +560,7 @@ TEST_F(ConsumerGroup, CommitsNoOffsetOfADeletedTopicToTheNextOfItsName) {
   config.group_id = "g";
   config.fetch_max_wait = milliseconds(10);
   auto consumer = client_.consumer(config);
-  ASSERT_TRUE(consumer->assign({{kFirst, Position::start()}}).ok());
-  ASSERT_EQ(read(*consumer, 10).size(), 10u);
+  ASSERT_TRUE(consumer->assign({{kFirst, Position::end()}}).ok());  // no record tells whose that is
   ASSERT_TRUE(consumer->pause({kFirst}).ok());
   broker_.recreations = 1;
   ASSERT_TRUE(consumer->seek(kFirst, Position::at(7)).ok());

@@ -488,5 +488,21 @@ TEST(Router, AsksAnotherBrokerWhenOneIsSilent) {
   EXPECT_EQ(out, "found");
 }
 
+TEST(Router, AsksAgainForWhoWantsSomethingNewerThanItKnows) {
+  FakeWorld world;
+  const auto id_since = [&](Time since) {
+    TopicId id;
+    const auto take = [&](Result<TopicRoute> route) { id = route.value().id; };
+    world.core.router().lookup(world.now, "t", 1, world.now.plus_ms(1000), take, since);
+    world.pass_ms(2000);
+    return id;
+  };
+  EXPECT_EQ(id_since({}), kTopic);
+  world.metadata.topics[0].id = uuid_of<TopicId>(8);
+  ++world.metadata.catalog_index;
+  EXPECT_EQ(id_since({}), kTopic);
+  EXPECT_EQ(id_since(world.now), uuid_of<TopicId>(8));
+}
+
 }  // namespace
 }  // namespace strandlog::client
