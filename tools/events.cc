@@ -29,7 +29,10 @@ class EventReader {
     std::vector<EventAt> all;
     std::map<std::string, Error> failed;
     for (const auto& [address, is_heard] : brokers_) {
-      if (auto asked = ask(address, is_heard, all); !asked.ok()) failed[address] = asked.error();
+      const auto asked = ask(address, is_heard, all);
+      if (asked.ok()) continue;
+      if (asked.error().code == Code::kInvalidArgument) return asked.error();
+      failed[address] = asked.error();
     }
     if (interrupted()) return all;
     const bool never_answered = cursors_.empty() && !failed.empty();

@@ -17,6 +17,7 @@ def events_of_all_brokers_are_listed_once_by_time():
     run("events", "--since", "soon", code=2)
     names = (k.server(1), k.server(1).replace("127.0.0.1", "localhost"))
     same(run("events", *names, "-o", "names").out.split().count(b"started"), 1)
+    run("events", k.server(1), "nowhere", code=2)
     run("events", "127.0.0.1:1", "--timeout", "200ms", code=4)
 
 
