@@ -165,6 +165,7 @@ void Progress::heartbeat_passed() {
 
 void Progress::tick() {
   ++silent_ticks;
+  commits_told = 0;
   if (goal_) ++round_ticks_;
   if (!flight_.empty()) ++stalled_ticks_;
 }

@@ -72,6 +72,7 @@ class Progress {
   uint32_t silent_ticks = 0;  ///< since its last answer; counts while the group is not quiet
   bool reachable = true;      ///< its broker's session stands
   Index told_commit;          ///< highest commit sent to it that it could take
+  uint32_t commits_told = 0;  ///< in this tick, by appends that had nothing else to say
   Index known_commit;         ///< as its answers say
   uint64_t read_round = 0;    ///< newest it echoed in this term
 

@@ -5,6 +5,14 @@
 #include "raft/group_impl.h"
 
 namespace strandlog::raft {
+namespace {
+
+// So many commits of one tick are told at once, by an empty append each. Where more come, appends
+// follow each other closely, and the next one carries the commit for nothing; the last commit of a
+// burst waits for the next tick (ADR 36).
+constexpr uint32_t kCommitsToldPerTick = 4;
+
+}  // namespace
 
 void Group::Impl::fill_sends(Leader& leader) {
   start_read_round(leader);
@@ -28,7 +36,11 @@ void Group::Impl::fill_send(Leader& leader, Uid to, Progress& progress) {
     const bool is_behind = !progress.has_unanswered() &&
                            progress.told_commit < std::min(prev_to_tell(progress), commit_);
     const bool probe = progress.pace() == Pace::kProbe && progress.may_send(config_.window_bytes);
-    if (probe || (is_behind && !progress.asked())) progress.tell = true;
+    if (probe) progress.tell = true;
+    if (is_behind && !progress.asked() && progress.commits_told < kCommitsToldPerTick) {
+      ++progress.commits_told;
+      progress.tell = true;
+    }
     return;
   }
   const bool is_behind = prev < commit_;

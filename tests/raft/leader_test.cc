@@ -139,6 +139,24 @@ TEST(GroupSend, CommitNoticeWaitsForAnswersUnderWay) {
   EXPECT_THAT(group.accept(2, 3, 1), ElementsAre("1->2 t1 append prev=3/1 last=3 commit=3"));
 }
 
+TEST(GroupSend, CommitsInCloseSuccessionAreToldByTheNextAppendOrTick) {
+  GroupTester group({});
+  group.elect();
+  group.accept(2, 1, 1);
+  size_t notices = 0;
+  for (uint64_t index = 2; index <= 20; ++index) {
+    ASSERT_TRUE(group.group.propose().ok());
+    group.take();
+    ASSERT_EQ(group.out.sends.front().commit, Index{index - 1});
+    group.answer_sends();
+    group.persist();
+    notices += group.accept(2, index, index - 1).size();
+  }
+
+  EXPECT_EQ(notices, 3u);  // and the no-op's
+  EXPECT_THAT(group.tick(), Contains("1->2 t1 append prev=20/1 last=20 commit=20"));
+}
+
 TEST(GroupSend, StreamsUntilTheWindowIsFull) {
   GroupTester group({});
   group.elect();
