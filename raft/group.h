@@ -178,7 +178,8 @@ class Group {
   void persisted(Index last, Term last_term, HardState hard);
   /// The driver dropped the entries up to `start`: at most min(commit, durable).
   void trimmed(Index start);
-  /// Asks for a read that is as new as this moment; the answer comes out of a take().
+  /// Asks for a read that is as new as this moment; the answer comes out of a take(). A leader that
+  /// commits nothing in its term refuses it after five election times, as if it did not lead.
   void read_index(uint64_t token);
   /// Hands leadership to a voter; kNotLeader, or kInvalidArgument for another uid.
   Result<void> transfer_to(Uid target);

@@ -53,6 +53,7 @@ struct Leader {
   bool quiet = false;
   uint64_t read_round = 0;
   std::vector<uint64_t> waiting_reads;  ///< no round of theirs has begun
+  uint32_t waiting_ticks = 0;           ///< of the oldest of those
   std::vector<ReadBatch> reads;         ///< oldest first
   std::optional<Transfer> transfer;
 };
@@ -201,7 +202,9 @@ class Group::Impl {
   // reads.cc
   void start_read_round(Leader& leader);
   void confirm_reads(Leader& leader);
+  void expire_reads(Leader& leader);
   void drop_reads(Leader& leader);
+  void refuse_reads(const std::vector<uint64_t>& tokens);
 
   GroupConfig config_;
   Memberships memberships_;

@@ -107,6 +107,7 @@ void Group::Impl::tick_busy(Leader& leader, const Liveness& liveness) {
     const uint64_t patience = is_waited_for ? 1 : 1 + std::min<uint64_t>(windows, 3);
     if (progress.stalled_ticks() >= config_.election_ticks * patience) progress.stalled();
   }
+  expire_reads(leader);
   if (leader.transfer && ++leader.transfer->ticks >= config_.election_ticks) {
     mark<"raft 14: a transfer is given up">();
     leader.transfer.reset();

@@ -1,4 +1,6 @@
 // ReadIndex (Raft thesis 6.4): a read is as new as the commit a quorum still let us lead at.
+#include <utility>
+
 #include "base/mark.h"
 #include "base/mutant.h"
 #include "raft/group_impl.h"
@@ -7,11 +9,9 @@ namespace strandlog::raft {
 
 void Group::Impl::read_index(uint64_t token) {
   Leader* leader = leading();
-  if (leader == nullptr) {
-    out_.reads.push_back({.token = token, .index = std::nullopt});
-    return;
-  }
+  if (leader == nullptr) return refuse_reads({token});
   stir(*leader);
+  if (leader->waiting_reads.empty()) leader->waiting_ticks = 0;
   leader->waiting_reads.push_back(token);
 }
 
@@ -46,16 +46,23 @@ void Group::Impl::confirm_reads(Leader& leader) {
                      leader.reads.begin() + static_cast<ptrdiff_t>(confirmed));
 }
 
+// Followers whose disks stand still keep a leader in office and let it commit nothing: without an
+// end, the reads of all who ask again would pile up. Rounds that have begun end by check-quorum.
+void Group::Impl::expire_reads(Leader& leader) {
+  constexpr uint32_t kElectionsToWait = 5;
+  if (leader.waiting_reads.empty()) return;
+  if (++leader.waiting_ticks < kElectionsToWait * config_.election_ticks) return;
+  refuse_reads(std::exchange(leader.waiting_reads, {}));
+}
+
 void Group::Impl::drop_reads(Leader& leader) {
   if (!leader.reads.empty()) mark<"raft 20: reads end with the leadership">();
-  for (const ReadBatch& batch : leader.reads) {
-    for (uint64_t token : batch.tokens) {
-      out_.reads.push_back({.token = token, .index = std::nullopt});
-    }
-  }
-  for (uint64_t token : leader.waiting_reads) {
-    out_.reads.push_back({.token = token, .index = std::nullopt});
-  }
+  for (const ReadBatch& batch : leader.reads) refuse_reads(batch.tokens);
+  refuse_reads(leader.waiting_reads);
+}
+
+void Group::Impl::refuse_reads(const std::vector<uint64_t>& tokens) {
+  for (uint64_t token : tokens) out_.reads.push_back({.token = token, .index = std::nullopt});
 }
 
 }  // namespace strandlog::raft

@@ -26,6 +26,25 @@ TEST(GroupRead, WaitsForACommitInTheOwnTerm) {  // case 20
   EXPECT_THAT(group.accept(2, 1, 1, 1), Contains("read 7 at 1"));
 }
 
+TEST(GroupRead, DoesNotWaitForEverWhereFollowersAnswerAndWriteNothing) {
+  GroupTester group({});
+  group.elect();
+  const auto answered_ticks = [&](int count) {
+    Lines all;
+    for (int i = 0; i < count; ++i) {
+      for (std::string& line : group.tick()) all.push_back(std::move(line));
+      group.accept(2, 0);
+    }
+    return all;
+  };
+  answered_ticks(30);
+  group.group.read_index(7);
+
+  EXPECT_THAT(answered_ticks(49), Contains("read 7 not leader").Times(0));
+  EXPECT_THAT(answered_ticks(1), Contains("read 7 not leader"));
+  EXPECT_EQ(group.group.role(), Role::kLeader);
+}
+
 TEST(GroupRead, IsConfirmedByAQuorumThatAnsweredItsRound) {  // case 20
   GroupTester group({.voters = {1, 2, 3, 4, 5}});
   group.elect();
