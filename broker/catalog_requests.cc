@@ -17,10 +17,20 @@ Error no_topic(const std::string& name) {
 
 /// A request that waits keeps what it carries: 1000 may, with what a topic can have each, not a
 /// stranger's megabytes.
-Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint32_t most) {
-  if (auto named = check_topic_name(request.name); !named.ok()) {
+Result<void> check_changeable(const std::string& name) {
+  if (name == wire::kGroupsTopic) {
+    return Error{Code::kInvalidArgument,
+                 name + " holds the consumer groups and is neither altered nor deleted; " +
+                     "`strandlog group delete` removes one of them"};
+  }
+  if (auto named = check_topic_name(name); !named.ok()) {
     return Error{Code::kNotFound, "no topic is called so: " + named.error().text};
   }
+  return {};
+}
+
+Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint32_t most) {
+  TRY(check_changeable(request.name));
   TRY(check_setting_changes(request.set, request.unset));
   if (request.partitions <= most) return {};
   return Error{Code::kInvalidArgument, "a topic has 1 to " + std::to_string(most) +
@@ -265,8 +275,8 @@ void CatalogKeeper::handle(const ReplyTo& to, const wire::DeleteTopicRequest& re
     return;
   }
   // Before it waits: 1000 requests may, with a topic's name each, not a stranger's megabytes.
-  if (auto named = check_topic_name(request.name); !named.ok()) {
-    return context_.fail(to, Code::kNotFound, "no topic is called so: " + named.error().text);
+  if (auto named = check_changeable(request.name); !named.ok()) {
+    return context_.fail(to, named.error().code, named.error().text);
   }
   // What is known here under this name may be gone, and another topic have it.
   Time deadline = context_.now.plus_ms(deadline_ms);

@@ -86,6 +86,14 @@ TEST_F(TopicChangesTest, AskedAgainAnAlterationIsDoneAlready) {
   EXPECT_EQ(topic().partitions.size(), 3u);
 }
 
+TEST_F(TopicChangesTest, TheTopicOfGroupsIsNeitherAlteredNorDeletedNorDenied) {
+  ask({wire::kGroupsTopic, {{"retention.ms", "5"}}, {}, 0});
+  EXPECT_EQ(failure(), Code::kInvalidArgument);
+
+  keeper_.handle(client(2), wire::DeleteTopicRequest{wire::kGroupsTopic}, 1000);
+  EXPECT_EQ(failure(), Code::kInvalidArgument);
+}
+
 TEST_F(TopicChangesTest, ThePartitionsOfATopicOnlyGrow) {
   ask({"orders", {{"retention.ms", "5"}}, {}, 1});
   confirm();
