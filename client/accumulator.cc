@@ -26,7 +26,8 @@ RecordView view_record(const Record& record, int64_t wall_ms) {
 
 }  // namespace
 
-Accumulator::Accumulator(const ProducerConfig& config) : config_(config) {}
+Accumulator::Accumulator(const ProducerConfig& config, uint32_t spread)
+    : config_(config), spread_(spread) {}
 
 size_t Accumulator::batch_limit() const {
   return std::min(config_.batch_size, config_.max_message_bytes);
@@ -34,6 +35,7 @@ size_t Accumulator::batch_limit() const {
 
 void Accumulator::set_partitions(const std::string& name, uint32_t count) {
   Topic& topic = topics_[name];
+  if (topic.partitions.empty() && count > 0) topic.sticky = spread_ % count;
   for (auto number = static_cast<uint32_t>(topic.partitions.size()); number < count; ++number) {
     auto [partition, added] = partitions_.try_emplace({name, static_cast<int32_t>(number)});
     if (added) {

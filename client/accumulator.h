@@ -64,7 +64,9 @@ class BatchSource {
 /// Not synchronised. Bounded by buffer.memory and by the number of batches not completed.
 class Accumulator : public BatchSource {
  public:
-  explicit Accumulator(const ProducerConfig& config);
+  /// Records without a key begin in partition `spread` modulo their number: producers that live for
+  /// one batch would otherwise all fill the same one.
+  explicit Accumulator(const ProducerConfig& config, uint32_t spread = 0);
 
   enum class Verdict {
     kGathered,          ///< into an open batch; nobody needs to be woken
@@ -114,6 +116,7 @@ class Accumulator : public BatchSource {
   size_t batch_limit() const;
 
   ProducerConfig config_;
+  uint32_t spread_;
   std::map<std::string, Topic, std::less<>> topics_;
   std::map<TopicPartition, Partition> partitions_;
   std::map<Slot, Partition*> with_open_;

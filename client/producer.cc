@@ -67,7 +67,9 @@ int64_t new_fence_id(Random& random) {
 class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
  public:
   Impl(std::shared_ptr<Client::Impl> client, const ProducerConfig& config)
-      : client_(std::move(client)), config_(config), accumulator_(config) {
+      : client_(std::move(client)),
+        config_(config),
+        accumulator_(config, static_cast<uint32_t>(runtime().random().next())) {
     runtime().run([this](Core& core, Time) {
       core_ = std::make_unique<ProducerCore>(core.requests(), core.router(), core.any(), *this,
                                              config_, new_fence_id(runtime().random()));

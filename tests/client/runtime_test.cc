@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <set>
 #include <thread>
 
 #include "base/system_env.h"
@@ -70,6 +71,22 @@ TEST(ClientRuntime, SendsAndWaits) {
   auto totals = producer->close(milliseconds(1000));
   EXPECT_EQ(totals->acked, 2u);
   EXPECT_EQ(producer->send(record).error().code, Code::kClosed);
+}
+
+TEST(ClientRuntime, SpreadsWhatShortLivedProducersSendWithoutAKey) {
+  TinyBroker broker;
+  broker.partitions.store(4);
+  Client client = connect(broker.address);
+  std::set<int32_t> partitions;
+  for (int i = 0; i < 30; ++i) {  // all in one by chance: once in 4^29 runs
+    Record record;
+    record.topic = "t";
+    record.value = "x";
+    const auto ack = client.producer({})->send_sync(record);
+    ASSERT_TRUE(ack.ok()) << ack.error().text;
+    partitions.insert(ack->partition);
+  }
+  EXPECT_GT(partitions.size(), 1u);
 }
 
 TEST(ClientRuntime, FailsToReachAnAbsentBroker) {
