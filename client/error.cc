@@ -70,6 +70,13 @@ Error no_topic(const std::string& name) {
   return public_error(strandlog::Code::kNotFound, "topic \"" + name + "\" does not exist");
 }
 
+Error topic_replaced(const std::string& name) {
+  return public_error(
+      strandlog::Code::kNotFound,
+      "topic \"" + name +
+          "\" was deleted and created again: offsets of the old one mean nothing in the new one");
+}
+
 Error no_partition(const std::string& name, size_t partitions, int64_t number) {
   return public_error(strandlog::Code::kNotFound, "topic \"" + name + "\" has " +
                                                       std::to_string(partitions) +

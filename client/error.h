@@ -28,6 +28,8 @@ inline bool may_be_asked_again(const Error& error) {
 
 /// kNotFound.
 Error no_topic(const std::string& name);
+/// The same: another topic has its name by now.
+Error topic_replaced(const std::string& name);
 /// The same: the topic has `partitions`, none with this number.
 Error no_partition(const std::string& name, size_t partitions, int64_t number);
 

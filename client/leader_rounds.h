@@ -27,6 +27,10 @@ class LeaderRounds {
         ask_(std::move(ask)),
         take_(std::move(take)) {}
 
+  /// These partitions are asked about in these topics alone: run() ends with kNotFound once another
+  /// topic has the name.
+  void keep_to(std::map<TopicPartition, TopicId> topics) { topics_ = std::move(topics); }
+
   /// None: all have answered. kNotFound for an unknown topic or partition; else what cannot pass by
   /// itself, or the last error when time is up.
   std::optional<Error> run(std::set<TopicPartition> partitions) {
@@ -35,6 +39,7 @@ class LeaderRounds {
     while (!open_.empty()) {
       auto plan = plan_by_leader(port_, open_, left_ms());
       if (!plan.ok()) return plan.error();
+      if (auto replaced = why_replaced(*plan); replaced) return replaced;
       if (plan->leaderless) last_error_ = *plan->leaderless;
       if (auto failed = ask_all(plan->by_address); failed) return failed;
       if (open_.empty()) break;
@@ -48,6 +53,17 @@ class LeaderRounds {
   using Led = std::map<wire::TopicPartition, TopicPartition>;
 
   int64_t left_ms() const { return (deadline_.us - port_.now().us) / 1000; }
+
+  std::optional<Error> why_replaced(const LeaderPlan& plan) const {
+    for (const auto& [address, led] : plan.by_address) {
+      for (const auto& [where, name] : led) {
+        const auto meant = topics_.find(name);
+        if (meant != topics_.end() && meant->second != where.topic)
+          return topic_replaced(name.topic);
+      }
+    }
+    return std::nullopt;
+  }
 
   // All leaders at once: one that cannot be reached holds up none of the others. The answer is an
   // error that cannot pass by itself.
@@ -105,6 +121,7 @@ class LeaderRounds {
   Time deadline_;
   Ask ask_;
   Take take_;
+  std::map<TopicPartition, TopicId> topics_;
   std::set<TopicPartition> open_;
   Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo, "no leader answered in time"};
 };

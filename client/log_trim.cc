@@ -8,14 +8,11 @@ namespace strandlog::client {
 namespace {
 
 // Only a majority's word says that there is no such offset.
-std::optional<Error> check_inside(Port& port, const std::map<TopicPartition, int64_t>& before,
-                                  int64_t timeout_ms) {
-  std::vector<TopicPartition> partitions;
-  for (const auto& [where, offset] : before) partitions.push_back(where);
-  auto ends = look_up_ends(port, partitions, timeout_ms);
-  if (!ends.ok()) return ends.error();
+std::optional<Error> check_inside(const std::map<TopicPartition, int64_t>& before,
+                                  const FoundEnds& found) {
+  if (found.missing) return found.missing;
   for (const auto& [where, offset] : before) {
-    int64_t end = ends->at(where).end;
+    int64_t end = found.ends.at(where).end;
     if (offset >= 0 && offset <= end) continue;
     return public_error(strandlog::Code::kOutOfRange,
                         "offset " + std::to_string(offset) + " is out of range: " + where.topic +
@@ -30,10 +27,11 @@ std::optional<Error> check_inside(Port& port, const std::map<TopicPartition, int
 Result<std::map<TopicPartition, TrimmedLog>> trim_logs(
     Port& port, const std::map<TopicPartition, int64_t>& before, bool only_plan,
     int64_t timeout_ms) {
-  if (auto outside = check_inside(port, before, timeout_ms); outside) return *outside;
-  std::map<TopicPartition, TrimmedLog> logs;
   std::set<TopicPartition> partitions;
   for (const auto& [where, offset] : before) partitions.insert(where);
+  const FoundEnds found = find_ends(port, {partitions.begin(), partitions.end()}, timeout_ms);
+  if (auto outside = check_inside(before, found); outside) return *outside;
+  std::map<TopicPartition, TrimmedLog> logs;
   LeaderRounds<wire::TrimRequest, wire::TrimAnswer> rounds(
       port, timeout_ms,
       [&](auto& request, const auto& where, const TopicPartition& name) {
@@ -49,6 +47,7 @@ Result<std::map<TopicPartition, TrimmedLog>> trim_logs(
         if (done && !only_plan) log.next_start = start;
         return done;
       });
+  rounds.keep_to(found.topics);
   if (auto failed = rounds.run(std::move(partitions)); failed) return *failed;
   return logs;
 }

@@ -18,6 +18,7 @@ FoundEnds find_at(Port& port, const std::map<TopicPartition, int64_t>& times, in
       [&](const TopicPartition& where, const auto& item) {
         found.ends[where] = {static_cast<int64_t>(item.start.value),
                              static_cast<int64_t>(item.end.value)};
+        found.topics[where] = item.where.topic;
         return true;
       });
   std::set<TopicPartition> partitions;

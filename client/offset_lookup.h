@@ -12,7 +12,8 @@ namespace strandlog::client {
 
 struct FoundEnds {
   std::map<TopicPartition, Ends> ends;
-  std::optional<Error> missing = {};  ///< why not all are there
+  std::map<TopicPartition, TopicId> topics;  ///< whose ends they are
+  std::optional<Error> missing = {};         ///< why not all are there
 };
 
 /// As look_up_ends(), but with what is known when `timeout_ms` is over.

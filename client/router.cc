@@ -337,10 +337,7 @@ std::optional<Error> Router::why_replaced(const TopicPartition& where, const Gro
   const auto number = static_cast<size_t>(where.partition);
   const bool is_there = route && number < route->partitions.size();
   if (!is_there || route->partitions[number].group == log) return std::nullopt;
-  return public_error(
-      strandlog::Code::kNotFound,
-      "topic \"" + where.topic +
-          "\" was deleted and created again: offsets of the old one mean nothing in the new one");
+  return topic_replaced(where.topic);
 }
 
 }  // namespace strandlog::client

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <climits>
+
 #include "tests/client/fake_port.h"
 
 namespace strandlog::client {
@@ -19,6 +21,7 @@ class TrimmingBroker {
   int trims = 0;
   std::optional<wire::WireError> refusal;  ///< of the first trim
   uint64_t file_end = 90;                  ///< as its second answer tells it
+  int made_anew_at = INT_MAX;              ///< after so many trims another topic has the name
 
  private:
   wire::AnswerBody answer(const wire::RequestBody& body) {
@@ -42,11 +45,12 @@ class TrimmingBroker {
     }
     return out;
   }
-  static wire::AnswerBody metadata() {
+  wire::AnswerBody metadata() const {
     wire::MetadataAnswer out;
     out.brokers.push_back({{BrokerId{1}, {}, "a:1", ""}, true});
     auto& topic = out.topics.emplace_back();
     topic.name = "t";
+    topic.id = trims < made_anew_at ? TopicId{{1}} : TopicId{{2}};
     for (uint32_t p : {0, 1}) {
       topic.partitions.push_back({p, GroupId{{5}}, true, BrokerId{1}, Term{1}, {}});
     }
@@ -84,6 +88,15 @@ TEST(LogTrim, GoesOnAfterAnElection) {
   TrimmingBroker broker;
   broker.refusal = wire::WireError{strandlog::Code::kNoLeader, "", {}, ""};
   EXPECT_TRUE(trim_logs(broker.port, {{{"t", 0}, 95}}, false, 5000).ok());
+}
+
+TEST(LogTrim, LeavesATopicAloneThatHasTakenTheNameMeanwhile) {
+  TrimmingBroker broker;
+  broker.made_anew_at = 1;
+  auto logs = trim_logs(broker.port, {{{"t", 0}, 95}}, false, 5000);
+  ASSERT_FALSE(logs.ok());
+  EXPECT_EQ(logs.error().code, Code::kNotFound);
+  EXPECT_EQ(broker.trims, 1);
 }
 
 TEST(LogTrim, IsDoneWhereTheFilesOfAnotherLeaderEndEarlier) {

@@ -193,7 +193,8 @@ class STRANDLOG_API Admin {
   /// Lets go of records below these offsets, as Kafka's DeleteRecords; but whole batches go, and
   /// further back whole files: what shares one with a record that stays, stays. Returns when every
   /// log begins where it tells. Starts never go back, and what is not committed stays. kOutOfRange,
-  /// and nothing goes, when an offset is above the end.
+  /// and nothing goes, when an offset is above the end; kNotFound when the topic is deleted
+  /// meanwhile, also where another one takes its name.
   Result<std::map<TopicPartition, TrimmedLog>> trim(
       const std::map<TopicPartition, int64_t>& before);
   /// What trim() would do now. Changes nothing.
