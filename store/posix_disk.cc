@@ -329,6 +329,7 @@ void PosixDisk::submit(DiskOp op) {
   std::unique_lock lock(lane.mutex);
   lane.changed.wait(lock, [&] { return lane.queue.size() < kQueueLimit; });
   lane.queue.push_back(std::move(task));
+  lock.unlock();  // or its thread wakes only to wait for the lock
   lane.changed.notify_all();
 }
 
