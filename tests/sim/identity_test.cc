@@ -41,8 +41,8 @@ Violations an_older_copy_is_restored(int starts_between) {
   story.expect(broker.set_aside() == 0, "it was given up while its partitions had no majority");
   story.start(leader);
   story.send(0, 10);
+  story.expect_soon([&] { return broker.set_aside() == 1; }, "the older copy is still there");
   story.cluster.expect_redundancy();
-  story.expect(broker.set_aside() == 1, "the older copy is still there");
   story.read();
   return story.end(false);
 }
