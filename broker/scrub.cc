@@ -13,7 +13,7 @@ constexpr int kMostPassed = 100;              // replicas with nothing to read, 
 
 void Scrub::tick() {
   if (context_.config.scrub_interval_ms == 0 || context_.now < next_look_) return;
-  if (next_look_ == Time{}) uid_ = first_replica();
+  if (next_look_ == Time{}) choose_beginning();
   next_look_ = context_.now.plus_ms(kScrubLookMs);
   uint64_t bytes = 0;
   for (const auto& [uid, state] : context_.store.replicas()) bytes += state.bytes;
@@ -25,12 +25,20 @@ void Scrub::tick() {
   read_on();
 }
 
-// Each start begins elsewhere: who restarts often reads all of it, too, in the end.
-Uid Scrub::first_replica() const {
+// Each start begins elsewhere, also within a log: who restarts often reads all of it, too, in the
+// end. Multiples of the golden ratio, and of the root of two, spread evenly.
+void Scrub::choose_beginning() {
   const auto& replicas = context_.store.replicas();
-  if (replicas.empty()) return {};
-  const uint64_t place = context_.self.boot_epoch.value * 0x9e3779b97f4a7c15u >> 32;
-  return std::next(replicas.begin(), static_cast<ptrdiff_t>(place % replicas.size()))->first;
+  if (replicas.empty()) return;
+  const auto one_of = [epoch = context_.self.boot_epoch.value](uint64_t count, uint64_t ratio) {
+    return static_cast<uint64_t>(static_cast<double>(epoch * ratio >> 32) / 0x1p32 *
+                                 static_cast<double>(count));
+  };
+  const auto place = static_cast<ptrdiff_t>(one_of(replicas.size(), 0x9e3779b97f4a7c15));
+  const auto& [uid, state] = *std::next(replicas.begin(), place);
+  uid_ = uid;
+  const Index start = state.start.index;
+  next_ = start.plus(1 + one_of(state.last.value - start.value, 0x6a09e667f3bcc909));
 }
 
 // One read at a time for a tenth of the time is a tenth of any disk at most.
@@ -67,7 +75,8 @@ void Scrub::read_on() {
 
 bool Scrub::is_left(const store::ReplicaState& state) {
   next_ = std::max(next_, state.start.index.plus(1));
-  return state.life != store::Life::kDead && !state.fault && next_ <= state.durable;
+  until_ = std::min(until_.value_or(state.durable), state.durable);
+  return state.life != store::Life::kDead && !state.fault && next_ <= *until_;
 }
 
 void Scrub::on_read(const store::ReadDone& event) {
@@ -102,6 +111,7 @@ void Scrub::next_replica() {
   auto next = replicas.upper_bound(uid_);
   uid_ = next == replicas.end() ? Uid{} : next->first;
   next_ = Index{1};
+  until_.reset();
 }
 
 }  // namespace strandlog::broker

@@ -2,6 +2,8 @@
 // whole.
 #pragma once
 
+#include <optional>
+
 #include "broker/context.h"
 
 namespace strandlog::broker {
@@ -17,7 +19,7 @@ class Scrub {
   void on_read(const store::ReadDone& event);
 
  private:
-  Uid first_replica() const;
+  void choose_beginning();
   bool may_read() const;
   void read_on();
   bool is_left(const store::ReplicaState& state);
@@ -31,7 +33,8 @@ class Scrub {
   int64_t floor_bytes_ = 0;  ///< until no more than these are due, it reads however long that takes
   Time rests_at_;            ///< else until then
   Uid uid_;                  ///< whose log is read now …
-  Index next_{1};            ///< … and from where on
+  Index next_{1};            ///< … from where on …
+  std::optional<Index> until_;  ///< … and how far it went then: it may grow faster than it is read
   bool is_reading_ = false;
 };
 

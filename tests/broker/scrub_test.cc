@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "base/record_batch.h"
 #include "tests/broker/broker_one.h"
 
@@ -15,9 +17,12 @@ class ScrubTest : public BrokerOne {
   ScrubTest() : BrokerOne(small_segments()) {
     config_.scrub_interval_ms = 1000;
     elect();
+    append(40);
+  }
+  void append(int segments) {
     BatchBuilder builder;
     CHECK(builder.add({.value = view_of(std::string(256u << 10, 'x'))}).ok());
-    for (int i = 0; i < 40; ++i) {
+    for (int i = 0; i < segments; ++i) {
       CHECK(
           replicas_.propose(replica(), EntryKind::kData, 1, *builder.build(Codec::kNone), 0).ok());
       follow();
@@ -27,20 +32,22 @@ class ScrubTest : public BrokerOne {
   }
   int reads_in_a_second(int64_t ms_each) {
     context_.now = context_.now.plus_ms(1000);
-    scrub_.tick();
+    scrub_->tick();
     int reads = 0;
     for (int polls = 0; polls < 1000; ++polls) {
       poll();
       for (const auto& done : std::exchange(reads_, {})) {
         ++reads;
+        firsts_.push_back(done.result->first);
         context_.now = context_.now.plus_ms(ms_each);
-        scrub_.on_read(done);
+        scrub_->on_read(done);
       }
     }
     return reads;
   }
 
-  Scrub scrub_{context_};
+  std::optional<Scrub> scrub_{std::in_place, context_};
+  std::vector<Index> firsts_;  ///< of all reads
 };
 
 TEST_F(ScrubTest, ReadsAllThatIsDueFromAFastDisk) { EXPECT_GE(reads_in_a_second(1), 40); }
@@ -53,6 +60,27 @@ TEST_F(ScrubTest, KeepsASlowDiskBusyForATenthOfEachSecond) {
 TEST_F(ScrubTest, ReadsAMebibyteHoweverBusyTheDiskIs) {
   reads_in_a_second(10);
   EXPECT_EQ(reads_in_a_second(200), 4);
+}
+
+TEST_F(ScrubTest, ComesToTheEndOfALogThatGrowsFasterThanItIsRead) {
+  config_.scrub_interval_ms = 40'000;
+  for (int second = 0; second < 32; ++second) {
+    reads_in_a_second(1);
+    append(3);
+  }
+  EXPECT_FALSE(std::is_sorted(firsts_.begin(), firsts_.end())) << "it never began anew";
+}
+
+TEST_F(ScrubTest, ComesToEveryPartOfALogOnABrokerThatRestartsOften) {
+  config_.scrub_interval_ms = 40'000;
+  for (uint64_t epoch = 1; epoch <= 20; ++epoch) {
+    self_.boot_epoch = BootEpoch{epoch};
+    scrub_.emplace(context_);
+    reads_in_a_second(1);
+  }
+  std::set<uint64_t> quarters;
+  for (Index first : firsts_) quarters.insert(std::min<uint64_t>(first.value / 10, 3));
+  EXPECT_EQ(quarters.size(), 4u);
 }
 
 }  // namespace
