@@ -16,11 +16,13 @@ size_t kind_of(const raft::Message& message) {
 
 }  // namespace
 
-// One that has nearly all of it goes on with the others, or it would never keep up.
+// One that has nearly all of it goes on with the others, or it would never keep up. Only with what
+// is in memory, which is bounded: a thousand short logs are as much to copy as a long one.
 bool Replicas::is_paced(const Replica& replica, const raft::Send& send) const {
   constexpr uint64_t kNearlyAll = 64;  // entries
-  return !replica.group->membership().is_voter(send.to) &&
-         send.prev.plus(kNearlyAll) < replica.group->last();
+  if (replica.group->membership().is_voter(send.to)) return false;
+  return send.prev.plus(kNearlyAll) < replica.group->last() ||
+         !store_.next_offset_at(replica.spec.uid, send.prev.plus(1));
 }
 
 void Replicas::begin_send(Replica& replica, const raft::Send& send) {

@@ -426,11 +426,11 @@ Violations a_broker_stays_away() {
 
 TEST(Restoration, WhatABrokerHadThatStaysAwayIsMadeElsewhere) { tell(a_broker_stays_away); }
 
-Violations copies_are_made_slowly() {
+Violations copies_are_made_slowly(int kilobytes) {
   broker::BrokerConfig config = Story::small_files();
-  config.restore_bytes_per_second = 20'000;
+  config.restore_bytes_per_second = 100 * static_cast<uint64_t>(kilobytes);
   Story story(3, config);
-  story.send(0, 200);  // about 200 KB
+  story.send(0, kilobytes);
   size_t broker = story.followers(0).first;
   wipe_for_good_and_start(story, broker);
   story.wait_ms(5'000);
@@ -439,7 +439,13 @@ Violations copies_are_made_slowly() {
   return story.end(true);
 }
 
-TEST(Restoration, TakesNoMoreBytesASecondThanItMay) { tell(copies_are_made_slowly); }
+TEST(Restoration, TakesNoMoreBytesASecondThanItMay) {
+  tell([] { return copies_are_made_slowly(200); });
+}
+
+TEST(Restoration, TakesNoMoreOfShortLogsEither) {
+  tell([] { return copies_are_made_slowly(60); });
+}
 
 // Under load the next checkpoint begins before a leader offers a log start once more.
 Violations a_log_start_comes_during_a_checkpoint() {
