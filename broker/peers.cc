@@ -181,6 +181,7 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
         message.lacking = announcement.lacking;
         message.full = announcement.full;
         message.crowded = announcement.crowded;
+        message.longest_log = announcement.longest_log;
         // Who was down while we moved looks for us where we were, and the catalog that would tell
         // it may be led from here.
         message.registration = own_claim(announcement);

@@ -57,9 +57,9 @@ uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths) {
 
 // The same for all logs here, whoever leads them: each leader lets go of what is beyond it, and
 // comes to about the same however far the others are with theirs.
-int64_t Retention::longest_in_budget() {
+uint64_t Retention::longest_in_budget() {
   uint64_t budget = context_.config.disk_budget;
-  if (budget == 0) return -1;
+  if (budget == 0) return 0;
   uint64_t coming = 0;
   std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
   for (const auto& [uid, replica] : context_.replicas.all()) {
@@ -78,7 +78,20 @@ int64_t Retention::longest_in_budget() {
     used += length;
   }
   is_near_budget_ = used + coming >= budget / 10 * 9;
-  return used <= budget ? -1 : static_cast<int64_t>(longest_without(used - budget, lengths));
+  return used <= budget ? 0 : std::max<uint64_t>(longest_without(used - budget, lengths), 1);
+}
+
+// Who only follows cannot let go of anything by itself. What one said that is away counts no more.
+int64_t Retention::longest_for_voters(const Replica& replica) const {
+  uint64_t least = INT64_MAX;
+  for (const raft::Member& voter : replica.group->membership().voters) {
+    const bool is_here =
+        voter.broker == context_.self.address.broker || context_.replicas.alive(voter.broker);
+    const auto said = context_.longest_logs.find(voter.broker);
+    if (!is_here || said == context_.longest_logs.end() || said->second == 0) continue;
+    least = std::min(least, said->second);
+  }
+  return least == INT64_MAX ? -1 : static_cast<int64_t>(least);
 }
 
 bool Retention::is_newcomer(const Replica& replica) const {
@@ -89,13 +102,13 @@ bool Retention::is_newcomer(const Replica& replica) const {
 void Retention::tick() {
   if (context_.now < next_look_) return;
   next_look_ = context_.now.plus_ms(context_.config.retention_check_ms);
-  int64_t most = longest_in_budget();
+  context_.longest_logs[context_.self.address.broker] = longest_in_budget();
   for (const auto& [uid, known] : context_.replicas.all()) {
     if (!known.leads() || context_.catalog.topic(known.spec.topic) == nullptr) continue;
     if (known.spec.topic_name == wire::kGroupsTopic) continue;  // it begins behind snapshots
     Replica& replica = *context_.replicas.find(uid);
     RetentionRule rule = rule_of(known.spec);
-    rule.most = most;
+    rule.most = longest_for_voters(replica);
     if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
   }
 }

@@ -48,9 +48,11 @@ class Retention {
 
  private:
   RetentionRule rule_of(const store::ReplicaSpec& spec) const;
-  /// How long a log may be for all that are here to fit `disk.budget`; -1: they do. One that is
+  /// How long a log may be for all that are here to fit `disk.budget`; 0: they do. One that is
   /// still to get its vote counts for nothing: it may be given up.
-  int64_t longest_in_budget();
+  uint64_t longest_in_budget();
+  /// The same for every broker with a voter of this group; -1: no bound.
+  int64_t longest_for_voters(const Replica& replica) const;
   bool is_newcomer(const Replica& replica) const;
   std::optional<store::LogStart> decide(const Replica& replica, const RetentionRule& rule) const;
   wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);

@@ -392,6 +392,7 @@ void Shard::send() {
   announcement.outcast = !context_.outcast.empty();
   announcement.full = full_;
   announcement.crowded = context_.crowded_brokers.contains(self_.address.broker);
+  announcement.longest_log = context_.longest_logs[self_.address.broker];
   for (Uid uid : replicas_.faulty()) {
     if (announcement.faulty.size() < kMostFaultyTold) announcement.faulty.push_back(uid);
   }

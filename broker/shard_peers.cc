@@ -54,6 +54,7 @@ void Shard::on_peer(const NetEvent& event) {
     context_.damaged_elsewhere[message.from] = {message.damaged.begin(), message.damaged.end()};
     context_.lacking_elsewhere[message.from] = message.lacking;
     context_.hear_of_space(message.from, message.full, message.crowded);
+    context_.longest_logs[message.from] = message.longest_log;
   }
   bool was_alive = replicas_.alive(message.from);
   replicas_.heard(message.from, message.boot_id, message.leaderships_lost);

@@ -135,6 +135,7 @@ struct PeerMessage {
   std::vector<DamagedEntries> lacking;  ///< the same, of logs that damage cut, behind their ends
   bool full = false;                    ///< with `faulty`: its disk takes no records
   bool crowded = false;                 ///< with `faulty`: it has no room for more replicas
+  uint64_t longest_log = 0;  ///< with `faulty`: bytes that fit its `disk.budget`; 0: all do
   bool operator==(const PeerMessage&) const = default;
 };
 

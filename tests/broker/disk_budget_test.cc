@@ -71,6 +71,23 @@ TEST_F(DiskBudget, NothingGoesForANewcomerWhichIsToldToStayAway) {
   EXPECT_TRUE(retention_.is_near_budget());
 }
 
+TEST_F(DiskBudget, OfABrokerThatOnlyFollowsIsKeptByTheLeader) {
+  context_.longest_logs[BrokerId{2}] = config_.disk_budget / 2;
+  EXPECT_EQ(trims(), 1u);
+}
+
+TEST_F(DiskBudget, OfABrokerWithoutAReplicaCostsNoRecord) {
+  replicas_.heard(BrokerId{4}, BootId{4}, 0);
+  context_.longest_logs[BrokerId{4}] = config_.disk_budget / 2;
+  EXPECT_EQ(trims(), 0u);
+}
+
+TEST_F(DiskBudget, OfABrokerThatIsAwayCostsNoRecord) {
+  context_.longest_logs[BrokerId{2}] = config_.disk_budget / 2;
+  replicas_.disconnected(BrokerId{2});
+  EXPECT_EQ(trims(), 0u);
+}
+
 TEST_F(DiskBudget, CountsALogThatIsBeingRepairedOnce) {
   make_beside(spec_.group);
   EXPECT_EQ(trims(), 0u);

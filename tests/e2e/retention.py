@@ -3,6 +3,7 @@
 import os
 
 import cluster as c
+import flow
 
 MIB = 1 << 20
 SETTINGS = {"segment.bytes": "1MiB", "journal.file.bytes": "1MiB", "journal.max.bytes": "32MiB",
@@ -87,6 +88,27 @@ def disks_keep_their_budget():
         c.require(sum(kept) * 40 > budget / 4, "far more went than had to")
 
 
+def broker_that_leads_nothing_keeps_its_budget():
+    """It has both topics; each of their leaders has one alone, and room for all of it."""
+    budget = 12 * MIB
+    with c.Cluster(settings={**SETTINGS, "disk.budget": str(budget)}) as k:
+        for topic, leader in (("t", 1), ("u", 2)):
+            k.on_cluster("topic", "create", topic, "-p", "1", "-r", "2")
+            has = {broker for broker in (1, 2, 3) if k.states(topic, broker)}
+            for goes, comes in zip(has - {leader, 3}, {leader, 3} - has):
+                k.on_cluster("partition", "move", f"{topic}/0", "--from", str(goes), "--to",
+                             str(comes), "--yes")
+            c.wait_for("it is in place", lambda: k.in_sync(topic, leader) and k.in_sync(topic, 3)
+                       and not k.states(topic, 3 - leader))
+            k.on_cluster("partition", "transfer-leader", f"{topic}/0", "--to", str(leader))
+        source = k.path("source")
+        flow.lines_of_a_kibibyte(source, 10)
+        for topic in ("t", "u"):
+            k.produced(k.start_produce(topic, source, "-z", "none"))
+        c.wait_for("broker 3 keeps its budget", lambda: held(k, 3) <= budget + 4 * MIB)
+        c.require(all(p["start"] < p["end"] for t in "tu" for p in k.partitions(t)), "all went")
+
+
 def old_records_go_from_an_idle_topic():
     """All of them, once each is too old; what comes then goes on behind them."""
     with c.Cluster(settings=SETTINGS) as k:
@@ -108,4 +130,5 @@ def old_records_go_from_an_idle_topic():
 
 if __name__ == "__main__":
     c.main({f.__name__: f for f in (
-        kept_bytes_are_bounded, disks_keep_their_budget, old_records_go_from_an_idle_topic)})
+        kept_bytes_are_bounded, disks_keep_their_budget,
+        broker_that_leads_nothing_keeps_its_budget, old_records_go_from_an_idle_topic)})

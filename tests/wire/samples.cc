@@ -244,6 +244,7 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.compared = full.outcast = full.released = full.taken = full.full = full.crowded = true;
   full.damaged = {{Uid{8}, Index{1}, Index{2}, Offset{3}}, {Uid{9}, Index{4}, Index{4}, Offset{0}}};
   full.lacking = {{Uid{10}, Index{5}, Index{7}, Offset{0}}};
+  full.longest_log = 12;
   full.to_store = uuid<StoreId>(7);
   full.to_boot = {8};
   full.sent_at = {10}, full.heard_at = {-11};
