@@ -131,7 +131,9 @@ void GroupCore::leave_silent(Time now) {
   const std::string address = coordinator(now);
   if (address.empty()) return;
   if (address != asked_) requests_.cancel(std::exchange(heartbeat_, 0));
-  if (address != commits_to_) requests_.cancel(std::exchange(commit_, 0));
+  if (address == commits_to_ || commit_ == 0) return;
+  requests_.cancel(std::exchange(commit_, 0));
+  commits_.front().may_count = true;
 }
 
 void GroupCore::tell_silence(Time now) {
@@ -493,9 +495,19 @@ void GroupCore::on_commit(Reply reply) {
                            "some partitions belong to another member of the group by now, or the "
                            "group has members and this is none");
   }
+  // A coordinator that loses its leadership says `stale` of what it has proposed.
+  Commit& commit = commits_.front();
+  commit.may_count |= reply.failure.has_value() ||
+                      (answer && answer->refused.size() < commit.offsets.size()) ||
+                      (reply.answer.error && reply.answer.error->code == strandlog::Code::kStale);
+  if (!outcome.ok() && commit.may_count) {
+    Error why = outcome.error();
+    why.written = Written::kMaybe;
+    outcome = std::move(why);
+  }
   // The same offsets twice do no harm.
   const bool passes = !outcome.ok() && (goes_on || outcome.error().retry == Retry::kSafe);
-  if (passes && now_ < commits_.front().deadline) return try_later(now_);
+  if (passes && now_ < commit.deadline) return try_later(now_);
   end_commit(outcome);
 }
 

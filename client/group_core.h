@@ -76,6 +76,7 @@ class GroupCore {
     Time deadline;
     uint64_t generation = 0;
     uint64_t number = 0;
+    bool may_count = false;  ///< an attempt of it was not answered with a clear no
     void end(const Result<void>& outcome) const {
       for (const Committed& one : done) one(outcome);
     }

@@ -344,6 +344,19 @@ TEST_F(GroupCoreTest, CommitsAgainWhenItsCoordinatorIsNoneAnyMore) {
   EXPECT_TRUE(is_done);
 }
 
+TEST_F(GroupCoreTest, DoesNotDenyACommitOfWhichAnEarlierAttemptMayHaveCounted) {
+  reads_first();
+  std::optional<Written> written;
+  core_->commit(world_.now, {{{"t", 0}, 5}},
+                [&](const Result<void>& result) { written = result.error().written; });
+  world_.settle();
+  world_.refuse(world_.take(), {strandlog::Code::kStale, "it may be committed", {}, {}});
+  world_.pass_ms(1'000);
+  world_.answer(world_.take(), wire::CommitOffsetsAnswer{{wire::TopicPartition{}}});
+  world_.settle();
+  EXPECT_EQ(written, Written::kMaybe);
+}
+
 TEST_F(GroupCoreTest, LeavesOnceTheApplicationReadsNothingAnyMore) {
   Asked asked = reads_first();
   core_->subscribe({});
