@@ -27,7 +27,7 @@ void Consumer::Impl::begin_group(Core& core) {
   settings.group = config_.group_id;
   settings.instance = config_.group_instance_id;
   settings.session_ms = config_.session_timeout.count();
-  settings.max_poll_ms = config_.max_poll_interval.count();
+  settings.max_poll_ms = config_.max_poll_interval.count() + kTellEveryMs;  // never too early
   settings.request_timeout_ms = client_->config.request_timeout.count();
   settings.metadata_max_age_ms = config_.metadata_max_age.count();
   group_ =
@@ -55,7 +55,7 @@ Result<void> Consumer::Impl::subscribe(const std::vector<std::string>& topics,
     auto route =
         runtime().lookup(TopicPartition{topic, 0}, client_->config.request_timeout.count());
     if (route.ok()) {
-      subscribed_to_[topic] = route->partitions.size();
+      subscribed_to_.try_emplace(topic, route->partitions.size());
       continue;
     }
     const Code code = route.error().code;
@@ -436,6 +436,7 @@ Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::stri
         runtime().lookup(TopicPartition{topic, 0}, client_->config.request_timeout.count());
     if (!route.ok()) return route.error();
     names[route->id] = topic;
+    if (is_subscribed_) subscribed_to_.try_emplace(topic, route->partitions.size());
   }
   auto answer = ask_coordinator(runtime(), config_.group_id,
                                 wire::DescribeGroupsRequest{0, {config_.group_id}},

@@ -389,6 +389,20 @@ TEST_F(ConsumerGroup, BeginsAtTheStartOfAPartitionThatWasAddedSince) {
   ASSERT_TRUE(comes_true([&] { return is_quiet(*consumer) && broker_.groups.committed(2) == 0; }));
 }
 
+TEST_F(ConsumerGroup, BeginsAtTheStartOfAPartitionThatWasAddedToWhatItsPatternFound) {
+  ConsumerConfig config;
+  config.group_id = "g";
+  config.auto_offset_reset = OffsetReset::kEnd;
+  auto consumer = client_.consumer(config);
+  ASSERT_TRUE(consumer->subscribe({"^t.*"}).ok());
+  ASSERT_TRUE(comes_true([&] { return is_quiet(*consumer) && committed() == 10; }));
+  broker_.end_of_others = 5;
+  broker_.partitions = 3;
+  broker_.groups.give({0, 2});
+  ASSERT_TRUE(comes_true([&] { return is_quiet(*consumer) && broker_.groups.committed(2) >= 0; }));
+  EXPECT_EQ(broker_.groups.committed(2), 0);
+}
+
 TEST_F(ConsumerGroup, AwaitsASeekWhereItNeverCommittedIfToldTo) {
   ConsumerConfig config;
   config.auto_offset_reset = OffsetReset::kNone;

@@ -79,7 +79,7 @@ class TinyBroker {
     wire::Answer answer;
     std::vector<Bytes> blobs;
     if (auto* names = std::get_if<wire::MetadataRequest>(&body)) {
-      answer.body = metadata(names->topics);
+      answer.body = metadata(names->all ? std::vector<std::string>{"t"} : names->topics);
     } else if (auto* produce = std::get_if<wire::ProduceRequest>(&body)) {
       answer.body = append(*produce, asked.blobs);
     } else if (std::holds_alternative<wire::ProducerIdRequest>(body)) {

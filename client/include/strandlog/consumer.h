@@ -75,7 +75,8 @@ struct ConsumedRecord {
 };
 
 /// Hears what a member of a group reads, and decides nothing. Called by poll(), on its thread: it
-/// may commit, seek and pause in here, not poll. Not called when the consumer ends.
+/// may commit, seek and pause in here, not poll, and must not throw. Not called when the consumer
+/// ends.
 class GroupListener {
  public:
   virtual ~GroupListener() = default;
@@ -147,7 +148,7 @@ class STRANDLOG_API Consumer {
   Result<void> commit();
   Result<void> commit(const std::map<TopicPartition, int64_t>& offsets);
   /// As commit(), without waiting: `done` is called once, on the library's thread, unless the
-  /// consumer ends before.
+  /// consumer ends before. A second thread is refused at once, on its own.
   void commit_async(std::function<void(Result<void>)> done = {});
   /// What group.id has committed, of these topics; confirmed by a majority.
   Result<std::map<TopicPartition, int64_t>> committed(const std::vector<std::string>& topics);
