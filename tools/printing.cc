@@ -72,8 +72,9 @@ Result<void> Printing::read_all() {
     if (reading_.count && written_ >= *reading_.count) return {};
     look_for_partitions();
     ASSIGN(const auto polled, poll(consumer_, kReadAtOnce, wait));
+    const std::vector<client::ConsumerEvent> events = in_range(polled.events);
     for (const auto& record : polled.records) take(record);
-    for (const auto& event : polled.events) TRY(misses_.take(event));
+    for (const auto& event : events) TRY(misses_.take(event));
     if (!polled.records.empty() || !polled.events.empty()) TRY(drop_finished());
     const auto now = Clock::now();
     if (!polled.records.empty()) {
@@ -89,6 +90,17 @@ Result<void> Printing::read_all() {
     if (reading_.to && !finished_ && now - last_progress > reading_.patience) return stalled();
   }
   return {};
+}
+
+// Before the records are taken: one beyond a bound takes that bound away.
+std::vector<client::ConsumerEvent> Printing::in_range(
+    std::vector<client::ConsumerEvent> events) const {
+  if (!reading_.to) return events;
+  std::erase_if(events, [this](const auto& event) {
+    const auto bound = bounds_.find(event.where);
+    return is_gap_from(event, bound == bounds_.end() ? 0 : bound->second);
+  });
+  return events;
 }
 
 // Asked on another thread: a broker that is paused may take long to answer, and the others' records

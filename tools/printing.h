@@ -44,6 +44,7 @@ class Printing {
   using Clock = std::chrono::steady_clock;
   Result<void> begin(const std::vector<client::TopicPartition>& partitions);
   Result<void> read_all();
+  std::vector<client::ConsumerEvent> in_range(std::vector<client::ConsumerEvent> events) const;
   void look_for_partitions();
   void read_new(uint32_t partitions);
   Error stalled() const;

@@ -46,7 +46,9 @@ class Cursor {
       }
       ASSIGN(polled_, poll(consumer_, kReplayedAtOnce, kReplayWait));
       next_ = 0;
-      for (const auto& event : polled_.events) TRY(misses.take(event));
+      for (const auto& event : polled_.events) {
+        if (!is_gap_from(event, to_)) TRY(misses.take(event));
+      }
     }
     const ConsumedRecord& record = polled_.records[next_];
     return record.offset < to_ ? &record : nullptr;
@@ -193,10 +195,9 @@ class Target {
     invocation_.out->flush();
     if (!producer_) return {};
     // Behind a refused record as little as possible is to be there.
-    const auto patience = refusals_.by_leader() ? milliseconds{0}
-                          : interrupted()       ? kLastPatience
-                                                : kFlushPatience;
-    const auto closed = lift(producer_->close(patience));
+    const bool waits = !refusals_.by_leader();
+    if (waits) (void)producer_->flush(kFlushPatience).ok();  // an interrupt ends this, not close()
+    const auto closed = lift(producer_->close(waits ? kLastPatience : milliseconds{0}));
     TRY(refusals_.check());
     return closed.ok() ? Result<void>() : closed.error();
   }
@@ -348,7 +349,8 @@ Result<Exit> replay(Invocation& invocation) {
   const std::chrono::duration<double> seconds = Clock::now() - begun;
   invocation.note(std::to_string(target.records()) + " records of " + std::to_string(from.size()) +
                   " partitions, " + fixed(seconds.count(), 1) + " s");
-  if (!result.ok() || interrupted()) return result;
+  if (!result.ok()) return result;
+  if (interrupted()) return Exit::kInterrupted;
   if (!ended.ok()) return ended.error();
   if (!saved.ok()) return saved.error();
   return result;

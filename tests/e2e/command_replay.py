@@ -5,7 +5,7 @@ import signal
 import time
 
 import cluster as c
-from command_line import end, holds, produce, records, run, same, start, topic, values
+from command_line import end, holds, k, produce, records, run, same, start, topic, values
 
 
 def now_ms():
@@ -98,6 +98,23 @@ def an_interrupted_replay_goes_on():
     c.require(len(all_) - 50_000 <= given - known, f"{len(all_)} records, {given - known} forgotten")
 
 
+def a_replay_that_is_interrupted_before_its_copies_arrive_says_so():
+    t, copy = topic(1), topic(1, 3)
+    timed(t, [0, 1000])
+    others = {1, 2, 3} - {k.leader(t)}
+    replay = start("replay", t, "--into", copy, "--speed", "1x")
+    c.wait_for("it is at it", lambda: values(copy))
+    k.dev("pause", *others)
+    try:
+        time.sleep(2)  # mostly it has read all by then, and waits for the last copy
+        was_through = replay.poll() == 0  # before the pause came
+        replay.send_signal(signal.SIGINT)
+        end(replay, 0 if was_through else 130)
+    finally:
+        k.dev("resume", *others)
+    c.wait_for("well again", lambda: run("health", code=None).code == 0)
+
+
 def a_name_counts_more_than_from():
     """What --from means has moved on by the second run: nothing in between is left out."""
     t = topic(2)
@@ -157,5 +174,6 @@ def two_replays_by_one_name_hear_of_it():
 
 ROWS = (a_range_is_replayed, a_time_is_met_exactly,
         a_replay_takes_its_time_and_ends_where_the_topic_ended, an_interrupted_replay_goes_on,
+        a_replay_that_is_interrupted_before_its_copies_arrive_says_so,
         a_name_counts_more_than_from, a_replay_ends_at_a_record_that_is_refused,
         two_replays_by_one_name_hear_of_it)
