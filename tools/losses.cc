@@ -23,7 +23,7 @@ std::string what_to_do(const std::string& state) {
       {"broker_silent", "start its brokers: as always, or with an empty directory"},
       {"damaged", "damaged on a broker that runs: see docs/OPERATIONS.md"},
       {"catalog_first", "comes after the catalog"},
-      {"no_copy", "nobody who answers has a copy"}};
+      {"no_copy", "no copy is left: `strandlog topic delete` is all that can be done"}};
   const auto found = kWords.find(state);
   return found == kWords.end() ? state : found->second;
 }
@@ -135,10 +135,15 @@ Result<Exit> plan(Invocation& invocation) {
   return Exit::kDone;
 }
 
-/// Gives up for whatever is ready; done when nothing is left. Some are ready only when others are
-/// done: the catalog has to hear of new disks before it can tell what was on the old ones.
-Result<Step> go_on(const Invocation& invocation, client::Admin& admin) {
-  ASSIGN(const auto stranded, list_stranded(invocation, admin));
+bool has_no_copy(const client::StrandedPartition& partition) {
+  return partition.state == "no_copy";
+}
+
+/// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
+/// when others are done: the catalog has to hear of new disks before it can tell what was on the
+/// old ones.
+Result<Step> go_on(const Invocation& invocation, client::Admin& admin, Stranded& stranded) {
+  ASSIGN(stranded, list_stranded(invocation, admin));
   std::string words;
   for (const auto& partition : stranded) {
     std::string state = what_to_do(partition.state);
@@ -149,7 +154,7 @@ Result<Step> go_on(const Invocation& invocation, client::Admin& admin) {
     }
     words += (words.empty() ? "" : "\n") + stranded_name(partition) + ": " + state;
   }
-  return Step{stranded.empty(), words};
+  return Step{std::all_of(stranded.begin(), stranded.end(), has_no_copy), words};
 }
 
 Result<Exit> force(Invocation& invocation) {
@@ -167,12 +172,15 @@ Result<Exit> force(Invocation& invocation) {
         "acknowledged\nafter its last record. Readers see a gap, and the offsets go on "
         "behind it. Disks that are\ngiven up never take part again.\n";
   }
+  Stranded left;
   if (act) {
     TRY(wait_until_done(
-        invocation, [&] { return go_on(invocation, admin); }, "run this again"));
+        invocation, [&] { return go_on(invocation, admin, left); }, "run this again"));
   }
-  if (act && !stranded->empty()) report.table += "led again\n";
+  if (act && !stranded->empty() && left.empty()) report.table += "led again\n";
   invocation.print(report);
+  for (const auto& one : left) invocation.note(stranded_name(one) + ": " + what_to_do(one.state));
+  if (!left.empty()) return Exit::kPartial;
   if (act || stranded->empty()) return Exit::kDone;
   invocation.note("nothing was given up: this shows what would be; to go on, add --yes");
   return Exit::kUsage;
@@ -214,7 +222,8 @@ std::vector<Command> loss_commands() {
        .examples = {"strandlog restore force", "strandlog restore force --yes"},
        .json = shape,
        .exits = asking({{Exit::kDone, "each of them has a leader"},
-                        {Exit::kUsage, "wrong usage, or no --yes: nothing was given up"}}),
+                        {Exit::kUsage, "wrong usage, or no --yes: nothing was given up"},
+                        {Exit::kPartial, "of some no copy is left; the others have a leader"}}),
        .handler = force},
   };
 }

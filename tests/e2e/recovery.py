@@ -360,11 +360,31 @@ def two_of_three_disks_are_gone():
         c.require(plan() == [], f"{plan()}")
         c.require(all(one["failed"] == 0 for one in sent), f"{sent}")
         k.tells(2, "catalog-forced", "written-off")
+        for verb in ("consume", "replay"):  # who stops before the gap misses nothing
+            for partition, copies in left.items():
+                k.on_cluster(verb, "t", "-p", str(partition), "--from", "start", "--to",
+                             str(copies[0]["end"]))
         # Exit code 7: there is a gap, where records might have been lost.
         lines = sum(len(c.numbers(k.consume("t", p, code=7))) for p in range(3))
         wanted = len(sent) * len(c.numbers(source))
         duplicates = sum(one["possible_duplicates"] for one in sent)
         c.require(wanted <= lines <= wanted + duplicates, f"{lines} lines, {wanted} were sent")
+
+
+def only_copy_is_wiped():
+    """Nothing is left to go on from: the operator hears so at once, and what to do."""
+    with c.Cluster() as k:
+        k.on_cluster("topic", "create", "t", "-p", "1", "-r", "1")
+        broker = c.wait_for("a leader", lambda: k.leader("t"))
+        k.dev("kill", broker)
+        k.dev("wipe", broker)
+        k.dev("start", broker)
+        c.wait_for("the plan says that no copy is left", lambda: b'"no_copy"' in k.on_cluster(
+            "restore", "plan", "-o", "json", code=None).stdout)
+        told = k.on_cluster("restore", "force", "--yes", code=7)
+        c.require(b"topic delete" in told.stderr and b"led again" not in told.stdout, f"{told}")
+        k.on_cluster("topic", "delete", "t")
+        c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
 
 def clean_stop_hands_over():
@@ -467,5 +487,5 @@ if __name__ == "__main__":
         record_that_all_lost_holds_up_no_repair,
         only_copy_that_rots_is_told_as_lost,
         untrusted_store_is_set_aside, older_copy_is_replaced, two_of_three_disks_are_gone,
-        clean_stop_hands_over, slow_flushes_cost_no_leadership,
+        only_copy_is_wiped, clean_stop_hands_over, slow_flushes_cost_no_leadership,
         creation_begins_anew_elsewhere, absent_broker_is_replaced_elsewhere)})
