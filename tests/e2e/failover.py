@@ -4,10 +4,11 @@
 For tools/accept, which compares them with their limits; E2E_SECONDS and E2E_MEGABYTES say how often
 and how much.
 """
+import glob
+import mmap
 import os
 import shutil
 import statistics
-import subprocess
 import time
 
 import apart
@@ -15,7 +16,9 @@ import cluster as c
 import flow
 import netns
 
-SECONDS_OF_FILLING = max(3, round(c.SECONDS / 3))  # less than it takes to fill a disk again
+MIB = 1 << 20
+TURNS = 3
+SECONDS_OF_A_SPAN = max(2, round(c.SECONDS / 6))  # all of them are over before a disk is filled
 TRIES = max(3, round(c.SECONDS * 5 / 6))  # 50 in 60 s
 
 
@@ -82,38 +85,91 @@ def leaders_are_cut_off_one_after_the_other():
         report_gaps("leader cut off", gaps, 1500, 1500)
 
 
-def disk_megabytes_per_second(k):
-    """What one gets who fills a file with large pieces, past the page cache, and who copies it."""
-    first, second, megabytes = k.path("bound"), k.path("bound-copied"), 512
-    rates = []
-    for source, target in (("/dev/zero", first), (first, second)):
-        began = time.monotonic()
-        subprocess.run(["dd", f"if={source}", f"of={target}", "bs=1M", f"count={megabytes}",
-                        "oflag=direct", "conv=fdatasync"] + ["iflag=direct"] * (source == first),
-                       check=True, stderr=subprocess.DEVNULL)
-        rates.append(megabytes * 1.048576 / (time.monotonic() - began))
-    os.remove(first)
-    os.remove(second)
-    return rates
+def pieces_of(paths, reads):
+    """Their whole mebibytes, past the page cache; unless it `reads`, the first one as often."""
+    piece = mmap.mmap(-1, MIB)  # aligned
+    for path in paths:
+        file = os.open(path, os.O_RDONLY | os.O_DIRECT)
+        for number in range(os.path.getsize(path) // MIB):
+            if reads or number == 0:
+                os.readv(file, [piece])
+            yield piece
+        os.close(file)
 
 
-def p99_ms(k, seconds):
-    """Until a record is acknowledged, at 1000 of 1 KiB a second."""
-    done = k.json("bench", "latency", "-t", "calm", "--rate", "1000", "--size", "1024",
-                  "--duration", f"{seconds}s")
-    return done["acked_p99_us"] / 1000
+def disk_megabytes_per_second(k, reads):
+    """Of a bare program that writes as much as a broker has, or copies it. Less would measure the
+    cache of the disk, zeroes how it treats these."""
+    paths = glob.glob(os.path.join(k.data(1), "partitions", "*", "*.seg"))
+    began = time.monotonic()
+    file = os.open(k.path("bound"), os.O_WRONLY | os.O_CREAT | os.O_DIRECT)
+    written = sum(os.write(file, piece) for piece in pieces_of(paths, reads))
+    os.fdatasync(file)
+    took = time.monotonic() - began
+    os.close(file)
+    os.remove(k.path("bound"))
+    return written / 1e6 / took
 
 
-def wiped(k, broker):
-    """Starts it with an empty disk; since when."""
+def p99s_ms(k):
+    """Until a record is acknowledged, at 1000 of 1 KiB a second; of some spans in a row."""
+    spans = [k.json("bench", "latency", "-t", "calm", "--rate", "1000", "--size", "1024",
+                    "--duration", f"{SECONDS_OF_A_SPAN}s") for _ in range(TURNS)]
+    return [span["acked_p99_us"] / 1000 for span in spans]
+
+
+def wipe(k, broker):
     k.dev("kill", broker)
-    c.wait_for("others lead", lambda: k.all_led("t") and k.all_led("calm"))
+    c.wait_for("others lead", lambda: k.all_led("t") and k.all_led("calm"), quietly=True)
     k.dev("wipe", broker)
+
+
+def started_empty(k, broker):
+    """Since when."""
     began = time.monotonic()
     k.dev("start", broker)
     c.wait_for("the broker is given replicas",
                lambda: k.counter(broker, "replicas") > 0, limit=5, began=began)
     return began
+
+
+def report_filling(k, megabytes):
+    """In turns with the bare program: a shared disk changes its speed from minute to minute. The
+    leaders read from the disk that is written to, so copying is what it can do."""
+    turns = []
+    for _ in range(TURNS):
+        wipe(k, 2)
+        writing, copying = (disk_megabytes_per_second(k, reads) for reads in (False, True))
+        began = started_empty(k, 2)
+        c.wait_for("whole again", lambda: k.in_sync("t", 2), began=began, deadline=3600)
+        turns.append((megabytes / (time.monotonic() - began), writing, copying))
+        print("   filled, bare writing, bare copying: %.0f, %.0f, %.0f MB/s" % turns[-1], flush=True)
+    rate, writing, copying = map(statistics.median, zip(*turns))
+    c.report(f"filled again at, median of {TURNS}", rate, "MB/s")
+    c.report("writing to that disk, over that rate", writing / rate, "")
+    c.report("copying on that disk, over that rate", copying / rate, "", limit=1 / 0.7)
+
+
+def report_filling_beside_others(k, source):
+    """Somebody writes from before the loss on, as in a cluster that is in use."""
+    k.on_cluster("topic", "create", "trickle", "-p", "1", "-r", "3")
+    trickle = k.start_produce("trickle", source, "--rate", "10/s")
+    copied = lambda: sum(k.counters(broker).get("restore_sent_bytes_total", 0)
+                         for broker in (1, 3))
+    before = p99s_ms(k)
+    wipe(k, 2)
+    first = copied()
+    began = started_empty(k, 2)
+    during = p99s_ms(k)
+    rate = (copied() - first) / 1e6 / (time.monotonic() - began)
+    c.require(not k.in_sync("t", 2), "it was whole before the latency was known")
+    trickle.kill()
+    c.wait_for("whole again once they stop", lambda: k.in_sync("t", 2), deadline=3600)
+    print(f"   p99 before: {before}, meanwhile: {during} ms", flush=True)
+    c.report("filled beside others at", rate, "MB/s")
+    c.report(f"p99 of others before, median of {TURNS}", statistics.median(before), "ms")
+    c.report("p99 of others meanwhile over before",
+             statistics.median(during) / statistics.median(before), "", limit=2)
 
 
 def report_times(k, topic, times):
@@ -147,40 +203,34 @@ def wiped_disk_is_filled_again():
             times.append(round(1000 * (time.time() - summary["seconds"] / 2)))
         c.wait_for("in sync", lambda: all(k.in_sync("t", broker) for broker in (1, 2, 3)))
         report_times(k, "t", times)
-        writing, copying = disk_megabytes_per_second(k)
+        report_filling(k, sent)
+        report_filling_beside_others(k, source)
 
-        began = wiped(k, 2)
-        c.wait_for("whole again", lambda: k.in_sync("t", 2), began=began, deadline=3600)
-        rate = sent / (time.monotonic() - began)
-        c.report("filled again at", rate, "MB/s")
-        c.report("writing to that disk, over that rate", writing / rate, "", limit=1 / 0.7)
-        c.report("copying on it, as its leaders read there, over that rate", copying / rate, "")
 
-        before = p99_ms(k, SECONDS_OF_FILLING)
-        began = wiped(k, 2)
-        during = p99_ms(k, SECONDS_OF_FILLING)
-        c.require(not k.in_sync("t", 2), "it was whole before the latency was known")
-        c.wait_for("whole again beside others", lambda: k.in_sync("t", 2), began=began,
-                   deadline=3600)
-        c.report("filled again beside others at", sent / (time.monotonic() - began), "MB/s")
-        c.report("p99 of others before", before, "ms")
-        c.report("p99 of others meanwhile over before", during / before, "", limit=2)
+def seconds_to_restart(k):
+    k.dev("kill", 1, 2, 3)
+    began = time.monotonic()
+    k.dev("start", 1, 2, 3)
+    took = time.monotonic() - began
+    c.wait_for("all led", lambda: k.all_led("t"), began=began)
+    return took
 
 
 def many_partitions_are_ready_soon():
-    """After kill -9 of all, with little and with more data: it must not depend on that."""
+    """After kill -9 of all. A start reads the journal, which grows to its bound, and no segment:
+    from there on the time must not depend on how much there is."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1000", "-r", "3", "--timeout", "60s")
         source = k.path("source")
         flow.lines_of_a_kibibyte(source, c.MEGABYTES)
-        for what in ("with little data", f"with {2 * c.MEGABYTES} MB more"):
-            for _ in range(0 if what == "with little data" else 2):
+        sent, medians = 0, []
+        for times in (0, 2, 10):
+            for sent in range(sent + 1, times + 1):
                 k.produced(k.start_produce("t", source))
-            k.dev("kill", 1, 2, 3)
-            began = time.monotonic()
-            k.dev("start", 1, 2, 3)
-            c.report(f"1000 partitions ready {what}", time.monotonic() - began, "s", limit=2)
-            c.wait_for(f"all led {what}", lambda: k.all_led("t"), began=began)
+            medians.append(statistics.median(seconds_to_restart(k) for _ in range(TURNS)))
+            c.report(f"1000 partitions ready with {times * c.MEGABYTES} MB, median of {TURNS}",
+                     medians[-1], "s", limit=2)
+        c.report("with five times the bytes, over that time", medians[2] / medians[1], "", limit=1.5)
 
 
 if __name__ == "__main__":
