@@ -15,8 +15,6 @@ Error no_topic(const std::string& name) {
   return Error{Code::kNotFound, "topic \"" + name + "\" does not exist"};
 }
 
-/// A request that waits keeps what it carries: 1000 may, with what a topic can have each, not a
-/// stranger's megabytes.
 Result<void> check_changeable(const std::string& name) {
   if (name == wire::kGroupsTopic) {
     return Error{Code::kInvalidArgument,
@@ -29,6 +27,8 @@ Result<void> check_changeable(const std::string& name) {
   return {};
 }
 
+/// A request that waits keeps what it carries: 1000 may, with what a topic can have each, not a
+/// stranger's megabytes.
 Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint32_t most) {
   TRY(check_changeable(request.name));
   TRY(check_setting_changes(request.set, request.unset));

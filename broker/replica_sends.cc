@@ -17,7 +17,8 @@ size_t kind_of(const raft::Message& message) {
 }  // namespace
 
 // One that has nearly all of it goes on with the others, or it would never keep up. Only with what
-// is in memory, which is bounded: a thousand short logs are as much to copy as a long one.
+// is in memory, which is bounded, or the very last entry: a thousand short logs are as much to copy
+// as a long one.
 bool Replicas::is_paced(const Replica& replica, const raft::Send& send) const {
   constexpr uint64_t kNearlyAll = 64;  // entries
   if (replica.group->membership().is_voter(send.to)) return false;

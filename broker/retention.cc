@@ -81,20 +81,20 @@ uint64_t Retention::longest_in_budget() {
   return used <= budget ? 0 : std::max<uint64_t>(longest_without(used - budget, lengths), 1);
 }
 
-// Who only follows cannot let go of anything by itself. What one said that is away counts no more.
+// Who only follows cannot let go of anything by itself.
 int64_t Retention::longest_for_voters(const Replica& replica) const {
   uint64_t least = INT64_MAX;
   for (const raft::Member& voter : replica.group->membership().voters) {
-    const bool is_here =
-        voter.broker == context_.self.address.broker || context_.replicas.alive(voter.broker);
     const auto said = context_.longest_logs.find(voter.broker);
-    if (!is_here || said == context_.longest_logs.end() || said->second == 0) continue;
+    if (said == context_.longest_logs.end() || said->second == 0) continue;
     least = std::min(least, said->second);
   }
   return least == INT64_MAX ? -1 : static_cast<int64_t>(least);
 }
 
+// Right after a start the catalog may not have its move yet; its own log knows.
 bool Retention::is_newcomer(const Replica& replica) const {
+  if (replica.group && !replica.group->membership().is_voter(replica.spec.uid)) return true;
   const auto* partition = context_.catalog.partition({replica.spec.topic, replica.spec.partition});
   return partition && partition->move && partition->move->to.uid == replica.spec.uid;
 }
@@ -102,6 +102,9 @@ bool Retention::is_newcomer(const Replica& replica) const {
 void Retention::tick() {
   if (context_.now < next_look_) return;
   next_look_ = context_.now.plus_ms(context_.config.retention_check_ms);
+  // Who is away may come back with another budget, or disk, when the logs are much longer.
+  std::erase_if(context_.longest_logs,
+                [this](const auto& said) { return !context_.replicas.alive(said.first); });
   context_.longest_logs[context_.self.address.broker] = longest_in_budget();
   for (const auto& [uid, known] : context_.replicas.all()) {
     if (!known.leads() || context_.catalog.topic(known.spec.topic) == nullptr) continue;

@@ -35,12 +35,13 @@ class DiskBudget : public BrokerOne {
     spec.group = group;
     spec.partition = number;
     store_->make(spec, Bytes::copy("configuration"));
-    const auto body = batch();
-    for (int i = 0; i < 11; ++i) {
-      store_->append(kSuccessor, {EntryKind::kData, Term{1}, 1, 1, body});
-    }
+    fill(kSuccessor);
     replicas_.open(kSuccessor, true);
     write();
+  }
+  void fill(Uid uid) {
+    const auto body = batch();
+    for (int i = 0; i < 11; ++i) store_->append(uid, {EntryKind::kData, Term{1}, 1, 1, body});
   }
   size_t trims() {
     retention_.tick();
@@ -85,6 +86,16 @@ TEST_F(DiskBudget, OfABrokerWithoutAReplicaCostsNoRecord) {
 TEST_F(DiskBudget, OfABrokerThatIsAwayCostsNoRecord) {
   context_.longest_logs[BrokerId{2}] = config_.disk_budget / 2;
   replicas_.disconnected(BrokerId{2});
+  EXPECT_EQ(trims(), 0u);
+
+  replicas_.heard(BrokerId{2}, BootId{22}, 0);  // and has not said anything of its disk yet
+  context_.now = context_.now.plus_ms(config_.retention_check_ms);
+  EXPECT_EQ(trims(), 0u);
+}
+
+TEST_F(DiskBudget, NothingGoesForANewcomerThatTheCatalogDoesNotKnowYet) {
+  make(kSuccessor, {2, 3});
+  fill(kSuccessor);
   EXPECT_EQ(trims(), 0u);
 }
 
