@@ -27,7 +27,8 @@ void Consumer::Impl::begin_group(Core& core) {
   settings.group = config_.group_id;
   settings.instance = config_.group_instance_id;
   settings.session_ms = config_.session_timeout.count();
-  settings.max_poll_ms = config_.max_poll_interval.count() + kTellEveryMs;  // never too early
+  settings.max_poll_ms = config_.max_poll_interval.count();
+  settings.untold_ms = kTellEveryMs;
   settings.request_timeout_ms = client_->config.request_timeout.count();
   settings.metadata_max_age_ms = config_.metadata_max_age.count();
   group_ =
@@ -55,7 +56,7 @@ Result<void> Consumer::Impl::subscribe(const std::vector<std::string>& topics,
     auto route =
         runtime().lookup(TopicPartition{topic, 0}, client_->config.request_timeout.count());
     if (route.ok()) {
-      subscribed_to_.try_emplace(topic, route->partitions.size());
+      subscribed_to_[topic] = route->partitions.size();
       continue;
     }
     const Code code = route.error().code;

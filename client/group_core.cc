@@ -209,7 +209,7 @@ void GroupCore::turn(Time now) {
         public_error(strandlog::Code::kTimeout, "no coordinator answered within the session"));
     if (settings_.instance.empty()) former_ = former;  // nobody has to wait for its session
   }
-  is_idle_ = !topics_.empty() && now >= polled_at_.plus_ms(settings_.max_poll_ms);
+  is_idle_ = !topics_.empty() && now >= idle_at();
   if (is_idle_ && generation_ > 0 && !leaving_) {
     leaving_ = leaves_idle_ = true;
     requests_.cancel(std::exchange(heartbeat_, 0));
@@ -522,7 +522,7 @@ Time GroupCore::next_deadline() const {
   }
   if (generation_ > 0) next = std::min(next, heard_at_.plus_ms(settings_.session_ms));
   if (!topics_.empty() && !is_idle_) {
-    next = std::min(next, polled_at_.plus_ms(settings_.max_poll_ms));
+    next = std::min(next, idle_at());
   }
   if (told_) next = std::min(next, looks_at_);
   return next;

@@ -34,6 +34,7 @@ struct GroupSettings {
   std::string instance;
   int64_t session_ms = 45'000;
   int64_t max_poll_ms = 300'000;
+  int64_t untold_ms = 0;  ///< so long after a call of polled() there may be polls without one
   int64_t request_timeout_ms = 5'000;
   int64_t metadata_max_age_ms = 30'000;
 };
@@ -84,6 +85,7 @@ class GroupCore {
   /// With the topic that it was, whatever has that name now.
   using Partitions = std::map<TopicPartition, TopicId>;
 
+  Time idle_at() const { return polled_at_.plus_ms(settings_.max_poll_ms + settings_.untold_ms); }
   static bool has_topic(const Partitions& partitions, const std::string& topic) {
     const auto first = partitions.lower_bound({topic, 0});
     return first != partitions.end() && first->first.topic == topic;
