@@ -23,7 +23,7 @@ std::string what_to_do(const std::string& state) {
       {"broker_silent", "start its brokers: as always, or with an empty directory"},
       {"damaged", "damaged on a broker that runs: see docs/OPERATIONS.md"},
       {"catalog_first", "comes after the catalog"},
-      {"no_copy", "no copy is left: `strandlog topic delete` is all that can be done"}};
+      {"no_copy", "no copy is left: see docs/OPERATIONS.md"}};
   const auto found = kWords.find(state);
   return found == kWords.end() ? state : found->second;
 }

@@ -372,7 +372,7 @@ def two_of_three_disks_are_gone():
 
 
 def only_copy_is_wiped():
-    """Nothing is left to go on from: the operator hears so at once, and what to do."""
+    """Nothing is left to go on from: the operator hears so at once."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "1")
         broker = c.wait_for("a leader", lambda: k.leader("t"))
@@ -382,7 +382,7 @@ def only_copy_is_wiped():
         c.wait_for("the plan says that no copy is left", lambda: b'"no_copy"' in k.on_cluster(
             "restore", "plan", "-o", "json", code=None).stdout)
         told = k.on_cluster("restore", "force", "--yes", code=7)
-        c.require(b"topic delete" in told.stderr and b"led again" not in told.stdout, f"{told}")
+        c.require(b"no copy is left" in told.stderr and b"led again" not in told.stdout, f"{told}")
         k.on_cluster("topic", "delete", "t")
         c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
