@@ -135,12 +135,16 @@ void Router::learn(const std::string& name, uint32_t partition, const wire::Wire
   }
 }
 
-// The topic was made, deleted or given more partitions since, and the broker does not know it yet.
+// The topic was made, deleted or given more partitions since, or the creation of one began anew,
+// and the broker does not know it yet.
 bool Router::is_outdated(const wire::MetadataAnswer::Topic& topic, uint64_t catalog_index) const {
   const Told* told = find(topic.name);
   if (catalog_index >= (told ? told->catalog_index : forgotten_index_)) return false;
   if (!told || !told->route) return topic.id != TopicId{};
-  return topic.id != told->route->id || topic.partitions.size() < told->route->partitions.size();
+  const auto& known = told->route->partitions;
+  const auto is_same_log = [](const auto& a, const auto& b) { return a.group == b.group; };
+  return topic.id != told->route->id || topic.partitions.size() < known.size() ||
+         !std::equal(known.begin(), known.end(), topic.partitions.begin(), is_same_log);
 }
 
 // Whether nothing is left open that another broker may know.

@@ -48,6 +48,18 @@ TEST(Router, KeepsAddedPartitionsOverABrokerThatDoesNotKnowThemYet) {
   EXPECT_EQ(world.core.router().topic("t")->partitions.size(), 2u);
 }
 
+TEST(Router, KeepsTheLogOfAPartitionOverABrokerThatKnowsAnEarlierAttemptToCreateIt) {
+  FakeWorld world;
+  world.metadata.catalog_index = 9;
+  look_up(world, "t", 1);
+  const GroupId log = world.core.router().topic("t")->partitions[0].group;
+  world.metadata.catalog_index = 8;
+  world.metadata.topics[0].partitions[0].group = GroupId{{99}};
+  world.core.router().want("t");
+  world.pass_ms(25);
+  EXPECT_FALSE(world.core.router().why_replaced({"t", 0}, log));
+}
+
 TEST(Router, AsksForNoMoreTopicsThanARequestMayNameAndForAllOfThemInTurns) {
   FakeWorld world;
   world.why_missing = {strandlog::Code::kStale, "of this name nothing is known yet", {}, {}};
