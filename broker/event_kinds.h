@@ -45,6 +45,8 @@ constexpr EventKind kEntriesDamaged{"entries-damaged", LogLevel::kError,
                                     "entries of a replica cannot be read"};
 constexpr EventKind kEntriesMended{"entries-mended", LogLevel::kInfo,
                                    "damaged entries were written anew from another copy"};
+constexpr EventKind kHeaderMended{"header-mended", LogLevel::kWarn,
+                                  "a segment's damaged header was written anew"};
 constexpr EventKind kMendingFailed{
     "mending-failed", LogLevel::kWarn,
     "damaged entries cannot be written anew where they were: their replica is replaced"};

@@ -22,8 +22,9 @@ size_t kind_of(const raft::Message& message) {
 bool Replicas::is_paced(const Replica& replica, const raft::Send& send) const {
   constexpr uint64_t kNearlyAll = 64;  // entries
   if (replica.group->membership().is_voter(send.to)) return false;
-  return send.prev.plus(kNearlyAll) < replica.group->last() ||
-         !store_.next_offset_at(replica.spec.uid, send.prev.plus(1));
+  const Index next = send.prev.plus(1), last = replica.group->last();
+  if (send.prev.plus(kNearlyAll) < last) return true;
+  return next != last && !store_.is_in_memory(replica.spec.uid, next);
 }
 
 void Replicas::begin_send(Replica& replica, const raft::Send& send) {

@@ -83,6 +83,7 @@ void Scrub::on_read(const store::ReadDone& event) {
   is_reading_ = false;
   if (event.result.ok()) {
     due_bytes_ -= static_cast<int64_t>(event.result->bytes);
+    if (event.result->bytes > 0) context_.store.mend_header(uid_, event.result->first);
     next_ = std::max(next_, event.result->last).plus(1);
   } else {
     go_on_behind(event.damaged ? event.damaged->end : Index{});

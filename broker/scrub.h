@@ -9,8 +9,8 @@
 namespace strandlog::broker {
 
 /// Goes once through all logs in `scrub.interval`, a mebibyte at a time, on the readers' lane, and
-/// beyond a second's first mebibyte only in its first tenth. What
-/// it finds is the store's to tell (store::EntriesDamaged). Used by the shard's thread.
+/// beyond a second's first mebibyte only in its first tenth. What it finds is the store's to tell
+/// (store::EntriesDamaged, store::HeaderMended). Used by the shard's thread.
 class Scrub {
  public:
   explicit Scrub(Context& context) : context_(context) {}

@@ -279,6 +279,8 @@ void Shard::finish_disk() {
       if (owner == kListTickets) list_offsets_.on_read(*read);
     } else if (const auto* damaged = std::get_if<store::EntriesDamaged>(&event)) {
       on_damage(*damaged);
+    } else if (const auto* mended = std::get_if<store::HeaderMended>(&event)) {
+      context_.tell_of(mended->uid, events::kHeaderMended, {kv("why", mended->what)});
     } else if (const auto* fault = std::get_if<store::ReplicaFault>(&event)) {
       context_.tell_of(fault->uid, events::kReplicaFaulty, {kv("why", fault->what)});
       replicas_.on_fault(fault->uid, fault->what);

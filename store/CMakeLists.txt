@@ -30,6 +30,7 @@ strandlog_library(store
     index_pages.cc
     segment_format.cc
     segment.cc
+    segment_headers.cc
     segment_index.cc
     segment_mend.cc
     segment_cut.cc

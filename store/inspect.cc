@@ -166,7 +166,8 @@ Result<void> Inspector::look_at_segment(const ReplicaLog& log, const SegmentRang
   std::vector<uint8_t> window(kSegmentHeaderBytes);
   auto got = read_around_damage(disk_, *handle, 0, window);
   auto header = decode_segment_header(ByteView(window).first(got.ok() ? *got : 0));
-  if (!header.ok()) add_damage(file.path, 0, spec.uid, range.first, header.error().text);
+  const bool is_kept = range.end.index > log.state().start.index;
+  if (!header.ok() && is_kept) add_damage(file.path, 0, spec.uid, range.first, header.error().text);
   SegmentWalk walk(file, {range.first, range.base_offset, kSegmentHeaderBytes});
   std::optional<Damage> passing;
   while (auto wanted = walk.wanted()) {

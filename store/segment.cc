@@ -186,6 +186,38 @@ Result<void> SegmentWalk::check_body(const Entry& entry) const {
                                       ", computed " + std::to_string(actual)};
 }
 
+// --------------------------------------------------------------------------------------- header
+
+SegmentHeader header_of(const ReplicaSpec& spec, const SegmentName& name, Offset base_offset,
+                        uint64_t chain_before) {
+  return {.uid = spec.uid,
+          .group = spec.group,
+          .topic_name = spec.topic_name.substr(0, kMaxTopicName),
+          .partition = spec.partition,
+          .first = name.first,
+          .term = name.term,
+          .base_offset = base_offset,
+          .chain_before = chain_before};
+}
+
+Result<SegmentHeader> check_segment_header(const SegmentFile& file, ByteView page) {
+  auto header = decode_segment_header(page);
+  if (!header.ok()) {
+    return Error{header.error().code, file.path + " at 0, entry " +
+                                          std::to_string(file.range.first.value) + ": " +
+                                          header.error().text};
+  }
+  if (header->uid != file.uid || header->group != file.group || header->first != file.range.first ||
+      header->term != file.range.term || header->base_offset != file.range.base_offset) {
+    return Error{Code::kWrongIdentity,
+                 file.path + ": its header names replica " + std::to_string(header->uid.value) +
+                     " of group " + header->group.text() + ", entry " +
+                     std::to_string(header->first.value) + " of term " +
+                     std::to_string(header->term.value) + ", not the ones recorded"};
+  }
+  return header;
+}
+
 // ----------------------------------------------------------------------------------------- scan
 
 SegmentScan::SegmentScan(SegmentFile file, OnDamage on_damage)
@@ -203,23 +235,10 @@ std::optional<ByteRange> SegmentScan::wanted() const {
 }
 
 Result<void> SegmentScan::take_header(ByteView page) {
-  const SegmentFile& file = walk_.file();
-  auto header = decode_segment_header(page);
-  if (!header.ok()) {
-    return Error{header.error().code, file.path + " at 0, entry " +
-                                          std::to_string(file.range.first.value) + ": " +
-                                          header.error().text};
-  }
-  if (header->uid != file.uid || header->group != file.group || header->first != file.range.first ||
-      header->term != file.range.term || header->base_offset != file.range.base_offset) {
-    return Error{Code::kWrongIdentity,
-                 file.path + ": its header names replica " + std::to_string(header->uid.value) +
-                     " of group " + header->group.text() + ", entry " +
-                     std::to_string(header->first.value) + " of term " +
-                     std::to_string(header->term.value) + ", not the ones recorded"};
-  }
-  Index before = header->first.value > 0 ? header->first.previous() : Index{0};
-  walk_.continue_from({before, Term{0}, header->base_offset, header->chain_before, 0});
+  ASSIGN(const SegmentHeader header, check_segment_header(walk_.file(), page));
+  if (header.chain_before == 0 && header.first > Index{1}) return {};  // written anew without it
+  Index before = header.first.value > 0 ? header.first.previous() : Index{0};
+  walk_.continue_from({before, Term{0}, header.base_offset, header.chain_before, 0});
   return {};
 }
 

@@ -20,6 +20,12 @@ struct SegmentFile {
   SegmentRange range;
 };
 
+/// What a segment of that replica begins with.
+SegmentHeader header_of(const ReplicaSpec& spec, const SegmentName& name, Offset base_offset,
+                        uint64_t chain_before);
+/// As decode_segment_header(), and kWrongIdentity when it is another file's. Errors name the file.
+Result<SegmentHeader> check_segment_header(const SegmentFile& file, ByteView page);
+
 /// [position, position + bytes) of a file; whole pages.
 struct ByteRange {
   uint64_t position = 0;

@@ -23,16 +23,10 @@ Result<SegmentWriter*> SegmentFiler::writer_for(Files& files, ReplicaLog& log,
   if (files.writer) return files.writer.get();
   const ReplicaSpec& spec = log.state().spec;
   ASSIGN(EntryHeader first, decode_entry_header({next.data, kEntryHeaderBytes}, spec.group));
-  SegmentHeader header;
-  header.uid = spec.uid;
-  header.group = spec.group;
-  header.topic_name = spec.topic_name.substr(0, kMaxTopicName);
-  header.partition = spec.partition;
-  header.first = first.index;
-  header.term = first.term;
-  header.base_offset = first.base_offset;
   const std::vector<SegmentRange>& segments = log.segments();
-  header.chain_before = segments.empty() ? log.state().start.chain : segments.back().end.chain;
+  const SegmentHeader header =
+      header_of(spec, {first.index, first.term}, first.base_offset,
+                segments.empty() ? log.state().start.chain : segments.back().end.chain);
   ASSIGN(files.writer,
          SegmentWriter::create({disk_, pool_, *this}, header, options_.segment_bytes));
   return files.writer.get();

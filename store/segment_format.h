@@ -24,7 +24,7 @@ struct SegmentHeader {
   Index first;         ///< its first entry …
   Term term;           ///< … the term of it, so that no two files of a replica share a name …
   Offset base_offset;  ///< … and its offset
-  uint64_t chain_before = 0;  ///< of the entry before the first
+  uint64_t chain_before = 0;  ///< of the entry before the first; 0: none, or not known
   bool operator==(const SegmentHeader&) const = default;
 };
 

@@ -209,12 +209,8 @@ class Places {
 Result<void> check_header(Disk& disk, FileHandle handle, const SegmentFile& file) {
   std::vector<uint8_t> page(kSegmentHeaderBytes);
   ASSIGN([[maybe_unused]] uint64_t got, disk.read(handle, 0, page));
-  auto header = decode_segment_header(page);
-  const std::string where = file.path + ": ";
-  if (!header.ok()) return Error{Code::kCorruption, where + header.error().text};
-  const bool is_its_own = header->uid == file.uid && header->first == file.range.first &&
-                          header->term == file.range.term;
-  if (!is_its_own) return Error{Code::kCorruption, where + "its header is another segment's"};
+  auto header = check_segment_header(file, page);
+  if (!header.ok()) return Error{Code::kCorruption, header.error().text};
   return {};
 }
 

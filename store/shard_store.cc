@@ -64,7 +64,8 @@ ShardStore::ShardStore(const StoreOptions& options, Disk& disk, Random& random, 
       journal_(disk_, random,
                {store, page_up(options.journal_file_bytes), options.journal_max_bytes}),
       filer_(disk_, filer_options(options)),
-      reads_(disk_) {}
+      reads_(disk_),
+      segment_headers_(disk_) {}
 
 Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Disk& disk, Random& random,
                                            StoreId store) {
@@ -97,6 +98,7 @@ Result<void> ShardStore::start() {
   journal_.set_boot_epoch(boot_epoch_);
   filer_.set_boot_epoch(boot_epoch_);
   reads_.set_boot_epoch(boot_epoch_);
+  segment_headers_.set_boot_epoch(boot_epoch_);
   measure_free_space();
   TRY(write_boot_round(std::move(recovered)));
   if (recovered_damage) damaged_until_ = durable_;

@@ -13,6 +13,7 @@
 #include "store/replica_table.h"
 #include "store/round_draft.h"
 #include "store/segment_filer.h"
+#include "store/segment_headers.h"
 #include "store/segment_reads.h"
 #include "store/store.h"
 
@@ -75,6 +76,8 @@ class ShardStore final : public Store {
 
   Result<bool> read(const ReadRequest& request, uint64_t ticket, ReadResult& result) override;
   Result<void> mend(Uid uid, ByteView run) override;
+  void mend_header(Uid uid, Index read) override;
+  bool is_in_memory(Uid uid, Index index) const override;
   Bytes remnant(Uid uid, Index first, uint64_t max_bytes) const override;
   std::optional<Term> term_at(Uid uid, Index index) const override;
   std::optional<Offset> next_offset_at(Uid uid, Index index) const override;
@@ -189,6 +192,7 @@ class ShardStore final : public Store {
   Journal journal_;
   SegmentFiler filer_;
   SegmentReads reads_;
+  SegmentHeaders segment_headers_;
   Checkpoint checkpoint_;
   std::set<Uid> ready_;  ///< have a piece's worth of entries to file
   std::map<Uid, Settled> settled_;

@@ -200,6 +200,11 @@ struct EntriesDamaged {
   std::string what;
   bool is_unreadable = false;  ///< the disk refuses to read what is there
 };
+/// The page that a segment begins with was damaged, and has been written anew.
+struct HeaderMended {
+  Uid uid;
+  std::string what;
+};
 struct ReplicaFault {
   Uid uid;
   std::string what;
@@ -207,7 +212,8 @@ struct ReplicaFault {
 struct StoreFailed {  ///< a write or flush failed: the process must stop
   Error error;
 };
-using StoreEvent = std::variant<RoundDurable, ReadDone, EntriesDamaged, ReplicaFault, StoreFailed>;
+using StoreEvent =
+    std::variant<RoundDurable, ReadDone, EntriesDamaged, HeaderMended, ReplicaFault, StoreFailed>;
 
 /// What one lane of the disk was given and has not answered, and what it has answered ever.
 struct DiskLane {
@@ -310,12 +316,17 @@ class Store {
   /// kNotFound when no segment has them yet, kConflict when they are others than this log's, else
   /// as mend_segment().
   virtual Result<void> mend(Uid uid, ByteView run) = 0;
+  /// For who has just read entry `read` past memory. If the log has none before it in its segment,
+  /// looks at that one's header, in a while; a HeaderMended follows if it was damaged.
+  virtual void mend_header(Uid uid, Index read) = 0;
   /// Of a log that damage cut (ReplicaState::had): what the journal still has behind the damage, as
   /// entries in a row. They begin with `first`, or the next one that is whole; empty without any.
   /// Stops before exceeding `max_bytes`, but never before the first entry.
   virtual Bytes remnant(Uid uid, Index first, uint64_t max_bytes) const = 0;
   /// The term of an entry between log start and last; none outside.
   virtual std::optional<Term> term_at(Uid uid, Index index) const = 0;
+  /// Whether that entry of the log is read without the disk.
+  virtual bool is_in_memory(Uid uid, Index index) const = 0;
   /// The offset after the last record of entries up to `index`: of the log's start, its end, and
   /// entries that are in memory, else none (read the entry).
   virtual std::optional<Offset> next_offset_at(Uid uid, Index index) const = 0;

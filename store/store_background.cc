@@ -73,6 +73,8 @@ void ShardStore::on_disk_done(const DiskDone& done) {
                                        finished->is_unreadable});
     }
     events_.push_back(std::move(finished->done));
+  } else if ((done.ticket & SegmentHeaders::kTicket) != 0) {
+    if (auto mended = segment_headers_.on_done(done)) events_.push_back(std::move(*mended));
   } else if ((done.ticket & Journal::kTicket) != 0) {
     auto added = journal_.on_done(done);
     check(added);

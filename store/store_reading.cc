@@ -165,6 +165,20 @@ Result<void> ShardStore::mend(Uid uid, ByteView run) {
   return mend_segment(disk_, readable->file, from, run);
 }
 
+void ShardStore::mend_header(Uid uid, Index read) {
+  const ReplicaLog* log = table_.find(uid);
+  if (!log || !log->in_service()) return;
+  const auto readable = filer_.find(*log, read);
+  if (!readable || read < readable->file.range.first) return;
+  if (read > std::max(readable->file.range.first, log->state().start.index.plus(1))) return;
+  segment_headers_.mend(*log, readable->file);
+}
+
+bool ShardStore::is_in_memory(Uid uid, Index index) const {
+  const ReplicaLog* log = table_.find(uid);
+  return log && log->in_memory(index);
+}
+
 std::optional<Term> ShardStore::term_at(Uid uid, Index index) const {
   const ReplicaLog* log = table_.find(uid);
   return log ? log->term_at(index) : std::nullopt;

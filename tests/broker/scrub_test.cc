@@ -83,5 +83,17 @@ TEST_F(ScrubTest, ComesToEveryPartOfALogOnABrokerThatRestartsOften) {
   EXPECT_EQ(quarters.size(), 4u);
 }
 
+TEST_F(ScrubTest, HasDamagedHeadersOfSegmentsWrittenAnew) {
+  std::map<std::string, std::vector<uint8_t>> whole;
+  for (const std::string& path : disk_.files()) {
+    if (!path.ends_with(".seg")) continue;
+    whole[path] = disk_.bytes_of(path);
+    disk_.flip(path, 0);
+  }
+  ASSERT_GE(whole.size(), 30u);
+  for (int second = 0; second < 3; ++second) reads_in_a_second(1);
+  for (const auto& [path, bytes] : whole) EXPECT_TRUE(disk_.bytes_of(path) == bytes) << path;
+}
+
 }  // namespace
 }  // namespace strandlog::broker

@@ -254,6 +254,7 @@ def swap_with_the_next(path):
 
 
 HARMS = {"a flipped bit": lambda path: damage.flip(path, half_of(path)),
+         "a flipped bit in its first page": lambda path: damage.flip(path, min(20, half_of(path))),
          "a zeroed sector": lambda path: damage.zero(path, half_of(path) // 512 * 512, 512),
          "its end cut off": lambda path: damage.cut(path, half_of(path)),
          "gone": os.remove,

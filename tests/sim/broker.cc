@@ -217,8 +217,7 @@ std::optional<SimBroker::Place> SimBroker::any_place(Dice& dice) {
   if (segments.empty()) return std::nullopt;
   const std::string& path = dice.pick(segments);
   uint64_t size = disk().bytes_of(path).size();
-  return Place{path, store::kSegmentHeaderBytes + dice.below(size - store::kSegmentHeaderBytes),
-               size};
+  return Place{path, dice.below(size), size};
 }
 
 bool SimBroker::rot(Dice& dice) {
