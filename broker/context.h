@@ -56,9 +56,9 @@ struct Context {
   std::set<BrokerId> full_brokers = {};
   /// Who has no room for more replicas: these, and those that are near their `disk.budget`.
   std::set<BrokerId> crowded_brokers = {};
-  /// Bytes that a log may have for all on a broker to fit its `disk.budget`, as each last said; 0:
-  /// they do.
-  std::map<BrokerId, uint64_t> longest_logs = {};
+  /// Bytes that a log may have for all on a broker to fit its `disk.budget`, as each last said;
+  /// none: they do.
+  std::map<BrokerId, std::optional<uint64_t>> longest_logs = {};
   /// Why this store is an older copy, if so: its broker takes part in nothing any more.
   std::string outcast = {};
   /// Another process lives under this broker's number, or did lately: it is not claimed before.

@@ -48,9 +48,9 @@ class Peers {
     std::vector<wire::DamagedEntries> lacking;         ///< of logs that damage cut
     bool full = false;                                 ///< the disk takes no records
     bool crowded = false;                              ///< it has no room for more replicas
-    uint64_t longest_log = 0;  ///< for all of them to fit its budget; 0: they do
-    bool outcast = false;      ///< this store is an older copy: nothing else is said
-    bool waits = false;        ///< another process lives under its number, which it does not claim
+    std::optional<uint64_t> longest_log = {};          ///< for all of them to fit its budget
+    bool outcast = false;  ///< this store is an older copy: nothing else is said
+    bool waits = false;    ///< another process lives under its number, which it does not claim
   };
 
   // ---- outbox of this turn

@@ -28,8 +28,7 @@ std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
     bool is_last = &piece == &pieces.back();
     bool is_much = rule.bytes >= 0 && !is_last && kept >= static_cast<uint64_t>(rule.bytes);
     bool is_asked = piece.end.next_offset <= rule.before;
-    bool is_over =
-        rule.most >= 0 && !is_last && kept + piece.bytes > static_cast<uint64_t>(rule.most);
+    bool is_over = rule.most && !is_last && kept + piece.bytes > *rule.most;
     if (!is_old && !is_much && !is_asked && !is_over) break;
     end = &piece.end;
   }
@@ -57,9 +56,9 @@ uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths) {
 
 // The same for all logs here, whoever leads them: each leader lets go of what is beyond it, and
 // comes to about the same however far the others are with theirs.
-uint64_t Retention::longest_in_budget() {
+std::optional<uint64_t> Retention::longest_in_budget() {
   uint64_t budget = context_.config.disk_budget;
-  if (budget == 0) return 0;
+  if (budget == 0) return std::nullopt;
   uint64_t coming = 0;
   std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
   for (const auto& [uid, replica] : context_.replicas.all()) {
@@ -78,18 +77,19 @@ uint64_t Retention::longest_in_budget() {
     used += length;
   }
   is_near_budget_ = used + coming >= budget / 10 * 9;
-  return used <= budget ? 0 : std::max<uint64_t>(longest_without(used - budget, lengths), 1);
+  if (used <= budget) return std::nullopt;
+  return longest_without(used - budget, lengths);
 }
 
 // Who only follows cannot let go of anything by itself.
-int64_t Retention::longest_for_voters(const Replica& replica) const {
-  uint64_t least = INT64_MAX;
+std::optional<uint64_t> Retention::longest_for_voters(const Replica& replica) const {
+  std::optional<uint64_t> least;
   for (const raft::Member& voter : replica.group->membership().voters) {
     const auto said = context_.longest_logs.find(voter.broker);
-    if (said == context_.longest_logs.end() || said->second == 0) continue;
-    least = std::min(least, said->second);
+    if (said == context_.longest_logs.end() || !said->second) continue;
+    if (!least || said->second < least) least = said->second;
   }
-  return least == INT64_MAX ? -1 : static_cast<int64_t>(least);
+  return least;
 }
 
 // Right after a start the catalog may not have its move yet; its own log knows.

@@ -17,7 +17,7 @@ struct RetentionRule {
   int64_t ms = -1;     ///< after their append records may go; -1: never for their age
   int64_t bytes = -1;  ///< the kept log is as long as this before anything goes; -1: no bound
   Offset before = {};  ///< records below it may go in any case
-  int64_t most = -1;   ///< pieces go until the kept log is no longer than this; -1: no bound
+  std::optional<uint64_t> most = {};  ///< pieces go until the kept log is no longer than this
 };
 
 /// Where a log may begin: behind pieces whose newest record is older than the rule says, behind
@@ -48,11 +48,11 @@ class Retention {
 
  private:
   RetentionRule rule_of(const store::ReplicaSpec& spec) const;
-  /// How long a log may be for all that are here to fit `disk.budget`; 0: they do. One that is
+  /// How long a log may be for all that are here to fit `disk.budget`; none: they do. One that is
   /// still to get its vote counts for nothing: it may be given up.
-  uint64_t longest_in_budget();
-  /// The same for every broker with a voter of this group; -1: no bound.
-  int64_t longest_for_voters(const Replica& replica) const;
+  std::optional<uint64_t> longest_in_budget();
+  /// The same for every broker with a voter of this group.
+  std::optional<uint64_t> longest_for_voters(const Replica& replica) const;
   bool is_newcomer(const Replica& replica) const;
   std::optional<store::LogStart> decide(const Replica& replica, const RetentionRule& rule) const;
   wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);

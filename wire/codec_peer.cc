@@ -200,7 +200,7 @@ Bytes encode(const PeerMessage& message) {
     put_all(message.lacking, condition.initLacking(count_of(message.lacking)));
     condition.setFull(message.full);
     condition.setCrowded(message.crowded);
-    condition.setLongestLog(message.longest_log);
+    if (message.longest_log) condition.setLongestLog(std::max<uint64_t>(*message.longest_log, 1));
   }
   return frame.finish();
 }
@@ -226,7 +226,7 @@ Result<PeerMessage> decode_peer_message(ByteView frame) {
           message.lacking = reading.all(root.getCondition().getLacking());
           message.full = root.getCondition().getFull();
           message.crowded = root.getCondition().getCrowded();
-          message.longest_log = root.getCondition().getLongestLog();
+          if (uint64_t bytes = root.getCondition().getLongestLog()) message.longest_log = bytes;
         }
         return message;
       });

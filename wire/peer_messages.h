@@ -135,7 +135,8 @@ struct PeerMessage {
   std::vector<DamagedEntries> lacking;  ///< the same, of logs that damage cut, behind their ends
   bool full = false;                    ///< with `faulty`: its disk takes no records
   bool crowded = false;                 ///< with `faulty`: it has no room for more replicas
-  uint64_t longest_log = 0;  ///< with `faulty`: bytes that fit its `disk.budget`; 0: all do
+  /// With `faulty`: bytes that fit its `disk.budget`; none: all do. 0 arrives as 1.
+  std::optional<uint64_t> longest_log = {};
   bool operator==(const PeerMessage&) const = default;
 };
 
