@@ -15,6 +15,7 @@ strandlog_library(client SHAREABLE
     core.cc
     error.cc
     founding.cc
+    group_commits.cc
     group_core.cc
     leader_plan.cc
     log_trim.cc

@@ -1,4 +1,4 @@
-// Heartbeats, assignments, commits; see group_core.h.
+// Heartbeats and assignments; see group_core.h.
 #include "client/group_core.h"
 
 #include <algorithm>
@@ -16,26 +16,10 @@ constexpr int64_t kLookForGoneMs = 200;     // once it was asked for
 
 const std::string kGroups = wire::kGroupsTopic;
 
-// A damaged replica lets another one lead; where its broker was, one of another cluster may be.
-bool is_no_coordinator(strandlog::Code code) {
-  return code == strandlog::Code::kFaulty || code == strandlog::Code::kWrongIdentity;
-}
-
 // Another took its place, or it asks for what nobody gives: saying it again would not help.
 bool is_final(strandlog::Code code) {
   return !is_retriable(code) && !is_no_coordinator(code) && code != strandlog::Code::kFenced &&
          code != strandlog::Code::kNotFound;
-}
-
-bool is_of_the_same(const std::vector<wire::CommittedOffset>& a,
-                    const std::vector<wire::CommittedOffset>& b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](const auto& x, const auto& y) { return x.where == y.where; });
-}
-
-Error no_member_now(Written written) {
-  return public_error(strandlog::Code::kFenced,
-                      "the group took it for gone: others may read what it read", written);
 }
 
 Error nobody_polled(int64_t most_ms) {
@@ -55,11 +39,11 @@ GroupCore::GroupCore(RequestTable& requests, Router& router, AnyBroker& any, Gro
       settings_(std::move(settings)),
       new_id_(std::move(new_id)),
       id_(new_id_()),
-      patterns_(any, settings_.metadata_max_age_ms) {}
+      patterns_(any, settings_.metadata_max_age_ms),
+      commits_(requests, *this) {}
 
 GroupCore::~GroupCore() {
   requests_.cancel(heartbeat_);
-  requests_.cancel(commit_);
   any_.cancel(making_topic_);
 }
 
@@ -124,16 +108,15 @@ std::string GroupCore::coordinator(Time now) {
 }
 
 // It may be paused or cut off, or have given the group away: nobody has to wait for its answer
-// then. A commit that it takes all the same is told from later ones by its number.
+// then.
 void GroupCore::leave_silent(Time now) {
-  if (heartbeat_ == 0 && commit_ == 0) return;
-  if (requests_.is_silent(now, heartbeat_ != 0 ? asked_ : commits_to_)) router_.doubt(kGroups);
+  const std::optional<std::string> asked = heartbeat_ != 0 ? asked_ : commits_.asked();
+  if (!asked) return;
+  if (requests_.is_silent(now, *asked)) router_.doubt(kGroups);
   const std::string address = coordinator(now);
   if (address.empty()) return;
   if (address != asked_) requests_.cancel(std::exchange(heartbeat_, 0));
-  if (address == commits_to_ || commit_ == 0) return;
-  requests_.cancel(std::exchange(commit_, 0));
-  commits_.front().may_count = true;
+  if (address != commits_.asked()) commits_.give_up_attempt();
 }
 
 void GroupCore::tell_silence(Time now) {
@@ -217,7 +200,7 @@ void GroupCore::turn(Time now) {
   if (is_unnamed_) take(assigned_);
   tell_silence(now);
   tell_gone(now);
-  expire_commits(now);
+  commits_.turn(now);
   leave_silent(now);
   if ((!wants_to_speak() && commits_.empty()) || now < retry_at_) return;
   const std::string address = coordinator(now);
@@ -225,7 +208,8 @@ void GroupCore::turn(Time now) {
     retry_at_ = now.plus_ms(kLookAgainMs);
     return;
   }
-  if (!commits_.empty() && commit_ == 0) send_commit(now, address);
+  const bool is_member = !topics_.empty() || generation_ > 0;
+  if (commits_.is_due()) commits_.send(now, address, settings_.group, is_member ? id_ : "");
   const bool is_due = has_news() || now >= beat_at_;
   if (wants_to_speak() && heartbeat_ == 0 && is_due) beat(now, address);
 }
@@ -247,7 +231,7 @@ void GroupCore::beat(Time now, const std::string& address) {
   std::sort(request.owned.begin(), request.owned.end());
   request.owned.erase(std::unique(request.owned.begin(), request.owned.end()), request.owned.end());
   // Whoever reads on there begins behind what is committed.
-  const std::set<wire::TopicPartition> committing = being_committed();
+  const std::set<wire::TopicPartition> committing = commits_.partitions();
   keeps_.clear();
   std::set_difference(committing.begin(), committing.end(), request.owned.begin(),
                       request.owned.end(), std::inserter(keeps_, keeps_.end()));
@@ -346,8 +330,11 @@ void GroupCore::take(const std::vector<wire::TopicPartition>& assigned) {
   sink_.assigned(std::move(partitions));
 }
 
+// Under its next name commits would count once it owns the same again, and take back what others
+// have committed meanwhile.
 void GroupCore::become_another() {
-  fence_commits();
+  keeps_.clear();
+  commits_.fence();
   former_.clear();
   generation_ = returning_ = 0;
   id_ = new_id_();
@@ -397,118 +384,30 @@ std::optional<TopicId> GroupCore::topic_of(const TopicPartition& where) const {
 // ------------------------------------------------------------------------------------- commits
 
 void GroupCore::commit(Time now, const std::map<TopicPartition, int64_t>& offsets, Committed done) {
-  Commit commit{{},
-                {},
-                now.plus_ms(settings_.request_timeout_ms),
-                std::max<uint64_t>(generation_, 1),
-                ++last_number_};
-  if (done) commit.done.push_back(std::move(done));
-  if (is_loss_unheard_) return commit.end(no_member_now(Written::kNo));
+  if (!done) done = [](const Result<void>&) {};
+  if (is_loss_unheard_) return done(no_member_now(Written::kNo));
+  std::vector<wire::CommittedOffset> items;
   for (const auto& [where, offset] : offsets) {
     auto topic = topic_of(where);
     if (!topic) {
-      return commit.end(public_error(strandlog::Code::kNotFound,
-                                     "topic \"" + where.topic + "\" is not known (any more)"));
+      return done(public_error(strandlog::Code::kNotFound,
+                               "topic \"" + where.topic + "\" is not known (any more)"));
     }
-    commit.offsets.push_back(
+    items.push_back(
         {{*topic, static_cast<uint32_t>(where.partition)}, Offset{static_cast<uint64_t>(offset)}});
   }
-  if (commits_.size() < 2 || !is_of_the_same(commits_.back().offsets, commit.offsets)) {
-    commits_.push_back(std::move(commit));
-    return;
-  }
-  // Both wait for the one under way: the later one counts, and answers for both.
-  std::vector<Committed> both = std::move(commits_.back().done);
-  both.insert(both.end(), commit.done.begin(), commit.done.end());
-  commit.done = std::move(both);
-  commits_.back() = std::move(commit);
+  commits_.add(std::move(items), std::max<uint64_t>(generation_, 1),
+               now.plus_ms(settings_.request_timeout_ms), std::move(done));
 }
 
-// Under its next name they would count once it owns the same again, and take back what others have
-// committed meanwhile.
-void GroupCore::fence_commits() {
-  keeps_.clear();
-  requests_.cancel(std::exchange(commit_, 0));
-  for (const Commit& commit : std::exchange(commits_, {})) {
-    commit.end(no_member_now(Written::kMaybe));
-  }
-}
-
-void GroupCore::expire_commits(Time now) {
-  while (!commits_.empty() && commit_ == 0 && commits_.front().deadline <= now) {
-    end_commit(public_error(strandlog::Code::kTimeout, "no coordinator took the commit in time",
-                            Written::kMaybe));
-  }
-}
-
-std::set<wire::TopicPartition> GroupCore::being_committed() const {
-  std::set<wire::TopicPartition> partitions;
-  for (const Commit& commit : commits_) {
-    for (const auto& item : commit.offsets) partitions.insert(item.where);
-  }
-  return partitions;
-}
-
-void GroupCore::end_commit(const Result<void>& outcome) {
-  const Commit commit = std::move(commits_.front());
-  commits_.pop_front();
-  const std::set<wire::TopicPartition> left = being_committed();
+void GroupCore::on_commit_ended() {
+  const std::set<wire::TopicPartition> left = commits_.partitions();
   const bool was_last = std::none_of(keeps_.begin(), keeps_.end(),
                                      [&](const auto& where) { return left.contains(where); });
-  if (!keeps_.empty() && was_last) {
-    keeps_.clear();
-    beat_at_ = now_;
-    requests_.cancel(std::exchange(heartbeat_, 0));
-  }
-  commit.end(outcome);
-}
-
-void GroupCore::send_commit(Time now, const std::string& address) {
-  const Commit& commit = commits_.front();
-  wire::CommitOffsetsRequest request;
-  request.commit.group = settings_.group;
-  if (!topics_.empty() || generation_ > 0) request.commit.member = id_;
-  request.commit.items = commit.offsets;
-  request.commit.generation = commit.generation;
-  request.commit.number = commit.number;
-  Outgoing outgoing;
-  outgoing.address = address;
-  outgoing.body = std::move(request);
-  outgoing.deadline = std::max(commit.deadline, now.plus_ms(1));
-  commits_to_ = address;
-  commit_ = requests_.send(now, std::move(outgoing),
-                           [this](Reply reply) { on_commit(std::move(reply)); });
-}
-
-void GroupCore::on_commit(Reply reply) {
-  commit_ = 0;
-  const auto* answer = std::get_if<wire::CommitOffsetsAnswer>(&reply.answer.body);
-  const bool goes_on =
-      !reply.failure && reply.answer.error && is_no_coordinator(reply.answer.error->code);
-  Result<void> outcome;
-  if (reply.failure) {
-    outcome = std::move(*reply.failure);
-  } else if (reply.answer.error) {
-    outcome = public_error(*reply.answer.error, "");
-  } else if (!answer || !answer->refused.empty()) {
-    outcome = public_error(strandlog::Code::kFenced,
-                           "some partitions belong to another member of the group by now, or the "
-                           "group has members and this is none");
-  }
-  // A coordinator that loses its leadership says `stale` of what it has proposed.
-  Commit& commit = commits_.front();
-  commit.may_count |= reply.failure.has_value() ||
-                      (answer && answer->refused.size() < commit.offsets.size()) ||
-                      (reply.answer.error && reply.answer.error->code == strandlog::Code::kStale);
-  if (!outcome.ok() && commit.may_count) {
-    Error why = outcome.error();
-    why.written = Written::kMaybe;
-    outcome = std::move(why);
-  }
-  // The same offsets twice do no harm.
-  const bool passes = !outcome.ok() && (goes_on || outcome.error().retry == Retry::kSafe);
-  if (passes && now_ < commit.deadline) return try_later(now_);
-  end_commit(outcome);
+  if (keeps_.empty() || !was_last) return;
+  keeps_.clear();
+  beat_at_ = now_;
+  requests_.cancel(std::exchange(heartbeat_, 0));
 }
 
 // Only what turn() acts on when it comes: anything else would have it called without end.
@@ -517,9 +416,7 @@ Time GroupCore::next_deadline() const {
   if (wants_to_speak() && heartbeat_ == 0) {
     next = std::min(next, std::max(retry_at_, has_news() ? Time{} : beat_at_));
   }
-  if (!commits_.empty() && commit_ == 0) {
-    next = std::min({next, retry_at_, commits_.front().deadline});
-  }
+  if (commits_.is_due()) next = std::min({next, retry_at_, commits_.next_deadline()});
   if (generation_ > 0) next = std::min(next, heard_at_.plus_ms(settings_.session_ms));
   if (!topics_.empty() && !is_idle_) {
     next = std::min(next, idle_at());

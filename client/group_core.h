@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/any_broker.h"
+#include "client/group_commits.h"
 #include "client/request_table.h"
 #include "client/router.h"
 #include "client/topic_patterns.h"
@@ -41,14 +42,14 @@ struct GroupSettings {
 
 /// One heartbeat is under way at a time; the coordinator answers it when there is news. A consumer
 /// that does not poll for max_poll_ms leaves by itself until it polls again.
-class GroupCore {
+class GroupCore : private GroupCommits::Owner {
  public:
-  using Committed = std::function<void(Result<void>)>;
+  using Committed = GroupCommits::Committed;
 
   /// `new_id` makes ids of members, never the same twice.
   GroupCore(RequestTable& requests, Router& router, AnyBroker& any, GroupSink& sink,
             GroupSettings settings, std::function<std::string()> new_id);
-  ~GroupCore();
+  ~GroupCore() override;
   GroupCore(const GroupCore&) = delete;
   GroupCore& operator=(const GroupCore&) = delete;
 
@@ -71,17 +72,6 @@ class GroupCore {
   Time next_deadline() const;
 
  private:
-  struct Commit {
-    std::vector<wire::CommittedOffset> offsets;
-    std::vector<Committed> done;
-    Time deadline;
-    uint64_t generation = 0;
-    uint64_t number = 0;
-    bool may_count = false;  ///< an attempt of it was not answered with a clear no
-    void end(const Result<void>& outcome) const {
-      for (const Committed& one : done) one(outcome);
-    }
-  };
   /// With the topic that it was, whatever has that name now.
   using Partitions = std::map<TopicPartition, TopicId>;
 
@@ -105,12 +95,8 @@ class GroupCore {
   void leave_behind();
   /// lose(), and as an instance it asks first whether its place is still free.
   void lose_place(Error why);
-  void send_commit(Time now, const std::string& address);
-  void on_commit(Reply reply);
-  void fence_commits();
-  void expire_commits(Time now);
-  std::set<wire::TopicPartition> being_committed() const;
-  void end_commit(const Result<void>& outcome);
+  void on_commit_failed() override { try_later(now_); }
+  void on_commit_ended() override;
   bool wants_to_speak() const {
     if (!former_.empty()) return !is_loss_unheard_;
     if (returning_ > 0 && is_loss_unheard_) return false;  // the application still reads
@@ -162,11 +148,8 @@ class GroupCore {
   std::set<wire::TopicPartition> keeps_;
   uint64_t heartbeat_ = 0;  ///< under way …
   std::string asked_;       ///< … to this coordinator
-  uint64_t commit_ = 0;
-  std::string commits_to_;
-  uint64_t last_number_ = 0;
   uint64_t making_topic_ = 0;
-  std::deque<Commit> commits_;  ///< the first is under way
+  GroupCommits commits_;
 };
 
 }  // namespace strandlog::client

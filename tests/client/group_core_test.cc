@@ -28,10 +28,14 @@ class GroupCoreTest : public testing::Test {
     groups.id = uuid_of<TopicId>(99);
     groups.partitions.push_back({0, group_of(90), true, BrokerId{2}, Term{1}, {}});
     world_.metadata.topics.push_back(groups);
-    core_ =
-        std::make_unique<GroupCore>(world_.core.requests(), world_.core.router(), world_.core.any(),
-                                    news_, GroupSettings{"g", instance, 10'000, 60'000, 5'000},
-                                    [this] { return "member" + std::to_string(++ids_); });
+    core_ = std::make_unique<GroupCore>(world_.core.requests(), world_.core.router(),
+                                        world_.core.any(), news_,
+                                        GroupSettings{.group = "g",
+                                                      .instance = instance,
+                                                      .session_ms = 10'000,
+                                                      .max_poll_ms = 60'000,
+                                                      .untold_ms = 2'000},
+                                        [this] { return "member" + std::to_string(++ids_); });
     world_.core.add(*core_);
   }
   void subscribe() {
@@ -282,6 +286,7 @@ TEST_F(GroupCoreTest, BlamesNobodyWhileNoTopicMatches) {
 }
 
 TEST_F(GroupCoreTest, LeavesWhenNobodyPollsAndComesBackWhenSomebodyDoes) {
+  const Time polled = world_.now;
   subscribe();
   for (int i = 0; i < 200 && news_.losses.empty(); ++i) {
     world_.pass_ms(500);
@@ -289,7 +294,7 @@ TEST_F(GroupCoreTest, LeavesWhenNobodyPollsAndComesBackWhenSomebodyDoes) {
       Asked asked;
       auto request = next(asked);
       assign(asked, 3, {0});
-      EXPECT_TRUE(!request.leaves || world_.now.us >= 60'000'000);
+      EXPECT_TRUE(!request.leaves || world_.now >= polled.plus_ms(62'000)) << "polls may be untold";
     }
     if (!news_.all.empty()) core_->reads(news_.all.back());
   }
