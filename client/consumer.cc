@@ -105,39 +105,39 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
   return offsets;
 }
 
-// An offset in a partition that is being read is of that log, until poll() has told of its end.
-// Other positions are of the log that has the name now.
-Result<std::map<TopicPartition, GroupId>> Consumer::Impl::logs_of(
+// An offset in a partition that is being read is of that topic, until poll() has told of its end.
+// Other positions are of the topic that has the name now.
+Result<std::map<TopicPartition, TopicId>> Consumer::Impl::topics_of(
     const std::map<TopicPartition, Position>& positions) {
   const Time since = runtime().now().plus_ms(-kFreshRouteMs);
-  std::map<TopicPartition, GroupId> logs;
+  std::map<TopicPartition, TopicId> topics;
   want_topics(positions);
   for (const auto& [where, position] : positions) {
     const auto read = assigned_.find(where);
     const bool is_read = read != assigned_.end() && !read->second.is_gone;
     if (is_read && position.kind == Position::Kind::kOffset) {
-      logs[where] = read->second.log;
+      topics[where] = read->second.topic;
     } else if (where.partition >= 0) {  // resolve() refuses the others
       auto route = runtime().lookup(where, client_->config.request_timeout.count(), since);
       if (!route.ok()) return route.error();
-      logs[where] = route->partitions[static_cast<size_t>(where.partition)].group;
+      topics[where] = route->id;
     }
   }
-  return logs;
+  return topics;
 }
 
 Result<void> Consumer::Impl::assign(const std::map<TopicPartition, Position>& positions) {
   if (is_subscribed_) return either_or();
-  auto logs = logs_of(positions);
-  if (!logs.ok()) return logs.error();
+  auto topics = topics_of(positions);
+  if (!topics.ok()) return topics.error();
   auto offsets = resolve(positions);
   if (!offsets.ok()) return offsets.error();
   ++generation_;
   assigned_.clear();
   std::map<TopicPartition, StartAt> starts;
   for (const auto& [where, offset] : *offsets) {
-    assigned_[where] = {.position = offset, .generation = generation_, .log = logs->at(where)};
-    starts[where] = {offset, generation_, logs->at(where)};
+    assigned_[where] = {.position = offset, .generation = generation_, .topic = topics->at(where)};
+    starts[where] = {offset, generation_, topics->at(where)};
   }
   reader_.reset();
   gate_.with([this] {
@@ -153,14 +153,14 @@ Result<void> Consumer::Impl::assign(const std::map<TopicPartition, Position>& po
 Result<void> Consumer::Impl::seek(const TopicPartition& where, Position position) {
   auto found = assigned_.find(where);
   if (found == assigned_.end()) return not_assigned(where);
-  auto logs = logs_of({{where, position}});
-  if (!logs.ok()) return logs.error();
+  auto topics = topics_of({{where, position}});
+  if (!topics.ok()) return topics.error();
   auto offsets = resolve({{where, position}});
   if (!offsets.ok()) return offsets.error();
-  StartAt start{offsets->at(where), ++generation_, logs->at(where)};
+  StartAt start{offsets->at(where), ++generation_, topics->at(where)};
   const bool is_paused = found->second.is_paused;
   const bool is_sought = position.kind == Position::Kind::kOffset;
-  found->second = {start.offset, start.generation, is_paused, is_sought, start.log};
+  found->second = {start.offset, start.generation, is_paused, is_sought, start.topic};
   last_given_.erase(where);
   if (reader_ && reader_->run().where == where) release();
   drop_outdated();
@@ -194,7 +194,7 @@ Result<void> Consumer::Impl::set_paused(const std::vector<TopicPartition>& parti
     if (is_paused) {
       out.insert(where);
     } else if (assigned.position >= 0) {  // else it awaits a seek()
-      in[where] = {assigned.position, generation_, assigned.log};
+      in[where] = {assigned.position, generation_, assigned.topic};
     }
   }
   drop_outdated();
@@ -313,7 +313,7 @@ Polled Consumer::Impl::read(size_t max_records, milliseconds wait) {
       last_given_.try_emplace(where, assigned.position);
       reader_->read(max_records - out.records.size(), assigned.position, out);
       assigned.is_sought = false;
-      assigned.log = reader_->run().group;
+      assigned.topic = reader_->run().topic;
     }
     take_troubles(out);
     if (!out.records.empty() || !out.events.empty()) return given(std::move(out));

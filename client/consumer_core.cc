@@ -37,7 +37,7 @@ void ConsumerCore::begin(const TopicPartition& where, const StartAt& start) {
   Partition& partition = partitions_[where] = Partition{};
   partition.next = start.offset;
   partition.generation = start.generation;
-  partition.log = start.log;
+  partition.topic = start.topic;
 }
 
 void ConsumerCore::change(const std::set<TopicPartition>& out,
@@ -76,7 +76,7 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
   for (auto& [where, partition] : partitions_) {
     if (partition.paused || now < partition.retry_at) continue;
     // Reading on at the same offset of another log would skip its first records; at 0, none.
-    if (auto replaced = router_.why_replaced(where, partition.log);
+    if (auto replaced = router_.why_replaced(where.topic, partition.topic);
         replaced && partition.next > 0) {
       stop({where, {}, {}, partition.generation, partition.next}, partition, std::move(*replaced));
       continue;
@@ -230,12 +230,13 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
   auto start = static_cast<int64_t>(item.log_start.value);
   bool is_gone = item.error && (item.error->code == strandlog::Code::kExpired ||
                                 item.error->code == strandlog::Code::kLost);
-  if (is_gone || !item.error) partition->log = asked.group;
+  if (is_gone || !item.error) partition->topic = asked.wire_where.topic;
   if (is_gone && start > asked.from) {
     partition->answered();
     partition->next = start;
     sink_.deliver({asked.where,
                    asked.generation,
+                   asked.wire_where.topic,
                    asked.group,
                    {},
                    0,
@@ -263,7 +264,8 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
   partition->answered();
   partition->next = next;
   partition->buffered += bytes;
-  sink_.deliver({asked.where, asked.generation, asked.group, std::move(frames), bytes});
+  sink_.deliver({asked.where, asked.generation, asked.wire_where.topic, asked.group,
+                 std::move(frames), bytes});
   tell_end(asked, *partition, item);
 }
 

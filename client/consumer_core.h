@@ -34,7 +34,7 @@ class FetchSink {
 struct StartAt {
   int64_t offset = 0;
   uint64_t generation = 0;  ///< comes back with what is fetched for this
-  GroupId log = {};         ///< that the offset is of; nil: whichever answers first
+  TopicId topic = {};       ///< that the offset is of; nil: whichever answers first
 };
 
 /// Fetches ahead of the application: at most 2 × fetch.max.bytes are on their way or delivered and
@@ -62,7 +62,7 @@ class ConsumerCore {
   struct Partition {
     int64_t next = 0;
     uint64_t generation = 0;
-    GroupId log;  ///< as in StartAt
+    TopicId topic;  ///< as in StartAt
     uint64_t buffered = 0;
     bool paused = false;  ///< after trouble
     Time retry_at;

@@ -229,6 +229,7 @@ Result<void> Consumer::Impl::take_in(const std::set<TopicPartition>& partitions,
   for (const TopicPartition& where : partitions) names.insert(where.topic);
   auto known = kept_of({names.begin(), names.end()});
   if (!known.ok()) return known.error();
+  subscribed_to_.insert(known->partitions.begin(), known->partitions.end());  // found by a pattern
   std::map<TopicPartition, int64_t> starts;
   std::vector<TopicPartition> unknown;
   for (const TopicPartition& where : partitions) {
@@ -389,16 +390,16 @@ void Consumer::Impl::commit_async(std::function<void(Result<void>)> done) {
 // topics by now.
 void Consumer::Impl::post_commit(const std::map<TopicPartition, int64_t>& offsets,
                                  GroupCore::Committed done) {
-  std::map<TopicPartition, GroupId> logs;
+  std::set<std::pair<std::string, TopicId>> topics;
   for (const auto& [where, assigned] : assigned_) {
     if (!is_subscribed_ && offsets.contains(where) && offsets.at(where) > 0)
-      logs[where] = assigned.log;
+      topics.insert({where.topic, assigned.topic});
   }
-  runtime().post([this, offsets, logs, done = std::move(done)](Core& core, Time now) {
+  runtime().post([this, offsets, topics, done = std::move(done)](Core& core, Time now) {
     if (!group_) return done(no_group("a commit"));
     if (offsets.empty()) return done({});
-    for (const auto& [where, log] : logs) {
-      if (auto replaced = core.router().why_replaced(where, log)) return done(*replaced);
+    for (const auto& [name, id] : topics) {
+      if (auto replaced = core.router().why_replaced(name, id)) return done(*replaced);
     }
     group_->commit(now, offsets, done);
   });
@@ -431,19 +432,19 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::committed(
 }
 
 Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::string>& topics) {
+  Kept kept;
   std::map<TopicId, std::string> names;
   for (const std::string& topic : topics) {
     auto route =
         runtime().lookup(TopicPartition{topic, 0}, client_->config.request_timeout.count());
     if (!route.ok()) return route.error();
     names[route->id] = topic;
-    if (is_subscribed_) subscribed_to_.try_emplace(topic, route->partitions.size());
+    kept.partitions[topic] = route->partitions.size();
   }
   auto answer = ask_coordinator(runtime(), config_.group_id,
                                 wire::DescribeGroupsRequest{0, {config_.group_id}},
                                 client_->config.request_timeout.count(), true);
   if (!answer.ok()) return answer.error();
-  Kept kept;
   const auto* described = std::get_if<wire::DescribeGroupsAnswer>(&*answer);
   if (!described || described->groups.empty()) return kept;
   for (const wire::CommittedOffset& one : described->groups[0].offsets) {

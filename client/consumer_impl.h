@@ -101,14 +101,15 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     bool is_paused = false;
     /// Nothing was given from there yet: it may lie outside the log.
     bool is_sought = false;
-    GroupId log = {};      ///< that the position is of; nil: of a member, before its first record
+    TopicId topic = {};    ///< that the position is of; nil: of a member, before its first record
     bool is_gone = false;  ///< poll() has told so: the next seek() means its successor
   };
 
   /// What the coordinator has of the group.
   struct Kept {
     std::map<TopicPartition, int64_t> offsets;
-    std::map<std::string, int32_t> expired;  ///< up to this partition of a topic
+    std::map<std::string, int32_t> expired;    ///< up to this partition of a topic
+    std::map<std::string, size_t> partitions;  ///< how many each topic has
     bool has_expired(const TopicPartition& where) const {
       const auto topic = expired.find(where.topic);
       return topic != expired.end() && where.partition <= topic->second;
@@ -149,7 +150,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   void commit_now_and_then();
   std::set<TopicPartition> now_read() const;
   void want_topics(const std::map<TopicPartition, Position>& positions);
-  Result<std::map<TopicPartition, GroupId>> logs_of(
+  Result<std::map<TopicPartition, TopicId>> topics_of(
       const std::map<TopicPartition, Position>& positions);
   Result<void> check_exists(const TopicPartition& where);
   bool next_run();

@@ -336,12 +336,10 @@ Time Router::next_deadline() const {
   return next;
 }
 
-std::optional<Error> Router::why_replaced(const TopicPartition& where, const GroupId& log) const {
-  const TopicRoute* route = log.is_nil() ? nullptr : topic(where.topic);
-  const auto number = static_cast<size_t>(where.partition);
-  const bool is_there = route && number < route->partitions.size();
-  if (!is_there || route->partitions[number].group == log) return std::nullopt;
-  return topic_replaced(where.topic);
+std::optional<Error> Router::why_replaced(const std::string& name, const TopicId& id) const {
+  const TopicRoute* route = id.is_nil() ? nullptr : topic(name);
+  if (route == nullptr || route->id == id) return std::nullopt;
+  return topic_replaced(name);
 }
 
 }  // namespace strandlog::client

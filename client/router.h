@@ -46,8 +46,8 @@ class Router {
   /// and only with a majority's word), or when it has no such partition: made anew with fewer, say.
   /// Of a partition that it never heard of it asks first, unless it has just done so.
   std::optional<Error> why_gone(const TopicPartition& where);
-  /// kNotFound when that name is of another log than `log` by now; none when `log` is nil.
-  std::optional<Error> why_replaced(const TopicPartition& where, const GroupId& log) const;
+  /// kNotFound when that name is of another topic than `id` by now; none when `id` is nil.
+  std::optional<Error> why_replaced(const std::string& topic, const TopicId& id) const;
   /// The leader's client address; empty: unknown.
   std::string leader_of(const std::string& topic, uint32_t partition) const;
   /// Refreshes what is known of the topic soon. While no broker knows it, or only ones that lag,

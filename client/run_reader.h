@@ -21,6 +21,7 @@ struct Missing {
 struct FetchedRun {
   TopicPartition where;
   uint64_t generation = 0;  ///< of the assignment it was fetched for
+  TopicId topic;
   GroupId group;
   std::vector<Bytes> frames;  ///< each: whole entries
   uint64_t bytes = 0;

@@ -178,7 +178,7 @@ Result<Exit> cat_log(Invocation& invocation) {
     const EntryHeader& header = entry.entry.header;
     if (entry.replica.topic_name != topic || header.record_count == 0) return;
     const client::TopicPartition where{topic, static_cast<int32_t>(entry.replica.partition)};
-    client::FetchedRun run{where, 0, entry.replica.group, {Bytes::copy(entry.entry.whole)}, 0, {}};
+    client::FetchedRun run{where, 0, {}, entry.replica.group, {Bytes::copy(entry.entry.whole)}};
     client::RunReader reader(std::move(run), kMaxUnpackedBytes);
     client::Polled found;
     auto position = static_cast<int64_t>(header.base_offset.value);

@@ -407,10 +407,21 @@ TEST(ConsumerCore, DoesNotReadOnAtItsOffsetInATopicThatWasCreatedAgain) {
   EXPECT_EQ(ConsumerTester::text(consumer.world.take()), "0@1");
 }
 
+TEST(ConsumerCore, KeepsItsOffsetInAPartitionWhoseCreationBeginsAnew) {
+  ConsumerTester consumer;
+  consumer.assign({{0, 2}});
+  consumer.give(consumer.world.take(), 2, {});
+  consumer.world.metadata.topics[0].partitions[0].group = group_of(7);
+  consumer.fail(consumer.world.take(), {strandlog::Code::kNotFound, "gone", {}, {}});
+  consumer.world.pass_ms(1000);
+  ASSERT_TRUE(consumer.troubles.empty());
+  EXPECT_EQ(ConsumerTester::text(consumer.world.take()), "0@2");
+}
+
 TEST(ConsumerCore, DoesNotResumeAtItsOffsetInATopicThatWasCreatedAgain) {
   ConsumerTester consumer;
   create_again(consumer.world);
-  consumer.core.change({}, {{{"t", 0}, {2, 1, group_of(0)}}});
+  consumer.core.change({}, {{{"t", 0}, {2, 1, kTopic}}});
   consumer.world.pass_ms(1000);
   EXPECT_TRUE(consumer.world.inbox.empty());
   ASSERT_EQ(consumer.troubles.size(), 1u);

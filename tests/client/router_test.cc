@@ -57,7 +57,7 @@ TEST(Router, KeepsTheLogOfAPartitionOverABrokerThatKnowsAnEarlierAttemptToCreate
   world.metadata.topics[0].partitions[0].group = GroupId{{99}};
   world.core.router().want("t");
   world.pass_ms(25);
-  EXPECT_FALSE(world.core.router().why_replaced({"t", 0}, log));
+  EXPECT_EQ(world.core.router().topic("t")->partitions[0].group, log);
 }
 
 TEST(Router, AsksForNoMoreTopicsThanARequestMayNameAndForAllOfThemInTurns) {

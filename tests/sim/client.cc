@@ -194,7 +194,7 @@ Run* SimClient::run_for(const Place& where, const GroupId& group) {
 }
 
 void SimClient::deliver(client::FetchedRun run) {
-  fetched_.push_back({run.where, run.generation, run.group, {}, run.bytes});
+  fetched_.push_back({run.where, run.generation, run.topic, run.group, {}, run.bytes});
   if (run.generation != generation_) return;
   Place where = run.where;
   Run* into = run_for(where, run.group);
