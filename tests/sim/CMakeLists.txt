@@ -4,6 +4,7 @@ target_link_libraries(history PUBLIC strandlog_flags client base)
 
 add_library(sim STATIC
   aborts.cc
+  acknowledged.cc
   broker.cc
   client.cc
   cluster.cc
@@ -42,6 +43,7 @@ strandlog_test(history_test SOURCES history_test.cc DEPS history)
 strandlog_test(sim_test
   SOURCES
     aborts_test.cc
+    acknowledged_test.cc
     addresses_test.cc
     bounds_test.cc
     broker_test.cc

@@ -1,9 +1,10 @@
-// What coordinators of groups say while they do not know their log.
+// What coordinators of groups say while they do not know their log, and what outlives them.
 #include "client/coordinator.h"
 
 #include <gtest/gtest.h>
 
 #include "tests/sim/story.h"
+#include "wire/codec.h"
 
 namespace strandlog::sim {
 namespace {
@@ -47,6 +48,80 @@ Violations a_coordinator_starts() {
 
 TEST(Coordinator, TellsNothingBeforeItHasReadItsLog) {
   tell(a_coordinator_starts, Mutant::kCoordinatorReadsLater);
+}
+
+// Of the log that has the group.
+Index end_at(Story& story, size_t broker) {
+  Index end;
+  for (const auto& [uid, state] : story.cluster.broker(broker).store().replicas()) {
+    if (state.spec.topic_name == wire::kGroupsTopic) end = std::max(end, state.durable);
+  }
+  return end;
+}
+
+/// Its followers get what the next such request of `asker` makes it append, and it never hears so.
+template <class Request>
+void it_dies_before_it_answers(Story& story, const SimClient& asker,
+                               const std::function<void()>& cause) {
+  const auto coordinator =
+      static_cast<size_t>(story.cluster.admin().describe_group(kGroup)->coordinator.value());
+  const size_t follower = coordinator % 3 + 1;
+  Network& network = story.cluster.network();
+  std::optional<Index> before;
+  network.set_tap([&](const Sighting& sighting) {
+    story.cluster.watch().saw(sighting);
+    if (before || sighting.from != asker.host()) return;
+    const auto request = wire::decode_request(sighting.message.control);
+    if (!std::holds_alternative<Request>(request->body)) return;
+    before = end_at(story, coordinator);
+    for (const auto& other : story.cluster.brokers()) {
+      network.cut(other->host(), story.cluster.broker(coordinator).host());
+    }
+  });
+  cause();
+  story.expect_soon([&] { return before && end_at(story, follower) > *before; },
+                    "its followers have nothing of it");
+  story.kill(coordinator);
+  network.set_tap([&story](const Sighting& sighting) { story.cluster.watch().saw(sighting); });
+  network.heal_all();
+  story.wait_ms(3'000);
+  story.start(coordinator);
+  story.cluster.expect_redundancy();
+}
+
+bool has_committed(Story& story, int64_t next) {
+  const auto told = story.cluster.admin().describe_group(kGroup);
+  const auto is_there = [&](const auto& one) { return one.second == next; };
+  return told.ok() && std::count_if(told->offsets.begin(), told->offsets.end(), is_there) == 2;
+}
+
+// Row C5 of the fault catalogue.
+Violations coordinators_die_between_append_and_answer() {
+  Story story;
+  SimClient &first = story.cluster.add_client({}), &second = story.cluster.add_client({});
+  story.cluster.add_member(first, "t").join();
+  int64_t sent = 0;
+  const auto send = [&] {
+    for (int partition : {0, 1}) story.begin_send(partition, 10);
+    sent += 10;
+  };
+  const auto goes_on = [&](const std::string& after) {
+    send();
+    story.expect_soon([&] { return has_committed(story, sent); }, "it is stuck after " + after);
+  };
+  goes_on("nothing");
+  it_dies_before_it_answers<wire::CommitOffsetsRequest>(story, first, send);
+  goes_on("a commit");
+  it_dies_before_it_answers<wire::GroupHeartbeatRequest>(
+      story, second, [&] { story.cluster.add_member(second, "t").join(); });
+  goes_on("another one came");
+  const auto told = story.cluster.admin().describe_group(kGroup);
+  story.expect(told.ok() && told->members.size() == 2, "they are not two");
+  return story.end();
+}
+
+TEST(Coordinator, MayDieBetweenAppendAndAnswer) {
+  tell(coordinators_die_between_append_and_answer);
 }
 
 }  // namespace

@@ -104,7 +104,7 @@ const std::vector<MutantRow>& all_mutants() {
       {Mutant::kProducersOnLeaderOnly,
        "20",
        "only the leader that wrote a batch knows it again",
-       {"I2"}},
+       {"I2", "I17"}},
       {Mutant::kGapAccepted, "21", "a batch is taken before those it follows", {"I3", "I2"}},
       {Mutant::kEpochsUnchecked,
        "22",

@@ -184,6 +184,31 @@ TEST(SentAgain, HasItsFirstOffsetWhenTheRecordItselfIsTrimmed) {
   tell([] { return it_is_sent_again_after({the_log_begins_behind_it, a_new_disk_leads}); });
 }
 
+// Row C1 of the fault catalogue: a majority has all five, and no answer has come.
+Violations five_are_under_way_when_the_leader_dies() {
+  Story story;
+  story.send(0, 1);
+  const size_t leader = story.leader(0);
+  const std::string host = story.cluster.broker(leader).host();
+  const Index before = story.replica(leader, 0).last;
+  story.cluster.network().cut(host, story.client.host());
+  for (int i = 0; i < 5; ++i) {  // a full batch waits for no answer
+    story.expect(story.client.produce(kOrders, 2, client::ProducerConfig{}.batch_size),
+                 "it is full");
+    story.wait_ms(50);
+  }
+  story.expect(story.replica(leader, 0).durable == before.plus(5), "the leader has not all five");
+  story.expect(story.client.open_sends() == 5, "some were answered");
+  story.kill(leader);
+  story.send(0, 3);
+  story.expect(story.cluster.watch().acknowledged().repeats() == 5, "not all five were known");
+  return story.end();
+}
+
+TEST(SentAgain, FiveThatWereUnderWayWhenTheLeaderDiedKeepTheirOffsetsAndOrder) {
+  tell(five_are_under_way_when_the_leader_dies, Mutant::kProducersOnLeaderOnly);
+}
+
 // ------------------------------------------------------------------------------ who is forgotten
 
 // A day passes on all walls, and many others write meanwhile; who has a number, too, makes logs

@@ -161,6 +161,8 @@ class Life {
     out.catalogs_compared = cluster_.catalogs().compared();
     out.resources_checked = cluster_.figures().resources_checked;
     out.admissions_checked = cluster_.watch().registry().notes();
+    out.repeats_checked = cluster_.watch().acknowledged().repeats();
+    out.fetches_checked = cluster_.watch().acknowledged().fetches();
     out.marks_checked = cluster_.watch().told().count();
     out.votes_seen = cluster_.watch().votes();
     out.ends_seen = cluster_.history().ends.size();

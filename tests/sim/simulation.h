@@ -24,9 +24,11 @@ struct Outcome {
   uint64_t resources_checked = 0;   ///< answers of brokers about what they use
   uint64_t admissions_checked = 0;  ///< notes of brokers about the others
   uint64_t marks_checked = 0;       ///< ends that brokers told clients
+  uint64_t repeats_checked = 0;     ///< batches that were acknowledged again
+  uint64_t fetches_checked = 0;     ///< behind an acknowledgement
   uint64_t votes_seen = 0;          ///< between brokers
   uint64_t ends_seen = 0;
-  uint64_t trims_seen = 0;  ///< of logs whose retention is judged
+  uint64_t trims_seen = 0;    ///< of logs whose retention is judged
   uint64_t records_read = 0;  ///< by the clients that lived through the faults
   uint64_t commits_seen = 0;  ///< of a group's members, that were taken
   uint64_t operations = 0;    ///< of clients, that left them: records, and questions but polls

@@ -107,8 +107,6 @@ void Watch::vote_leaves(const VoteSeen& seen) {
 }
 
 void Watch::saw_request(const Sighting& sighting) {
-  bool produces = !sighting.message.blobs.empty();
-  if (produces && !look_) return;  // who asks for ends sends no records
   auto request = wire::decode_request(sighting.message.control);
   if (!request.ok()) return;
   bool is_routine = std::holds_alternative<wire::MetadataRequest>(request->body) ||
@@ -117,6 +115,7 @@ void Watch::saw_request(const Sighting& sighting) {
                     std::holds_alternative<wire::GroupHeartbeatRequest>(request->body);
   if (!is_routine) ++questions_;
   told_.saw_request(sighting, *request);
+  acknowledged_.saw_request(sighting, *request);
   if (!look_) return;
   const auto* produce = std::get_if<wire::ProduceRequest>(&request->body);
   if (produce && produce->acks > 0) {
@@ -129,6 +128,7 @@ void Watch::saw_answer(const Sighting& sighting) {
   auto answer = wire::decode_answer(sighting.message.control);
   if (!answer.ok() || answer->error) return;
   told_.saw_answer(sighting, *answer);
+  acknowledged_.saw_answer(sighting, *answer);
   if (look_) look_for_promise(sighting, *answer);
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/acknowledged.h"
 #include "tests/sim/network.h"
 #include "tests/sim/registry.h"
 #include "tests/sim/told.h"
@@ -37,8 +38,8 @@ struct LeaderSeen {
 };
 
 /// I14 of what brokers say to each other: one leader per group and term, one vote per replica and
-/// term; who they are goes to a Registry. Of what they say to clients, marks go to a Told and
-/// promises to others who look into them. One thread.
+/// term; who they are goes to a Registry. Of what they say to clients, marks go to a Told, and
+/// promises to an Acknowledged and to others who look into them. One thread.
 class Watch {
  public:
   void saw(const Sighting& sighting);
@@ -58,6 +59,7 @@ class Watch {
   const std::optional<std::string>& busy_leader() const { return busy_leader_; }
   const std::vector<std::string>& violations() const { return violations_; }
   const Told& told() const { return told_; }
+  const Acknowledged& acknowledged() const { return acknowledged_; }
   Registry& registry() { return registry_; }
   const Registry& registry() const { return registry_; }
   /// In bytes, of all that brokers were sent.
@@ -99,6 +101,7 @@ class Watch {
   };
   std::map<std::pair<uint64_t, uint64_t>, Asked> asked_;  ///< by connection and request
   Told told_;
+  Acknowledged acknowledged_;
   Registry registry_;
   uint64_t longest_message_ = 0;
   uint32_t checksum_ = 0;

@@ -64,6 +64,8 @@ Json told(uint64_t seed, const Outcome& outcome) {
           {"catalogs_compared", outcome.catalogs_compared},
           {"resources_checked", outcome.resources_checked},
           {"admissions_checked", outcome.admissions_checked},
+          {"repeats_checked", outcome.repeats_checked},
+          {"fetches_checked", outcome.fetches_checked},
           {"marks_checked", outcome.marks_checked},
           {"votes_seen", outcome.votes_seen},
           {"ends_seen", outcome.ends_seen},

@@ -22,11 +22,11 @@ constexpr std::array kLooks = {"promises_checked",  "votes_checked",     "replic
                                "entries_compared",  "deletions_checked", "followers_cut_off",
                                "catalogs_compared", "resources_checked", "admissions_checked",
                                "marks_checked",     "votes_seen",        "ends_seen",
-                               "records_read"};
+                               "records_read",      "fetches_checked"};
 // One seed in ten draws no faults, one in seven retention by time, one in four a group of
 // consumers: a hundred without one of these are one chance in 37 000.
 constexpr uint64_t kSeedsForRareLooks = 100;
-constexpr std::array kRareLooks = {"undisturbed", "commits_seen", "trims_seen"};
+constexpr std::array kRareLooks = {"undisturbed", "commits_seen", "trims_seen", "repeats_checked"};
 
 void add_all(const Json& line, const char* part, std::map<std::string, uint64_t>& into) {
   if (!line.contains(part)) return;
@@ -89,6 +89,9 @@ void Totals::print(double seconds, unsigned jobs, uint64_t last) const {
   std::printf("%" PRIu64 " records read, %" PRIu64 " commits of groups, %" PRIu64
               " starts on full disks excused\n",
               of("records_read"), of("commits_seen"), of("full_disks_not_started_on"));
+  std::printf("%" PRIu64 " batches acknowledged again, %" PRIu64
+              " fetches behind an acknowledgement\n",
+              of("repeats_checked"), of("fetches_checked"));
   for (Fault fault : all_faults()) {
     auto found = faults_.find(name_of(fault));
     if (found == faults_.end()) {
