@@ -457,7 +457,10 @@ void Replicas::trim_committed() {
       if (counts && is_here && is_higher) start = trim.start;
       waits |= counts && !is_here;
     }
-    if (start) {
+    // Once a round: they come whether that is full or not, and the last one does for all.
+    if (start && std::exchange(replica->trimmed_in, store_.gathering()) == store_.gathering()) {
+      waits = true;
+    } else if (start) {
       mark<"broker: a committed trim is carried out">();
       store_.trim(*next, *start);
       forget_damage(*next, Index{1}, start->index);

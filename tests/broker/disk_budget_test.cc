@@ -56,6 +56,32 @@ TEST_F(DiskBudget, LetsGoOfRecordsWhenALogIsAdded) {
   EXPECT_EQ(trims(), 1u);
 }
 
+// Once a follower that caught up on many trims made a round twice as long as any should be.
+TEST_F(DiskBudget, ALogIsTrimmedOnceARound) {
+  const store::ReplicaState& state = store_->replicas().at(kShared);
+  const std::vector<store::LogPiece> pieces = store_->pieces(kShared);
+  for (size_t n : {0, 1}) {
+    const store::LogPoint& end = pieces.at(n).end;
+    const auto body = store::encode_log_start({end.index, end.term, end.next_offset, end.chain});
+    ASSERT_TRUE(replicas_.propose(replica(), EntryKind::kTrim, 0, body, 0).ok());
+  }
+  settle();
+  write();
+  for (Index last : {state.last.previous(), state.last}) {
+    wire::RaftMessage append;
+    append.kind = wire::RaftMessage::Kind::kAppend;
+    append.to = Uid{2};
+    append.term = state.term;
+    append.last = last;
+    answer_for_2({append});
+    settle();
+    EXPECT_EQ(state.start.index, pieces[0].end.index);
+  }
+  write();
+  settle();
+  EXPECT_EQ(state.start.index, pieces[1].end.index);
+}
+
 TEST_F(DiskBudget, NothingGoesForANewcomerWhichIsToldToStayAway) {
   config_.disk_budget *= 2;
   EXPECT_EQ(trims(), 0u);
