@@ -133,6 +133,11 @@ Result<DataDirectory> DataDirectory::lock(const std::string& path, bool read_onl
   std::string file = path + "/LOCK";
   Fd directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (directory.get() < 0) return failed("open " + path);
+  // Somebody may have deleted LOCK under its holder. Not every file system locks directories.
+  if (::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    const auto pid = read_small(file);
+    return locked_by(path, pid.ok() ? *pid : std::nullopt);
+  }
   int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW;
   Fd fd(::open(file.c_str(), read_only ? flags : flags | O_CREAT, 0600));
   if (fd.get() < 0) {
@@ -148,13 +153,13 @@ Result<DataDirectory> DataDirectory::lock(const std::string& path, bool read_onl
     ASSIGN(std::optional<std::string> pid, read_small(file));
     return locked_by(path, pid);
   }
-  ASSIGN(std::optional<std::string> left, read_small(file));  // who stops in order leaves nothing
+  const auto left = read_small(file);  // who stops in order leaves nothing
   if (::ftruncate(fd.get(), 0) != 0) return failed("truncate " + file);
   // Only for the text of locked_by(): a full disk need not have room for it.
   Result<void> noted = write_text(fd.get(), file, std::to_string(::getpid()) + "\n");
   if (!noted.ok() && noted.error().code != Code::kDiskFull) return noted.error();
   DataDirectory locked(path, directory.release(), fd.release());
-  if (left && !left->empty()) locked.past_ = Past::kCrashed;
+  if (!left.ok() || (*left && !(*left)->empty())) locked.past_ = Past::kCrashed;
   return locked;
 }
 

@@ -3,11 +3,13 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <string_view>
 #include <utility>
 
+#include "store/journal_scan.h"
 #include "store/small_files.h"
 
 namespace strandlog::store {
@@ -52,6 +54,16 @@ Result<Identity> read_one(const std::string& path, const char* name) {
   return identity;
 }
 
+// By the first header of any file.
+bool has_journal_of(const std::string& path, const StoreId& store) {
+  const std::string journal = path + "/" + kJournalDirectory + "/";
+  const auto names = names_in(journal);
+  return names.ok() && std::any_of(names->begin(), names->end(), [&](const std::string& name) {
+           const auto page = read_small(journal + name);
+           return page.ok() && *page && decode_journal_header(view_of(**page + **page), store).ok();
+         });
+}
+
 }  // namespace
 
 Result<bool> has_format(const std::string& path) {
@@ -75,10 +87,14 @@ Result<Identity> read_identity(const std::string& path, std::optional<BrokerId> 
   Result<Identity> first = read_one(path, kFirst);
   const bool is_lost =
       !first.ok() && (first.error().code == Code::kCorruption || first.error().code == Code::kIo);
-  const bool is_other = first.ok() && meant && first->broker != *meant;
-  if (!is_lost && !is_other) return first;
+  if (!first.ok() && !is_lost) return first;
   Result<Identity> second = read_one(path, kSecond);
-  return second.ok() && (is_lost || second->broker == *meant) ? second : first;
+  if (!second.ok()) return first;
+  if (is_lost) return second;
+  if (first->broker != second->broker) return second->broker == meant ? second : first;
+  const bool is_stray = first->store != second->store && has_journal_of(path, second->store) &&
+                        !has_journal_of(path, first->store);
+  return is_stray ? second : first;
 }
 
 // A full disk may do without the second; an older one must not stay beside the first.

@@ -13,7 +13,8 @@ namespace strandlog::store {
 /// of a newer version, kWrongIdentity of another program's, kCorruption, kDenied or kIo.
 Result<bool> has_format(const std::string& path);
 /// kCorruption when neither of the two is whole. Where they name different brokers, the second
-/// counts if it is the one that is `meant`: the first came from another directory.
+/// counts if it is the one that is `meant`: the first came from another directory. Where they name
+/// different stores of one broker, the journal tells.
 Result<Identity> read_identity(const std::string& path, std::optional<BrokerId> meant = {});
 Result<void> write_identity(const std::string& path, const Identity& identity);
 /// Comes last when formatting: where it is, everything else is too.

@@ -176,7 +176,9 @@ rocksdb::Status open_existing(const std::string& path, const Inside& inside,
 }
 
 bool is_locked(const rocksdb::Status& status) {
-  return status.IsIOError() && status.ToString().find("lock") != std::string::npos;
+  const std::string text = status.ToString();  // it names the path, which may hold any word
+  return text.starts_with("IO error: While lock file") ||
+         text.starts_with("IO error: lock hold by");
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <map>
 #include <sstream>
 
+#include "store/journal_format.h"
 #include "store/lost_stores.h"
 #include "tests/store/temp_directory.h"
 
@@ -165,6 +166,14 @@ TEST_F(DataDirectoryTest, NamesTheProcessThatHoldsIt) {
   EXPECT_EQ(reader.error().code, Code::kLocked);
 }
 
+TEST_F(DataDirectoryTest, StaysItsHoldersWhenTheLockFileIsDeleted) {
+  auto held = DataDirectory::format(path_, kBroker, random_);
+  fs::remove(path_ + "/LOCK");
+  auto second = DataDirectory::open(path_, kBroker);
+  ASSERT_FALSE(second.ok());
+  EXPECT_EQ(second.error().code, Code::kLocked);
+}
+
 TEST_F(DataDirectoryTest, IsFreeAfterItsHolderDiedWithoutGoodbye) {
   formatted();
   pid_t child = ::fork();
@@ -306,6 +315,21 @@ TEST_F(DataDirectoryTest, MendsOneOfItsSmallFiles) {
     }
     fs::remove(path_ + "/" + name);
     EXPECT_EQ(DataDirectory::open(path_, kBroker)->identity(), made);
+    EXPECT_EQ(picture(path_), whole);
+  }
+}
+
+TEST_F(DataDirectoryTest, OfTwoIdentitiesOfOneBrokerTheJournalsCounts) {
+  const Identity made = formatted();
+  std::vector<uint8_t> header(kJournalHeaderBytes);
+  encode_journal_header({made.store, 1, 2, BootEpoch{1}, kJournalHeaderBytes}, header);
+  spit(path_ + "/journal/1.jnl", std::string(header.begin(), header.end()));
+  const auto whole = picture(path_);
+  Identity other = made;
+  other.store.bytes[0] ^= 1;
+  for (const std::string name : {"identity", "identity.copy"}) {
+    spit(path_ + "/" + name, encode_identity(other));
+    EXPECT_EQ(DataDirectory::open(path_, kBroker)->identity(), made) << name;
     EXPECT_EQ(picture(path_), whole);
   }
 }

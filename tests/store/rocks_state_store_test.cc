@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 
 class RocksStateStoreTest : public ::testing::Test {
  protected:
-  std::string path() { return directory_ / "state"; }
+  std::string path() { return directory_ / "block0"; }  // "lock" is no sign of a lock
   RocksStateStore::Opened open(const std::string& at) {
     auto opened = RocksStateStore::open(at);
     EXPECT_TRUE(opened.ok()) << opened.error().text;
