@@ -184,8 +184,9 @@ TEST(SentAgain, HasItsFirstOffsetWhenTheRecordItselfIsTrimmed) {
   tell([] { return it_is_sent_again_after({the_log_begins_behind_it, a_new_disk_leads}); });
 }
 
-// Row C1 of the fault catalogue: a majority has all five, and no answer has come.
-Violations five_are_under_way_when_the_leader_dies() {
+// Row C1 of the fault catalogue: a majority has the four that may be in flight, no answer has come,
+// and the fifth waits behind them.
+Violations all_are_under_way_when_the_leader_dies() {
   Story story;
   story.send(0, 1);
   const size_t leader = story.leader(0);
@@ -197,16 +198,16 @@ Violations five_are_under_way_when_the_leader_dies() {
                  "it is full");
     story.wait_ms(50);
   }
-  story.expect(story.replica(leader, 0).durable == before.plus(5), "the leader has not all five");
+  story.expect(story.replica(leader, 0).durable == before.plus(4), "the leader has not four");
   story.expect(story.client.open_sends() == 5, "some were answered");
   story.kill(leader);
   story.send(0, 3);
-  story.expect(story.cluster.watch().acknowledged().repeats() == 5, "not all five were known");
+  story.expect(story.cluster.watch().acknowledged().repeats() == 4, "not all four were known");
   return story.end();
 }
 
-TEST(SentAgain, FiveThatWereUnderWayWhenTheLeaderDiedKeepTheirOffsetsAndOrder) {
-  tell(five_are_under_way_when_the_leader_dies, Mutant::kProducersOnLeaderOnly);
+TEST(SentAgain, AllThatWereUnderWayWhenTheLeaderDiedKeepTheirOffsetsAndOrder) {
+  tell(all_are_under_way_when_the_leader_dies, Mutant::kProducersOnLeaderOnly);
 }
 
 // ------------------------------------------------------------------------------ who is forgotten
