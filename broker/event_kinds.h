@@ -45,8 +45,11 @@ constexpr EventKind kEntriesDamaged{"entries-damaged", LogLevel::kError,
                                     "entries of a replica cannot be read"};
 constexpr EventKind kEntriesMended{"entries-mended", LogLevel::kInfo,
                                    "damaged entries were written anew from another copy"};
-constexpr EventKind kHeaderMended{"header-mended", LogLevel::kWarn,
-                                  "a segment's damaged header was written anew"};
+constexpr EventKind kHeaderDamaged{"header-damaged", LogLevel::kWarn,
+                                   "a segment's header was damaged, and is written anew"};
+constexpr EventKind kJournalFileGone{
+    "journal-file-gone", LogLevel::kError,
+    "a file of the journal was deleted: it is made anew from memory"};
 constexpr EventKind kMendingFailed{
     "mending-failed", LogLevel::kWarn,
     "damaged entries cannot be written anew where they were: their replica is replaced"};

@@ -7,38 +7,61 @@ namespace strandlog::broker {
 namespace {
 constexpr int64_t kScrubLookMs = 1000;
 constexpr int64_t kScrubReadBytes = 1 << 20;
-constexpr int64_t kScrubbedBytes = 16 << 20;  // in one look
-constexpr int kMostPassed = 100;              // replicas with nothing to read, in one look
+constexpr int64_t kScrubbedBytes = 16 << 20;    // in one look
+constexpr int kMostPassed = 100;                // replicas with nothing to read, in one look
+constexpr int64_t kLeastRenewalMs = 3'600'000;  // it costs a flush of every log that has grown
 }  // namespace
 
 void Scrub::tick() {
-  if (context_.config.scrub_interval_ms == 0 || context_.now < next_look_) return;
-  if (next_look_ == Time{}) choose_beginning();
+  if (context_.now < next_look_) return;
+  if (next_look_ == Time{}) {
+    choose_beginning();
+    renewed_at_ = context_.now;  // the start has read it
+  }
   next_look_ = context_.now.plus_ms(kScrubLookMs);
-  uint64_t bytes = 0;
-  for (const auto& [uid, state] : context_.store.replicas()) bytes += state.bytes;
+  look_after_journal();
+  if (context_.config.scrub_interval_ms == 0) return;
   int64_t looks = std::max(context_.config.scrub_interval_ms / kScrubLookMs, int64_t{1});
-  share_ = std::min(static_cast<int64_t>(bytes) / looks + 1, kScrubbedBytes);
+  share_ = std::min(static_cast<int64_t>(all_bytes()) / looks + 1, kScrubbedBytes);
   due_bytes_ = std::min(due_bytes_ + share_, share_);  // what was missed is not made up for at once
   floor_bytes_ = due_bytes_ - kScrubReadBytes;
   rests_at_ = context_.now.plus_ms(kScrubLookMs / 10);
   read_on();
 }
 
-// Each start begins elsewhere, also within a log: who restarts often reads all of it, too, in the
-// end. Multiples of the golden ratio, and of the root of two, spread evenly.
+// Memory has all that the journal has: it is written anew, not read.
+void Scrub::look_after_journal() {
+  for (const std::string& path : context_.store.find_deleted_journal_files()) {
+    context_.tell(events::kJournalFileGone, {kv("file", path)});
+  }
+  const int64_t interval_ms = context_.config.scrub_interval_ms;
+  if (interval_ms == 0) return;
+  if (context_.now < renewed_at_.plus_ms(std::max(interval_ms, kLeastRenewalMs))) return;
+  renewed_at_ = context_.now;
+  context_.store.renew_journal();
+}
+
+// Each start begins at another byte of all logs: who restarts often reads all of them, too, in the
+// end. Multiples of the golden ratio spread evenly.
 void Scrub::choose_beginning() {
-  const auto& replicas = context_.store.replicas();
-  if (replicas.empty()) return;
-  const auto one_of = [epoch = context_.self.boot_epoch.value](uint64_t count, uint64_t ratio) {
-    return static_cast<uint64_t>(static_cast<double>(epoch * ratio >> 32) / 0x1p32 *
-                                 static_cast<double>(count));
-  };
-  const auto place = static_cast<ptrdiff_t>(one_of(replicas.size(), 0x9e3779b97f4a7c15));
-  const auto& [uid, state] = *std::next(replicas.begin(), place);
-  uid_ = uid;
-  const Index start = state.start.index;
-  next_ = start.plus(1 + one_of(state.last.value - start.value, 0x6a09e667f3bcc909));
+  const uint64_t turn = context_.self.boot_epoch.value * 0x9e3779b97f4a7c15;
+  double before = static_cast<double>(turn >> 32) / 0x1p32 * static_cast<double>(all_bytes());
+  for (const auto& [uid, state] : context_.store.replicas()) {
+    const auto bytes = static_cast<double>(state.bytes);
+    if (before < bytes) {
+      const auto entries = static_cast<double>(state.last.value - state.start.index.value);
+      uid_ = uid;
+      next_ = state.start.index.plus(1 + static_cast<uint64_t>(before / bytes * entries));
+      return;
+    }
+    before -= bytes;
+  }
+}
+
+uint64_t Scrub::all_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [uid, state] : context_.store.replicas()) bytes += state.bytes;
+  return bytes;
 }
 
 // One read at a time for a tenth of the time is a tenth of any disk at most.

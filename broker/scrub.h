@@ -10,7 +10,8 @@ namespace strandlog::broker {
 
 /// Goes once through all logs in `scrub.interval`, a mebibyte at a time, on the readers' lane, and
 /// beyond a second's first mebibyte only in its first tenth. What it finds is the store's to tell
-/// (store::EntriesDamaged, store::HeaderMended). Used by the shard's thread.
+/// (store::EntriesDamaged, store::HeaderDamaged). The journal it has renewed as often, hourly at
+/// most, and at once when a file of it is gone. Used by the shard's thread.
 class Scrub {
  public:
   explicit Scrub(Context& context) : context_(context) {}
@@ -19,7 +20,9 @@ class Scrub {
   void on_read(const store::ReadDone& event);
 
  private:
+  void look_after_journal();
   void choose_beginning();
+  uint64_t all_bytes() const;
   bool may_read() const;
   void read_on();
   bool is_left(const store::ReplicaState& state);
@@ -28,6 +31,7 @@ class Scrub {
 
   Context& context_;
   Time next_look_;
+  Time renewed_at_;          ///< the journal
   int64_t share_ = 0;        ///< bytes to read in one look
   int64_t due_bytes_ = 0;    ///< to read by now; below 0 after a long read
   int64_t floor_bytes_ = 0;  ///< until no more than these are due, it reads however long that takes

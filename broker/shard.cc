@@ -86,6 +86,7 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
 void Shard::run_once() {
   context_.now = clock_.now();  // read once: time stands still inside a turn
   context_.wall_ms = clock_.wall_ms();
+  if (is_sealing_) return finish_disk();  // nothing more is taken, and so nothing promised
   receive();
   finish_disk();
   // Leaders send on until they hear of it, and there is room for little of that.
@@ -96,6 +97,8 @@ void Shard::run_once() {
   send();    // before the write: the leader's disk is not on the path
   submit();  // one write, one flush
   expire();
+  is_sealing_ = stop_deadline_ && has_ended_all();
+  if (is_sealing_) store_.seal();
 }
 
 void Shard::receive() {
@@ -279,8 +282,9 @@ void Shard::finish_disk() {
       if (owner == kListTickets) list_offsets_.on_read(*read);
     } else if (const auto* damaged = std::get_if<store::EntriesDamaged>(&event)) {
       on_damage(*damaged);
-    } else if (const auto* mended = std::get_if<store::HeaderMended>(&event)) {
-      context_.tell_of(mended->uid, events::kHeaderMended, {kv("why", mended->what)});
+    } else if (const auto* header = std::get_if<store::HeaderDamaged>(&event)) {
+      context_.tell_of(header->uid, events::kHeaderDamaged,
+                       {kv("mended", header->is_mended ? "yes" : "no"), kv("why", header->what)});
     } else if (const auto* fault = std::get_if<store::ReplicaFault>(&event)) {
       context_.tell_of(fault->uid, events::kReplicaFaulty, {kv("why", fault->what)});
       replicas_.on_fault(fault->uid, fault->what);
@@ -441,7 +445,10 @@ void Shard::begin_stop() {
 
 bool Shard::stopped() const {
   if (!stop_deadline_) return false;
-  if (context_.now >= *stop_deadline_) return true;
+  return context_.now >= *stop_deadline_ || (is_sealing_ && !store_.writing());
+}
+
+bool Shard::has_ended_all() const {
   bool leads =
       std::any_of(replicas_.all().begin(), replicas_.all().end(), [this](const auto& entry) {
         const Replica& replica = entry.second;
@@ -455,6 +462,7 @@ bool Shard::stopped() const {
 }
 
 Time Shard::next_deadline() const {
+  if (is_sealing_) return *stop_deadline_;  // the disk wakes it
   Time next = std::min({next_tick_, produce_.next_deadline(), fetch_.next_deadline(),
                         list_offsets_.next_deadline()});
   const auto has_room = [this](const Backlog::Item& item) { return has_room_for(item); };

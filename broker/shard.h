@@ -76,6 +76,7 @@ class Shard {
   void send();
   void submit();
   void expire();
+  bool has_ended_all() const;
 
   void on_client(const NetEvent& event);
   void on_request(const ReplyTo& to, wire::Request& request, const std::vector<Bytes>& frames);
@@ -150,6 +151,7 @@ class Shard {
   bool full_ = false;     ///< the disk took no records a moment ago; said so
   Time full_until_;
   std::optional<Time> stop_deadline_;
+  bool is_sealing_ = false;   ///< the last thing before it stops
   bool place_taken_ = false;  ///< said so
   /// Of two processes that speak as one broker, the second.
   struct Second {

@@ -8,7 +8,7 @@
 #include "store/posix_disk.h"
 #include "store/read_only_disk.h"
 #include "store/recovery.h"
-#include "store/segment.h"
+#include "store/segment_cut.h"
 
 namespace strandlog::store {
 namespace {
@@ -154,8 +154,8 @@ void Inspector::count(const EntryView& entry, bool in_segment, InspectedReplica&
 Result<void> Inspector::look_at_segment(const ReplicaLog& log, const SegmentRange& range,
                                         InspectedReplica& out) {
   const ReplicaSpec& spec = log.state().spec;
-  SegmentFile file{segment_file_path(spec.uid, {range.first, range.term}), spec.uid, spec.group,
-                   range};
+  SegmentFile file = segment_file(log, range);
+  if (!log.in_service()) file.terms.clear();  // they may be partial
   auto handle = disk_.open(file.path, OpenMode::kRead);
   if (!handle.ok()) {
     if (handle.error().code != Code::kNotFound) return handle.error();
@@ -165,7 +165,7 @@ Result<void> Inspector::look_at_segment(const ReplicaLog& log, const SegmentRang
   ++out.segments;
   std::vector<uint8_t> window(kSegmentHeaderBytes);
   auto got = read_around_damage(disk_, *handle, 0, window);
-  auto header = decode_segment_header(ByteView(window).first(got.ok() ? *got : 0));
+  auto header = check_segment_header(file, ByteView(window).first(got.ok() ? *got : 0));
   const bool is_kept = range.end.index > log.state().start.index;
   if (!header.ok() && is_kept) add_damage(file.path, 0, spec.uid, range.first, header.error().text);
   SegmentWalk walk(file, {range.first, range.base_offset, kSegmentHeaderBytes});

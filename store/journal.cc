@@ -73,7 +73,12 @@ void Journal::adopt(const JournalScan& scan, const JournalEnd& end) {
   active_ = files_[scan.files_in_use - 1].get();
   bool goes_on = end.file + 1 == scan.files_in_use;
   position_ = goes_on ? end.position : kJournalHeaderBytes;
-  if (!goes_on || !end.header_is_sure) unsure_header_ = scan.files[scan.files_in_use - 1].header;
+  const ScannedFile& last = scan.files[scan.files_in_use - 1];
+  const bool is_right = last.has_both_copies && last.header->file_bytes <= last.bytes;
+  if (!goes_on || !end.header_is_sure || !is_right) {
+    unsure_header_ = last.header;
+    unsure_header_->file_bytes = last.bytes;
+  }
   find_what_is_needed(scan, end.shown);
   put_aside(end.shown);
   if (scan.files_in_use == 1) return;
@@ -223,7 +228,8 @@ Journal::Shape Journal::shape_of(const RoundContent& content) const {
 Result<RoundWrite> Journal::place(RoundContent& content) {
   const auto [head_bytes, payload_at, inlined, head_pages, total] = shape_of(content);
   CHECK(total <= kMaxRoundBytes);
-  if (!active_ || content.begins_file || position_ + total > active_->bytes) {
+  if (!active_ || active_->is_deleted || content.begins_file ||
+      position_ + total > active_->bytes) {
     TRY(begin_file(total));
   }
   RoundHead head;
@@ -292,8 +298,33 @@ void Journal::put_aside(RoundNumber number) {
   }
 }
 
+std::vector<std::string> Journal::find_deleted() {
+  auto names = disk_.list(kJournalDirectory);
+  if (!names.ok() && names.error().code != Code::kNotFound) return {};
+  std::vector<std::string> paths;
+  for (auto& file : files_) {
+    const std::string name = file->path.substr(file->path.rfind('/') + 1);
+    const bool is_there = names.ok() && std::binary_search(names->begin(), names->end(), name);
+    if (!is_there && !std::exchange(file->is_deleted, true)) paths.push_back(file->path);
+  }
+  forget_deleted();
+  return paths;
+}
+
+// What is written through its handle no start would find.
+void Journal::forget_deleted() {
+  std::erase_if(files_, [this](const auto& file) {
+    if (!file->is_deleted || file->in_use) return false;
+    if (file.get() == before_) before_ = nullptr;
+    disk_.close(file->handle);
+    bytes_ -= file->bytes;
+    return true;
+  });
+}
+
 void Journal::release(RoundNumber number) {
   put_aside(number);
+  forget_deleted();
   for (auto file = files_.begin(); file != files_.end() && possible_files() < kFewestFiles;) {
     bool may_go = !(*file)->in_use && file->get() != active_;
     if (!may_go || (*file)->bytes <= options_.file_bytes) {

@@ -71,8 +71,8 @@ class Journal {
   }
 
   /// Before the first round of a start: writes the header of the file that goes on anew if nobody
-  /// knows that it is durable; one copy after the other, so that one is always whole, however often
-  /// this is cut short. Blocks.
+  /// knows that it is durable, or a copy is damaged; one copy after the other, so that one is
+  /// always whole, however often this is cut short. Blocks.
   Result<void> make_header_sure();
 
   /// The number the next round will have.
@@ -94,6 +94,10 @@ class Journal {
   /// Once the round of a start is durable: files of which the scan knew that they hold no round of
   /// the chain are blank, for this start and for those that come before another round. Blocks.
   Result<void> release_replaced();
+
+  /// Paths of files that somebody else has removed since the last call: no round goes there any
+  /// more, and what they hold is in memory alone. Blocks for reading the directory.
+  std::vector<std::string> find_deleted();
 
   /// Whether a round of this length has a new file, or one that may be grown or made in
   /// `free_bytes` of the disk.
@@ -124,6 +128,7 @@ class Journal {
     BootEpoch boot_epoch;  ///< that began its use
     bool in_use = false;
     bool is_replaced = false;  ///< nothing in it counts any more once a start has written its round
+    bool is_deleted = false;   ///< by somebody else; it is open, and has no name
     RoundNumber last_round;
   };
   /// A file is fit for use once its blocks and its name are durable: two operations.
@@ -152,6 +157,7 @@ class Journal {
   Result<File*> create_file(uint64_t bytes);
   void drop_file(const File& file);
   void put_aside(RoundNumber number);
+  void forget_deleted();
   uint64_t possible_files() const;
   void remove(const File& file);
   std::shared_ptr<Pages> head_memory(uint64_t bytes);

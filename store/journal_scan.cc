@@ -19,6 +19,8 @@ Result<ScannedFile> open_file(Disk& disk, const std::string& path, const StoreId
   auto header = decode_journal_header(pages.view().first(got), store);
   if (header.ok()) {
     file.header = *header;
+    file.has_both_copies = is_journal_header(pages.view().first(kPageBytes)) &&
+                           is_journal_header(pages.view().last(kPageBytes));
   } else if (header.error().code != Code::kCorruption) {
     return Error{header.error().code, path + ": " + header.error().text};
   }
@@ -97,6 +99,26 @@ Result<void> check_unused(Disk& disk, const ScannedFile& file, uint64_t newest_u
     position += head->total_bytes;
   }
   return {};
+}
+
+// A file has its length, durably, before its first round is written: no crash makes it shorter.
+// Only a page without a round, behind the last one, shows that none went with the rest.
+Result<void> check_newest(const JournalScan& scan, const RoundMap& rounds) {
+  const size_t number = scan.files_in_use - 1;
+  const ScannedFile& file = scan.files[number];
+  if (file.header->followed_by > file.header->sequence) {
+    return Error{Code::kCorruption, "journal: the file with the newest rounds, which followed " +
+                                        file.path + ", is gone or has lost its header"};
+  }
+  uint64_t end = kJournalHeaderBytes;
+  for (const auto& [name, round] : rounds) {
+    if (round.file == number) end = std::max(end, round.position + round.fixed.total_bytes);
+  }
+  if (file.bytes >= std::min(file.header->file_bytes, end + kPageBytes)) return {};
+  return Error{Code::kCorruption, "journal: " + file.path +
+                                      " holds the newest rounds and ends at " +
+                                      std::to_string(file.bytes) + " of its " +
+                                      std::to_string(file.header->file_bytes) + " bytes"};
 }
 
 // From the highest head back along `previous`. One lost head is bridged by the head after it; two
@@ -198,13 +220,7 @@ Result<JournalScan> scan_journal(Disk& disk, const StoreId& store) {
     TRY(find_heads(disk, file, scan.files_in_use, rounds));
     ++scan.files_in_use;
   }
-  if (scan.files_in_use > 0) {
-    const ScannedFile& newest = scan.files[scan.files_in_use - 1];
-    if (newest.header->followed_by > newest.header->sequence) {
-      return Error{Code::kCorruption, "journal: the file with the newest rounds, which followed " +
-                                          newest.path + ", is gone or has lost its header"};
-    }
-  }
+  if (scan.files_in_use > 0) TRY(check_newest(scan, rounds));
   follow_chain(rounds, scan);
   return scan;
 }

@@ -18,6 +18,7 @@ struct ScannedFile {
   FileHandle handle;
   uint64_t bytes = 0;
   std::optional<JournalFileHeader> header;  ///< none: not in use (new, or its reuse was torn)
+  bool has_both_copies = false;             ///< of it
 };
 
 struct ScannedRound {

@@ -262,9 +262,9 @@ Result<void> Recovery::hand_over() {
 }
 
 // The last process may have ended before it did, and segments are written on the strength of what
-// was found.
+// was found. Of a file that is not in use its length counts.
 Result<void> Recovery::flush_what_was_found() {
-  for (size_t i = 0; i < scan_.files_in_use; ++i) TRY(disk_.flush(scan_.files[i].handle));
+  for (const ScannedFile& file : scan_.files) TRY(disk_.flush(file.handle));
   return disk_.flush_directory(kJournalDirectory);
 }
 

@@ -78,10 +78,17 @@ Result<void> SegmentWalk::skip_padding(ByteView rest) {
   return {};
 }
 
+bool SegmentWalk::has_its_term(const EntryHeader& h) const {
+  const auto after = std::upper_bound(file_.terms.begin(), file_.terms.end(), h.index,
+                                      [](Index i, const TermStart& t) { return i < t.first; });
+  return after == file_.terms.begin() || std::prev(after)->term == h.term;
+}
+
 Result<void> SegmentWalk::check_follows(const EntryHeader& h) const {
   if (h.index != next_index_) {
     return damaged("the header there says entry " + std::to_string(h.index.value));
   }
+  if (!has_its_term(h)) return damaged("one of term " + std::to_string(h.term.value) + " is there");
   if (!before_) return {};
   if (h.term < before_->term) {
     return damaged("term " + std::to_string(h.term.value) + " after term " +
@@ -174,7 +181,7 @@ std::optional<DamagedEntries> SegmentWalk::pass_damage() {
 
 bool SegmentWalk::may_come_next(const EntryHeader& h) const {
   if (h.index == next_index_) return check_follows(h).ok();
-  return h.index > next_index_ && h.index <= file_.range.end.index;
+  return h.index > next_index_ && h.index <= file_.range.end.index && has_its_term(h);
 }
 
 Result<void> SegmentWalk::check_body(const Entry& entry) const {

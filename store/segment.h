@@ -18,6 +18,8 @@ struct SegmentFile {
   Uid uid;
   GroupId group;
   SegmentRange range;
+  /// Of its entries, as far as they are known: the file may once have held others at their indexes.
+  std::vector<TermStart> terms = {};
 };
 
 /// What a segment of that replica begins with.
@@ -58,7 +60,7 @@ class SegmentWalk {
   /// What the disk gave from `position` on; shorter than wanted only where the file ends. Stays
   /// alive while next() is called.
   void feed(uint64_t position, ByteView window);
-  /// The next entry: header CRC, dense index, rising term, offset and chain continued; none when
+  /// The next entry: header CRC, dense index, its term, offset and chain continued; none when
   /// the window holds no more whole ones. kCorruption names file, position and index.
   Result<std::optional<Entry>> next();
   /// After an error of next(): goes to the next header that is whole, byte by byte, and tells what
@@ -75,6 +77,7 @@ class SegmentWalk {
   Result<void> skip_padding(ByteView rest);
   Result<void> check_follows(const EntryHeader& header) const;
   Result<void> check_end() const;
+  bool has_its_term(const EntryHeader& header) const;
   bool may_come_next(const EntryHeader& header) const;
   bool finished() const { return next_index_ > file_.range.end.index; }
   Result<std::optional<Entry>> needs(uint64_t bytes);

@@ -1,45 +1,54 @@
 // Cutting a log back.
 #include "store/segment_cut.h"
 
+#include <algorithm>
 #include <numeric>
 
 namespace strandlog::store {
 namespace {
 
-// `range` cut to the entry `keep`, found by walking through the file.
-Result<SegmentRange> cut_by_walking(Disk& disk, const SegmentFile& file, Index keep) {
-  ASSIGN(FileHandle handle, disk.open(file.path, OpenMode::kRead));
+// `file`'s range cut to the entry `keep`, found by walking through it. What is damaged before that
+// is for readers to tell of, and counts as long as its place is.
+Result<SegmentRange> walk_to(Disk& disk, FileHandle handle, const SegmentFile& file, Index keep) {
   SegmentRange cut = file.range;
   cut.bytes = 0;
+  cut.end_position = kSegmentHeaderBytes;
   SegmentWalk walk(file, first_point_of(file.range));
+  Error why{Code::kCorruption, file.path + ": no entry " + std::to_string(keep.value)};
   std::vector<uint8_t> window;
-  Result<void> result;
-  bool found = false;
-  while (result.ok() && !found) {
-    auto range = walk.wanted();
-    if (!range) break;
-    window.resize(range->bytes);
-    auto got = disk.read(handle, range->position, window);
-    if (!got.ok()) {
-      result = got.error();
-      break;
-    }
-    walk.feed(range->position, ByteView(window).first(*got));
-    while (!found) {
-      auto entry = walk.next();
-      if (!entry.ok()) result = entry.error();
-      if (!entry.ok() || !*entry) break;
+  bool in_gap = false;
+  while (walk.wanted() && walk.next_index() <= keep) {
+    const ByteRange range = *walk.wanted();
+    window.resize(range.bytes);
+    ASSIGN(const uint64_t got, disk.read(handle, range.position, window));
+    walk.feed(range.position, ByteView(window).first(got));
+    while (walk.wanted() && walk.next_index() <= keep) {
+      if (in_gap) {
+        const auto gap = walk.pass_damage();
+        if (!gap) break;
+        if (gap->first < gap->end) cut.bytes += walk.position() - cut.end_position;
+        in_gap = false;
+        continue;
+      }
+      const auto entry = walk.next();
+      in_gap = !entry.ok();
+      if (in_gap) why = entry.error();
+      if (in_gap) continue;
+      if (!*entry) break;
       const EntryHeader& h = (*entry)->header;
       cut.bytes += (*entry)->whole.size();
       cut.end = {h.index, h.term, h.next_offset(), h.chain, h.append_time_ms};
       cut.end_position = (*entry)->position + (*entry)->whole.size();
-      found = h.index == keep;
+      if (h.index == keep) return cut;
     }
   }
+  return why;
+}
+
+Result<SegmentRange> cut_by_walking(Disk& disk, const SegmentFile& file, Index keep) {
+  ASSIGN(FileHandle handle, disk.open(file.path, OpenMode::kRead));
+  Result<SegmentRange> cut = walk_to(disk, handle, file, keep);
   disk.close(handle);
-  if (!result.ok()) return result.error();
-  if (!found)
-    return Error{Code::kCorruption, file.path + ": no entry " + std::to_string(keep.value)};
   return cut;
 }
 
@@ -56,7 +65,18 @@ SegmentRange cut_in_memory(const ReplicaLog& log, SegmentRange range, const LogP
 
 SegmentFile segment_file(const ReplicaLog& log, const SegmentRange& range) {
   const ReplicaSpec& spec = log.state().spec;
-  return {segment_file_path(spec.uid, {range.first, range.term}), spec.uid, spec.group, range};
+  const std::vector<TermStart>& terms = log.state().terms;
+  const auto behind = [&](Index index) {
+    return std::upper_bound(terms.begin(), terms.end(), index,
+                            [](Index i, const TermStart& t) { return i < t.first; });
+  };
+  const auto first = behind(range.first);
+  return {
+      segment_file_path(spec.uid, {range.first, range.term}),
+      spec.uid,
+      spec.group,
+      range,
+      {first == terms.begin() ? first : first - 1, behind(std::max(range.first, range.end.index))}};
 }
 
 SegmentPoint first_point_of(const SegmentRange& range) {

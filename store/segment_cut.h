@@ -13,7 +13,7 @@ SegmentPoint first_point_of(const SegmentRange& range);
 
 /// Drops every entry after `keep`, which is the log start or an entry of the log. No segment of the
 /// replica is being filled. When `keep` is no longer in memory its segment is read, which blocks;
-/// kCorruption when that fails its checks, and the log is as it was.
+/// kCorruption when its header is not found there, and the log is as it was.
 Result<void> cut_log(Disk& disk, ReplicaLog& log, Index keep);
 
 }  // namespace strandlog::store

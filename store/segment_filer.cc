@@ -127,7 +127,7 @@ std::optional<SegmentFiler::Readable> SegmentFiler::find(const ReplicaLog& log,
   if (found == ended.end()) {
     const SegmentWriter* filling = writer(log.state().spec.uid);
     if (!filling || ends_before(filling->written())) return std::nullopt;
-    return Readable{filling->file(), &filling->index()};
+    return Readable{segment_file(log, filling->file().range), &filling->index()};
   }
   Readable readable{segment_file(log, *found), nullptr};
   if (files == files_.end()) return readable;

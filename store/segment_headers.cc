@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "base/log.h"
-
 namespace strandlog::store {
 namespace {
 
@@ -17,10 +15,11 @@ uint64_t chain_before(const ReplicaLog& log, Index first) {
   return before != all.end() && before->end.index.plus(1) == first ? before->end.chain : 0;
 }
 
-// What a newer build wrote is none.
+// What a newer build wrote is none; a file that ends before is for readers to tell of.
 std::optional<std::string> damage_of(const SegmentFile& file, ByteView page,
                                      const Result<uint64_t>& read) {
   if (!read.ok()) return read.error().text;
+  if (*read < kSegmentHeaderBytes) return std::nullopt;
   const auto header = check_segment_header(file, page.first(*read));
   if (header.ok() || header.error().code == Code::kUnsupported) return std::nullopt;
   return header.error().text;
@@ -48,7 +47,7 @@ void SegmentHeaders::submit(Look look) {
   DiskOp op;
   op.ticket = kTicket | next_ticket_++;
   op.file = look.handle;
-  if (look.damage) {
+  if (look.step == Look::Step::kWrite) {
     encode_segment_header(look.right, look.page->view());
     op.kind = DiskOp::Kind::kWrite;
     op.lane = DiskOp::Lane::kBackground;
@@ -62,22 +61,25 @@ void SegmentHeaders::submit(Look look) {
   disk_.submit(std::move(op));
 }
 
-std::optional<HeaderMended> SegmentHeaders::on_done(const DiskDone& done) {
+std::optional<HeaderDamaged> SegmentHeaders::on_done(const DiskDone& done) {
   auto found = looks_.extract(done.ticket);
   if (!found) return std::nullopt;
   Look& look = found.mapped();
-  const bool was_write = look.damage.has_value();
-  if (!was_write) look.damage = damage_of(look.file, look.page->view(), done.result);
-  if (!was_write && look.damage) {
+  if (look.step == Look::Step::kWrite) {  // however it went
+    look.step = Look::Step::kReadAgain;
+    submit(std::move(look));
+    return std::nullopt;
+  }
+  const auto damage = damage_of(look.file, look.page->view(), done.result);
+  if (damage && look.step == Look::Step::kRead) {
+    look.step = Look::Step::kWrite;
+    look.damage = *damage;
     submit(std::move(look));
     return std::nullopt;
   }
   disk_.close(look.handle);
-  if (!was_write) return std::nullopt;
-  if (done.result.ok()) return HeaderMended{look.file.uid, *look.damage};
-  LOG(kWarn, "a segment's damaged header was not written anew", kv("damage", *look.damage),
-      kv("reason", done.result.error().text));
-  return std::nullopt;
+  if (look.step == Look::Step::kRead) return std::nullopt;
+  return HeaderDamaged{look.file.uid, look.damage, !damage};
 }
 
 }  // namespace strandlog::store

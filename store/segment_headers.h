@@ -10,8 +10,8 @@
 
 namespace strandlog::store {
 
-/// No reader needs that page while it has an index, so none finds its damage; a scan and
-/// mend_segment() do need it. All that it says is known from the log. One thread; never blocks for
+/// No reader needs that page, so none finds its damage; it tells a segment from another's file that
+/// has its name. All that it says is known from the log. One thread; never blocks for
 /// more than opening a file, and flushes nothing: what a power cut undoes is found again.
 class SegmentHeaders {
  public:
@@ -28,8 +28,8 @@ class SegmentHeaders {
   /// Only of a file that has just given entries of `log`: another's is not to be made its own.
   /// Does nothing while many are under way, or when the file cannot be opened.
   void mend(const ReplicaLog& log, const SegmentFile& file);
-  /// Some when one was written. `done` carries one of this object's tickets.
-  std::optional<HeaderMended> on_done(const DiskDone& done);
+  /// Some when one was written and read again. `done` carries one of this object's tickets.
+  std::optional<HeaderDamaged> on_done(const DiskDone& done);
 
  private:
   static constexpr size_t kMostAtOnce = 16;
@@ -38,7 +38,8 @@ class SegmentHeaders {
     FileHandle handle;
     SegmentHeader right;
     std::shared_ptr<Pages> page;
-    std::optional<std::string> damage = {};  ///< with it, the page is being written
+    enum class Step { kRead, kWrite, kReadAgain } step = Step::kRead;
+    std::string damage = {};  ///< as it was found
   };
   void submit(Look look);
 

@@ -205,13 +205,14 @@ class Places {
   Stretch all_;
 };
 
-// Without its own header, or with another's, a segment does not come back by some of its entries.
+// Another's file does not become this segment by some of its entries. Of one whose header is
+// damaged the neighbours tell.
 Result<void> check_header(Disk& disk, FileHandle handle, const SegmentFile& file) {
   std::vector<uint8_t> page(kSegmentHeaderBytes);
   ASSIGN([[maybe_unused]] uint64_t got, disk.read(handle, 0, page));
   auto header = check_segment_header(file, page);
-  if (!header.ok()) return Error{Code::kCorruption, header.error().text};
-  return {};
+  if (header.ok() || header.error().code == Code::kCorruption) return {};
+  return Error{Code::kCorruption, header.error().text};
 }
 
 // The first and the last page are shared with neighbours.

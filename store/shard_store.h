@@ -72,6 +72,9 @@ class ShardStore final : public Store {
   RoundNumber gathering() const override { return journal_.next_number().plus(unplaced_ ? 1 : 0); }
   RoundNumber durable() const override { return durable_; }
   void submit() override;
+  void seal() override;
+  void renew_journal() override { suspect_until_ = durable_.plus(writing() ? 1 : 0); }
+  std::vector<std::string> find_deleted_journal_files() override;
   void poll(std::vector<StoreEvent>& events) override;
 
   Result<bool> read(const ReadRequest& request, uint64_t ticket, ReadResult& result) override;
@@ -203,6 +206,7 @@ class ShardStore final : public Store {
   std::deque<Uid> not_looked_at_;      ///< an earlier process may have left files of their trims
   RoundNumber newest_image_, older_image_;  ///< what the durable base images show
   RoundNumber damaged_until_;               ///< rounds up to this one are damaged, or an image
+  RoundNumber suspect_until_;               ///< those up to this one may be
   uint64_t bytes_since_checkpoint_ = 0;
   uint64_t polls_ = 0;
   uint64_t appended_bytes_ = 0;  ///< of entries ever put in memory, less those taken back unfiled

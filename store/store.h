@@ -200,10 +200,11 @@ struct EntriesDamaged {
   std::string what;
   bool is_unreadable = false;  ///< the disk refuses to read what is there
 };
-/// The page that a segment begins with was damaged, and has been written anew.
-struct HeaderMended {
+/// The page that a segment begins with was found damaged, and written anew.
+struct HeaderDamaged {
   Uid uid;
   std::string what;
+  bool is_mended = false;  ///< it was right when it was read again
 };
 struct ReplicaFault {
   Uid uid;
@@ -213,7 +214,7 @@ struct StoreFailed {  ///< a write or flush failed: the process must stop
   Error error;
 };
 using StoreEvent =
-    std::variant<RoundDurable, ReadDone, EntriesDamaged, HeaderMended, ReplicaFault, StoreFailed>;
+    std::variant<RoundDurable, ReadDone, EntriesDamaged, HeaderDamaged, ReplicaFault, StoreFailed>;
 
 /// What one lane of the disk was given and has not answered, and what it has answered ever.
 struct DiskLane {
@@ -303,6 +304,15 @@ class Store {
   /// disk, or with too many files open, a round without a journal file waits for one: until
   /// somebody acts, perhaps for hours. Meanwhile the next one gathers, and has to stay short.
   virtual void submit() = 0;
+  /// Writes an empty round behind the last one now, unless that is done: a start takes damage to
+  /// the very last round for a torn write. Only when not dirty and not writing.
+  virtual void seal() = 0;
+  /// Makes all that the journal holds now needless, by two base images from memory: only a start
+  /// reads it, and would find what has rotted there. Waits while a replica is faulty or cut.
+  virtual void renew_journal() = 0;
+  /// Paths of journal files that somebody else has removed since the last call; with any, as
+  /// renew_journal(). Reads the directory.
+  virtual std::vector<std::string> find_deleted_journal_files() = 0;
   /// Finished work, oldest first; also moves entries into segments and takes checkpoints.
   virtual void poll(std::vector<StoreEvent>& events) = 0;
 
@@ -317,7 +327,7 @@ class Store {
   /// as mend_segment().
   virtual Result<void> mend(Uid uid, ByteView run) = 0;
   /// For who has just read entry `read` past memory. If the log has none before it in its segment,
-  /// looks at that one's header, in a while; a HeaderMended follows if it was damaged.
+  /// looks at that one's header, in a while; a HeaderDamaged follows if it was damaged.
   virtual void mend_header(Uid uid, Index read) = 0;
   /// Of a log that damage cut (ReplicaState::had): what the journal still has behind the damage, as
   /// entries in a row. They begin with `first`, or the next one that is whole; empty without any.

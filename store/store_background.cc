@@ -213,11 +213,17 @@ bool ShardStore::images_are_wanted() const {
   // Those of a busy store come by themselves; only where space is short there is a hurry.
   bool may_wait = !sealed_ && !space_is_short();
   if (!may_wait && !dropped_.empty() && dropped_.front().round > older_image_) return true;
-  if (damaged_until_ <= older_image_) return false;
+  if (std::max(damaged_until_, suspect_until_) <= older_image_) return false;
   return std::none_of(table_.states.begin(), table_.states.end(), [](const auto& entry) {
     const ReplicaState& state = entry.second;
     return state.life != Life::kDead && (state.fault || state.is_short());
   });
+}
+
+std::vector<std::string> ShardStore::find_deleted_journal_files() {
+  std::vector<std::string> paths = journal_.find_deleted();
+  if (!paths.empty()) renew_journal();
+  return paths;
 }
 
 // What all logs remember of their producers goes into one image, and that into one round.

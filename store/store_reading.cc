@@ -162,7 +162,9 @@ Result<void> ShardStore::mend(Uid uid, ByteView run) {
   if (!readable->index) readable->index = reads_.index_of(uid, range);
   const bool is_known = readable->index && !readable->index->points().empty();
   const SegmentPoint from = is_known ? readable->index->find(first) : first_point_of(range);
-  return mend_segment(disk_, readable->file, from, run);
+  TRY(mend_segment(disk_, readable->file, from, run));
+  segment_headers_.mend(*log, readable->file);  // what took them may have taken that, too
+  return {};
 }
 
 void ShardStore::mend_header(Uid uid, Index read) {

@@ -165,7 +165,12 @@ void ShardStore::fail(Error error) {
 // looks like a torn write.
 void ShardStore::seal_when_idle() {
   if (sealed_ || failed_ || writing() || dirty()) return;
-  if (++idle_polls_ < kIdlePolls) return;
+  if (++idle_polls_ >= kIdlePolls) seal();
+}
+
+void ShardStore::seal() {
+  CHECK(!dirty() && !writing());
+  if (sealed_ || failed_) return;
   RoundContent content;
   content.items.push_back({.kind = ItemKind::kSeal});
   send(std::move(content), true);

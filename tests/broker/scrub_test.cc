@@ -73,6 +73,7 @@ TEST_F(ScrubTest, ComesToTheEndOfALogThatGrowsFasterThanItIsRead) {
 
 TEST_F(ScrubTest, ComesToEveryPartOfALogOnABrokerThatRestartsOften) {
   config_.scrub_interval_ms = 40'000;
+  for (uint64_t n = 1; n <= 50; ++n) make(Uid{10 * n}, {1, 2, 3});  // with nothing to read
   for (uint64_t epoch = 1; epoch <= 20; ++epoch) {
     self_.boot_epoch = BootEpoch{epoch};
     scrub_.emplace(context_);
@@ -81,6 +82,17 @@ TEST_F(ScrubTest, ComesToEveryPartOfALogOnABrokerThatRestartsOften) {
   std::set<uint64_t> quarters;
   for (Index first : firsts_) quarters.insert(std::min<uint64_t>(first.value / 10, 3));
   EXPECT_EQ(quarters.size(), 4u);
+}
+
+TEST_F(ScrubTest, HasTheJournalRenewedOnceInItsInterval) {
+  config_.scrub_interval_ms = 7'200'000;
+  reads_in_a_second(1);
+  const uint64_t before = store_->figures().checkpoints;
+  for (uint64_t images : {0, 2, 2, 4}) {
+    context_.now = context_.now.plus_ms(3'600'000);
+    reads_in_a_second(1);
+    EXPECT_EQ(store_->figures().checkpoints, before + images);
+  }
 }
 
 TEST_F(ScrubTest, HasDamagedHeadersOfSegmentsWrittenAnew) {

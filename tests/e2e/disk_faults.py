@@ -254,7 +254,6 @@ def swap_with_the_next(path):
 
 
 HARMS = {"a flipped bit": lambda path: damage.flip(path, half_of(path)),
-         "a flipped bit in its first page": lambda path: damage.flip(path, min(20, half_of(path))),
          "a zeroed sector": lambda path: damage.zero(path, half_of(path) // 512 * 512, 512),
          "its end cut off": lambda path: damage.cut(path, half_of(path)),
          "gone": os.remove,
@@ -320,6 +319,27 @@ def each_file_of_a_broker_is_hurt_in_its_turn():
         c.check_same_lines(k, source, "t", 1, sent["possible_duplicates"])
 
 
+def files_are_hurt_under_a_running_broker():
+    """A segment's header rots and the journal is deleted: alone, it has all after a kill."""
+    with c.Cluster(brokers=1, settings={**SMALL, "scrub.interval": "1s"}) as k:
+        k.on_cluster("topic", "create", "t", "-r", "1")
+        source = k.path("lines")
+        flow.lines_of_a_kibibyte(source, 12, 1)
+        sent = k.produced(k.start_produce("t", source, "-z", "none"))
+        segment = files_of_each_kind(k.data(1), ["partitions/*/*"])[-2]
+        damage.flip(segment, 20)
+        k.tells(1, "header-damaged")
+        before = k.counters(1)["checkpoints_total"]
+        for path in glob.glob(os.path.join(k.data(1), "journal", "*")):
+            os.remove(path)
+        k.tells(1, "journal-file-gone")
+        c.wait_for("two base images", lambda: k.counters(1)["checkpoints_total"] >= before + 2)
+        k.dev("kill", 1)
+        k.run("log", "verify", k.data(1))
+        k.dev("start", 1)
+        c.check_same_lines(k, source, "t", 1, sent["possible_duplicates"])
+
+
 def dies_at_first_and_serves_then(k, failpoint, action):
     address, fresh = f"127.0.0.1:{k.base + 5}", k.path(f"{failpoint}-{action}")
     words = [os.path.join(c.BIN, "strandlogd"), "--dev", "--data.dir", fresh, "--listen", address,
@@ -352,4 +372,4 @@ if __name__ == "__main__":
         failed_flush_is_never_acknowledged, short_writes_are_completed, killed_at_every_failpoint,
         killed_at_its_first_start, stuck_disk_costs_leaderships_alone,
         damage_is_found_and_never_served,
-        each_file_of_a_broker_is_hurt_in_its_turn)})
+        each_file_of_a_broker_is_hurt_in_its_turn, files_are_hurt_under_a_running_broker)})

@@ -90,7 +90,7 @@ class SimBroker {
   Directory backup() const;
   /// `is_older`: the others know that it lacks something, and it must go.
   void restore(Directory directory, bool is_older = false);
-  /// Another bit somewhere behind the first page of a segment or in a round of the journal, or
+  /// Another bit somewhere in a segment or in a round of the journal, or
   /// garbage in a whole sector; false when there is none.
   bool rot(Dice& dice);
   /// A sector there cannot be read any more.

@@ -30,6 +30,11 @@ void loses_its_header(FakeDisk& disk, const std::string& path) {
 
 void is_deleted(FakeDisk& disk, const std::string& path) { disk.erase(path); }
 
+void is_cut_off(FakeDisk& disk, const std::string& path) {
+  const auto bytes = disk.bytes_of(path);
+  disk.put(path, ByteView(bytes).first(store::kJournalHeaderBytes + 3 * store::kPageBytes));
+}
+
 broker::BrokerConfig long_journal_files() {
   broker::BrokerConfig config = Story::small_files();
   config.store.journal_file_bytes = 512u << 10;
@@ -88,6 +93,29 @@ TEST(Journal, AFollowerWhoseNewestFileIsGoneIsReplaced) {
 TEST(Journal, AFollowerWhoseNewestFileHasNoHeaderIsReplaced) {
   tell([] { return a_follower_forgets(loses_its_header, true); });
   tell([] { return a_follower_forgets(loses_its_header, false); });
+}
+
+TEST(Journal, AFollowerWhoseNewestFileIsCutOffIsReplaced) {
+  tell([] { return a_follower_forgets(is_cut_off, true); });
+  tell([] { return a_follower_forgets(is_cut_off, false); });
+}
+
+// Else what rots there, in a backup perhaps, passes for a torn write that nobody was told of.
+TEST(Journal, EndsWithASealAfterACleanStop) {
+  tell([] {
+    Story story(1, long_journal_files());
+    SimBroker& broker = story.cluster.broker(1);
+    story.send(0, 5);
+    story.begin_send(0, 1);
+    broker.begin_stop();
+    story.expect_soon([&] { return !broker.is_up(); }, "it does not stop");
+    FakeDisk image = story.disk(1);
+    const auto scan = store::scan_journal(image, broker.store_id());
+    const store::ScannedRound& last = *scan->chain.back().found;
+    story.disk(1).flip(scan->files[last.file].path, last.position);
+    story.start(1);
+    return story.end();
+  });
 }
 
 }  // namespace

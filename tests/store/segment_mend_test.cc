@@ -105,9 +105,17 @@ TEST_F(SegmentMend, LeavesAForeignFileAlone) {
   disk().put(segment_->file.path, whole_);
   EXPECT_EQ(mend(2, 2).error().code, Code::kCorruption);
   EXPECT_EQ(bytes(), whole_);
+}
 
-  disk().flip(segment_->file.path, 0);
-  EXPECT_EQ(mend(2, 2).error().code, Code::kCorruption) << "nor one whose header is damaged";
+TEST_F(SegmentMend, KnowsAForeignFileWithADamagedHeaderByItsEntries) {
+  LogBuilder other(test_group(9));
+  other.add_many(20, 2000);
+  Written foreign(other, 3);
+  whole_ = foreign.bench.disk.bytes_of(foreign.file.path);
+  whole_[0] ^= 1;
+  disk().put(segment_->file.path, whole_);
+  EXPECT_EQ(mend(2, 2).error().code, Code::kCorruption);
+  EXPECT_EQ(bytes(), whole_);
 }
 
 TEST_F(SegmentMend, SaysSoWhereTheDiskDoesNotKeepIt) {

@@ -80,6 +80,23 @@ TEST(SegmentScan, AcceptsASegmentWithoutEntries) {
   EXPECT_TRUE(scan_segment(bench.disk, file).ok());
 }
 
+TEST(SegmentScan, NeedsNoChainOfWhatWasTrimmedBeforeItsHeaderWasWrittenAnew) {
+  LogBuilder log(test_group(9));
+  log.add(100).add(100);
+  SegmentBench bench;
+  SegmentHeader header = bench.header();
+  header.first = Index{2};
+  header.base_offset = decode_entry_header(log.run(1, 1), bench.group)->base_offset;
+  std::vector<uint8_t> bytes(kSegmentHeaderBytes);
+  encode_segment_header(header, bytes);
+  const auto entry = log.run(1, 1);
+  bytes.insert(bytes.end(), entry.begin(), entry.end());
+  const SegmentRange range{header.first, header.term, header.base_offset, log.end(), bytes.size()};
+  bytes.resize(page_up(bytes.size()));
+  bench.disk.put("partitions/7/x", bytes);
+  EXPECT_TRUE(scan_segment(bench.disk, {"partitions/7/x", Uid{7}, bench.group, range}).ok());
+}
+
 TEST(SegmentScan, KnowsAnotherReplicasFile) {
   LogBuilder log(test_group(9));
   Written segment(log.add(10), 1);

@@ -210,21 +210,45 @@ TEST(StoreDamage, OfTheLastRoundIsATornWriteAndIsCut) {
   }
 }
 
-// What was synced in the round before is missed by the peers, who remember its number (ADR 16).
-TEST(StoreDamage, AJournalMayEndAtAnyByteOfItsLastTwoRounds) {
+// Nothing tells how many rounds there were behind the cut.
+TEST(StoreDamage, AJournalThatEndsAtAnyByteOfItsLastTwoRoundsIsNotTrusted) {
   FiveRounds written;
   std::string path;
   const ScannedRound before = round_of(written.disk, written.notes, &path);
   const ScannedRound last = round_of(written.disk, written.last, &path);
   const std::vector<uint8_t> whole = written.disk.bytes_of(path);
-  const uint64_t end = last.position + last.fixed.total_bytes;
-  for (uint64_t size = before.position; size < end; ++size) {
-    SCOPED_TRACE("cut at byte " + std::to_string(size));
+  for (uint64_t size = before.position; size <= last.position + last.fixed.total_bytes; ++size) {
     written.disk.put(path, ByteView(whole).first(size));
     Rotten opened(written.disk, path, {});
-    const uint64_t left = size < last.position ? written.second : written.notes;
-    expect_intact_except(opened, written.after[left], {});
-    ASSERT_FALSE(HasFailure());
+    ASSERT_TRUE(opened.error) << "cut at byte " << size;
+    ASSERT_EQ(opened.error->code, Code::kCorruption);
+  }
+}
+
+TEST(StoreDamage, AJournalThatLostOnlyWhatItHadNotUsedGoesOnToItsNewEnd) {
+  FiveRounds written;
+  std::string path;
+  const ScannedRound last = round_of(written.disk, written.last, &path);
+  const std::vector<uint8_t> whole = written.disk.bytes_of(path);
+  const uint64_t end = last.position + last.fixed.total_bytes;
+  written.disk.put(path, ByteView(whole).first(end + 2 * kPageBytes));
+  for (int start = 0; start < 4; ++start) {  // each takes a page
+    Rotten opened(written.disk, path, {});
+    expect_intact_except(opened, written.model, {});
+    opened.store.reset();
+    written.disk = opened.disk;
+  }
+}
+
+TEST(StoreDamage, OfOneCopyOfTheNewestJournalHeaderIsMendedByAStart) {
+  FiveRounds written;
+  std::string path;
+  round_of(written.disk, written.last, &path);
+  for (uint64_t copy : {uint64_t{0}, kPageBytes}) {
+    Rotten once(written.disk, path, {copy + 20});
+    once.store.reset();
+    Rotten twice(once.disk, path, {kPageBytes - copy + 20});
+    expect_intact_except(twice, written.model, {});
   }
 }
 

@@ -387,7 +387,9 @@ class SegmentHeaderMending : public testing::Test {
     f_.store().mend_header(Uid{1}, read);
     std::vector<StoreEvent> events;
     for (int i = 0; i < 100; ++i) f_.store().poll(events);
-    std::erase_if(events, [](auto& one) { return !std::holds_alternative<HeaderMended>(one); });
+    std::erase_if(events, [](auto& one) { return !std::holds_alternative<HeaderDamaged>(one); });
+    in_vain_ +=
+        std::erase_if(events, [](auto& one) { return !std::get<HeaderDamaged>(one).is_mended; });
     return events.size();
   }
   SegmentHeader header(size_t n) {
@@ -396,6 +398,7 @@ class SegmentHeaderMending : public testing::Test {
 
   Filled f_;
   std::vector<std::string> paths_;
+  size_t in_vain_ = 0;
 };
 
 TEST_F(SegmentHeaderMending, GivesEachSegmentTheBytesThatItHad) {
@@ -419,6 +422,22 @@ TEST_F(SegmentHeaderMending, LooksOnceASegment) {
   const uint64_t reads = f_.disk.figures().reads;
   for (Index at{1}; at < header(2).first; at = at.plus(1)) mend_at(at);
   EXPECT_EQ(f_.disk.figures().reads, reads + 2);
+}
+
+TEST_F(SegmentHeaderMending, SaysWhenTheDiskDoesNotKeepIt) {
+  f_.disk.flip(paths_[0], 0);
+  f_.disk.lead_astray(FakeDisk::Astray::kLost, 1, paths_[0]);
+  EXPECT_EQ(mend_at(Index{1}), 0u);
+  EXPECT_EQ(in_vain_, 1u);
+}
+
+TEST_F(SegmentHeaderMending, ComesWithEntriesThatWereLostWithIt) {
+  const std::vector<uint8_t> whole = f_.disk.bytes_of(paths_[0]);
+  f_.disk.flip(paths_[0], 0);
+  f_.disk.flip(paths_[0], kSegmentHeaderBytes);
+  ASSERT_TRUE(f_.store().mend(Uid{1}, f_.modelled.model.replicas[Uid{1}].entries[0]).ok());
+  for (int i = 0; i < 100; ++i) f_.modelled.poll();
+  EXPECT_EQ(f_.disk.bytes_of(paths_[0]), whole);
 }
 
 TEST_F(SegmentHeaderMending, WritesOverASectorThatCannotBeRead) {
@@ -447,6 +466,87 @@ TEST_F(SegmentHeaderMending, NeedsNothingOfEntriesThatWereTrimmed) {
   EXPECT_EQ(mend_at(expected.first.plus(1)), 1u);
   expected.chain_before = 0;
   EXPECT_EQ(header(1), expected);
+}
+
+// Its index and chain go on, and its CRCs are right: it was an entry of this log once.
+TEST(StoreSegments, NeverGiveAnEntryThatWasTruncated) {
+  const auto first_file = [](Term from_the_second, FakeDisk& disk) {
+    auto tested = std::make_unique<ModelledStore>(disk, tiny_files());
+    EXPECT_TRUE(tested->open(3).ok());
+    tested->make(1);
+    for (int i = 0; i < 60; ++i) {
+      tested->append(1, i == 0 ? Term{1} : from_the_second, 3000);
+      tested->submit();
+      EXPECT_TRUE(tested->settle());
+      for (int polls = 0; polls < 3; ++polls) tested->poll();
+      EXPECT_TRUE(tested->settle());
+    }
+    return tested;
+  };
+  FakeDisk before, disk;
+  first_file(Term{1}, before);
+  const auto tested = first_file(Term{2}, disk);
+  const std::string path = segment_file_path(Uid{1}, {Index{1}, Term{1}});
+  disk.put(path, before.bytes_of(path));
+
+  ReadResult result;
+  ASSERT_FALSE(tested->store().read({Uid{1}, Index{2}, Index{2}}, 5, result).value());
+  std::vector<StoreEvent> events;
+  for (int i = 0; i < 100 && events.empty(); ++i) tested->store().poll(events);
+  const ReadDone& done = std::get<ReadDone>(events.back());
+  ASSERT_FALSE(done.result.ok());
+  EXPECT_EQ(done.damaged->first, Index{2});
+  EXPECT_EQ(done.damaged->end, tested->store().pieces(Uid{1})[0].end.index.plus(1));
+}
+
+TEST(StoreSegments, AreCutBehindDamage) {
+  Filled f;
+  const std::string path = segment_file_path(Uid{1}, {Index{1}, Term{1}});
+  f.disk.flip(path, kSegmentHeaderBytes + 20);
+  ASSERT_GT(f.store().pieces(Uid{1})[0].end.index, Index{2});
+  f.modelled.truncate(1, 3);
+  const ReplicaState& state = f.store().replicas().at(Uid{1});
+  ASSERT_FALSE(state.fault) << *state.fault;
+  ASSERT_TRUE(f.store().mend(Uid{1}, f.modelled.model.replicas[Uid{1}].entries[0]).ok());
+  EXPECT_TRUE(model_of(f.store()) == f.modelled.model);
+}
+
+std::vector<std::string> journal_paths(const FakeDisk& disk) {
+  std::vector<std::string> paths = disk.files();
+  std::erase_if(paths, [](const std::string& path) { return !path.ends_with(".jnl"); });
+  return paths;
+}
+
+void expect_whole_after_a_start(Filled& f) {
+  for (int i = 0; i < 1000; ++i) f.modelled.poll();
+  f.modelled.close();
+  const auto opened = f.modelled.open(4);
+  ASSERT_TRUE(opened.ok()) << opened.error().text;
+  EXPECT_TRUE(model_of(f.store()) == f.modelled.model);
+}
+
+TEST(StoreJournal, ThatIsRenewedNeedsNothingOfWhatItHeld) {
+  Filled f(2);
+  for (const std::string& path : journal_paths(f.disk)) {
+    const uint64_t bytes = f.disk.bytes_of(path).size();
+    for (uint64_t at = 2 * kPageBytes; at < bytes; at += kPageBytes) f.disk.flip(path, at);
+  }
+  f.store().renew_journal();
+  expect_whole_after_a_start(f);
+}
+
+TEST(StoreJournal, WhoseFilesAreDeletedUnderItIsMadeAnew) {
+  for (int rounds : {2, 60}) {
+    Filled f(rounds);
+    for (int i = 0; i < 1000; ++i) f.modelled.poll();
+    const std::vector<std::string> paths = journal_paths(f.disk);
+    EXPECT_TRUE(f.store().find_deleted_journal_files().empty());
+    for (const std::string& path : paths) f.disk.erase(path);
+    EXPECT_EQ(f.store().find_deleted_journal_files().size(), paths.size());
+    EXPECT_TRUE(f.store().find_deleted_journal_files().empty()) << "told once";
+    for (int round = 0; round < rounds; ++round) f.fill();
+    expect_whole_after_a_start(f);
+  }
 }
 
 // Once the round of a replica that had become faulty meanwhile made its entries be filed.
