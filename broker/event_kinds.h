@@ -49,7 +49,7 @@ constexpr EventKind kHeaderDamaged{"header-damaged", LogLevel::kWarn,
                                    "a segment's header was damaged, and is written anew"};
 constexpr EventKind kJournalFileGone{
     "journal-file-gone", LogLevel::kError,
-    "a file of the journal was deleted: it is made anew from memory"};
+    "a file of the journal was deleted or cut short: it is made anew from memory"};
 constexpr EventKind kMendingFailed{
     "mending-failed", LogLevel::kWarn,
     "damaged entries cannot be written anew where they were: their replica is replaced"};

@@ -19,8 +19,9 @@ void Scrub::tick() {
     renewed_at_ = context_.now;  // the start has read it
   }
   next_look_ = context_.now.plus_ms(kScrubLookMs);
-  look_after_journal();
+  look_for_deleted_files();
   if (context_.config.scrub_interval_ms == 0) return;
+  renew_journal();
   int64_t looks = std::max(context_.config.scrub_interval_ms / kScrubLookMs, int64_t{1});
   share_ = std::min(static_cast<int64_t>(all_bytes()) / looks + 1, kScrubbedBytes);
   due_bytes_ = std::min(due_bytes_ + share_, share_);  // what was missed is not made up for at once
@@ -29,14 +30,16 @@ void Scrub::tick() {
   read_on();
 }
 
-// Memory has all that the journal has: it is written anew, not read.
-void Scrub::look_after_journal() {
+void Scrub::look_for_deleted_files() {
   for (const std::string& path : context_.store.find_deleted_journal_files()) {
     context_.tell(events::kJournalFileGone, {kv("file", path)});
   }
-  const int64_t interval_ms = context_.config.scrub_interval_ms;
-  if (interval_ms == 0) return;
-  if (context_.now < renewed_at_.plus_ms(std::max(interval_ms, kLeastRenewalMs))) return;
+}
+
+// Memory has all that the journal has: it is written anew, not read.
+void Scrub::renew_journal() {
+  const int64_t interval_ms = std::max(context_.config.scrub_interval_ms, kLeastRenewalMs);
+  if (context_.now < renewed_at_.plus_ms(interval_ms)) return;
   renewed_at_ = context_.now;
   context_.store.renew_journal();
 }

@@ -16,11 +16,13 @@ class Scrub {
  public:
   explicit Scrub(Context& context) : context_(context) {}
   void tick();
+  /// Of the journal; tick() does it each second.
+  void look_for_deleted_files();
   /// A read whose ticket began here.
   void on_read(const store::ReadDone& event);
 
  private:
-  void look_after_journal();
+  void renew_journal();
   void choose_beginning();
   uint64_t all_bytes() const;
   bool may_read() const;

@@ -164,7 +164,7 @@ OptionTable daemon_options() {
        .min = 0,
        .max = 365 * 24 * int64_t{3'600'000},
        .help = "all segments are read once in this time, to find damage, with 16 MiB a second and "
-               "a tenth of the disk's time at most; 0: never"},
+               "a tenth of the disk's time at most, and the journal is written anew; 0: never"},
       {.name = "log.level",
        .type = OptionType::kChoice,
        .fallback = "info",

@@ -10,6 +10,7 @@
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kStopPatienceMs = 3000;
+constexpr int64_t kSealPatienceMs = 500;  // the last of them
 constexpr const char* kRememberedNote = "stores";
 constexpr int64_t kKeepRoundsMs = 1000;
 constexpr size_t kMostFaultyTold = 1000;
@@ -86,7 +87,7 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
 void Shard::run_once() {
   context_.now = clock_.now();  // read once: time stands still inside a turn
   context_.wall_ms = clock_.wall_ms();
-  if (is_sealing_) return finish_disk();  // nothing more is taken, and so nothing promised
+  if (is_sealing_) return seal();
   receive();
   finish_disk();
   // Leaders send on until they hear of it, and there is room for little of that.
@@ -97,8 +98,19 @@ void Shard::run_once() {
   send();    // before the write: the leader's disk is not on the path
   submit();  // one write, one flush
   expire();
-  is_sealing_ = stop_deadline_ && has_ended_all();
-  if (is_sealing_) store_.seal();
+  if (!stop_deadline_) return;
+  is_sealing_ = has_ended_all() || context_.now >= stop_deadline_->plus_ms(-kSealPatienceMs);
+  if (is_sealing_) seal();
+}
+
+// Nothing more is taken, and so nothing promised.
+void Shard::seal() {
+  transport_.poll(net_events_);
+  net_events_.clear();
+  scrub_.look_for_deleted_files();
+  finish_disk();
+  submit();
+  if (!store_.writing()) store_.seal();
 }
 
 void Shard::receive() {
@@ -445,7 +457,8 @@ void Shard::begin_stop() {
 
 bool Shard::stopped() const {
   if (!stop_deadline_) return false;
-  return context_.now >= *stop_deadline_ || (is_sealing_ && !store_.writing());
+  return context_.now >= *stop_deadline_ ||
+         (is_sealing_ && !store_.writing() && !store_.lacks_journal());
 }
 
 bool Shard::has_ended_all() const {
@@ -462,7 +475,7 @@ bool Shard::has_ended_all() const {
 }
 
 Time Shard::next_deadline() const {
-  if (is_sealing_) return *stop_deadline_;  // the disk wakes it
+  if (is_sealing_) return context_.now.plus_ms(config_.tick_ms);  // or the disk wakes it
   Time next = std::min({next_tick_, produce_.next_deadline(), fetch_.next_deadline(),
                         list_offsets_.next_deadline()});
   const auto has_room = [this](const Backlog::Item& item) { return has_room_for(item); };

@@ -77,6 +77,7 @@ class Shard {
   void submit();
   void expire();
   bool has_ended_all() const;
+  void seal();
 
   void on_client(const NetEvent& event);
   void on_request(const ReplyTo& to, wire::Request& request, const std::vector<Bytes>& frames);

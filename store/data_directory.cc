@@ -134,14 +134,15 @@ Result<DataDirectory> DataDirectory::lock(const std::string& path, bool read_onl
   Fd directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (directory.get() < 0) return failed("open " + path);
   // Somebody may have deleted LOCK under its holder. Not every file system locks directories.
-  if (::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+  if (::flock(directory.get(), (read_only ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0 &&
+      errno == EWOULDBLOCK) {
     const auto pid = read_small(file);
     return locked_by(path, pid.ok() ? *pid : std::nullopt);
   }
   int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW;
   Fd fd(::open(file.c_str(), read_only ? flags : flags | O_CREAT, 0600));
   if (fd.get() < 0) {
-    // A daemon makes LOCK before anything else: without it there is nobody to keep out.
+    // A copy, perhaps: the lock on the directory has to do.
     if (read_only && (errno == ENOENT || errno == EROFS)) {
       return DataDirectory(path, directory.release(), -1);
     }

@@ -276,6 +276,7 @@ Result<RoundWrite> Journal::place(RoundContent& content) {
 
 // Not flushed: what the next round waits for makes the medium keep this, too.
 void Journal::on_durable() {
+  forget_deleted();
   File* file = std::exchange(before_, nullptr);
   if (!file || file->is_replaced) return;
   auto memory = std::make_shared<Pages>(kJournalHeaderBytes);
@@ -305,16 +306,18 @@ std::vector<std::string> Journal::find_deleted() {
   for (auto& file : files_) {
     const std::string name = file->path.substr(file->path.rfind('/') + 1);
     const bool is_there = names.ok() && std::binary_search(names->begin(), names->end(), name);
-    if (!is_there && !std::exchange(file->is_deleted, true)) paths.push_back(file->path);
+    const auto size = disk_.size(file->handle);
+    const bool is_whole = is_there && (!size.ok() || *size >= file->bytes);
+    if (!is_whole && !std::exchange(file->is_deleted, true)) paths.push_back(file->path);
   }
   forget_deleted();
   return paths;
 }
 
-// What is written through its handle no start would find.
+// No start would find what is written there, and its space may be needed for what takes its place.
 void Journal::forget_deleted() {
   std::erase_if(files_, [this](const auto& file) {
-    if (!file->is_deleted || file->in_use) return false;
+    if (!file->is_deleted || file.get() == active_) return false;
     if (file.get() == before_) before_ = nullptr;
     disk_.close(file->handle);
     bytes_ -= file->bytes;
@@ -324,7 +327,6 @@ void Journal::forget_deleted() {
 
 void Journal::release(RoundNumber number) {
   put_aside(number);
-  forget_deleted();
   for (auto file = files_.begin(); file != files_.end() && possible_files() < kFewestFiles;) {
     bool may_go = !(*file)->in_use && file->get() != active_;
     if (!may_go || (*file)->bytes <= options_.file_bytes) {

@@ -95,8 +95,8 @@ class Journal {
   /// the chain are blank, for this start and for those that come before another round. Blocks.
   Result<void> release_replaced();
 
-  /// Paths of files that somebody else has removed since the last call: no round goes there any
-  /// more, and what they hold is in memory alone. Blocks for reading the directory.
+  /// Paths of files that somebody else has removed or cut short since the last call: no round goes
+  /// there any more, and what they hold is in memory alone. Blocks for reading the directory.
   std::vector<std::string> find_deleted();
 
   /// Whether a round of this length has a new file, or one that may be grown or made in
@@ -128,7 +128,7 @@ class Journal {
     BootEpoch boot_epoch;  ///< that began its use
     bool in_use = false;
     bool is_replaced = false;  ///< nothing in it counts any more once a start has written its round
-    bool is_deleted = false;   ///< by somebody else; it is open, and has no name
+    bool is_deleted = false;   ///< or cut short, by somebody else
     RoundNumber last_round;
   };
   /// A file is fit for use once its blocks and its name are durable: two operations.

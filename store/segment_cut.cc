@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <numeric>
 
+#include "store/journal_scan.h"
+
 namespace strandlog::store {
 namespace {
 
@@ -20,7 +22,7 @@ Result<SegmentRange> walk_to(Disk& disk, FileHandle handle, const SegmentFile& f
   while (walk.wanted() && walk.next_index() <= keep) {
     const ByteRange range = *walk.wanted();
     window.resize(range.bytes);
-    ASSIGN(const uint64_t got, disk.read(handle, range.position, window));
+    ASSIGN(const uint64_t got, read_around_damage(disk, handle, range.position, window));
     walk.feed(range.position, ByteView(window).first(got));
     while (walk.wanted() && walk.next_index() <= keep) {
       if (in_gap) {

@@ -78,7 +78,9 @@ Result<SegmentHeader> decode_segment_header(ByteView page) {
   return header;
 }
 
-std::string segment_directory(Uid uid) { return "partitions/" + std::to_string(uid.value); }
+std::string segment_directory(Uid uid) {
+  return kSegmentsDirectory + ("/" + std::to_string(uid.value));
+}
 
 std::string segment_file_name(const SegmentName& name) {
   std::string digits = std::to_string(name.first.value);

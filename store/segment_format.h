@@ -38,6 +38,7 @@ struct SegmentName {
   Term term;
   auto operator<=>(const SegmentName&) const = default;
 };
+constexpr char kSegmentsDirectory[] = "partitions";
 /// "partitions/<uid>"
 std::string segment_directory(Uid uid);
 /// "<first index, 20 digits>-<term>.seg": names sort by first index.

@@ -206,7 +206,7 @@ class Places {
 };
 
 // Another's file does not become this segment by some of its entries. Of one whose header is
-// damaged the neighbours tell.
+// damaged the neighbours tell; without any, all of it is written.
 Result<void> check_header(Disk& disk, FileHandle handle, const SegmentFile& file) {
   std::vector<uint8_t> page(kSegmentHeaderBytes);
   ASSIGN([[maybe_unused]] uint64_t got, disk.read(handle, 0, page));

@@ -170,7 +170,7 @@ void SegmentWriter::flush() {
   if (is_mutant(Mutant::kNamesNotFlushed)) name_due_ = false;
   if (name_due_ && !name_asked) {
     submit_flush(DiskOp::Kind::kFlushDirectory, segment_directory(header_.uid));
-    submit_flush(DiskOp::Kind::kFlushDirectory, "partitions");
+    submit_flush(DiskOp::Kind::kFlushDirectory, kSegmentsDirectory);
   }
   submit_flush(DiskOp::Kind::kFlush, "");
 }

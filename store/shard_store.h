@@ -73,7 +73,8 @@ class ShardStore final : public Store {
   RoundNumber durable() const override { return durable_; }
   void submit() override;
   void seal() override;
-  void renew_journal() override { suspect_until_ = durable_.plus(writing() ? 1 : 0); }
+  void renew_journal() override { suspect_until_ = last_round(); }
+  bool lacks_journal() const override { return newest_image_ < deleted_until_; }
   std::vector<std::string> find_deleted_journal_files() override;
   void poll(std::vector<StoreEvent>& events) override;
 
@@ -133,6 +134,7 @@ class ShardStore final : public Store {
   void give_place(Result<RoundWrite> write);
   void finish_round(const DiskDone& done);
   void seal_when_idle();
+  RoundNumber last_round() const { return RoundNumber{journal_.next_number().value - 1}; }
   void set_fault(Uid uid, const std::string& why);
   void tell_of_rot();
   void tell_of_cuts();
@@ -207,6 +209,7 @@ class ShardStore final : public Store {
   RoundNumber newest_image_, older_image_;  ///< what the durable base images show
   RoundNumber damaged_until_;               ///< rounds up to this one are damaged, or an image
   RoundNumber suspect_until_;               ///< those up to this one may be
+  RoundNumber deleted_until_;  ///< some of those up to this one are gone with their file
   uint64_t bytes_since_checkpoint_ = 0;
   uint64_t polls_ = 0;
   uint64_t appended_bytes_ = 0;  ///< of entries ever put in memory, less those taken back unfiled

@@ -304,15 +304,19 @@ class Store {
   /// disk, or with too many files open, a round without a journal file waits for one: until
   /// somebody acts, perhaps for hours. Meanwhile the next one gathers, and has to stay short.
   virtual void submit() = 0;
-  /// Writes an empty round behind the last one now, unless that is done: a start takes damage to
-  /// the very last round for a torn write. Only when not dirty and not writing.
+  /// Writes an empty round behind the last one now, unless that is done or a full disk has no place
+  /// for it: a start takes damage to the very last round for a torn write. Only when not dirty and
+  /// not writing.
   virtual void seal() = 0;
   /// Makes all that the journal holds now needless, by two base images from memory: only a start
-  /// reads it, and would find what has rotted there. Waits while a replica is faulty or cut.
+  /// reads it, and would find what has rotted there. Waits while a replica is faulty or cut, and
+  /// while space is short.
   virtual void renew_journal() = 0;
-  /// Paths of journal files that somebody else has removed since the last call; with any, as
-  /// renew_journal(). Reads the directory.
+  /// Paths of journal files that somebody else has removed or cut short since the last call. With
+  /// any, a base image is made whatever else waits. Reads the directory.
   virtual std::vector<std::string> find_deleted_journal_files() = 0;
+  /// That image is not durable yet: a start would not trust this store.
+  virtual bool lacks_journal() const = 0;
   /// Finished work, oldest first; also moves entries into segments and takes checkpoints.
   virtual void poll(std::vector<StoreEvent>& events) = 0;
 

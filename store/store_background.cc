@@ -213,7 +213,9 @@ bool ShardStore::images_are_wanted() const {
   // Those of a busy store come by themselves; only where space is short there is a hurry.
   bool may_wait = !sealed_ && !space_is_short();
   if (!may_wait && !dropped_.empty() && dropped_.front().round > older_image_) return true;
-  if (std::max(damaged_until_, suspect_until_) <= older_image_) return false;
+  if (lacks_journal()) return true;
+  const bool is_suspect = suspect_until_ > older_image_ && !space_is_short();
+  if (damaged_until_ <= older_image_ && !is_suspect) return false;
   return std::none_of(table_.states.begin(), table_.states.end(), [](const auto& entry) {
     const ReplicaState& state = entry.second;
     return state.life != Life::kDead && (state.fault || state.is_short());
@@ -222,7 +224,13 @@ bool ShardStore::images_are_wanted() const {
 
 std::vector<std::string> ShardStore::find_deleted_journal_files() {
   std::vector<std::string> paths = journal_.find_deleted();
-  if (!paths.empty()) renew_journal();
+  if (paths.empty()) return paths;
+  deleted_until_ = suspect_until_ = last_round();
+  // Where all else is gone, too, the process is to end, and the next to find an empty directory.
+  if (disk_.list(kSegmentsDirectory).ok() && disk_.make_directory(kJournalDirectory).ok()) {
+    check(disk_.flush_directory(""));
+  }
+  measure_free_space();
   return paths;
 }
 
@@ -248,7 +256,7 @@ void ShardStore::begin_checkpoint() {
   bytes_since_checkpoint_ = 0;
   bound_producers();
   for (auto& [uid, settled] : settled_) settled.is_awaited = true;
-  checkpoint_.begin(RoundNumber{journal_.next_number().value - 1}, table_, filer_);
+  checkpoint_.begin(last_round(), table_, filer_);
 }
 
 RoundContent ShardStore::with_image(RoundContent content) const {

@@ -100,6 +100,21 @@ TEST(Journal, AFollowerWhoseNewestFileIsCutOffIsReplaced) {
   tell([] { return a_follower_forgets(is_cut_off, false); });
 }
 
+TEST(Journal, ThatWasDeletedIsMadeAnewBeforeACleanStopEnds) {
+  tell([] {
+    Story story(1, long_journal_files());
+    SimBroker& broker = story.cluster.broker(1);
+    story.send(0, 5);
+    for (const std::string& path : story.disk(1).files()) {
+      if (path.ends_with(".jnl")) is_deleted(story.disk(1), path);
+    }
+    broker.begin_stop();
+    story.expect_soon([&] { return !broker.is_up(); }, "it does not stop");
+    story.start(1);
+    return story.end();
+  });
+}
+
 // Else what rots there, in a backup perhaps, passes for a torn write that nobody was told of.
 TEST(Journal, EndsWithASealAfterACleanStop) {
   tell([] {

@@ -535,6 +535,32 @@ TEST(StoreJournal, ThatIsRenewedNeedsNothingOfWhatItHeld) {
   expect_whole_after_a_start(f);
 }
 
+TEST(StoreJournal, WhoseFilesAreCutShortUnderItIsMadeAnew) {
+  Filled f;
+  for (int i = 0; i < 1000; ++i) f.modelled.poll();
+  const std::vector<std::string> paths = journal_paths(f.disk);
+  for (const std::string& path : paths) f.disk.put(path, {});
+  EXPECT_EQ(f.store().find_deleted_journal_files().size(), paths.size());
+  f.fill();
+  expect_whole_after_a_start(f);
+}
+
+TEST(StoreJournal, IsMadeAnewWithItsDirectoryWhileAReplicaIsFaulty) {
+  Filled f(2);
+  for (int i = 0; i < 1000; ++i) f.modelled.poll();
+  f.store().trim(Uid{1}, {Index{1}, Term{9}, Offset{4711}, 1});  // of another log
+  for (const std::string& path : journal_paths(f.disk)) f.disk.erase(path);
+  f.disk.erase("journal");
+  f.store().find_deleted_journal_files();
+  EXPECT_TRUE(f.store().lacks_journal());
+  EXPECT_TRUE(f.store().room_for(100).ok());
+  for (int i = 0; i < 1000; ++i) f.modelled.poll();
+  EXPECT_FALSE(f.store().lacks_journal());
+  f.modelled.close();
+  ASSERT_TRUE(f.modelled.open(4).ok());
+  EXPECT_EQ(f.store().replicas().at(Uid{2}).last, Index{2});
+}
+
 TEST(StoreJournal, WhoseFilesAreDeletedUnderItIsMadeAnew) {
   for (int rounds : {2, 60}) {
     Filled f(rounds);
