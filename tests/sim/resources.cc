@@ -65,7 +65,7 @@ std::vector<std::string> beyond_bounds(const wire::StatusAnswer& status,
   const uint64_t files = store.journal_max_bytes / store.journal_file_bytes;
   const uint64_t of_images = image / store.journal_file_bytes + 1;
   compare(journal.files, "files of the journal", files + 1 + of_images);
-  const uint64_t longest = std::max(round, image);
+  const uint64_t longest = round + image - kHeadBytes;  // an image rides on a round
   compare(journal.longest, "a file of the journal",
           std::max(store.journal_file_bytes, longest) + kPage);
   // What is in no segment yet lies in the journal, too, and is kept in memory as long; memory comes
