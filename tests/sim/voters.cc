@@ -53,11 +53,14 @@ bool Voters::can_have_committed(const std::set<Uid>& holders) const {
 }
 
 bool Voters::are_on(size_t broker) const {
+  const auto is_there = [&](Uid uid) {
+    auto home = homes_.find(uid);
+    return home != homes_.end() && home->second == broker;
+  };
   return std::any_of(sets_.begin(), sets_.end(), [&](const auto& set) {
-    return std::any_of(set.first.begin(), set.first.end(), [&](Uid uid) {
-      auto home = homes_.find(uid);
-      return home != homes_.end() && home->second == broker;
-    });
+    const auto& [voters, listeners] = set;
+    return std::any_of(voters.begin(), voters.end(), is_there) ||
+           (voters.size() == 1 && std::any_of(listeners.begin(), listeners.end(), is_there));
   });
 }
 

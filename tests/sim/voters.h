@@ -28,6 +28,7 @@ class Voters {
   /// decided alone, and so does the other as soon as the leader has what follows it in its log. Who
   /// only listens never counts.
   bool can_have_committed(const std::set<Uid>& holders) const;
+  /// Who listens to a single voter counts: it may have the only copy in a moment.
   bool are_on(size_t broker) const;
   /// No change is on its way, and no voter's disk is gone.
   bool are_whole() const;

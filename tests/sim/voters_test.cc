@@ -105,5 +105,11 @@ TEST(Voters, AreOnADiskThatHoldsOneOfThem) {
   EXPECT_FALSE(voters.are_on(4));
 }
 
+TEST(Voters, AreOnTheDiskToWhichASingleOneMoves) {
+  Voters voters;
+  for (uint64_t uid : {1, 4}) voters.saw(uid, replica(uid, {1}, {}, {4}));
+  EXPECT_TRUE(voters.are_on(4));
+}
+
 }  // namespace
 }  // namespace strandlog::sim
