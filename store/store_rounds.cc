@@ -169,8 +169,9 @@ void ShardStore::seal_when_idle() {
 }
 
 void ShardStore::seal() {
+  if (failed_) return;  // submit() has left what was gathered
   CHECK(!dirty() && !writing());
-  if (sealed_ || failed_) return;
+  if (sealed_) return;
   RoundContent content;
   content.items.push_back({.kind = ItemKind::kSeal});
   send(std::move(content), true);

@@ -575,6 +575,19 @@ TEST(StoreJournal, WhoseFilesAreDeletedUnderItIsMadeAnew) {
   }
 }
 
+// As a stop does, which a failed write of a segment has overtaken.
+TEST(StoreJournal, ThatHasFailedIsNotSealed) {
+  Filled f(2);
+  f.disk.fail(FakeDisk::Step::kWrite, 1, "partitions");
+  f.store().renew_journal();
+  for (int i = 0; i < 1000 && !f.modelled.failed; ++i) f.modelled.poll();
+  ASSERT_TRUE(f.modelled.failed);
+  f.modelled.append(1, Term{1}, 100);
+  f.store().submit();
+  f.store().seal();
+  EXPECT_FALSE(f.store().writing());
+}
+
 // Once the round of a replica that had become faulty meanwhile made its entries be filed.
 TEST(StoreSegments, OfAReplicaThatBecameFaultyGetNothingMore) {
   Filled f;
