@@ -36,6 +36,7 @@ strandlog_library(store
     segment_cut.cc
     segment_filer.cc
     segment_reads.cc
+    segment_walk.cc
     segment_writer.cc
     inspect.cc
     memory_state_store.cc

@@ -8,7 +8,7 @@
 #include "store/posix_disk.h"
 #include "store/read_only_disk.h"
 #include "store/recovery.h"
-#include "store/segment_cut.h"
+#include "store/segment.h"
 
 namespace strandlog::store {
 namespace {
@@ -36,8 +36,7 @@ class Inspector {
   Result<void> look_at_replica(const ReplicaLog& log);
   Result<void> look_at_segment(const ReplicaLog& log, const SegmentRange& range,
                                InspectedReplica& out);
-  void look_at_window(const ReplicaLog& log, SegmentWalk& walk, std::optional<Damage>& passing,
-                      InspectedReplica& out);
+  void look_at_window(const ReplicaLog& log, SegmentWalk& walk, InspectedReplica& out);
   void look_at_memory(const ReplicaLog& log, InspectedReplica& out);
   void count(const EntryView& entry, bool in_segment, InspectedReplica& out);
   void add_damage(const std::string& file, uint64_t position, Uid uid, Index index,
@@ -168,41 +167,34 @@ Result<void> Inspector::look_at_segment(const ReplicaLog& log, const SegmentRang
   auto header = check_segment_header(file, ByteView(window).first(got.ok() ? *got : 0));
   const bool is_kept = range.end.index > log.state().start.index;
   if (!header.ok() && is_kept) add_damage(file.path, 0, spec.uid, range.first, header.error().text);
-  SegmentWalk walk(file, {range.first, range.base_offset, kSegmentHeaderBytes});
-  std::optional<Damage> passing;
+  SegmentWalk walk(file, first_point_of(range));
   while (auto wanted = walk.wanted()) {
     window.resize(wanted->bytes);
     got = read_around_damage(disk_, *handle, wanted->position, window);
     if (!got.ok()) break;
     walk.feed(wanted->position, ByteView(window).first(*got));
-    look_at_window(log, walk, passing, out);
+    look_at_window(log, walk, out);
   }
   disk_.close(*handle);
   if (!got.ok()) return got.error();
   return {};
 }
 
-// Damage is told once it is known what lies behind it: what costs no entry was padding.
-void Inspector::look_at_window(const ReplicaLog& log, SegmentWalk& walk,
-                               std::optional<Damage>& passing, InspectedReplica& out) {
+void Inspector::look_at_window(const ReplicaLog& log, SegmentWalk& walk, InspectedReplica& out) {
   const SegmentFile& file = walk.file();
   while (true) {
-    if (passing) {
-      auto passed = walk.pass_damage();
-      if (!passed) return;
-      bool is_kept = passed->end > log.state().start.index.plus(1);
-      if (passed->first < passed->end && is_kept) out_.damage.push_back(*passing);
-      passing.reset();
+    const auto step = walk.step();
+    if (!step.ok()) {
+      return add_damage(file.path, walk.position(), file.uid, walk.next_index(), step.error().text);
     }
-    auto next = walk.next();
-    if (!next.ok()) {
-      passing = {file.path, walk.position(), file.uid, walk.next_index(), next.error().text};
-      if (walk.wanted()) continue;
-      out_.damage.push_back(*passing);  // the last one is another than it should be
-      return;
+    if (!*step) return;
+    if (const auto& gap = step->gap) {  // what costs no entry was padding
+      const DamagedEntries& lost = gap->entries;
+      const bool counts = lost.end > std::max(lost.first, log.state().start.index.plus(1));
+      if (counts) add_damage(file.path, gap->position, file.uid, lost.first, gap->why.text);
+      continue;
     }
-    if (!*next) return;
-    const SegmentWalk::Entry& entry = **next;
+    const SegmentWalk::Entry& entry = *step->entry;
     if (entry.header.index <= log.state().start.index) continue;
     if (auto body = walk.check_body(entry); !body.ok()) {
       add_damage(file.path, entry.position, file.uid, entry.header.index, body.error().text);

@@ -194,6 +194,10 @@ bool is_journal_header(ByteView page) {
   return header.ok() || header.error().code != Code::kCorruption;
 }
 
+bool is_journal_header_of(ByteView page, const StoreId& store) {
+  return page.size() == kPageBytes && decode_header_page(page, store).ok();
+}
+
 Result<JournalFileHeader> decode_journal_header(ByteView bytes, const StoreId& store) {
   if (bytes.size() < kJournalHeaderBytes) {
     return damaged_journal("file of " + std::to_string(bytes.size()) + " bytes has no header");

@@ -15,6 +15,8 @@ namespace strandlog::store {
 /// Rounds begin after two pages holding the same header: one damaged page loses no file.
 constexpr uint64_t kJournalHeaderBytes = 2 * kPageBytes;
 
+constexpr char kJournalDirectory[] = "journal";
+
 /// Says which use of a recycled file this is. `salt` seeds every round head's CRC, so that neither
 /// payload nor rounds of an earlier use can pass as rounds of this one.
 struct JournalFileHeader {
@@ -31,6 +33,8 @@ struct JournalFileHeader {
 void encode_journal_header(const JournalFileHeader& header, MutableByteView out);
 /// Whether one page holds a whole header, of any store.
 bool is_journal_header(ByteView page);
+/// … of this one, in a version that is known.
+bool is_journal_header_of(ByteView page, const StoreId& store);
 /// From the first kJournalHeaderBytes of a file; the first whole copy counts. kCorruption when
 /// neither is, kWrongIdentity when it belongs to another store, kUnsupported for a newer version.
 Result<JournalFileHeader> decode_journal_header(ByteView bytes, const StoreId& store);

@@ -153,25 +153,6 @@ void follow_chain(const RoundMap& rounds, JournalScan& scan) {
 
 }  // namespace
 
-Result<uint64_t> read_around_damage(Disk& disk, FileHandle file, uint64_t position,
-                                    MutableByteView into) {
-  auto whole = disk.read(file, position, into);
-  if (whole.ok() || whole.error().code != Code::kIo) return whole;
-  uint64_t got = 0;
-  while (got < into.size()) {
-    MutableByteView page = into.subspan(got, std::min<uint64_t>(kPageBytes, into.size() - got));
-    auto read = disk.read(file, position + got, page);
-    if (!read.ok()) {
-      if (read.error().code != Code::kIo) return read;
-      std::memset(page.data(), 0, page.size());
-      read = uint64_t{page.size()};
-    }
-    got += *read;
-    if (*read < page.size()) break;
-  }
-  return got;
-}
-
 Result<ByteView> PageReader::page(uint64_t position) {
   if (position < begin_ || position + kPageBytes > end_) {
     uint64_t want = std::min(kWindowBytes, page_up(file_bytes_ - position));

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "store/journal_scan.h"
+#include "store/journal_format.h"
 #include "store/small_files.h"
 
 namespace strandlog::store {
@@ -60,7 +60,7 @@ bool has_journal_of(const std::string& path, const StoreId& store) {
   const auto names = names_in(journal);
   return names.ok() && std::any_of(names->begin(), names->end(), [&](const std::string& name) {
            const auto page = read_small(journal + name);
-           return page.ok() && *page && decode_journal_header(view_of(**page + **page), store).ok();
+           return page.ok() && *page && is_journal_header_of(view_of(**page), store);
          });
 }
 

@@ -5,11 +5,13 @@
 #include <memory>
 
 #include "base/bytes.h"
+#include "base/env.h"
 
 namespace strandlog::store {
 
 constexpr uint64_t kPageBytes = 4096;
 
+constexpr uint64_t page_down(uint64_t position) { return position & ~(kPageBytes - 1); }
 /// The next multiple of a page at or above `bytes`.
 constexpr uint64_t page_up(uint64_t bytes) { return (bytes + kPageBytes - 1) & ~(kPageBytes - 1); }
 
@@ -28,5 +30,9 @@ class Pages {
   uint64_t bytes_;
   std::unique_ptr<uint8_t, Free> memory_;
 };
+
+/// Disk::read, but pages that cannot be read (kIo) come out as zeroes. Blocks.
+Result<uint64_t> read_around_damage(Disk& disk, FileHandle file, uint64_t position,
+                                    MutableByteView into);
 
 }  // namespace strandlog::store

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "store/base_image.h"
+#include "store/terms.h"
 
 namespace strandlog::store {
 namespace {
@@ -177,10 +178,8 @@ void ReplicaLog::trim(const LogStart& start) {
     segments_.erase(segments_.begin());
   }
   std::vector<TermStart>& terms = state_.terms;
-  auto kept = std::upper_bound(terms.begin(), terms.end(), start.index.plus(1),
-                               [](Index i, const TermStart& t) { return i < t.first; });
-  if (kept != terms.begin()) --kept;
-  terms.erase(terms.begin(), kept);
+  const Terms kept = terms_between(terms, start.index.plus(1), Index{UINT64_MAX});
+  terms.erase(terms.begin(), terms.end() - std::ssize(kept));
   state_.start = start;
   // The one in force there, and what follows.
   std::deque<KeptConfiguration>& known = state_.configurations;
@@ -217,10 +216,7 @@ void ReplicaLog::clear() {
 std::optional<Term> ReplicaLog::term_at(Index index) const {
   if (index > state_.last || index < state_.start.index) return std::nullopt;
   if (index == state_.start.index) return state_.start.term;
-  auto after = std::upper_bound(state_.terms.begin(), state_.terms.end(), index,
-                                [](Index i, const TermStart& t) { return i < t.first; });
-  if (after == state_.terms.begin()) return std::nullopt;
-  return std::prev(after)->term;
+  return term_of(state_.terms, index);
 }
 
 Index ReplicaLog::find_offset(Offset offset) const {

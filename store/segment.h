@@ -9,89 +9,15 @@
 #include "store/replica_log.h"
 #include "store/segment_format.h"
 #include "store/segment_index.h"
+#include "store/segment_walk.h"
 
 namespace strandlog::store {
-
-/// A segment file and how much of it counts: from base image and rounds, never from its size.
-struct SegmentFile {
-  std::string path;
-  Uid uid;
-  GroupId group;
-  SegmentRange range;
-  /// Of its entries, as far as they are known: the file may once have held others at their indexes.
-  std::vector<TermStart> terms = {};
-};
 
 /// What a segment of that replica begins with.
 SegmentHeader header_of(const ReplicaSpec& spec, const SegmentName& name, Offset base_offset,
                         uint64_t chain_before);
 /// As decode_segment_header(), and kWrongIdentity when it is another file's. Errors name the file.
 Result<SegmentHeader> check_segment_header(const SegmentFile& file, ByteView page);
-
-/// [position, position + bytes) of a file; whole pages.
-struct ByteRange {
-  uint64_t position = 0;
-  uint64_t bytes = 0;
-  bool operator==(const ByteRange&) const = default;
-};
-
-/// One read asks for this much, or more when one entry is longer.
-constexpr uint64_t kSegmentReadBytes = 1u << 20;
-
-/// Goes from entry to entry over windows of a file that the caller reads. A pure state machine:
-/// while wanted() names a range, read it, feed() it, and take entries by next() until there is
-/// none.
-class SegmentWalk {
- public:
-  /// Begins at `from`, a point of the file's index. Reads about `window_bytes` at a time.
-  SegmentWalk(SegmentFile file, const SegmentPoint& from,
-              uint64_t window_bytes = kSegmentReadBytes);
-
-  /// What the entry before `from` was, when known: the first one must continue it.
-  void continue_from(const LogPoint& before) { before_ = before; }
-
-  struct Entry {
-    EntryHeader header;
-    uint64_t position = 0;  ///< in the file
-    ByteView whole;         ///< in the window; its body is not checked yet
-  };
-  /// What to read next; none when every entry that counts was taken.
-  std::optional<ByteRange> wanted() const;
-  /// What the disk gave from `position` on; shorter than wanted only where the file ends. Stays
-  /// alive while next() is called.
-  void feed(uint64_t position, ByteView window);
-  /// The next entry: header CRC, dense index, its term, offset and chain continued; none when
-  /// the window holds no more whole ones. kCorruption names file, position and index.
-  Result<std::optional<Entry>> next();
-  /// After an error of next(): goes to the next header that is whole, byte by byte, and tells what
-  /// lies before it. None while the window has none: feed() more and call it again.
-  std::optional<DamagedEntries> pass_damage();
-  /// kCorruption, in the same words, unless the body has the CRC its header says.
-  Result<void> check_body(const Entry& entry) const;
-  const SegmentFile& file() const { return file_; }
-  uint64_t position() const { return position_; }  ///< where the next entry is expected
-  Index next_index() const { return next_index_; }
-
- private:
-  Error damaged(const std::string& what) const;
-  Result<void> skip_padding(ByteView rest);
-  Result<void> check_follows(const EntryHeader& header) const;
-  Result<void> check_end() const;
-  bool has_its_term(const EntryHeader& header) const;
-  bool may_come_next(const EntryHeader& header) const;
-  bool finished() const { return next_index_ > file_.range.end.index; }
-  Result<std::optional<Entry>> needs(uint64_t bytes);
-
-  SegmentFile file_;
-  uint64_t window_bytes_;
-  uint64_t position_;
-  Index next_index_;
-  std::optional<LogPoint> before_;
-  uint64_t needed_ = 0;  ///< bytes from position_ on that the next window must hold
-  uint64_t window_begin_ = 0;
-  ByteView window_;
-  bool file_ended_ = false;
-};
 
 /// Reads a whole segment, header page included, and builds its index.
 class SegmentScan {
@@ -111,11 +37,12 @@ class SegmentScan {
 
  private:
   Result<void> take_header(ByteView page);
-  bool pass_gap();
+  Result<void> take_whole();
+  Result<void> take_around_damage();
+  void add(const SegmentWalk::Entry& entry);
   SegmentWalk walk_;
   OnDamage on_damage_;
   bool header_seen_ = false;
-  bool in_gap_ = false;
   SegmentIndex index_;
   LogPoint end_;
   uint64_t end_position_ = kSegmentHeaderBytes;

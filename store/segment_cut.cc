@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <numeric>
 
-#include "store/journal_scan.h"
+#include "store/segment_walk.h"
 
 namespace strandlog::store {
 namespace {
@@ -18,29 +18,23 @@ Result<SegmentRange> walk_to(Disk& disk, FileHandle handle, const SegmentFile& f
   SegmentWalk walk(file, first_point_of(file.range));
   Error why{Code::kCorruption, file.path + ": no entry " + std::to_string(keep.value)};
   std::vector<uint8_t> window;
-  bool in_gap = false;
   while (walk.wanted() && walk.next_index() <= keep) {
     const ByteRange range = *walk.wanted();
     window.resize(range.bytes);
     ASSIGN(const uint64_t got, read_around_damage(disk, handle, range.position, window));
     walk.feed(range.position, ByteView(window).first(got));
     while (walk.wanted() && walk.next_index() <= keep) {
-      if (in_gap) {
-        const auto gap = walk.pass_damage();
-        if (!gap) break;
-        if (gap->first < gap->end) cut.bytes += walk.position() - cut.end_position;
-        in_gap = false;
+      ASSIGN(const auto step, walk.step());
+      if (!step) break;
+      if (const auto& gap = step.gap) {
+        if (gap->entries.first < gap->entries.end) cut.bytes += walk.position() - cut.end_position;
+        why = gap->why;
         continue;
       }
-      const auto entry = walk.next();
-      in_gap = !entry.ok();
-      if (in_gap) why = entry.error();
-      if (in_gap) continue;
-      if (!*entry) break;
-      const EntryHeader& h = (*entry)->header;
-      cut.bytes += (*entry)->whole.size();
+      const EntryHeader& h = step.entry->header;
+      cut.bytes += step.entry->whole.size();
       cut.end = {h.index, h.term, h.next_offset(), h.chain, h.append_time_ms};
-      cut.end_position = (*entry)->position + (*entry)->whole.size();
+      cut.end_position = step.entry->position + step.entry->whole.size();
       if (h.index == keep) return cut;
     }
   }
@@ -64,26 +58,6 @@ SegmentRange cut_in_memory(const ReplicaLog& log, SegmentRange range, const LogP
 }
 
 }  // namespace
-
-SegmentFile segment_file(const ReplicaLog& log, const SegmentRange& range) {
-  const ReplicaSpec& spec = log.state().spec;
-  const std::vector<TermStart>& terms = log.state().terms;
-  const auto behind = [&](Index index) {
-    return std::upper_bound(terms.begin(), terms.end(), index,
-                            [](Index i, const TermStart& t) { return i < t.first; });
-  };
-  const auto first = behind(range.first);
-  return {
-      segment_file_path(spec.uid, {range.first, range.term}),
-      spec.uid,
-      spec.group,
-      range,
-      {first == terms.begin() ? first : first - 1, behind(std::max(range.first, range.end.index))}};
-}
-
-SegmentPoint first_point_of(const SegmentRange& range) {
-  return {range.first, range.base_offset, kSegmentHeaderBytes};
-}
 
 Result<void> cut_log(Disk& disk, ReplicaLog& log, Index keep) {
   std::vector<SegmentRange>& segments = log.segments();

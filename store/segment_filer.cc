@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "store/segment_cut.h"
-
 namespace strandlog::store {
 
 uint64_t SegmentFiler::take(Uid owner) {

@@ -96,15 +96,11 @@ class Places {
 
   Result<void> take() {
     while (!is_found_) {
-      if (in_gap_ && !walk_.pass_damage()) return {};
-      in_gap_ = false;
-      if (!walk_.wanted()) return {};
-      auto next = walk_.next();
-      in_gap_ = !next.ok();
-      if (in_gap_) behind_padding_ = walk_.position();
-      if (in_gap_) continue;
-      if (!*next) return {};
-      TRY(pass(**next));
+      const auto step = walk_.step();
+      if (!step.ok()) behind_padding_ = walk_.position();  // the last one is another, and is lost
+      if (!step.ok() || !*step) return {};
+      if (step->gap) behind_padding_ = step->gap->position;
+      if (step->entry) TRY(pass(*step->entry));
     }
     return {};
   }
@@ -155,7 +151,7 @@ class Places {
   Result<Begins> likeliest(const std::vector<Begins>& ways, const Stretch& gap,
                            std::span<const Placed> lost) {
     if (ways.size() <= 1) return ways.empty() ? Begins{} : ways.front();
-    const uint64_t begin = gap.begin & ~(kPageBytes - 1);
+    const uint64_t begin = page_down(gap.begin);
     ASSIGN(std::vector<uint8_t> there, read({begin, page_up(gap.end) - begin}));
     there.resize(page_up(gap.end) - begin);
     std::map<size_t, std::vector<const Begins*>> by_pages;
@@ -200,7 +196,6 @@ class Places {
   Index expected_;               ///< … and the one behind it
   size_t next_ = 0;              ///< the first entry whose place is not known
   uint64_t behind_padding_ = 0;  ///< where the damage behind it begins, at the latest
-  bool in_gap_ = false;
   bool is_found_ = false;
   Stretch all_;
 };
@@ -218,7 +213,7 @@ Result<void> check_header(Disk& disk, FileHandle handle, const SegmentFile& file
 // The first and the last page are shared with neighbours.
 Result<void> write_anew(Disk& disk, const SegmentFile& file, const Stretch& place,
                         const std::vector<Placed>& entries) {
-  const uint64_t begin = place.begin & ~(kPageBytes - 1), end = page_up(place.end);
+  const uint64_t begin = page_down(place.begin), end = page_up(place.end);
   Pages pages(end - begin), written(end - begin);
   ASSIGN(FileHandle handle, disk.open(file.path, OpenMode::kWriteDirect));
   auto write = [&]() -> Result<void> {

@@ -1,7 +1,6 @@
 // ShardStore: answering reads from memory, or starting them from segments.
 #include <algorithm>
 
-#include "store/segment_cut.h"
 #include "store/segment_mend.h"
 #include "store/shard_store.h"
 

@@ -18,6 +18,7 @@ strandlog_test(store_test
     state_store_test.cc
     data_directory_test.cc
     segment_format_test.cc
+    segment_headers_test.cc
     segment_mend_test.cc
     segment_test.cc
     segment_writer_test.cc
@@ -27,6 +28,7 @@ strandlog_test(store_test
     store_crash_test.cc
     store_cut_test.cc
     store_damage_test.cc
+    store_journal_test.cc
     store_segments_test.cc
     store_space_start_test.cc
     store_settled_test.cc

@@ -6,33 +6,13 @@
 #include "base/crc32c.h"
 #include "store/redo.h"
 #include "store/segment_format.h"
-#include "tests/store/store_model.h"
+#include "tests/store/filled_store.h"
 
 namespace strandlog::store {
 namespace {
 
-struct Filled {
-  FakeDisk disk;
-  std::vector<StoreEvent> ignored;
-  ModelledStore modelled;
-  explicit Filled(int rounds = 60, StoreOptions options = tiny_files()) : modelled(disk, options) {
-    EXPECT_TRUE(modelled.open(3).ok());
-    modelled.make(1);
-    modelled.make(2);
-    for (int round = 0; round < rounds; ++round) fill();
-  }
-  void fill() {
-    for (uint64_t uid = 1; uid <= 2; ++uid) modelled.append(uid, Term{1}, 3000);
-    modelled.submit();
-    EXPECT_TRUE(modelled.settle());
-    for (int i = 0; i < 3; ++i) modelled.poll();
-    EXPECT_TRUE(modelled.settle());
-  }
-  Store& store() { return modelled.store(); }
-};
-
 TEST(StoreSegments, AnswerForWhatMemoryLetGo) {
-  Filled f;
+  FilledStore f;
   EXPECT_TRUE(model_of(f.store()) == f.modelled.model);
   expect_valid_logs(f.store());
   EXPECT_GT(f.store().figures().disk_reads, 0u);
@@ -41,7 +21,7 @@ TEST(StoreSegments, AnswerForWhatMemoryLetGo) {
 
 TEST(StoreSegments, RememberNoMoreProducersThanMayBeInAnImage) {
   auto remembered = [](const StoreOptions& options) {
-    Filled f(60, options);
+    FilledStore f(60, options);
     size_t bytes = 0;
     for (const auto& [uid, state] : f.store().replicas()) bytes += state.producers.bytes();
     return bytes;
@@ -53,7 +33,7 @@ TEST(StoreSegments, RememberNoMoreProducersThanMayBeInAnImage) {
 }
 
 TEST(StoreSegments, FindAnOffsetThatMemoryLetGo) {
-  Filled f;
+  FilledStore f;
   ReadResult result;
   auto ready = f.store().read({Uid{1}, Offset{1}, Index{9}, 1}, 5, result);
   ASSERT_TRUE(ready.ok());
@@ -70,7 +50,7 @@ TEST(StoreSegments, FindAnOffsetThatMemoryLetGo) {
 
 /// Entry i of 60 was appended at 999 + i.
 TEST(StoreSegments, FindATimeWhereverItLies) {
-  Filled f;
+  FilledStore f;
   auto first_at = [&](int64_t ms) {
     ReadResult result;
     auto ready = f.store().read({Uid{1}, AppendedAt{ms}, Index{60}, 1}, 5, result);
@@ -102,7 +82,7 @@ TEST(StoreSegments, FindATimeWhereverItLies) {
 TEST(StoreSegments, FindATimeInWhatIsNotWrittenYet) {
   StoreOptions options = tiny_files();
   options.tail_cache_bytes = 0;
-  Filled f(60, options);
+  FilledStore f(60, options);
   for (int i = 0; i < 100; ++i) f.store().poll(f.ignored);
   f.disk.hold(DiskOp::Lane::kBackground);
   for (int i = 0; i < 12; ++i) f.modelled.append(1, Term{1}, 3000);  // ends its segment
@@ -120,7 +100,7 @@ TEST(StoreSegments, FindATimeInWhatIsNotWrittenYet) {
 
 /// A store that has just started, and what it read from its disk for one old entry.
 struct OldEntry {
-  Filled f;
+  FilledStore f;
   explicit OldEntry(int rounds) : f(rounds, long_ones()) {}
   static StoreOptions long_ones() {
     StoreOptions options = tiny_files();
@@ -164,7 +144,7 @@ TEST(StoreSegments, AreScannedWhereTheirIndexIsDamaged) {
 }
 
 TEST(StoreSegments, AreReadWhileTheirWritesStandStill) {
-  Filled f;
+  FilledStore f;
   f.disk.hold(DiskOp::Lane::kBackground);
   f.disk.hold(DiskOp::Lane::kJournal);
   ReadResult result;
@@ -178,7 +158,7 @@ TEST(StoreSegments, AreReadWhileTheirWritesStandStill) {
 }
 
 TEST(StoreSegments, LetTheJournalRecycleItsFiles) {
-  Filled f(200);
+  FilledStore f(200);
   EXPECT_GT(f.store().figures().checkpoints, 5u);
   EXPECT_LE(f.store().figures().journal_bytes, 512u << 10);
   f.modelled.close();
@@ -188,7 +168,7 @@ TEST(StoreSegments, LetTheJournalRecycleItsFiles) {
 
 // A start once took every file that had ever been used for one in use.
 TEST(StoreSegments, LetTheJournalRecycleItsFilesAfterEachStart) {
-  Filled f(200);
+  FilledStore f(200);
   for (uint64_t start = 0; start < 20; ++start) {
     f.modelled.close();
     ASSERT_TRUE(f.modelled.open(4 + start).ok());
@@ -201,7 +181,7 @@ TEST(StoreSegments, LetTheJournalRecycleItsFilesAfterEachStart) {
 // Files that the process before had no use for any more still have their headers.
 TEST(StoreSegments, LetTheJournalRecycleItsFilesAfterStartsThatComeSoon) {
   for (int rounds = 0; rounds < 8; ++rounds) {
-    Filled f(100);
+    FilledStore f(100);
     for (uint64_t start = 0; start < 20; ++start) {
       f.modelled.close();
       ASSERT_TRUE(f.modelled.open(4 + start).ok());
@@ -212,7 +192,7 @@ TEST(StoreSegments, LetTheJournalRecycleItsFilesAfterStartsThatComeSoon) {
 }
 
 TEST(StoreSegments, RefuseAppendsWhileTheyLagBehindAFullJournal) {
-  Filled f(10);
+  FilledStore f(10);
   f.disk.hold(DiskOp::Lane::kBackground);
   int rounds = 0;
   while (f.store().room_for(7000).ok() && rounds < 200) {
@@ -234,7 +214,7 @@ TEST(StoreSegments, RefuseAppendsWhileTheyLagBehindAFullJournal) {
 }
 
 TEST(StoreSegments, TakeAnAppendLongerThanTheWholeJournal) {
-  Filled f(10);
+  FilledStore f(10);
   ASSERT_TRUE(f.store().room_for(1u << 20).ok());
   f.modelled.append(1, Term{1}, 1u << 20);
   EXPECT_EQ(f.store().room_for(1u << 20).error().code, Code::kBusy) << "only alone in its round";
@@ -247,7 +227,7 @@ TEST(StoreSegments, TakeAnAppendLongerThanTheWholeJournal) {
 
 // A file that grew once took the place of those that appends need, for ever.
 TEST(StoreSegments, HaveRoomAgainAfterAnAppendThatFilledTheYoungJournal) {
-  Filled f(1);
+  FilledStore f(1);
   f.modelled.append(1, Term{1}, 260u << 10);
   f.modelled.submit();
   ASSERT_TRUE(f.modelled.settle());
@@ -294,7 +274,7 @@ TEST(StoreSegments, InAnImageEndWhereItsLogEndsHoweverSlowTheDisk) {
 }
 
 TEST(StoreSegments, WithADamagedByteAreNeverServed) {
-  Filled f;
+  FilledStore f;
   std::string path;
   for (const std::string& file : f.disk.files()) {
     if (file.starts_with(segment_directory(Uid{1}) + "/") && path.empty()) path = file;
@@ -316,7 +296,7 @@ TEST(StoreSegments, WithADamagedByteAreNeverServed) {
 TEST(StoreSegments, WithAnUnreadablePageLackItsEntriesAlone) {
   StoreOptions options = tiny_files();
   options.segment_bytes = 256u << 10;
-  Filled f(150, options);
+  FilledStore f(150, options);
   f.modelled.close();
   std::string path;
   for (const std::string& file : f.disk.files()) {
@@ -355,7 +335,7 @@ TEST(StoreSegments, WithAnUnreadablePageLackItsEntriesAlone) {
 TEST(StoreSegments, AreReadForWhoWantsToKnowWhatIsOnTheDisk) {
   StoreOptions options = tiny_files();
   options.tail_cache_bytes = 8u << 20;
-  Filled f(60, options);
+  FilledStore f(60, options);
   ReadResult result;
   auto cached = f.store().read({Uid{1}, Index{1}, Index{1}}, 5, result);
   ASSERT_TRUE(cached.ok() && *cached);
@@ -372,100 +352,6 @@ TEST(StoreSegments, AreReadForWhoWantsToKnowWhatIsOnTheDisk) {
   for (int i = 0; i < 100 && events.size() < 2; ++i) f.store().poll(events);
   ASSERT_EQ(events.size(), 2u);
   EXPECT_EQ(std::get<ReadDone>(events[1]).result.error().code, Code::kCorruption);
-}
-
-/// The segments of a log, oldest first.
-class SegmentHeaderMending : public testing::Test {
- protected:
-  SegmentHeaderMending() {
-    for (const std::string& path : f_.disk.files()) {
-      if (path.starts_with(segment_directory(Uid{1}) + "/")) paths_.push_back(path);
-    }
-  }
-  /// How many were written anew.
-  size_t mend_at(Index read) {
-    f_.store().mend_header(Uid{1}, read);
-    std::vector<StoreEvent> events;
-    for (int i = 0; i < 100; ++i) f_.store().poll(events);
-    std::erase_if(events, [](auto& one) { return !std::holds_alternative<HeaderDamaged>(one); });
-    in_vain_ +=
-        std::erase_if(events, [](auto& one) { return !std::get<HeaderDamaged>(one).is_mended; });
-    return events.size();
-  }
-  SegmentHeader header(size_t n) {
-    return decode_segment_header(f_.disk.bytes_of(paths_[n])).value();
-  }
-
-  Filled f_;
-  std::vector<std::string> paths_;
-  size_t in_vain_ = 0;
-};
-
-TEST_F(SegmentHeaderMending, GivesEachSegmentTheBytesThatItHad) {
-  for (size_t n = 0; n < paths_.size(); ++n) {
-    const std::vector<uint8_t> whole = f_.disk.bytes_of(paths_[n]);
-    const Index first = header(n).first;
-    f_.disk.flip(paths_[n], n * 97 % kSegmentHeaderBytes);
-    EXPECT_EQ(mend_at(first), 1u);
-    EXPECT_EQ(f_.disk.bytes_of(paths_[n]), whole) << paths_[n];
-  }
-}
-
-TEST_F(SegmentHeaderMending, WritesNothingWhereItIsWhole) {
-  mend_at(Index{1});
-  const uint64_t writes = f_.disk.figures().writes;
-  EXPECT_EQ(mend_at(Index{1}), 0u);
-  EXPECT_EQ(f_.disk.figures().writes, writes);
-}
-
-TEST_F(SegmentHeaderMending, LooksOnceASegment) {
-  const uint64_t reads = f_.disk.figures().reads;
-  for (Index at{1}; at < header(2).first; at = at.plus(1)) mend_at(at);
-  EXPECT_EQ(f_.disk.figures().reads, reads + 2);
-}
-
-TEST_F(SegmentHeaderMending, SaysWhenTheDiskDoesNotKeepIt) {
-  f_.disk.flip(paths_[0], 0);
-  f_.disk.lead_astray(FakeDisk::Astray::kLost, 1, paths_[0]);
-  EXPECT_EQ(mend_at(Index{1}), 0u);
-  EXPECT_EQ(in_vain_, 1u);
-}
-
-TEST_F(SegmentHeaderMending, ComesWithEntriesThatWereLostWithIt) {
-  const std::vector<uint8_t> whole = f_.disk.bytes_of(paths_[0]);
-  f_.disk.flip(paths_[0], 0);
-  f_.disk.flip(paths_[0], kSegmentHeaderBytes);
-  ASSERT_TRUE(f_.store().mend(Uid{1}, f_.modelled.model.replicas[Uid{1}].entries[0]).ok());
-  for (int i = 0; i < 100; ++i) f_.modelled.poll();
-  EXPECT_EQ(f_.disk.bytes_of(paths_[0]), whole);
-}
-
-TEST_F(SegmentHeaderMending, WritesOverASectorThatCannotBeRead) {
-  f_.disk.add_read_error(paths_[0], 0, 1);
-  EXPECT_EQ(mend_at(Index{1}), 1u);
-  EXPECT_EQ(mend_at(Index{1}), 0u);
-}
-
-TEST_F(SegmentHeaderMending, WritesOverTheHeaderOfAnotherSegment) {
-  const std::vector<uint8_t> whole = f_.disk.bytes_of(paths_[0]);
-  std::vector<uint8_t> astray = whole;
-  encode_segment_header(header(1), MutableByteView(astray).first(kSegmentHeaderBytes));
-  f_.disk.put(paths_[0], astray);
-  EXPECT_EQ(mend_at(Index{1}), 1u);
-  EXPECT_EQ(f_.disk.bytes_of(paths_[0]), whole);
-}
-
-// Once a write that went astray took a header and entries, and these were trimmed: nobody looked.
-TEST_F(SegmentHeaderMending, NeedsNothingOfEntriesThatWereTrimmed) {
-  SegmentHeader expected = header(1);
-  ASSERT_GT(header(2).first, expected.first.plus(1));
-  for (int i = 0; i < 1000 && !f_.store().may_trim(); ++i) f_.modelled.poll();
-  f_.modelled.trim(1, expected.first.value);
-  f_.disk.flip(paths_[1], 0);
-
-  EXPECT_EQ(mend_at(expected.first.plus(1)), 1u);
-  expected.chain_before = 0;
-  EXPECT_EQ(header(1), expected);
 }
 
 // Its index and chain go on, and its CRCs are right: it was an entry of this log once.
@@ -500,7 +386,7 @@ TEST(StoreSegments, NeverGiveAnEntryThatWasTruncated) {
 }
 
 TEST(StoreSegments, AreCutBehindDamage) {
-  Filled f;
+  FilledStore f;
   const std::string path = segment_file_path(Uid{1}, {Index{1}, Term{1}});
   f.disk.flip(path, kSegmentHeaderBytes + 20);
   ASSERT_GT(f.store().pieces(Uid{1})[0].end.index, Index{2});
@@ -511,86 +397,22 @@ TEST(StoreSegments, AreCutBehindDamage) {
   EXPECT_TRUE(model_of(f.store()) == f.modelled.model);
 }
 
-std::vector<std::string> journal_paths(const FakeDisk& disk) {
-  std::vector<std::string> paths = disk.files();
-  std::erase_if(paths, [](const std::string& path) { return !path.ends_with(".jnl"); });
-  return paths;
-}
-
-void expect_whole_after_a_start(Filled& f) {
-  for (int i = 0; i < 1000; ++i) f.modelled.poll();
-  f.modelled.close();
-  const auto opened = f.modelled.open(4);
-  ASSERT_TRUE(opened.ok()) << opened.error().text;
-  EXPECT_TRUE(model_of(f.store()) == f.modelled.model);
-}
-
-TEST(StoreJournal, ThatIsRenewedNeedsNothingOfWhatItHeld) {
-  Filled f(2);
-  for (const std::string& path : journal_paths(f.disk)) {
-    const uint64_t bytes = f.disk.bytes_of(path).size();
-    for (uint64_t at = 2 * kPageBytes; at < bytes; at += kPageBytes) f.disk.flip(path, at);
-  }
-  f.store().renew_journal();
-  expect_whole_after_a_start(f);
-}
-
-TEST(StoreJournal, WhoseFilesAreCutShortUnderItIsMadeAnew) {
-  Filled f;
-  for (int i = 0; i < 1000; ++i) f.modelled.poll();
-  const std::vector<std::string> paths = journal_paths(f.disk);
-  for (const std::string& path : paths) f.disk.put(path, {});
-  EXPECT_EQ(f.store().find_deleted_journal_files().size(), paths.size());
-  f.fill();
-  expect_whole_after_a_start(f);
-}
-
-TEST(StoreJournal, IsMadeAnewWithItsDirectoryWhileAReplicaIsFaulty) {
-  Filled f(2);
-  for (int i = 0; i < 1000; ++i) f.modelled.poll();
-  f.store().trim(Uid{1}, {Index{1}, Term{9}, Offset{4711}, 1});  // of another log
-  for (const std::string& path : journal_paths(f.disk)) f.disk.erase(path);
-  f.disk.erase("journal");
-  f.store().find_deleted_journal_files();
-  EXPECT_TRUE(f.store().lacks_journal());
-  EXPECT_TRUE(f.store().room_for(100).ok());
-  for (int i = 0; i < 1000; ++i) f.modelled.poll();
-  EXPECT_FALSE(f.store().lacks_journal());
-  f.modelled.close();
-  ASSERT_TRUE(f.modelled.open(4).ok());
-  EXPECT_EQ(f.store().replicas().at(Uid{2}).last, Index{2});
-}
-
-TEST(StoreJournal, WhoseFilesAreDeletedUnderItIsMadeAnew) {
-  for (int rounds : {2, 60}) {
-    Filled f(rounds);
-    for (int i = 0; i < 1000; ++i) f.modelled.poll();
-    const std::vector<std::string> paths = journal_paths(f.disk);
-    EXPECT_TRUE(f.store().find_deleted_journal_files().empty());
-    for (const std::string& path : paths) f.disk.erase(path);
-    EXPECT_EQ(f.store().find_deleted_journal_files().size(), paths.size());
-    EXPECT_TRUE(f.store().find_deleted_journal_files().empty()) << "told once";
-    for (int round = 0; round < rounds; ++round) f.fill();
-    expect_whole_after_a_start(f);
-  }
-}
-
-// As a stop does, which a failed write of a segment has overtaken.
-TEST(StoreJournal, ThatHasFailedIsNotSealed) {
-  Filled f(2);
-  f.disk.fail(FakeDisk::Step::kWrite, 1, "partitions");
-  f.store().renew_journal();
-  for (int i = 0; i < 1000 && !f.modelled.failed; ++i) f.modelled.poll();
-  ASSERT_TRUE(f.modelled.failed);
-  f.modelled.append(1, Term{1}, 100);
-  f.store().submit();
-  f.store().seal();
-  EXPECT_FALSE(f.store().writing());
+TEST(StoreSegments, AreCutBehindASectorThatCannotBeRead) {
+  StoreOptions options = tiny_files();
+  options.segment_bytes = 64u << 10;
+  FilledStore f(60, options);
+  const std::string path = segment_file_path(Uid{1}, {Index{1}, Term{1}});
+  f.disk.add_read_error(path, kSegmentHeaderBytes, kSegmentHeaderBytes + 1);
+  ASSERT_GT(f.store().pieces(Uid{1})[0].end.index, Index{4});
+  f.modelled.truncate(1, 5);
+  const ReplicaState& state = f.store().replicas().at(Uid{1});
+  ASSERT_FALSE(state.fault) << *state.fault;
+  EXPECT_EQ(state.last, Index{4});
 }
 
 // Once the round of a replica that had become faulty meanwhile made its entries be filed.
 TEST(StoreSegments, OfAReplicaThatBecameFaultyGetNothingMore) {
-  Filled f;
+  FilledStore f;
   for (int i = 0; i < 1000 && !f.store().may_trim(); ++i) f.modelled.poll();
   f.disk.hold(DiskOp::Lane::kJournal);
   for (int i = 0; i < 5; ++i) f.modelled.append(1, Term{1}, 3000);
@@ -610,7 +432,7 @@ TEST(StoreSegments, AreCutAtTheLastEntryThatWasFiled) {
   StoreOptions options = tiny_files();
   options.tail_cache_bytes = 0;
   for (int rounds = 2; rounds <= 20; ++rounds) {
-    Filled f(rounds, options);
+    FilledStore f(rounds, options);
     f.modelled.append(1, Term{1}, 100);
     for (int i = 0; i < 50; ++i) f.modelled.poll();  // all before it is filed and forgotten
     f.modelled.truncate(1, static_cast<uint64_t>(rounds) + 1);
@@ -628,7 +450,7 @@ TEST(StoreSegments, AreReadableBeforeMemoryLetsGoWhateverIsCut) {
   StoreOptions options = tiny_files();
   options.tail_cache_bytes = 0;
   for (uint64_t seed = 1; seed <= 100; ++seed) {
-    Filled f(3, options);
+    FilledStore f(3, options);
     Dice dice(seed);
     uint64_t term = 1;
     for (int step = 0; step < 40; ++step) {
@@ -652,7 +474,7 @@ TEST(StoreSegments, AreReadableBeforeMemoryLetsGoWhateverIsCut) {
 }
 
 TEST(StoreSegments, OfADeadReplicaAreRemoved) {
-  Filled f;
+  FilledStore f;
   f.modelled.life(1, Life::kDead);
   f.modelled.submit();
   ASSERT_TRUE(f.modelled.settle());
@@ -709,7 +531,7 @@ TEST(StoreSegments, OfALongDeadLogAreRemovedAFewAtATime) {
 
 // Redo meets a truncation of files that are gone before it comes to the end of their replica.
 TEST(StoreSegments, ADeadReplicaIsNotCalledOutOfServiceAtTheNextStart) {
-  Filled f;
+  FilledStore f;
   f.modelled.truncate(1, 4);
   f.modelled.submit();
   ASSERT_TRUE(f.modelled.settle());
@@ -726,7 +548,7 @@ TEST(StoreSegments, ADeadReplicaIsNotCalledOutOfServiceAtTheNextStart) {
 }
 
 TEST(StoreSegments, AreCutByATruncationFarBelowMemory) {
-  Filled f;
+  FilledStore f;
   f.modelled.truncate(1, 4);
   f.modelled.append(1, Term{2}, 100);
   f.modelled.submit();
