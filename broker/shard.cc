@@ -10,7 +10,8 @@
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kStopPatienceMs = 3000;
-constexpr int64_t kSealPatienceMs = 500;  // the last of them
+constexpr int64_t kSealPatienceMs = 500;       // the last of them
+constexpr int64_t kRescuePatienceMs = 30'000;  // more, where all that is stored is at stake
 constexpr const char* kRememberedNote = "stores";
 constexpr int64_t kKeepRoundsMs = 1000;
 constexpr size_t kMostFaultyTold = 1000;
@@ -111,6 +112,12 @@ void Shard::seal() {
   finish_disk();
   submit();
   if (!store_.writing()) store_.seal();
+  if (store_.lacks_journal() && context_.now >= stop_deadline_->plus_ms(kRescuePatienceMs)) {
+    failure_ =
+        Error{Code::kIo, "files of the journal were deleted, and the disk took no new one in " +
+                             std::to_string(kRescuePatienceMs / 1000) +
+                             " s: the next start cannot trust this data directory"};
+  }
 }
 
 void Shard::receive() {
@@ -456,9 +463,8 @@ void Shard::begin_stop() {
 }
 
 bool Shard::stopped() const {
-  if (!stop_deadline_) return false;
-  return context_.now >= *stop_deadline_ ||
-         (is_sealing_ && !store_.writing() && !store_.lacks_journal());
+  if (!stop_deadline_ || store_.lacks_journal()) return false;
+  return context_.now >= *stop_deadline_ || (is_sealing_ && !store_.writing());
 }
 
 bool Shard::has_ended_all() const {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "store/segment_format.h"
 
 namespace strandlog::store {
 namespace {
@@ -132,9 +133,21 @@ Result<std::unique_ptr<Journal::File>> Journal::open_file(uint64_t bytes) {
   auto file = std::make_unique<File>();
   file->path = path_of(next_name_);
   file->bytes = page_up(std::max(bytes, options_.file_bytes));
-  ASSIGN(file->handle, disk_.open(file->path, OpenMode::kWriteDirect));
+  auto handle = disk_.open(file->path, OpenMode::kWriteDirect);
+  // Where all else is gone, too, the process is to end, and the next to find an empty directory.
+  if (!handle.ok() && handle.error().code == Code::kIo && disk_.list(kSegmentsDirectory).ok()) {
+    handle = open_in_new_directory(file->path);
+  }
+  ASSIGN(file->handle, std::move(handle));
   ++next_name_;
   return file;
+}
+
+// Somebody may have removed it.
+Result<FileHandle> Journal::open_in_new_directory(const std::string& path) {
+  TRY(disk_.make_directory(kJournalDirectory));
+  TRY(disk_.flush_directory(""));
+  return disk_.open(path, OpenMode::kWriteDirect);
 }
 
 // Of a file that could not be made; what blocks it got are needed elsewhere.
@@ -299,19 +312,21 @@ void Journal::put_aside(RoundNumber number) {
   }
 }
 
-std::vector<std::string> Journal::find_deleted() {
+Journal::Deleted Journal::find_deleted() {
   auto names = disk_.list(kJournalDirectory);
   if (!names.ok() && names.error().code != Code::kNotFound) return {};
-  std::vector<std::string> paths;
+  Deleted deleted;
   for (auto& file : files_) {
     const std::string name = file->path.substr(file->path.rfind('/') + 1);
     const bool is_there = names.ok() && std::binary_search(names->begin(), names->end(), name);
     const auto size = disk_.size(file->handle);
     const bool is_whole = is_there && (!size.ok() || *size >= file->bytes);
-    if (!is_whole && !std::exchange(file->is_deleted, true)) paths.push_back(file->path);
+    if (is_whole || std::exchange(file->is_deleted, true)) continue;
+    deleted.paths.push_back(file->path);
+    deleted.held_rounds |= file->in_use;
   }
   forget_deleted();
-  return paths;
+  return deleted;
 }
 
 // No start would find what is written there, and its space may be needed for what takes its place.
@@ -433,6 +448,7 @@ Result<void> Journal::on_done(const DiskDone& done) {
   }
   bytes_ -= made->file->bytes;
   drop_file(*made->file);
+  if (made->error->code == Code::kNotFound) return {};  // gone with its directory: another is made
   return *made->error;
 }
 

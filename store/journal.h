@@ -95,9 +95,13 @@ class Journal {
   /// the chain are blank, for this start and for those that come before another round. Blocks.
   Result<void> release_replaced();
 
-  /// Paths of files that somebody else has removed or cut short since the last call: no round goes
-  /// there any more, and what they hold is in memory alone. Blocks for reading the directory.
-  std::vector<std::string> find_deleted();
+  struct Deleted {
+    std::vector<std::string> paths;
+    bool held_rounds = false;  ///< that count, and are in memory alone now
+  };
+  /// Files that somebody else has removed or cut short since the last call: no round goes there any
+  /// more. Blocks for reading the directory.
+  Deleted find_deleted();
 
   /// Whether a round of this length has a new file, or one that may be grown or made in
   /// `free_bytes` of the disk.
@@ -154,6 +158,7 @@ class Journal {
   File* unused_file(uint64_t bytes) const;
   Result<File*> free_file(uint64_t bytes);
   Result<std::unique_ptr<File>> open_file(uint64_t bytes);
+  Result<FileHandle> open_in_new_directory(const std::string& path);
   Result<File*> create_file(uint64_t bytes);
   void drop_file(const File& file);
   void put_aside(RoundNumber number);

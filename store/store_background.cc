@@ -223,15 +223,10 @@ bool ShardStore::images_are_wanted() const {
 }
 
 std::vector<std::string> ShardStore::find_deleted_journal_files() {
-  std::vector<std::string> paths = journal_.find_deleted();
-  if (paths.empty()) return paths;
-  deleted_until_ = suspect_until_ = last_round();
-  // Where all else is gone, too, the process is to end, and the next to find an empty directory.
-  if (disk_.list(kSegmentsDirectory).ok() && disk_.make_directory(kJournalDirectory).ok()) {
-    check(disk_.flush_directory(""));
-  }
-  measure_free_space();
-  return paths;
+  const Journal::Deleted deleted = journal_.find_deleted();
+  if (deleted.held_rounds) deleted_until_ = suspect_until_ = last_round();
+  if (!deleted.paths.empty()) measure_free_space();
+  return deleted.paths;
 }
 
 // What all logs remember of their producers goes into one image, and that into one round.

@@ -100,19 +100,34 @@ TEST(Journal, AFollowerWhoseNewestFileIsCutOffIsReplaced) {
   tell([] { return a_follower_forgets(is_cut_off, false); });
 }
 
+void stop_without_a_journal(Story& story, int64_t disk_stalls_ms) {
+  SimBroker& broker = story.cluster.broker(1);
+  story.send(0, 5);
+  for (const std::string& path : story.disk(1).files()) {
+    if (path.ends_with(".jnl")) is_deleted(story.disk(1), path);
+  }
+  if (disk_stalls_ms > 0) broker.stall_disk(disk_stalls_ms);
+  broker.begin_stop();
+  story.expect(story.cluster.wait_for(60'000, [&] { return !broker.is_up(); }), "it does not stop");
+}
+
 TEST(Journal, ThatWasDeletedIsMadeAnewBeforeACleanStopEnds) {
-  tell([] {
-    Story story(1, long_journal_files());
-    SimBroker& broker = story.cluster.broker(1);
-    story.send(0, 5);
-    for (const std::string& path : story.disk(1).files()) {
-      if (path.ends_with(".jnl")) is_deleted(story.disk(1), path);
-    }
-    broker.begin_stop();
-    story.expect_soon([&] { return !broker.is_up(); }, "it does not stop");
-    story.start(1);
-    return story.end();
-  });
+  for (int64_t disk_stalls_ms : {0, 8000}) {
+    tell([=] {
+      Story story(1, long_journal_files());
+      stop_without_a_journal(story, disk_stalls_ms);
+      story.start(1);
+      return story.end();
+    });
+  }
+}
+
+TEST(Journal, ThatCannotBeMadeAnewEndsAStopWithAnError) {
+  Story story(1, long_journal_files());
+  stop_without_a_journal(story, 600'000);
+  const auto& why = story.cluster.broker(1).ended();
+  ASSERT_TRUE(why.has_value());
+  EXPECT_NE(why->text.find("took no new one in 30 s"), std::string::npos) << why->text;
 }
 
 // Else what rots there, in a backup perhaps, passes for a torn write that nobody was told of.
@@ -129,6 +144,37 @@ TEST(Journal, EndsWithASealAfterACleanStop) {
     const store::ScannedRound& last = *scan->chain.back().found;
     story.disk(1).flip(scan->files[last.file].path, last.position);
     story.start(1);
+    return story.end();
+  });
+}
+
+bool ends_with_a_seal(FakeDisk image, const StoreId& id) {
+  const auto scan = store::scan_journal(image, id);
+  const store::ScannedRound& last = *scan->chain.back().found;
+  std::optional<store::Pages> memory;
+  const auto round = store::read_round(image, *scan, last, memory);
+  const auto head = store::decode_round_head(*round, *scan->files[last.file].header);
+  return head->items.size() == 1 && head->items[0].kind == store::ItemKind::kSeal;
+}
+
+TEST(Journal, EndsWithASealThoughAStopRunsOutOfPatience) {
+  tell([] {
+    broker::BrokerConfig config = long_journal_files();
+    config.disk_stall_ms = 20'000;
+    Story story(3, config);
+    story.send(0, 5);
+    const size_t leader = story.leader(0);
+    SimBroker& broker = story.cluster.broker(leader);
+    for (size_t n = 1; n <= 3; ++n) story.cluster.broker(n).stall_disk(n == leader ? 2700 : 5000);
+    story.begin_send(0, 1);
+    story.wait_ms(50);
+    broker.begin_stop();
+    story.wait_ms(2400);
+    story.expect(broker.is_up(), "it waits for nothing");
+    story.wait_ms(500);
+    story.expect(!broker.is_up(), "it waits on, with no time left for a seal");
+    story.expect(ends_with_a_seal(story.disk(leader), broker.store_id()), "there is no seal");
+    story.start(leader);
     return story.end();
   });
 }

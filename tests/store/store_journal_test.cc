@@ -71,6 +71,30 @@ TEST(StoreJournal, WhoseFilesAreDeletedUnderItIsMadeAnew) {
   }
 }
 
+TEST(StoreJournal, IsMadeAnewThoughAFileIsNeededBeforeAnybodyLooks) {
+  FilledStore f(2);
+  for (const std::string& path : journal_paths(f.disk)) f.disk.erase(path);
+  f.disk.erase("journal");
+  for (int round = 0; round < 60 && !f.modelled.failed; ++round) f.fill();
+  ASSERT_FALSE(f.modelled.failed);
+  f.store().find_deleted_journal_files();
+  expect_whole_after_a_start(f);
+}
+
+// An image would make room of old rounds, which may hold a last copy of what a faulty replica had.
+TEST(StoreJournal, NeedsNoImageForASpareFileThatIsDeleted) {
+  FilledStore f(1);
+  for (int i = 0; i < 1000; ++i) f.modelled.poll();
+  const std::string spare = journal_paths(f.disk).back();
+  ASSERT_FALSE(is_journal_header(ByteView(f.disk.bytes_of(spare)).first(kPageBytes)));
+  const uint64_t images = f.store().figures().checkpoints;
+  f.disk.erase(spare);
+  EXPECT_EQ(f.store().find_deleted_journal_files(), std::vector{spare});
+  for (int i = 0; i < 1000; ++i) f.modelled.poll();
+  EXPECT_EQ(f.store().figures().checkpoints, images);
+  expect_whole_after_a_start(f);
+}
+
 // As a stop does, which a failed write of a segment has overtaken.
 TEST(StoreJournal, ThatHasFailedIsNotSealed) {
   FilledStore f(2);
