@@ -312,8 +312,8 @@ class Store {
   /// reads it, and would find what has rotted there. Waits while a replica is faulty or cut, and
   /// while space is short.
   virtual void renew_journal() = 0;
-  /// Paths of journal files that somebody else has removed or cut short since the last call. With
-  /// any, a base image is made whatever else waits. Reads the directory.
+  /// Paths of journal files that somebody else has removed or cut short since the last call. If
+  /// they held rounds, a base image is made whatever else waits. Reads the directory.
   virtual std::vector<std::string> find_deleted_journal_files() = 0;
   /// That image is not durable yet: a start would not trust this store.
   virtual bool lacks_journal() const = 0;
