@@ -97,10 +97,14 @@ def pieces_of(paths, reads):
         os.close(file)
 
 
+def segments_of(k, broker):
+    return glob.glob(os.path.join(k.data(broker), "partitions", "*", "*.seg"))
+
+
 def disk_megabytes_per_second(k, reads):
     """Of a bare program that writes as much as a broker has, or copies it. Less would measure the
     cache of the disk, zeroes how it treats these."""
-    paths = glob.glob(os.path.join(k.data(1), "partitions", "*", "*.seg"))
+    paths = segments_of(k, 1)
     began = time.monotonic()
     file = os.open(k.path("bound"), os.O_WRONLY | os.O_CREAT | os.O_DIRECT)
     written = sum(os.write(file, piece) for piece in pieces_of(paths, reads))
@@ -133,9 +137,10 @@ def started_empty(k, broker):
     return began
 
 
-def report_filling(k, megabytes):
+def report_filling(k):
     """In turns with the bare program: a shared disk changes its speed from minute to minute. The
     leaders read from the disk that is written to, so copying is what it can do."""
+    megabytes = sum(map(os.path.getsize, segments_of(k, 1))) / 1e6  # less than was sent: compressed
     turns = []
     for _ in range(TURNS):
         wipe(k, 2)
@@ -203,7 +208,7 @@ def wiped_disk_is_filled_again():
             times.append(round(1000 * (time.time() - summary["seconds"] / 2)))
         c.wait_for("in sync", lambda: all(k.in_sync("t", broker) for broker in (1, 2, 3)))
         report_times(k, "t", times)
-        report_filling(k, sent)
+        report_filling(k)
         report_filling_beside_others(k, source)
 
 
