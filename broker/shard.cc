@@ -116,7 +116,7 @@ void Shard::seal() {
     failure_ =
         Error{Code::kIo, "files of the journal were deleted, and the disk took no new one in " +
                              std::to_string(kRescuePatienceMs / 1000) +
-                             " s: the next start cannot trust this data directory"};
+                             " s: the next start may not trust this data directory"};
   }
 }
 

@@ -134,26 +134,38 @@ Result<std::unique_ptr<Journal::File>> Journal::open_file(uint64_t bytes) {
   file->path = path_of(next_name_);
   file->bytes = page_up(std::max(bytes, options_.file_bytes));
   auto handle = disk_.open(file->path, OpenMode::kWriteDirect);
-  // Where all else is gone, too, the process is to end, and the next to find an empty directory.
-  if (!handle.ok() && handle.error().code == Code::kIo && disk_.list(kSegmentsDirectory).ok()) {
-    handle = open_in_new_directory(file->path);
-  }
+  if (!handle.ok() && lacks_directory()) handle = open_in_new_directory(file->path);
   ASSIGN(file->handle, std::move(handle));
   ++next_name_;
   return file;
 }
 
-// Somebody may have removed it.
+// Where all else is gone, too, the process is to end, and the next to find an empty directory.
+bool Journal::lacks_directory() {
+  const auto names = disk_.list(kJournalDirectory);
+  return !names.ok() && names.error().code == Code::kNotFound &&
+         disk_.list(kSegmentsDirectory).ok();
+}
+
 Result<FileHandle> Journal::open_in_new_directory(const std::string& path) {
   TRY(disk_.make_directory(kJournalDirectory));
-  TRY(disk_.flush_directory(""));
+  // Of whatever kind: at another try the directory would be there, and stay unflushed.
+  const auto named = disk_.flush_directory("");
+  if (!named.ok()) return Error{Code::kIo, named.error().text};
   return disk_.open(path, OpenMode::kWriteDirect);
 }
 
-// Of a file that could not be made; what blocks it got are needed elsewhere.
+// What blocks it got are needed elsewhere.
 void Journal::drop_file(const File& file) {
   disk_.close(file.handle);
   (void)disk_.remove(file.path).ok();
+}
+
+// Of a file that could not be made. Where its directory was removed, another try may do.
+Error Journal::give_up(const File& file, Error why) {
+  drop_file(file);
+  if (why.code == Code::kNotFound) why.code = Code::kBusy;
+  return why;
 }
 
 Result<Journal::File*> Journal::create_file(uint64_t bytes) {
@@ -161,10 +173,7 @@ Result<Journal::File*> Journal::create_file(uint64_t bytes) {
   Result<void> made = disk_.allocate(file->handle, file->bytes);
   if (made.ok()) made = disk_.flush(file->handle);
   if (made.ok()) made = disk_.flush_directory(kJournalDirectory);
-  if (!made.ok()) {
-    drop_file(*file);
-    return made.error();
-  }
+  if (!made.ok()) return give_up(*file, made.error());
   bytes_ += file->bytes;
   files_.push_back(std::move(file));
   return files_.back().get();
@@ -447,9 +456,7 @@ Result<void> Journal::on_done(const DiskDone& done) {
     return {};
   }
   bytes_ -= made->file->bytes;
-  drop_file(*made->file);
-  if (made->error->code == Code::kNotFound) return {};  // gone with its directory: another is made
-  return *made->error;
+  return give_up(*made->file, *made->error);
 }
 
 }  // namespace strandlog::store

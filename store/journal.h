@@ -158,9 +158,11 @@ class Journal {
   File* unused_file(uint64_t bytes) const;
   Result<File*> free_file(uint64_t bytes);
   Result<std::unique_ptr<File>> open_file(uint64_t bytes);
+  bool lacks_directory();
   Result<FileHandle> open_in_new_directory(const std::string& path);
   Result<File*> create_file(uint64_t bytes);
   void drop_file(const File& file);
+  Error give_up(const File& file, Error why);
   void put_aside(RoundNumber number);
   void forget_deleted();
   uint64_t possible_files() const;

@@ -1,4 +1,4 @@
-// Pages: the 4 KiB units of direct I/O, and memory aligned to them.
+// Pages: the 4 KiB units of direct I/O and of damage, and memory aligned to them.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 // Cutting a log back.
 #include "store/segment_cut.h"
 
-#include <algorithm>
 #include <numeric>
 
 #include "store/segment_walk.h"

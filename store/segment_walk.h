@@ -55,7 +55,7 @@ class SegmentWalk {
   /// What to read next; none when every entry that counts was taken.
   std::optional<ByteRange> wanted() const;
   /// What the disk gave from `position` on; shorter than wanted only where the file ends. Stays
-  /// alive while next() is called.
+  /// alive while entries are taken.
   void feed(uint64_t position, ByteView window);
   /// The next entry: header CRC, dense index, its term, offset and chain continued; none when
   /// the window holds no more whole ones. kCorruption names file, position and index.

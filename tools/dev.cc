@@ -18,7 +18,7 @@ using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kReadyPatience{30000};
-constexpr milliseconds kStopPatience{15000};
+constexpr milliseconds kStopPatience{40000};  // a broker that rescues its journal takes up to 33 s
 constexpr milliseconds kAskPatience{1000};
 constexpr milliseconds kPause{5};
 constexpr size_t kMostFounders = 5;  // the others join by their seeds
@@ -306,7 +306,7 @@ Result<Exit> down(Invocation& invocation) {
   for (int broker = 1; broker <= cluster.size(); ++broker) cluster.terminate(broker);
   for (int broker = 1; broker <= cluster.size(); ++broker) {
     if (cluster.wait_stopped(broker, kStopPatience).ok()) continue;
-    invocation.note("broker " + std::to_string(broker) + " did not stop within 15 s: killed");
+    invocation.note("broker " + std::to_string(broker) + " did not stop within 40 s: killed");
     TRY(cluster.kill(broker));
   }
   if (!invocation.values.flag("wipe")) return done(invocation, cluster);
