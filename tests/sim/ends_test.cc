@@ -22,6 +22,7 @@ void take_the_journal_away(Story& story) {
 TEST(Ends, ABrokerThatEndsByItselfIsAFinding) {
   Story story;
   take_the_journal_away(story);
+  story.disk(1).put("journal", {});  // else it makes that directory again
   for (int round = 0; round < 20 && story.cluster.broker(1).is_up(); ++round) {
     story.begin_send(0, 20);
   }
