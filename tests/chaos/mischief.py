@@ -16,6 +16,7 @@ import apart
 import faults
 
 GAP_SECONDS = (0.3, 2.5)  # between two strikes
+CALM_SECONDS = 20  # a wipe waits so long for all else to end
 MIB = 1 << 20
 # Another broker is struck only so often while one is in trouble: else no majority is left to work.
 SECOND_VICTIM = 0.2
@@ -76,8 +77,13 @@ class Mischief:
     def strike(self):
         """Each kind returns how much it did; a rule is counted when its call has come."""
         kind, one = self.dice.choice(self.kinds), self.victim()
-        seconds = self.between(0.2, 5.0)
+        self.carry_out(kind, one, self.between(0.2, 5.0), time.monotonic() + CALM_SECONDS)
+
+    def carry_out(self, kind, one, seconds, until):
         effect = kind(one, seconds)
+        if kind == self.wipe and not effect and time.monotonic() < until:  # it is never calm by chance
+            self.later(0.2, lambda: self.carry_out(kind, one, seconds, until))
+            return
         self.counts[kind.__name__.replace("_", " ")] += effect
         self.later(self.between(*GAP_SECONDS), self.strike)
 

@@ -164,6 +164,16 @@ class Test(unittest.TestCase):
         self.mischief.kinds = [kind]
         self.mischief.strike()
 
+    def test_a_wipe_waits_until_nothing_else_is_the_matter(self):
+        self.k.is_whole = False
+        self.strike(self.mischief.wipe)
+        self.mischief.kinds = [self.mischief.pause]
+        self.turn_after(5)
+        self.assertEqual({}, self.counted(), "nothing else is done meanwhile")
+        self.k.is_whole = True
+        self.turn_after(1)
+        self.assertEqual({"wipe": 1}, self.counted())
+
     def test_a_strike_that_meets_nobody_is_not_counted(self):
         for broker in self.k.all():
             self.k.kill(broker)
