@@ -23,6 +23,7 @@ constexpr size_t kReplayedAtOnce = 2000;
 constexpr milliseconds kReplayWait{200};
 constexpr uint64_t kFetchBytes = 64u << 20;  // ahead, of all partitions together
 constexpr uint64_t kLeastFetchBytes = 64u << 10;
+constexpr uint64_t kUsualRecordBytes = 1024;
 constexpr milliseconds kFlushPatience{60'000};
 constexpr milliseconds kLastPatience{1'000};   // after an interrupt
 constexpr std::chrono::seconds kLongWait{60};  // between two records: said
@@ -229,8 +230,10 @@ class Merge {
   Result<void> add(client::Client& client, const TopicPartition& where, int64_t from, int64_t to,
                    size_t partitions) {
     client::ConsumerConfig config;
-    config.fetch_max_bytes =
-        static_cast<uint32_t>(std::max(kFetchBytes / partitions, kLeastFetchBytes));
+    // A consumer knows no end: of a short range it would fetch far more than all.
+    const uint64_t records = std::min(static_cast<uint64_t>(to - from), kFetchBytes);
+    const uint64_t ahead = std::min(kFetchBytes / partitions, records * kUsualRecordBytes);
+    config.fetch_max_bytes = static_cast<uint32_t>(std::max(ahead, kLeastFetchBytes));
     ASSIGN(auto consumer, lift(client.consumer(config)));
     TRY(lift(consumer.assign({{where, Position::at(from)}})));
     begun_.push_back(std::make_unique<Cursor>(std::move(consumer), where, to,
