@@ -17,8 +17,8 @@ Result<Expression> Expression::compile(const std::string& text) {
   char why[128] = "";
   ::regerror(failure, compiled, why, sizeof why);
   delete compiled;
-  return Error{Code::kInvalidArgument,
-               "\"" + printable(text) + "\": " + why + "; wanted an expression, as of grep -E"};
+  return Error{Code::kInvalidArgument, "\"" + printable(text) + "\": " + why +
+                                           "; expected a regular expression, as for grep -E"};
 }
 
 bool Expression::is_in(const std::string& text) const {

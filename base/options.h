@@ -36,8 +36,9 @@ struct Option {
   int64_t max = std::numeric_limits<int64_t>::max();
   std::vector<std::string> choices = {};
   std::string help = {};
-  std::string env = {};  ///< environment variable; empty: none (see with_environment)
-  bool hidden = false;   ///< works, but is not in help or the reference
+  std::string env = {};    ///< environment variable; empty: none (see with_environment)
+  bool hidden = false;     ///< works, but is not in help or the reference
+  std::string alias = {};  ///< an older name that still works; values are looked up by `name`
 };
 
 /// Ordered as it shall be shown. Names and letters must be unique.

@@ -15,8 +15,9 @@ bool is_printable(const std::string& text) {
 
 Result<void> check_address(const std::string& address, bool any_port) {
   if (address.size() > kMaxAddress) {
-    return Error{Code::kInvalidArgument, "an address has at most 255 characters, this one " +
-                                             std::to_string(address.size())};
+    return Error{Code::kInvalidArgument,
+                 "an address can have at most 255 characters; this one has " +
+                     std::to_string(address.size())};
   }
   size_t colon = address.rfind(':');
   unsigned port = 0;
@@ -27,15 +28,15 @@ Result<void> check_address(const std::string& address, bool any_port) {
     good = error == std::errc() && stop == end && port <= 65535 && (port > 0 || any_port);
   }
   if (!good || !is_printable(address)) {
-    return Error{Code::kInvalidArgument,
-                 "\"" + address + "\" is no address: HOST:PORT with a port of 1 to 65535 is"};
+    return Error{Code::kInvalidArgument, "invalid address \"" + address +
+                                             "\"; expected HOST:PORT with a port from 1 to 65535"};
   }
   return {};
 }
 
 Result<void> check_address(const wire::BrokerAddress& address) {
   if (address.broker == BrokerId{} || address.store.is_nil()) {
-    return Error{Code::kInvalidArgument, "a broker without a number or a store"};
+    return Error{Code::kInvalidArgument, "the broker ID or the store ID is missing"};
   }
   TRY(check_address(address.client_address));
   return check_address(address.peer_address);

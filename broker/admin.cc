@@ -16,15 +16,15 @@ constexpr size_t kMaxNameBytes = wire::kMaxTopicsAsked * kMaxTopicName;
 
 Result<void> check_bounds(const wire::MetadataRequest& request) {
   if (request.topics.size() > wire::kMaxTopicsAsked) {
-    return Error{Code::kTooLarge, "a metadata request names at most " +
-                                      std::to_string(wire::kMaxTopicsAsked) + " topics, this one " +
-                                      std::to_string(request.topics.size())};
+    return Error{Code::kTooLarge,
+                 "a metadata request can name at most " + std::to_string(wire::kMaxTopicsAsked) +
+                     " topics; this one names " + std::to_string(request.topics.size())};
   }
   size_t bytes = 0;
   for (const std::string& name : request.topics) bytes += name.size();
   if (bytes > kMaxNameBytes) {
-    return Error{Code::kTooLarge, "the names in a metadata request have at most " +
-                                      std::to_string(kMaxNameBytes) + " bytes, these " +
+    return Error{Code::kTooLarge, "the topic names in a metadata request can total at most " +
+                                      std::to_string(kMaxNameBytes) + " bytes; these total " +
                                       std::to_string(bytes)};
   }
   return {};
@@ -89,9 +89,8 @@ wire::WireError Admin::why_unknown() const {
     return context_.not_leader(keeper_.group(), "the catalog");
   }
   return {Code::kStale,
-          "the catalog does not have this start of broker " +
-              std::to_string(context_.self.address.broker.value) +
-              " yet: there may be topics that it does not know of",
+          "broker " + std::to_string(context_.self.address.broker.value) +
+              " has not registered in the catalog since startup; its topic list may be incomplete",
           {},
           {}};
 }
@@ -177,8 +176,8 @@ wire::MetadataAnswer::Partition Admin::describe(uint32_t number,
 void Admin::handle(const ReplyTo& to, const wire::DescribePartitionsRequest& request) {
   if (request.items.size() > kMostDescribed) {
     return context_.fail(to, Code::kTooLarge,
-                         "one request describes at most " + std::to_string(kMostDescribed) +
-                             " partitions, this one " + std::to_string(request.items.size()));
+                         "a request can describe at most " + std::to_string(kMostDescribed) +
+                             " partitions; this one names " + std::to_string(request.items.size()));
   }
   wire::DescribePartitionsAnswer answer;
   for (const auto& where : request.items) answer.items.push_back(describe(where));
@@ -244,22 +243,24 @@ std::vector<wire::DescribePartitionsAnswer::Replica> Admin::conditions(
 std::string Admin::state() const {
   using wire::FoundingState;
   if (context_.now < context_.waits_until) {
-    return "waiting: another broker runs under this number, or did a moment ago; if it is gone for "
-           "good, start this one again";
+    return "waiting: another broker is running with this ID, or was recently; if it has stopped "
+           "permanently, restart this broker";
   }
   if (context_.founding == FoundingState::kBlank) {
-    return "blank: waiting to join, or: strandlog cluster found -s " +
+    return "blank: waiting to join a cluster; to initialize a new one, run: strandlog cluster init "
+           "-s " +
            context_.self.address.client_address + ",…";
   }
   if (!context_.outcast.empty()) return context_.outcast;
   if (context_.founding == FoundingState::kPrepared) {
-    return "prepared: founding was interrupted; run the same `strandlog cluster found` again";
+    return "prepared: cluster initialization is in progress; if this state persists, run the same "
+           "`strandlog cluster init` again";
   }
   if (context_.catalog.removed().contains(context_.self.address.store)) {
-    return "removed from the cluster: with an empty directory it may join again";
+    return "removed from the cluster: this broker can rejoin with an empty data directory";
   }
   if (!keeper_.begun() || !context_.leader_of(keeper_.group())) {
-    return "starting: no catalog leader is known yet";
+    return "starting: no controller is known yet";
   }
   if (keeper_.registration()) return "starting: not registered in the catalog yet";
   return "ready";

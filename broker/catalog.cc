@@ -35,7 +35,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   Catalog catalog;
   for (const auto& [id, topic] : state.topics) {
     if (!catalog.by_name_.emplace(topic.name, id).second) {
-      return Error{Code::kCorruption, "two topics are called \"" + topic.name + "\""};
+      return Error{Code::kCorruption, "two topics are named \"" + topic.name + "\""};
     }
   }
   catalog.applied_ = state.applied;
@@ -456,18 +456,18 @@ std::string name_of(const Catalog& catalog, const wire::TopicPartition& where) {
 
 Result<void> check_topic_name(const std::string& name) {
   if (name.empty() || name.size() > kMaxTopicName) {
-    return Error{Code::kInvalidArgument, "a topic name has 1 to 249 characters, this one has " +
-                                             std::to_string(name.size())};
+    return Error{
+        Code::kInvalidArgument,
+        "a topic name must have 1 to 249 characters; this one has " + std::to_string(name.size())};
   }
   bool legal = std::all_of(name.begin(), name.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
            c == '_' || c == '-';
   });
   if (!legal || name == "." || name == ".." || name.starts_with("__")) {
-    return Error{
-        Code::kInvalidArgument,
-        "a topic name is made of letters, digits, '.', '_' and '-', is not '.' or '..' and "
-        "does not begin with '__'"};
+    return Error{Code::kInvalidArgument,
+                 "a topic name can contain only letters, digits, '.', '_' and '-'; it cannot be "
+                 "'.' or '..', or begin with '__'"};
   }
   return {};
 }

@@ -102,7 +102,7 @@ bool CatalogKeeper::apply(const std::vector<Bytes>& pieces, Index up_to, bool is
 // in a broker's life, if ever: the wait for its tables' disk does not matter.
 void CatalogKeeper::begin_anew() {
   context_.catalog = tables_.drop("entry " + std::to_string(context_.catalog.applied().value) +
-                                  " is another one since the catalog lost its majority");
+                                  " was replaced after the catalog lost its majority");
   looked_to_ = {};
   next_duty_ = context_.now;
 }
@@ -111,7 +111,7 @@ bool CatalogKeeper::apply_run(ByteView run, Index up_to) {
   while (!run.empty()) {
     auto entry = decode_entry(run, group());
     if (!entry.ok()) {
-      LOG(kError, "a catalog entry fails its checks", kv("why", entry.error().text));
+      LOG(kError, "a catalog entry failed validation", kv("why", entry.error().text));
       return true;
     }
     run = run.subspan(entry->whole.size());
@@ -221,7 +221,8 @@ void CatalogKeeper::tick(Peers& peers) {
   expire_operations();
   while (!topic_changes_.empty() && topic_changes_.front().deadline <= context_.now) {
     context_.fail(topic_changes_.front().to, Code::kTimeout,
-                  "the topic was not committed in time: look with `topic describe`, then retry");
+                  "the topic change was not committed in time: check with `strandlog topic "
+                  "describe`, then retry");
     topic_changes_.pop_front();
   }
 }
@@ -400,13 +401,14 @@ void CatalogKeeper::forget_brokers() {
 Result<Index> CatalogKeeper::propose(const wire::catalog::Command& command) {
   Replica* replica = own();
   if (!replica || !replica->leads()) {
-    return Error{Code::kNotLeader, "this broker does not lead the catalog"};
+    return Error{Code::kNotLeader, "this broker is not the controller"};
   }
   Bytes body = wire::encode(command);
   if (body.size() > wire::kMaxControlFrame - kEntryHeaderBytes) {
-    return Error{Code::kTooLarge, "the catalog takes commands of at most " +
-                                      std::to_string(wire::kMaxControlFrame) + " bytes, this has " +
-                                      std::to_string(body.size()) + ": ask for fewer partitions"};
+    return Error{Code::kTooLarge, "a catalog command can have at most " +
+                                      std::to_string(wire::kMaxControlFrame) +
+                                      " bytes; this one has " + std::to_string(body.size()) +
+                                      ": request fewer partitions"};
   }
   auto header = context_.replicas.propose(*replica, EntryKind::kCatalog, 0, body, context_.wall_ms);
   if (!header.ok()) return header.error();

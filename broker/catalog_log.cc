@@ -31,7 +31,7 @@ void CatalogKeeper::look_for_snapshot(const EntryView& entry) {
     return;
   }
   mark<"broker: the catalog is taken from a snapshot">();
-  LOG(kInfo, "the catalog is taken from a snapshot", kv("index", entry.header.index));
+  LOG(kInfo, "loaded the catalog from a snapshot", kv("index", entry.header.index));
   context_.catalog = std::move(*restored);
   context_.catalog.note_chain(entry.header.chain);
 }

@@ -60,22 +60,21 @@ Result<CatalogKeeper::Losses> CatalogKeeper::losses_of(const std::string& name,
     return half.size() - gone >= half.size() / 2 + 1;
   });
   if (!silent.empty()) {
-    return Error{
-        Code::kConflict,
-        name + " waits for broker " + copies_text(silent) +
-            ": start it as always, or with an empty directory if its disk is gone. Then, if "
-            "that did not help, again"};
+    return Error{Code::kConflict,
+                 name + " has a replica on unreachable broker " + copies_text(silent) +
+                     ": start the broker normally, or with an empty data directory if its disk is "
+                     "lost. If that does not help, run this command again"};
   }
   if (can_elect) {
     return Error{
         Code::kConflict,
         name +
-            " has a majority of its replicas: nothing is to be given up. If nobody leads it "
-            "all the same, damage took entries that none of the others has: the log of the "
-            "broker that lacks them says so. Start that one with an empty directory"};
+            " has a majority of its replicas: forced recovery is not needed. If it still has no "
+            "leader, corruption destroyed entries that no other replica has. The affected broker "
+            "reports this in its log. Start that broker with an empty data directory"};
   }
   if (losses.left.empty()) {
-    return Error{Code::kConflict, "every disk with a copy of " + name + " is gone"};
+    return Error{Code::kConflict, "every disk with a replica of " + name + " is lost"};
   }
   return losses;
 }
@@ -83,8 +82,8 @@ Result<CatalogKeeper::Losses> CatalogKeeper::losses_of(const std::string& name,
 CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::WriteOffRequest& request) const {
   const std::string name = name_of(context_.catalog, request.where);
   const CatalogPartition* partition = context_.catalog.partition(request.where);
-  if (!partition) return Error{Code::kNotFound, "there is no partition " + name + " (any more)"};
-  if (!partition->created) return Error{Code::kConflict, name + " is still being made: retry"};
+  if (!partition) return Error{Code::kNotFound, "partition " + name + " does not exist"};
+  if (!partition->created) return Error{Code::kConflict, name + " is still being created: retry"};
   std::vector<Copies> halves = {partition->replicas};
   if (partition->copies_made().size() > partition->replicas.size()) {
     halves.push_back(partition->copies_made());  // the newcomer may have its place already
@@ -107,7 +106,7 @@ void CatalogKeeper::write_off_catalog(const ReplyTo& to, bool dry_run) {
   const Replica* replica = own();
   if (!replica || !replica->group) {
     return context_.fail(to, Code::kStale,
-                         "this broker has no copy of the catalog's log: ask another one");
+                         "this broker has no replica of the catalog: try another broker");
   }
   wire::Configuration members = to_wire(replica->group->membership());
   std::vector<Copies> halves = {members.voters};

@@ -25,19 +25,19 @@ std::string brokers_of(const CatalogPartition& partition) {
 }
 
 Error not_there(const Catalog& catalog, const wire::TopicPartition& where) {
-  return Error{Code::kNotFound, "there is no partition " + name_of(catalog, where) + " (any more)"};
+  return Error{Code::kNotFound, "partition " + name_of(catalog, where) + " does not exist"};
 }
 
 Error too_few(BrokerId broker, const CatalogTopic& topic, size_t replicas, size_t others) {
   return Error{Code::kConflict, "topic \"" + topic.name + "\" has " + std::to_string(replicas) +
-                                    " replicas of each partition, and without " + name_of(broker) +
-                                    " " + std::to_string(others) +
-                                    " brokers are left that take any: start another one first"};
+                                    " replicas of each partition, but without " + name_of(broker) +
+                                    " only " + std::to_string(others) +
+                                    " brokers can accept replicas: start another broker first"};
 }
 
 Error no_room_without(BrokerId broker) {
-  return Error{Code::kDiskFull, "nobody has room for what " + name_of(broker) +
-                                    " has: disks are full, or logs have nine tenths of " +
+  return Error{Code::kDiskFull, "no broker has space for the replicas of " + name_of(broker) +
+                                    ": disks are full, or logs use 90% of " +
                                     "disk.budget; free space, or start another broker first"};
 }
 
@@ -45,9 +45,10 @@ Error has_last_copies(BrokerId broker, const std::vector<std::string>& partition
   std::string named;
   for (size_t i = 0; i < partitions.size() && i < kMostNamed; ++i) named += " " + partitions[i];
   if (partitions.size() > kMostNamed) named += " …";
-  return Error{Code::kConflict, std::to_string(partitions.size()) +
-                                    " partitions have no majority to copy them from, and need " +
-                                    name_of(broker) + ":" + named};
+  return Error{Code::kConflict,
+               std::to_string(partitions.size()) +
+                   " partitions have no majority to rebuild from, and still need " +
+                   name_of(broker) + ":" + named};
 }
 
 }  // namespace
@@ -75,7 +76,7 @@ void CatalogKeeper::operate(const ReplyTo& to, uint32_t deadline_ms,
   when_current(to, deadline_ms, [this, to, deadline, plan = std::move(plan)] {
     if (!leads()) return context_.fail(to, context_.not_leader(group(), "the catalog"));
     if (operations_.size() >= kMostOperations) {
-      return context_.fail(to, Code::kBusy, "1000 operations wait already: retry");
+      return context_.fail(to, Code::kBusy, "too many operations are pending (limit 1000): retry");
     }
     Planned planned = plan();
     if (!planned.ok()) return context_.fail(to, planned.error().code, planned.error().text);
@@ -97,7 +98,8 @@ void CatalogKeeper::settle_operation(const wire::catalog::Command& command) {
   if (const auto* move = std::get_if<wire::catalog::MoveReplica>(&command)) {
     const auto* partition = context_.catalog.partition(move->where);
     if (!partition || !partition->find(move->to.uid)) {
-      return context_.fail(to, Code::kBusy, "something else took the move's numbers: retry");
+      return context_.fail(to, Code::kBusy,
+                           "a concurrent change took the replica ID for this move: retry");
     }
   }
   const auto* want = std::get_if<wire::catalog::WantBroker>(&command);
@@ -111,8 +113,9 @@ void CatalogKeeper::expire_operations() {
   std::erase_if(operations_, [this](const auto& entry) {
     const Operation& operation = entry.second;
     if (operation.deadline > context_.now) return false;
-    context_.fail(operation.to, Code::kTimeout,
-                  "it was not committed in time, and may still be: look, then retry");
+    context_.fail(
+        operation.to, Code::kTimeout,
+        "the operation was not committed in time, but may still be: check its result, then retry");
     return true;
   });
 }
@@ -134,8 +137,8 @@ Result<void> CatalogKeeper::may_leave(BrokerId broker) const {
     return one.first != broker && one.second.wanted == wire::Wanted::kActive;
   }));
   if (others == 0) {
-    return Error{Code::kConflict, "without " + name_of(broker) + " no broker is left that takes " +
-                                      "replicas: start another one first"};
+    return Error{Code::kConflict, "without " + name_of(broker) + " no broker can accept " +
+                                      "replicas: start another broker first"};
   }
   const bool has_room = std::any_of(brokers.begin(), brokers.end(), [&](auto& one) {
     return one.first != broker && one.second.wanted == wire::Wanted::kActive &&
@@ -173,31 +176,32 @@ CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::MoveReplicaRequest& r
   }
   if (!partition->created || move) {
     return Error{Code::kConflict,
-                 name + " is changing already, one step at a time: " + "strandlog restore status"};
+                 name + " is already being created or moved; wait for that to finish: " +
+                     "strandlog restore status"};
   }
   if (!from) {
     return Error{Code::kNotFound, name + " has no replica on " + name_of(request.from) +
-                                      "; it has some on " + brokers_of(*partition)};
+                                      "; its replicas are on brokers " + brokers_of(*partition)};
   }
   auto to = context_.catalog.brokers().find(request.to);
   if (to == context_.catalog.brokers().end()) {
     return Error{Code::kNotFound, "the cluster has no " + name_of(request.to)};
   }
   if (on(*partition, request.to)) {
-    return Error{Code::kConflict, name + " has a replica on " + name_of(request.to) + " already"};
+    return Error{Code::kConflict, name + " already has a replica on " + name_of(request.to)};
   }
   if (to->second.wanted != wire::Wanted::kActive || !is_here(request.to)) {
     return Error{Code::kConflict, name_of(request.to) +
-                                      (is_here(request.to) ? " is drained" : " is silent") +
-                                      ": it takes no replica now"};
+                                      (is_here(request.to) ? " is drained" : " is unreachable") +
+                                      ": it cannot accept a replica now"};
   }
   const auto& crowded =
       is_short(context_.catalog, request.where) ? context_.full_brokers : context_.crowded_brokers;
   if (crowded.contains(request.to)) {
     return Error{Code::kDiskFull,
                  name_of(request.to) +
-                     " has no room for it: its disk is full, or its logs have nine " +
-                     "tenths of disk.budget"};
+                     " has no space for the replica: its disk is full, or its logs use " +
+                     "90% of disk.budget"};
   }
   if (request.dry_run) return {std::nullopt};
   return {wire::catalog::MoveReplica{
@@ -211,8 +215,8 @@ CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::CancelMoveRequest& re
   const CatalogPartition* partition = context_.catalog.partition(request.where);
   if (!partition) return not_there(context_.catalog, request.where);
   if (!partition->move) {
-    return Error{Code::kNotFound, "nothing is on the move in " +
-                                      name_of(context_.catalog, request.where) + " (any more)"};
+    return Error{Code::kNotFound,
+                 "no replica move is in progress for " + name_of(context_.catalog, request.where)};
   }
   return {wire::catalog::CancelMove{request.where, partition->creation, partition->move->to.uid}};
 }

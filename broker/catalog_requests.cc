@@ -18,11 +18,11 @@ Error no_topic(const std::string& name) {
 Result<void> check_changeable(const std::string& name) {
   if (name == wire::kGroupsTopic) {
     return Error{Code::kInvalidArgument,
-                 name + " holds the consumer groups and is neither altered nor deleted; " +
-                     "`strandlog group delete` removes one of them"};
+                 name + " stores the consumer groups and cannot be altered or deleted; " +
+                     "to delete a group, use `strandlog group delete`"};
   }
   if (auto named = check_topic_name(name); !named.ok()) {
-    return Error{Code::kNotFound, "no topic is called so: " + named.error().text};
+    return Error{Code::kNotFound, "no topic can have this name: " + named.error().text};
   }
   return {};
 }
@@ -33,7 +33,7 @@ Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint3
   TRY(check_changeable(request.name));
   TRY(check_setting_changes(request.set, request.unset));
   if (request.partitions <= most) return {};
-  return Error{Code::kInvalidArgument, "a topic has 1 to " + std::to_string(most) +
+  return Error{Code::kInvalidArgument, "a topic must have 1 to " + std::to_string(most) +
                                            " partitions, not " +
                                            std::to_string(request.partitions)};
 }
@@ -55,7 +55,7 @@ void CatalogKeeper::handle(const ReplyTo& to, const wire::CreateTopicRequest& re
   }
   if (request.partitions == 0 || request.partitions > context_.config.max_partitions) {
     context_.fail(to, Code::kInvalidArgument,
-                  "a topic has 1 to " + std::to_string(context_.config.max_partitions) +
+                  "a topic must have 1 to " + std::to_string(context_.config.max_partitions) +
                       " partitions, not " + std::to_string(request.partitions));
     return;
   }
@@ -68,7 +68,7 @@ void CatalogKeeper::handle(const ReplyTo& to, const wire::CreateTopicRequest& re
 // Whoever asks for it gets the same: it holds the groups of everybody.
 void CatalogKeeper::create_groups_topic(const ReplyTo& to, uint32_t deadline_ms) {
   if (!context_.catalog.founding()) {
-    return context_.fail(to, Code::kNoLeader, "the catalog's leader reads its log: retry");
+    return context_.fail(to, Code::kNoLeader, "the controller is still loading the catalog: retry");
   }
   const uint32_t count = context_.catalog.founding()->group_partitions;
   wire::CreateTopicRequest request{wire::kGroupsTopic, std::max(count, 1u), 0, {}};
@@ -92,7 +92,7 @@ void CatalogKeeper::enqueue(TopicChange change) {
   if (!leads()) return context_.fail(change.to, context_.not_leader(group(), "the catalog"));
   if (topic_changes_.size() >= kMostTopicChanges) {
     context_.fail(change.to, Code::kBusy,
-                  "1000 topics wait to be created or altered already: retry");
+                  "too many topics are waiting to be created or altered (limit 1000): retry");
     return;
   }
   topic_changes_.push_back(std::move(change));
@@ -201,9 +201,10 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> CatalogKeeper::plan_p
   size_t existing = 0;
   for (const auto& [id, topic] : context_.catalog.topics()) existing += topic.partitions.size();
   if (existing + count > context_.config.max_partitions) {
-    return Error{Code::kBusy, "the cluster has " + std::to_string(existing) +
-                                  " partitions, its bound is " +
-                                  std::to_string(context_.config.max_partitions)};
+    return Error{Code::kBusy, "partition limit: the cluster has " + std::to_string(existing) +
+                                  " partitions and can have at most " +
+                                  std::to_string(context_.config.max_partitions) +
+                                  "; request fewer partitions, or delete topics first"};
   }
   const std::map<BrokerId, uint64_t> live = live_brokers();
   const auto& brokers = context_.catalog.brokers();
@@ -212,8 +213,9 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> CatalogKeeper::plan_p
   });
   if (at_first > live.size() && at_first <= static_cast<size_t>(active)) {
     return Error{Code::kBusy, "replication " + std::to_string(at_first) + " needs more than the " +
-                                  std::to_string(live.size()) + " brokers that are here now, of " +
-                                  std::to_string(active) + ": retry when they are back"};
+                                  std::to_string(live.size()) +
+                                  " brokers that are reachable now, out of " +
+                                  std::to_string(active) + ": retry when the others are back"};
   }
   ASSIGN(auto places, place(live, count, at_first));
   std::vector<wire::catalog::CreateTopic::Partition> partitions;
@@ -229,7 +231,7 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> CatalogKeeper::plan_p
 
 Result<wire::catalog::Command> CatalogKeeper::plan(const wire::CreateTopicRequest& request) {
   if (context_.catalog.topic_named(request.name)) {
-    return Error{Code::kConflict, "topic \"" + request.name + "\" exists already"};
+    return Error{Code::kConflict, "topic \"" + request.name + "\" already exists"};
   }
   const auto& brokers = context_.catalog.brokers();
   auto stay = std::count_if(brokers.begin(), brokers.end(), [](const auto& broker) {
@@ -258,7 +260,7 @@ Result<wire::catalog::Command> CatalogKeeper::plan(const wire::AlterTopicRequest
     return Error{Code::kConflict, "topic \"" + request.name + "\" has " + std::to_string(present) +
                                       " partitions and cannot have " +
                                       std::to_string(request.partitions) +
-                                      ": their number only grows"};
+                                      ": the partition count can only increase"};
   }
   if (request.partitions > present) {
     const uint32_t copies = topic->partitions.front().copies;
@@ -358,7 +360,7 @@ void CatalogKeeper::settle_requests(const wire::catalog::Command& command) {
 // What was proposed may still be committed, by the next leader.
 void CatalogKeeper::fail_requests() {
   wire::WireError moved{
-      Code::kStale, "the catalog's leadership moved: it may or may not be done", {}, {}};
+      Code::kStale, "the controller changed: the request may or may not have been applied", {}, {}};
   for (const TopicChange& change : std::exchange(topic_changes_, {})) {
     context_.fail(change.to, change.proposed ? moved : context_.not_leader(group(), "the catalog"));
   }

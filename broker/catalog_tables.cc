@@ -115,8 +115,8 @@ class Reader {
       auto topic = state_.topics.find(where.topic);
       // In order of their numbers: each must be the next one of its topic.
       if (topic == state_.topics.end() || where.partition != topic->second.partitions.size()) {
-        return Error{Code::kCorruption,
-                     "partition " + std::to_string(where.partition) + " lacks its neighbours"};
+        return Error{Code::kCorruption, "partition " + std::to_string(where.partition) +
+                                            " is missing its topic or a preceding partition"};
       }
       topic->second.partitions.push_back(std::move(partition));
     }
@@ -127,7 +127,7 @@ class Reader {
                                           std::to_string(sizes_[id]) + " partitions"};
     }
     if (head->founding && !state_.own.created) {
-      return Error{Code::kCorruption, "the catalog's own group is missing"};
+      return Error{Code::kCorruption, "the catalog's own Raft group is missing"};
     }
     state_.applied = applied;
     state_.founding = std::move(head->founding);
@@ -147,10 +147,10 @@ class Reader {
 
 Result<void> check_owner(const std::optional<wire::catalog::TableHead>& head,
                          const wire::FoundingDocument& document) {
-  if (!head) return Error{Code::kCorruption, "the head is missing"};
+  if (!head) return Error{Code::kCorruption, "the header row is missing"};
   if (head->cluster != document.cluster || head->group != document.catalog_group) {
-    return Error{Code::kWrongIdentity, "they are of cluster " + head->cluster.text() +
-                                           ", this one is " + document.cluster.text()};
+    return Error{Code::kWrongIdentity, "the tables belong to cluster " + head->cluster.text() +
+                                           ", but this cluster is " + document.cluster.text()};
   }
   return {};
 }
@@ -159,8 +159,10 @@ Result<void> check_head(const std::optional<wire::catalog::TableHead>& head,
                         const wire::FoundingDocument& document) {
   TRY(check_owner(head, document));
   if (head->machine != kThisMachine) {
-    return Error{Code::kUnsupported, "they were made by machine " + std::to_string(head->machine) +
-                                         ", this build has " + std::to_string(kThisMachine)};
+    return Error{Code::kUnsupported, "the tables were written by state machine version " +
+                                         std::to_string(head->machine) +
+                                         ", but this build has version " +
+                                         std::to_string(kThisMachine)};
   }
   return {};
 }
@@ -173,8 +175,8 @@ Result<Catalog> CatalogTables::read(std::optional<Index> durable) const {
   ASSIGN(Index applied, state_.applied(kMachine));
   if (applied == Index{}) return Catalog();
   if (durable && applied > *durable) {
-    return Error{Code::kStale, "they are at entry " + std::to_string(applied.value) +
-                                   ", the log ends at " + std::to_string(durable->value)};
+    return Error{Code::kStale, "the tables are at entry " + std::to_string(applied.value) +
+                                   ", but the log ends at " + std::to_string(durable->value)};
   }
   Reader reader;
   std::string after;
@@ -183,7 +185,7 @@ Result<Catalog> CatalogTables::read(std::optional<Index> durable) const {
     for (const store::StateRow& kept : page.rows) {
       ASSIGN(wire::catalog::Row row, wire::decode_catalog_row(kept.value));
       if (catalog_key(row) != kept.key) {
-        return Error{Code::kCorruption, "a row lies under another's key"};
+        return Error{Code::kCorruption, "a row is stored under the wrong key"};
       }
       std::visit([&](auto& one) { reader(std::move(one)); }, row);
       after = kept.key;
@@ -205,7 +207,7 @@ Catalog CatalogTables::load(const wire::FoundingDocument& document, std::optiona
 }
 
 Catalog CatalogTables::drop(const std::string& why) {
-  LOG(kWarn, "the catalog's tables are dropped and made again from its log", kv("why", why));
+  LOG(kWarn, "dropping the catalog's tables and rebuilding them from its log", kv("why", why));
   saved_ = flushed_ = Index{};
   if (auto dropped = state_.drop(kMachine); !dropped.ok()) keep_nothing(dropped.error());
   return {};
@@ -228,7 +230,7 @@ Result<Catalog> CatalogTables::restore(const std::vector<std::string>& rows, Ind
   }
   TRY(check_owner(reader.head, document_));
   ASSIGN(Catalog catalog, reader.finish(applied));
-  drop("the log begins behind them");
+  drop("the log starts after the last entry in the tables");
   catalog.change_all();
   return catalog;
 }
@@ -305,7 +307,7 @@ void CatalogTables::flush() {
 
 void CatalogTables::keep_nothing(const Error& error) {
   keeping_ = behind_ = false;
-  LOG(kError, "the catalog's tables are not kept: the next start replays its log",
+  LOG(kError, "cannot save the catalog's tables: the next startup will replay its log",
       kv("why", error.text));
 }
 

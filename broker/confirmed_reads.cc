@@ -12,7 +12,7 @@ void ConfirmedReads::wait(const ReplyTo& to, Replica& catalog, Time deadline, Th
   if (waiting_.size() >= kMostWaiting) {
     return refuse(waiting, {Code::kBusy,
                             std::to_string(waiting_.size()) +
-                                " requests wait for a majority's word already: retry",
+                                " requests are already waiting for quorum confirmation: retry",
                             {},
                             {}});
   }
@@ -59,8 +59,9 @@ void ConfirmedReads::expire() {
     }
     Waiting waiting = std::move(it->second);
     it = waiting_.erase(it);
-    refuse(waiting,
-           {Code::kTimeout, "no majority confirmed the catalog's leader in time: retry", {}, {}});
+    refuse(
+        waiting,
+        {Code::kTimeout, "the controller did not get quorum confirmation in time: retry", {}, {}});
   }
 }
 

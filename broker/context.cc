@@ -13,7 +13,7 @@ void Context::answer(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes
   answer.body = std::move(body);
   if (transport.send(to.link, Message{wire::encode(answer), std::move(frames)})) return;
   if (has_records) {  // a word fits where they do not
-    return fail(to, Code::kBusy, "too much that was sent to clients is not read yet: retry");
+    return fail(to, Code::kBusy, "too much response data is waiting for clients to read it: retry");
   }
   ++metrics.counters["answers_dropped_total"];
 }
@@ -158,10 +158,10 @@ Result<void> Context::majority_has_room(const Replica& replica) const {
     if (is_here || (!is_full && replicas.alive(voter.broker))) ++able;
   }
   if (full == 0 || 2 * able > voters.size()) return {};
-  return Error{Code::kDiskFull, "no majority can take records: full disks have " +
-                                    std::to_string(full) + " of the " +
-                                    std::to_string(voters.size()) +
-                                    " replicas; free space there, or trim or delete topics"};
+  return Error{Code::kDiskFull,
+               "no majority can accept records: " + std::to_string(full) + " of the " +
+                   std::to_string(voters.size()) +
+                   " replicas are on full disks; free space there, or trim or delete topics"};
 }
 
 wire::WireError Context::not_leader(const GroupId& group, const std::string& what) const {
@@ -176,8 +176,8 @@ wire::WireError Context::not_leader(const GroupId& group, const std::string& wha
     }
   }
   return {Code::kNoLeader,
-          what + " has no leader that broker " + std::to_string(self.address.broker.value) +
-              " knows of: retry",
+          what + " has no leader known to broker " + std::to_string(self.address.broker.value) +
+              ": retry",
           {},
           {}};
 }
@@ -206,14 +206,14 @@ Context::Located Context::leading_any(const wire::TopicPartition& where) {
 
 Context::Located Context::leading(const wire::TopicPartition& where) {
   if (where.topic == kCatalogPartition.topic) {
-    return {nullptr, {Code::kDenied, "brokers alone read and write the catalog", {}, {}}};
+    return {nullptr, {Code::kDenied, "only brokers can read and write the catalog", {}, {}}};
   }
   const CatalogTopic* topic = catalog.topic(where.topic);
   if (!topic) {
     return {nullptr,
             {Code::kNotFound,
-             "no topic has the id " + where.topic.text() +
-                 " (deleted, or this broker's catalog is behind)",
+             "no topic has the ID " + where.topic.text() +
+                 " (it was deleted, or this broker's catalog is lagging)",
              {},
              {}}};
   }

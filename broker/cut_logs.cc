@@ -29,8 +29,8 @@ void CutLogs::tick() {
     const bool is_led = serves && replica->group->leader() != Uid{};
     if (!serves || is_led || !state.is_short()) lacking_.erase(uid);
     if (state.fault || state.life == store::Life::kDead || !state.is_short()) {
-      LOG(kInfo, "a log that damage cut waits for nothing any more", kv("uid", uid),
-          kv("last", state.last));
+      LOG(kInfo, "a log truncated by corruption is no longer waiting for its missing entries",
+          kv("uid", uid), kv("last", state.last));
       next = cut_.erase(next);
       continue;
     }

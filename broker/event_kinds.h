@@ -18,25 +18,27 @@ namespace events {
 // ---- what a start finds
 constexpr EventKind kStarted{"started", LogLevel::kInfo, "started"};
 constexpr EventKind kBlank{"blank", LogLevel::kInfo,
-                           "blank: waiting to join, or: strandlog cluster found"};
-constexpr EventKind kFounded{"founded", LogLevel::kInfo, "founded"};
-constexpr EventKind kJoined{"joined", LogLevel::kInfo, "joined"};
+                           "this broker is not in a cluster: waiting to join one; to initialize a "
+                           "new cluster, run: strandlog cluster init"};
+constexpr EventKind kFounded{"founded", LogLevel::kInfo, "initialized the cluster"};
+constexpr EventKind kJoined{"joined", LogLevel::kInfo, "joined the cluster"};
 constexpr EventKind kWiped{
     "wiped", LogLevel::kWarn,
-    "the cluster knew this broker with another disk: its replicas come back by themselves"};
-constexpr EventKind kOlderCopy{"older-copy", LogLevel::kError,
-                               "taking part in nothing until the others can spare this store"};
+    "this broker has a new data directory: its replicas are rebuilt automatically"};
+constexpr EventKind kOlderCopy{
+    "older-copy", LogLevel::kError,
+    "stale data directory: this broker is fenced until the other brokers no longer need its data"};
 constexpr EventKind kNumberTaken{
     "number-taken", LogLevel::kError,
-    "another broker runs under this number: give this one a broker.id of its own"};
+    "another broker is running with this ID: give this broker a unique broker.id"};
 constexpr EventKind kSetAside{
     "set-aside", LogLevel::kError,
-    "this store cannot be trusted: it is set aside, and the broker begins with an empty one"};
+    "the stored data cannot be trusted: the broker quarantines it and starts empty"};
 constexpr EventKind kStateDamaged{"state-damaged", LogLevel::kWarn,
-                                  "state/ was damaged: its tables are made again"};
+                                  "state/ was corrupt: rebuilding its tables"};
 constexpr EventKind kLogCut{
     "log-cut", LogLevel::kWarn,
-    "log cut where its journal is damaged: the other replicas have the rest"};
+    "log truncated at corruption in the journal: the rest must come from other replicas"};
 
 // ---- its disk
 constexpr EventKind kReplicaFaulty{"replica-faulty", LogLevel::kError,
@@ -44,37 +46,43 @@ constexpr EventKind kReplicaFaulty{"replica-faulty", LogLevel::kError,
 constexpr EventKind kEntriesDamaged{"entries-damaged", LogLevel::kError,
                                     "entries of a replica cannot be read"};
 constexpr EventKind kEntriesMended{"entries-mended", LogLevel::kInfo,
-                                   "damaged entries were written anew from another copy"};
+                                   "corrupt entries were repaired from another replica"};
 constexpr EventKind kHeaderDamaged{"header-damaged", LogLevel::kWarn,
-                                   "a segment's header was damaged, and is written anew"};
+                                   "a segment header was corrupt: rewriting it"};
 constexpr EventKind kJournalFileGone{
     "journal-file-gone", LogLevel::kError,
-    "a file of the journal was deleted or cut short: it is made anew from memory"};
+    "a journal file was deleted or truncated: rewriting its contents from memory"};
 constexpr EventKind kMendingFailed{
     "mending-failed", LogLevel::kWarn,
-    "damaged entries cannot be written anew where they were: their replica is replaced"};
-constexpr EventKind kDiskFull{"disk-full", LogLevel::kWarn,
-                              "the disk is full: others take over what they have room for"};
-constexpr EventKind kDiskHasRoom{"disk-has-room", LogLevel::kInfo, "the disk takes records again"};
+    "corrupt entries cannot be repaired in place: the replica will be replaced"};
+constexpr EventKind kDiskFull{
+    "disk-full", LogLevel::kWarn,
+    "the disk is full: transferring leaderships to brokers that have space"};
+constexpr EventKind kDiskHasRoom{"disk-has-room", LogLevel::kInfo,
+                                 "the disk has space again: accepting records"};
 constexpr EventKind kDiskStalled{"disk-stalled", LogLevel::kWarn,
-                                 "the disk does not answer: giving up leaderships"};
+                                 "the disk is not responding: giving up leaderships"};
 
 // ---- other brokers, and replicas on their way
 constexpr EventKind kPeerRefused{"peer-refused", LogLevel::kWarn, "refused a peer"};
-constexpr EventKind kDiskReplaced{"disk-replaced", LogLevel::kWarn,
-                                  "a broker is back with another disk: what it had is made anew"};
-constexpr EventKind kMoveBegun{"move-begun", LogLevel::kInfo, "a replica is made"};
+constexpr EventKind kDiskReplaced{
+    "disk-replaced", LogLevel::kWarn,
+    "a broker rejoined with a new data directory: its replicas will be rebuilt"};
+constexpr EventKind kMoveBegun{"move-begun", LogLevel::kInfo,
+                               "starting a replica move (uid and instead_of are replica IDs)"};
 constexpr EventKind kMoveDone{"move-done", LogLevel::kInfo,
-                              "a new replica has caught up, and votes"};
+                              "a new replica has caught up and is now a voter"};
 constexpr EventKind kMoveFailed{
     "move-failed", LogLevel::kWarn,
-    "a new replica is given up: its broker is gone, or cannot trust what it has of it"};
+    "replica move cancelled: the target broker is gone, or the new replica is corrupt"};
 constexpr EventKind kMoveWithoutRoom{"move-without-room", LogLevel::kWarn,
-                                     "a new replica is given up: its broker has no room for it"};
-constexpr EventKind kCatalogForced{"catalog-forced", LogLevel::kWarn,
-                                   "the catalog goes on without the brokers whose disks are gone"};
-constexpr EventKind kWrittenOff{"written-off", LogLevel::kWarn,
-                                "a partition goes on without the replicas whose disks are gone"};
+                                     "replica move cancelled: the target broker has no space"};
+constexpr EventKind kCatalogForced{
+    "catalog-forced", LogLevel::kWarn,
+    "forced recovery: the catalog continues without the brokers whose disks are lost"};
+constexpr EventKind kWrittenOff{
+    "written-off", LogLevel::kWarn,
+    "forced recovery: a partition continues without the replicas whose disks are lost"};
 
 }  // namespace events
 }  // namespace strandlog::broker

@@ -16,7 +16,7 @@ constexpr size_t kMaxItems = 4096;
 
 wire::WireError above_end(Offset asked, Offset end) {
   return {Code::kOutOfRange,
-          "offset " + std::to_string(asked.value) + " is above the log's end " +
+          "offset " + std::to_string(asked.value) + " is after the log end offset " +
               std::to_string(end.value),
           {},
           {}};
@@ -26,15 +26,15 @@ wire::WireError above_end(Offset asked, Offset end) {
 void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms) {
   ++context_.metrics.counters["fetch_requests_total"];
   if (request.items.size() > kMaxItems) {
-    context_.fail(
-        to, Code::kTooLarge,
-        "a fetch names at most 4096 partitions, this one " + std::to_string(request.items.size()));
+    context_.fail(to, Code::kTooLarge,
+                  "a fetch can name at most 4096 partitions; this one names " +
+                      std::to_string(request.items.size()));
     return;
   }
   if (fetches_.size() >= context_.config.max_pending_fetches && !release_one()) {
-    context_.fail(
-        to, Code::kBusy,
-        std::to_string(fetches_.size()) + " fetches wait already, the bound is reached: retry");
+    context_.fail(to, Code::kBusy,
+                  std::to_string(fetches_.size()) +
+                      " fetches are already waiting, which is the limit: retry");
     return;
   }
   uint64_t id = ++next_id_;
@@ -68,7 +68,7 @@ bool Fetch::release_one() {
   if (deadlines_.empty()) return false;
   context_.fail(take(deadlines_.begin()->second).to, Code::kBusy,
                 std::to_string(context_.config.max_pending_fetches) +
-                    " fetches wait already, the bound is reached: retry");
+                    " fetches are already waiting, which is the limit: retry");
   return true;
 }
 
@@ -121,11 +121,12 @@ bool Fetch::look(uint64_t id, size_t index) {
   const store::ReplicaState& state = context_.store.replicas().at(item.uid);
   Offset start = context_.replicas.log_start(replica);
   if (item.asked.from < start) {
-    item.error = wire::WireError{Code::kExpired,
-                                 "offset " + std::to_string(item.asked.from.value) +
-                                     " is below the log's start " + std::to_string(start.value),
-                                 {},
-                                 {}};
+    item.error =
+        wire::WireError{Code::kExpired,
+                        "offset " + std::to_string(item.asked.from.value) +
+                            " is before the log start offset " + std::to_string(start.value),
+                        {},
+                        {}};
     return true;
   }
   if (fetches_.at(id).request.of_copy) return look_at_copy(id, index, replica);
@@ -146,7 +147,7 @@ bool Fetch::look_at_copy(uint64_t id, size_t index, Replica& replica) {
   const store::ReplicaState& state = context_.store.replicas().at(item.uid);
   if (!replica.group) {
     item.error = wire::WireError{
-        Code::kFaulty, "this broker's copy is out of service: " + replica.fault, {}, {}};
+        Code::kFaulty, "this broker's replica is out of service: " + replica.fault, {}, {}};
   } else if (item.asked.from > state.next_offset) {
     item.error = above_end(item.asked.from, state.next_offset);
   } else {
@@ -188,7 +189,7 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
   if (held_bytes_ >= context_.config.max_fetch_bytes) {
     item.error = wire::WireError{Code::kBusy,
                                  std::to_string(held_bytes_) +
-                                     " bytes wait for disk reads already, the bound is " +
+                                     " bytes are already waiting for disk reads; the limit is " +
                                      std::to_string(context_.config.max_fetch_bytes) + ": retry",
                                  {},
                                  {}};
@@ -255,7 +256,8 @@ void Fetch::tell_unreadable(Item& item, const store::ReadDone& event, bool of_co
   std::optional<Offset> next = event.damaged->next;  // nobody else is asked about a copy
   if (!of_copy) next = context_.behind_lost(*replica, event.damaged->first);
   if (!next || *next <= item.asked.from) return;
-  const char* who = of_copy ? "this copy does not have it: " : "no copy is left: ";
+  const char* who =
+      of_copy ? "this replica does not have the records: " : "no replica has the records: ";
   item.error = wire::WireError{Code::kLost, who + why.text, {}, {}};
   item.lost_until = next;
 }
@@ -332,7 +334,10 @@ void Fetch::finish(uint64_t id) {
     } else if (!out.error || item.uid != Uid{}) {  // gone while others of this fetch were read
       auto located = locate(pending.request, item);
       out.error = located.replica
-                      ? wire::WireError{Code::kStale, "its replica is gone: retry", {}, {}}
+                      ? wire::WireError{Code::kStale,
+                                        "the replica was removed during the fetch: retry",
+                                        {},
+                                        {}}
                       : located.error;
     }
     bool has_room = frames.size() + item.found.pieces.size() <= wire::kMaxBlobFrames &&

@@ -16,8 +16,8 @@ Result<void> check_document(const wire::FoundingDocument& document,
   if (document.cluster.is_nil() || document.catalog_group.is_nil() || document.founders.empty() ||
       document.founders.size() > kMaxFounders) {
     return Error{Code::kInvalidArgument,
-                 "a founding document names a cluster, a catalog group and 1 "
-                 "to 5 brokers; this one names " +
+                 "a bootstrap document must name a cluster, a catalog group and 1 to 5 brokers; "
+                 "this one names " +
                      std::to_string(document.founders.size())};
   }
   std::set<BrokerId> brokers;
@@ -34,11 +34,12 @@ Result<void> check_document(const wire::FoundingDocument& document,
   size_t count = document.founders.size();
   if (brokers.size() != count || stores.size() != count || uids.size() != count ||
       uids.contains(Uid{})) {
-    return Error{Code::kInvalidArgument, "two founders share a broker id, a store or a uid"};
+    return Error{Code::kInvalidArgument,
+                 "two initial brokers have the same broker ID, store ID or replica ID"};
   }
   if (!named) {
-    return Error{Code::kWrongIdentity, "the founding document does not name broker " +
-                                           std::to_string(self.broker.value) + " with store " +
+    return Error{Code::kWrongIdentity, "the bootstrap document does not name broker " +
+                                           std::to_string(self.broker.value) + " with store ID " +
                                            self.store.text()};
   }
   return {};
@@ -82,7 +83,7 @@ Result<void> Founding::prepare(const wire::FoundingDocument& document) {
   TRY(check_document(document, context_.self.address));
   if (document_ && *document_ != document) {
     return Error{Code::kConflict, "broker " + std::to_string(context_.self.address.broker.value) +
-                                      " already holds the founding of cluster " +
+                                      " already has the bootstrap document of cluster " +
                                       document_->cluster.text()};
   }
   if (!document_) keep(wire::FoundingState::kPrepared, document);
@@ -91,7 +92,9 @@ Result<void> Founding::prepare(const wire::FoundingDocument& document) {
 
 Result<void> Founding::commit(const wire::FoundingDocument& document) {
   if (!document_ || *document_ != document) {
-    return Error{Code::kConflict, "this broker did not prepare that founding; prepare it first"};
+    return Error{
+        Code::kConflict,
+        "this broker has not prepared that bootstrap document; send the prepare step first"};
   }
   if (context_.founding == wire::FoundingState::kFounded) return {};
   wire::Configuration configuration;
@@ -119,7 +122,8 @@ void Founding::handle(const ReplyTo& to, const wire::FoundRequest& request) {
   using Step = wire::FoundRequest::Step;
   if (request.step != Step::kInspect) {
     if (!request.document) {
-      context_.fail(to, Code::kInvalidArgument, "this step of founding needs the document");
+      context_.fail(to, Code::kInvalidArgument,
+                    "this initialization step needs the bootstrap document");
       return;
     }
     auto done =
@@ -154,7 +158,7 @@ void Founding::on_peer_document(const wire::FoundingDocument& document) {
   }
   if (document.founders.size() > kMaxFounders) return;
   if (document_) {
-    LOG(kWarn, "a peer belongs to another founding than the one prepared here",
+    LOG(kWarn, "a peer has a different bootstrap document from the one this broker prepared",
         kv("peer cluster", document.cluster), kv("prepared", document_->cluster));
     return;
   }

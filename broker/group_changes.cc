@@ -120,7 +120,7 @@ void GroupChanges::change(Replica& replica, std::vector<raft::Member> voters,
   auto changed = context_.replicas.change_membership(
       replica, {.seen = seen, .voters = std::move(voters), .learners = std::move(learners)});
   if (!changed.ok()) return;
-  LOG(kInfo, "members change", kv("topic", replica.spec.topic_name),
+  LOG(kInfo, "changing Raft membership", kv("topic", replica.spec.topic_name),
       kv("partition", replica.spec.partition), kv("configuration", *changed));
 }
 

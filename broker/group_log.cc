@@ -42,7 +42,7 @@ bool GroupLog::on_read(const store::ReadDone& event, const Applied& applied) {
 void GroupLog::tell_unreadable(const Error& why) {
   if (unreadable_ == applied_) return;
   unreadable_ = applied_;
-  LOG(kError, "cannot read the log of groups", kv("uid", uid_), kv("after", applied_),
+  LOG(kError, "cannot read the consumer group log", kv("uid", uid_), kv("after", applied_),
       kv("why", why.text));
 }
 
@@ -70,7 +70,7 @@ void GroupLog::apply_entry(const EntryView& entry, const Applied& applied) {
   if (header.kind != EntryKind::kGroups) return;
   auto command = wire::decode_group_command(entry.body);
   if (!command.ok()) {
-    LOG(kError, "a command of groups cannot be read", kv("index", header.index),
+    LOG(kError, "cannot read a consumer group command", kv("index", header.index),
         kv("why", command.error().text));
     return;
   }
@@ -83,7 +83,7 @@ void GroupLog::apply_entry(const EntryView& entry, const Applied& applied) {
   if (!rows) return;
   auto table = GroupTable::from(*rows);
   if (!table.ok()) {
-    LOG(kError, "a snapshot of groups cannot be read", kv("why", table.error().text));
+    LOG(kError, "cannot read a consumer group snapshot", kv("why", table.error().text));
     return;
   }
   mark<"broker: groups are taken from a snapshot">();

@@ -22,7 +22,10 @@ wire::WireError why_out(const ConsumerGroup* group, const wire::GroupMember& mem
             {},
             {}};
   }
-  return {Code::kFenced, "member " + member.id + " was silent for longer than its session", {}, {}};
+  return {Code::kFenced,
+          "member " + member.id + " sent no heartbeat within its session timeout",
+          {},
+          {}};
 }
 
 }  // namespace
@@ -50,7 +53,8 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
     return context_.fail(to, why_out(group, request.member));
   }
   if (!is_member && live.sessions.size() >= kMostMembers) {
-    return context_.fail(to, Code::kBusy, "the group has 1000 members already");
+    return context_.fail(to, Code::kBusy,
+                         "the consumer group has reached its limit of 1000 members");
   }
   if (!is_member) drop_predecessors(live, request.member);
   Session& session = live.sessions[id];
@@ -58,7 +62,7 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
   session.has_joined |= is_member;  // put out meanwhile, it is told
   session.holds = {request.owned.begin(), request.owned.end()};
   if (session.waiting) {  // its member has more to say, and waits for this one
-    context_.fail(session.waiting->to, Code::kStale, "a later heartbeat took its place");
+    context_.fail(session.waiting->to, Code::kStale, "a later heartbeat superseded this one");
   }
   session.waiting = Waiting{to, deadline};
   session.wants = request.member;
@@ -78,7 +82,8 @@ void Groups::drop_predecessors(Live& live, const wire::GroupMember& member) {
     const bool is_one = id != member.id && !session.has_joined && session.wants &&
                         session.wants->instance == member.instance;
     if (is_one && session.waiting) {
-      context_.fail(session.waiting->to, Code::kConflict, "another one took its place");
+      context_.fail(session.waiting->to, Code::kConflict,
+                    "another consumer has taken this group.instance.id");
     }
     return is_one;
   });
@@ -167,7 +172,8 @@ void Groups::answer_waiting(const ConsumerGroup* group, const Live& live, const 
   const bool is_late = session.waiting->deadline <= context_.now;
   if (!group || !group->members.contains(id)) {
     if (!is_late) return;
-    context_.fail(session.waiting->to, Code::kTimeout, "it has not joined in time: retry");
+    context_.fail(session.waiting->to, Code::kTimeout,
+                  "the member did not join the group in time: retry");
     session.waiting.reset();
     return;
   }
@@ -191,7 +197,7 @@ void Groups::expire_sessions(Replica& replica, Partition& partition) {
       if (member) {
         auto proposed = propose(replica, wire::groups::Leave{name, session->first});
         if (!proposed.ok()) continue;
-        LOG(kInfo, "a member of a group is silent: it is out", kv("group", name),
+        LOG(kInfo, "removing a consumer group member: its session timed out", kv("group", name),
             kv("member", session->first));
         live.proposed = *proposed;
       }

@@ -21,44 +21,46 @@ constexpr uint32_t kLeastSessionMs = 1'000, kMostSessionMs = 3'600'000;
 
 Result<void> check(const std::string& group) {
   if (!group.empty() && group.size() <= kMaxName) return {};
-  return Error{Code::kInvalidArgument,
-               "a group's name has 1 to 255 bytes, this one has " + std::to_string(group.size())};
+  return Error{Code::kInvalidArgument, "a group name must have 1 to 255 bytes; this one has " +
+                                           std::to_string(group.size())};
 }
 
 Result<void> check(const wire::GroupHeartbeatRequest& request) {
   const wire::GroupMember& member = request.member;
   if (member.id.empty() || member.id.size() > kMaxName || member.instance.size() > kMaxName) {
-    return Error{Code::kInvalidArgument, "a member's id has 1 to 255 bytes, its instance at most"};
+    return Error{Code::kInvalidArgument,
+                 "a member ID must have 1 to 255 bytes, and an instance ID at most 255"};
   }
   if (member.topics.size() > kMaxTopics) {
-    return Error{Code::kTooLarge,
-                 "a member reads 1000 topics at most, not " + std::to_string(member.topics.size())};
+    return Error{Code::kTooLarge, "a member can subscribe to at most 1000 topics, not " +
+                                      std::to_string(member.topics.size())};
   }
   for (const std::string& topic : member.topics) {
     if (topic.size() <= kMaxName) continue;
-    return Error{Code::kInvalidArgument,
-                 "a topic's name has 255 bytes at most, this one " + std::to_string(topic.size())};
+    return Error{Code::kInvalidArgument, "a topic name can have at most 255 bytes; this one has " +
+                                             std::to_string(topic.size())};
   }
   if (member.session_ms < kLeastSessionMs || member.session_ms > kMostSessionMs) {
-    return Error{Code::kInvalidArgument,
-                 "session.timeout.ms is 1000 to 3600000, not " + std::to_string(member.session_ms)};
+    return Error{Code::kInvalidArgument, "session.timeout.ms must be 1000 to 3600000, not " +
+                                             std::to_string(member.session_ms)};
   }
   return {};
 }
 
 Result<void> check(const wire::groups::Commit& commit) {
   if (commit.items.size() > kMostItems) {
-    return Error{Code::kTooLarge, "a commit has at most 10000 partitions, this one " +
-                                      std::to_string(commit.items.size())};
+    return Error{Code::kTooLarge,
+                 "an offset commit can have at most 10000 partitions; this one has " +
+                     std::to_string(commit.items.size())};
   }
   for (const wire::CommittedOffset& item : commit.items) {
     // Negative ones of foreign clients, too; -1 would take back what is committed.
     if (item.offset.value > INT64_MAX) {
-      return Error{Code::kInvalidArgument, "an offset is 0 to 9223372036854775807, not " +
+      return Error{Code::kInvalidArgument, "an offset must be 0 to 9223372036854775807, not " +
                                                std::to_string(item.offset.value)};
     }
     if (item.metadata.size() > kMaxMetadata) {
-      return Error{Code::kTooLarge, "what is noted with an offset has at most 4096 bytes"};
+      return Error{Code::kTooLarge, "offset metadata can have at most 4096 bytes"};
     }
   }
   return {};
@@ -81,7 +83,8 @@ Groups::Led Groups::locate(const ReplyTo& to, const std::string& group) {
 Groups::Led Groups::locate(const ReplyTo& to, uint32_t number) {
   const CatalogTopic* topic = context_.catalog.topic_named(wire::kGroupsTopic);
   if (!topic) {
-    context_.fail(to, Code::kStale, "this broker has not heard of any group yet: retry");
+    context_.fail(to, Code::kStale,
+                  "this broker does not know the consumer groups topic yet: retry");
     return {};
   }
   auto located = context_.leading({topic->id, number});
@@ -94,7 +97,7 @@ Groups::Led Groups::locate(const ReplyTo& to, uint32_t number) {
   const bool knows_all = located.replica->group->committed_in_term() &&
                          partition->log.knows_all_to(located.replica->commit);
   if (!knows_all && !is_mutant(Mutant::kCoordinatorReadsLater)) {
-    context_.fail(to, Code::kNoLeader, "the group's coordinator still reads its log: retry");
+    context_.fail(to, Code::kNoLeader, "the group coordinator is still loading its log: retry");
     return {};
   }
   return {located.replica, partition};
@@ -109,11 +112,11 @@ Groups::Partition* Groups::partition_of(const Replica& replica) {
 Result<Index> Groups::propose(Replica& replica, const wire::groups::Command& command) {
   const Bytes body = wire::encode(command);
   if (body.size() > kMaxCommand) {
-    return Error{Code::kTooLarge, "a command of " + std::to_string(body.size()) +
-                                      " bytes, at most " + std::to_string(kMaxCommand)};
+    return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
+                                      " bytes; the limit is " + std::to_string(kMaxCommand)};
   }
   if (waits_for_snapshot(context_, replica)) {
-    return Error{Code::kBusy, "the log of groups is about to begin anew: retry"};
+    return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
   }
   TRY(context_.store.room_for(body.size() + kEntryHeaderBytes));
   TRY(context_.majority_has_room(replica));
@@ -169,13 +172,15 @@ void Groups::handle(const ReplyTo& to, const wire::DescribeGroupsRequest& reques
   if (request.names.size() > kMostGroupsDescribed) {
     return context_.fail(
         to, Code::kTooLarge,
-        "one request describes 1000 groups at most, not " + std::to_string(request.names.size()));
+        "a request can describe at most 1000 groups, not " + std::to_string(request.names.size()));
   }
   const Led led =
       request.names.empty() ? locate(to, request.partition) : locate(to, request.names.front());
   if (!led.partition) return;
   if (questions_.size() >= kMostQuestions) {
-    return context_.fail(to, Code::kBusy, "1000 requests wait for a majority's word: retry");
+    return context_.fail(
+        to, Code::kBusy,
+        "too many requests are waiting for quorum confirmation (limit 1000): retry");
   }
   const uint64_t token = kGroupTickets | ++next_token_;
   questions_[token] = {
@@ -189,7 +194,7 @@ void Groups::on_read_index(const raft::ReadReady& ready) {
   if (found == questions_.end()) return;
   found->second.confirmed = ready.index;
   if (ready.index) return answer_questions();
-  context_.fail(found->second.to, Code::kNoLeader, "the group's coordinator has changed: retry");
+  context_.fail(found->second.to, Code::kNoLeader, "the group coordinator changed: retry");
   questions_.erase(found);
 }
 
@@ -198,7 +203,8 @@ void Groups::answer_questions() {
     const Question& question = entry.second;
     auto partition = partitions_.find(question.uid);
     if (partition == partitions_.end() || question.deadline <= context_.now) {
-      context_.fail(question.to, Code::kTimeout, "no majority spoke for it in time: retry");
+      context_.fail(question.to, Code::kTimeout,
+                    "the group coordinator did not get quorum confirmation in time: retry");
       return true;
     }
     const GroupLog& log = partition->second->log;
@@ -256,7 +262,7 @@ void Groups::answer_applied(Partition& partition, const ReplyTo& to,
   const auto* forget = std::get_if<wire::groups::Forget>(&command);
   if (forget && partition.log.table().find(forget->group)) {
     return context_.fail(to, Code::kConflict,
-                         "group \"" + forget->group + "\" has had a new member meanwhile");
+                         "group \"" + forget->group + "\" was not deleted: a new member joined");
   }
   context_.answer(to, wire::DoneAnswer{});
 }
@@ -290,12 +296,13 @@ void Groups::lost_leadership(Uid uid) {
   if (found == partitions_.end()) return;
   Partition& partition = *found->second;
   for (const auto& [index, to] : std::exchange(partition.pending, {})) {
-    context_.fail(to, Code::kStale, "the group's coordinator changed: it may be committed");
+    context_.fail(to, Code::kStale,
+                  "the group coordinator changed: the request may or may not have been committed");
   }
   for (const auto& [name, live] : std::exchange(partition.live, {})) {
     for (const auto& [id, session] : live.sessions) {
       if (!session.waiting) continue;
-      context_.fail(session.waiting->to, Code::kNoLeader, "the group's coordinator changed: retry");
+      context_.fail(session.waiting->to, Code::kNoLeader, "the group coordinator changed: retry");
     }
   }
 }

@@ -16,7 +16,8 @@ void LeaderTransfers::handle(const ReplyTo& to, const wire::TransferLeaderReques
   if (!located.replica) return context_.fail(to, located.error);
   if (request.to == context_.self.address.broker) return context_.answer(to, wire::DoneAnswer{});
   if (waiting_.size() >= kMostTransfers) {
-    return context_.fail(to, Code::kBusy, "1000 transfers are under way already: retry");
+    return context_.fail(to, Code::kBusy,
+                         "too many leadership transfers are in progress (limit 1000): retry");
   }
   const auto& voters = located.replica->group->membership().voters;
   auto heir = std::find_if(voters.begin(), voters.end(),
@@ -24,14 +25,15 @@ void LeaderTransfers::handle(const ReplyTo& to, const wire::TransferLeaderReques
   if (heir == voters.end() || !context_.replicas.alive(request.to)) {
     return context_.fail(
         to, Code::kConflict,
-        name_of(request.to) + (heir == voters.end() ? " has no replica of it" : " is silent"));
+        name_of(request.to) +
+            (heir == voters.end() ? " has no replica of this partition" : " is unreachable"));
   }
   const wire::CatalogReplica replica{heir->uid, heir->broker, heir->store};
   bool is_well = !context_.catalog.is_lost(replica) && !context_.is_faulty(replica);
   if (!is_well || context_.catalog.wanted(request.to) != wire::Wanted::kActive) {
     return context_.fail(
         to, Code::kConflict,
-        name_of(request.to) + (is_well ? " is drained" : " has a damaged replica"));
+        name_of(request.to) + (is_well ? " is drained" : " has a corrupt replica"));
   }
   auto begun = context_.replicas.transfer(*located.replica, heir->uid);
   if (!begun.ok()) return context_.fail(to, begun.error().code, begun.error().text);
@@ -60,7 +62,7 @@ bool LeaderTransfers::is_over(const Waiting& waiting) {
   }
   if (context_.now < waiting.deadline) return false;
   context_.fail(waiting.to, Code::kTimeout,
-                "the leadership did not get to " + name_of(waiting.heir) + " in time");
+                "leadership was not transferred to " + name_of(waiting.heir) + " in time");
   return true;
 }
 

@@ -15,7 +15,9 @@ void ListOffsets::handle(const ReplyTo& to, const wire::ListOffsetsRequest& requ
                          uint32_t deadline_ms) {
   if (request.items.size() > kMostListed ||
       pending_.size() >= context_.config.max_pending_fetches) {
-    context_.fail(to, Code::kBusy, "too many partitions or waiting requests: retry with fewer");
+    context_.fail(to, Code::kBusy,
+                  "the request names too many partitions, or too many requests are waiting: retry "
+                  "with fewer");
     return;
   }
   uint64_t id = ++next_id_;
@@ -80,7 +82,10 @@ bool ListOffsets::read(Item& item, const Replica& replica, const store::ReadFrom
                        const Owner& owner) {
   if (open_reads_ >= kMostTimeReads) {
     item.error = wire::WireError{
-        Code::kBusy, std::to_string(open_reads_) + " times are looked for already: retry", {}, {}};
+        Code::kBusy,
+        std::to_string(open_reads_) + " timestamp lookups are already in progress: retry",
+        {},
+        {}};
     return true;
   }
   store::ReadRequest request{replica.spec.uid, from, replica.commit, 1};
@@ -164,8 +169,11 @@ void ListOffsets::expire() {
     const uint64_t id = deadlines_.begin()->second;
     Pending& pending = pending_.at(id);
     for (size_t i : pending.open) {
-      pending.answer.items[i].error = wire::WireError{
-          Code::kTimeout, "neither a majority nor the disk answered in time: retry", {}, {}};
+      pending.answer.items[i].error =
+          wire::WireError{Code::kTimeout,
+                          "timed out waiting for quorum confirmation or a disk read: retry",
+                          {},
+                          {}};
     }
     finish(id);
   }

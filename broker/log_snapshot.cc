@@ -68,7 +68,7 @@ void shorten_log(Context& context, Replica& replica, Index applied,
       context.replicas.propose(replica, EntryKind::kTrim, 0, store::encode_log_start(start), 0);
   if (!trim.ok()) return;
   mark<"broker: a machine's log begins anew behind a snapshot">();
-  LOG(kInfo, "a log begins anew behind a snapshot", kv("topic", replica.spec.topic_name),
+  LOG(kInfo, "trimming a log up to its new snapshot", kv("topic", replica.spec.topic_name),
       kv("partition", replica.spec.partition), kv("start", start.index),
       kv("snapshot", trim->index.value - start.index.value - 1));
 }

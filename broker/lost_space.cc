@@ -26,17 +26,18 @@ void LostSpace::look(const Shard& shard, Time now) {
   if (now < spare_since_->plus_ms(kSpareForMs)) return;
   const bool has_place = left_.size() < store::DataDirectory::kMostLost;
   if (!shard.is_full() && (has_place || !shard.has_all_copies())) return;
-  remove(next->store, shard.is_full() ? "the disk is full" : "the next one needs a place");
+  remove(next->store,
+         shard.is_full() ? "the disk is full" : "the limit of quarantined stores is reached");
   left_.erase(next);
 }
 
 void LostSpace::remove(const StoreId& store, const std::string& why) {
-  LOG(kWarn, "a store that was set aside is deleted: all that it held is led without it",
+  LOG(kWarn, "deleting a quarantined store: all its partitions have a leader without it",
       kv("store", store), kv("why", why));
   is_removing_ = true;
   remover_ = std::jthread([this, store](const std::stop_token& stop) {
     if (auto removed = stores_.remove(store, stop); !removed.ok()) {
-      LOG(kWarn, "a store that was set aside stays", kv("why", removed.error().text));
+      LOG(kWarn, "cannot delete a quarantined store", kv("why", removed.error().text));
     }
     is_removing_ = false;
   });

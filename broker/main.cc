@@ -94,7 +94,7 @@ Result<int> serve(Shard& shard, wire::ZmqTransport& transport, store::PosixDisk&
   for (;;) {
     shard.run_once();
     if (shard.failure()) {
-      LOG(kError, "stopping at once", kv("why", shard.failure()->text));
+      LOG(kError, "stopping immediately", kv("why", shard.failure()->text));
       return *shard.failure();
     }
     if (shard.stopped()) break;
@@ -132,7 +132,7 @@ Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path, C
     return std::unique_ptr<store::StateStore>(std::move(opened->store));
   }
   if (opened.error().code == Code::kLocked) return opened.error();
-  LOG(kWarn, "state/ cannot be used: its tables are made again at every start",
+  LOG(kWarn, "state/ cannot be used: its tables will be rebuilt at every startup",
       kv("why", opened.error().text));
   return std::unique_ptr<store::StateStore>(std::make_unique<store::MemoryStateStore>());
 }
@@ -164,13 +164,13 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
   if (!marked.is_nil() && shard->cluster() != marked) {
     return Error{Code::kCorruption,
                  settings.data_dir + " belongs to cluster " + marked.text() +
-                     " and its journal does not say so: the journal was lost or replaced. Restore "
-                     "it, or wipe the directory and start with an empty one"};
+                     ", but its journal does not record that: the journal was lost or replaced. "
+                     "Restore the journal, or start with an empty data directory"};
   }
   ASSIGN(int code, serve(*shard, transport, *disk, directory, clock, signals));
   if (code == 0) {
     if (auto kept = state->flush(); !kept.ok()) {
-      LOG(kWarn, "state/ is not flushed: the next start has more to do",
+      LOG(kWarn, "cannot flush state/: the next startup will take longer",
           kv("why", kept.error().text));
     }
   }
@@ -195,7 +195,7 @@ bool set_aside(const Settings& settings, const Error& why, Events& told) {
   SystemRandom random;
   auto fresh = store::DataDirectory::set_aside(settings.data_dir, settings.broker.id, random);
   if (!fresh.ok()) {
-    LOG(kError, "the directory could not be set aside", kv("why", fresh.error().text));
+    LOG(kError, "cannot quarantine the data directory", kv("why", fresh.error().text));
     return false;
   }
   told.tell(clock.wall_ms(), events::kSetAside,

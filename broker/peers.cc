@@ -212,22 +212,23 @@ void Peers::greet(std::map<std::string, Seed>& seeds, const Announcement& announ
 std::string Peers::why_not(const wire::PeerMessage& message, const ClusterId& cluster) const {
   bool is_own = message.store == self_.address.store && message.boot_id == self_.boot_id;
   if (message.from == self_.address.broker && !is_own) {
-    return "broker " + std::to_string(message.from.value) + " has this broker's id";
+    return "broker " + std::to_string(message.from.value) + " has this broker's ID";
   }
   if (!message.cluster.is_nil() && !cluster.is_nil() && message.cluster != cluster) {
     return "it belongs to cluster " + message.cluster.text();
   }
-  if (message.outcast) return "its store is an older copy, as it knows itself";
+  if (message.outcast) return "it reports that its data directory is stale";
   auto known = remembered_.find(message.store);
   if (known == remembered_.end() || is_mutant(Mutant::kBootUnchecked)) return {};
   const wire::RememberedStore& before = known->second;
   if (message.boot_epoch < before.boot_epoch) {
     return "its boot epoch " + std::to_string(message.boot_epoch.value) + " is below " +
            std::to_string(before.boot_epoch.value) +
-           " seen before: an older copy or a late message";
+           " seen before: a stale data directory or a delayed message";
   }
   if (message.boot_epoch == before.boot_epoch && message.boot_id != before.boot_id) {
-    return "two processes run from copies of store " + message.store.text();
+    return "two processes are running from copies of the data directory with store ID " +
+           message.store.text();
   }
   return {};
 }

@@ -8,10 +8,11 @@ namespace strandlog::broker {
 Result<std::vector<std::vector<BrokerId>>> place(std::map<BrokerId, uint64_t> load,
                                                  uint32_t partitions, uint32_t replication) {
   if (replication == 0 || replication > load.size()) {
-    return Error{Code::kInvalidArgument,
-                 "replication " + std::to_string(replication) + " needs that many live brokers; " +
-                     std::to_string(load.size()) +
-                     " are alive and take replicas (start more, or ask for fewer)"};
+    return Error{
+        Code::kInvalidArgument,
+        "replication " + std::to_string(replication) + " needs that many live brokers; " +
+            std::to_string(load.size()) +
+            " are alive and accept replicas (start more brokers, or request fewer replicas)"};
   }
   std::vector<std::vector<BrokerId>> result;
   std::map<BrokerId, uint64_t> preferred;

@@ -30,22 +30,24 @@ bool is_out_of_step(Code code) {
 
 // A frame is one or more whole batches, back to back.
 Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>& out) {
-  if (frame.empty()) return Error{Code::kCorruptBatch, "an empty frame holds no batch"};
+  if (frame.empty()) return Error{Code::kCorruptBatch, "an empty frame contains no batch"};
   while (!frame.empty()) {
     if (frame.size() < kBatchHeaderBytes) {
-      return Error{Code::kCorruptBatch,
-                   std::to_string(frame.size()) + " bytes are no batch: its header alone has 61"};
+      return Error{
+          Code::kCorruptBatch,
+          std::to_string(frame.size()) + " bytes are too few for a batch: the header alone has 61"};
     }
     // Base offset and length, 8 and 4 bytes, come first and are not counted in the length.
     size_t whole = size_t{load_be<uint32_t>(frame.data() + 8)} + 12;
     if (whole > max_bytes) {
       return Error{Code::kTooLarge,
                    "a batch of " + std::to_string(whole) +
-                       " bytes is over max.message.bytes = " + std::to_string(max_bytes)};
+                       " bytes exceeds max.message.bytes = " + std::to_string(max_bytes)};
     }
     if (whole > frame.size()) {
-      return Error{Code::kCorruptBatch, "a batch announces " + std::to_string(whole) + " bytes, " +
-                                            std::to_string(frame.size()) + " are there"};
+      return Error{Code::kCorruptBatch, "a batch declares " + std::to_string(whole) +
+                                            " bytes, but only " + std::to_string(frame.size()) +
+                                            " are present"};
     }
     ASSIGN(BatchHeader valid, validate_batch(frame.first(whole), max_bytes));
     Batch batch{frame.first(whole), static_cast<uint32_t>(valid.record_count),
@@ -54,7 +56,10 @@ Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>
     if (is_next && batch.producer && !out.empty()) {
       is_next = out.back().producer->is_followed_by(*batch.producer);
     }
-    if (!is_next) return Error{Code::kCorruptBatch, "the item's batches do not follow one another"};
+    if (!is_next) {
+      return Error{Code::kCorruptBatch,
+                   "the item's batches are not consecutive batches of one producer"};
+    }
     out.push_back(batch);
     frame = frame.subspan(whole);
   }
@@ -69,7 +74,7 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
   uint32_t most_bytes = context_.config.max_message_bytes;
   if (topic) most_bytes = max_message_bytes_of(topic->settings).value_or(most_bytes);
   for (size_t i = first; i < first + count; ++i) TRY(split(frames[i], most_bytes, batches));
-  if (batches.empty()) return Error{Code::kCorruptBatch, "the item holds no batch"};
+  if (batches.empty()) return Error{Code::kCorruptBatch, "the item contains no batch"};
   return batches;
 }
 
@@ -93,15 +98,18 @@ Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
       break;
     case Verdict::kGap:
       if (is_mutant(Mutant::kGapAccepted)) return false;
-      return out_of_step(*batch.producer, Code::kOutOfSequence, "comes before those it follows");
+      return out_of_step(*batch.producer, Code::kOutOfSequence,
+                         "is out of sequence: earlier batches are missing");
     case Verdict::kFenced:
-      return out_of_step(*batch.producer, Code::kFenced, "is older than what it wrote since");
-    case Verdict::kAnother:
       return out_of_step(*batch.producer, Code::kFenced,
-                         "is not the one that is there: another producer has this number, too");
+                         "is fenced: the producer has since written with a newer epoch");
+    case Verdict::kAnother:
+      return out_of_step(
+          *batch.producer, Code::kFenced,
+          "differs from the stored batch: another producer is using the same producer ID");
     case Verdict::kUnknown:
       return out_of_step(*batch.producer, Code::kUnknownProducer,
-                         "follows something that is forgotten here");
+                         "follows batches that this partition no longer tracks");
   }
   ++context_.metrics.counters["produce_batches_repeated_total"];
   accepted.offsets.push_back(judged.written->offset);
@@ -135,8 +143,8 @@ Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& a
     if (!header.ok() && !is_begun) return header.error();
     if (!header.ok()) {  // damage was found just now; the batches before may have left already
       return Error{Code::kStale,
-                   "the replica went out of service while these records were "
-                   "appended: they may or may not be kept"};
+                   "the replica went out of service during the append: the records may or may not "
+                   "be stored"};
     }
     is_begun = true;
     accepted.offsets.push_back(header->base_offset);
@@ -168,8 +176,9 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
     const wire::ProduceRequest::Item& item, const Sender& sender, const std::vector<Bytes>& frames,
     size_t first) {
   if (!fence_.admits(item.where, sender, context_.now)) {
-    std::string text = "attempt " + std::to_string(sender.attempt) +
-                       " of this producer is over: it begins anew from its first open batch";
+    std::string text =
+        "attempt " + std::to_string(sender.attempt) +
+        " of this producer has ended: the producer must resend from its first unacknowledged batch";
     return wire::WireError{Code::kBusy, std::move(text), {}, {}};
   }
   auto located = context_.leading(item.where);
@@ -178,7 +187,7 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
     return located.error;
   }
   if (located.replica->spec.topic_name == wire::kGroupsTopic) {
-    return wire::WireError{Code::kDenied, "the cluster alone writes to this topic", {}, {}};
+    return wire::WireError{Code::kDenied, "only brokers can write to this topic", {}, {}};
   }
   Accepted accepted;
   accepted.replica = located.replica;
@@ -210,7 +219,7 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
     pending->decided.push_back(false);
     size_t first = frame;
     if (item.frames > frames.size() - first) {
-      std::string text = "the request names more blob frames than came with it";
+      std::string text = "the request declares more blob frames than it contains";
       decide(*pending, index, wire::WireError{Code::kInvalidArgument, std::move(text), {}, {}});
       continue;
     }
@@ -283,8 +292,8 @@ void Produce::handle(const ReplyTo& to, const wire::ProducerIdRequest&) {
                        known->second.boot_epoch == context_.self.boot_epoch;
   if (!is_registered || producers_ >> kBits != 0) {
     return context_.fail(to, Code::kStale,
-                         "this start of the broker has no numbers for producers: "
-                         "ask another one");
+                         "cannot allocate a producer ID: this broker is not registered yet, or has "
+                         "used up its IDs; try another broker");
   }
   wire::ProducerIdAnswer answer;
   answer.id = static_cast<int64_t>(known->second.start << kBits | producers_++);
@@ -351,7 +360,7 @@ void Produce::lost_leadership(Uid uid) {
   auto found = waiters_.find(uid);
   if (found == waiters_.end()) return;
   wire::WireError error{Code::kStale,
-                        "leadership moved after the append: the records may or may not be kept",
+                        "leadership moved after the append: the records may or may not be stored",
                         {},
                         {}};
   fail_all(found->second.committed, error);
@@ -370,7 +379,7 @@ void Produce::expire() {
     if (!pending || pending->answered) continue;
     for (size_t i = 0; i < pending->decided.size(); ++i) {
       if (pending->decided[i]) continue;
-      std::string text = "no majority confirmed it in time; it may still be kept";
+      std::string text = "no majority acknowledged the records in time; they may still be stored";
       decide(*pending, i, wire::WireError{Code::kTimeout, std::move(text), {}, {}});
     }
   }

@@ -37,7 +37,7 @@ Result<Index> look_through(raft::Append& append, const std::vector<Bytes>& frame
 /// checked.
 Result<Index> look_at_rotten(raft::Append& append, const std::vector<Bytes>& frames,
                              const GroupId& group) {
-  const Error wrong{Code::kCorruption, "not one entry with records"};
+  const Error wrong{Code::kCorruption, "expected exactly one entry with records"};
   if (frames.size() != 1) return wrong;
   ASSIGN(EntryHeader header, decode_entry_header(frames[0], group));
   const bool is_one = header.kind == EntryKind::kData && header.index == append.prev.plus(1) &&
@@ -111,7 +111,7 @@ void Replicas::receive(BrokerId from, const wire::RaftMessage& message,
     auto last = message.rotten ? look_at_rotten(*append, frames, replica->spec.group)
                                : look_through(*append, frames, replica->spec.group);
     if (!last.ok()) {
-      LOG(kWarn, "dropped an append that fails its checks", kv("uid", message.to),
+      LOG(kWarn, "dropped an append that failed validation", kv("uid", message.to),
           kv("from", message.from), kv("why", last.error().text));
       return;
     }
@@ -195,7 +195,7 @@ bool Replicas::take_offer(const wire::RaftMessage& message, const std::vector<By
   bool fits = start.ok() && configuration.ok() && producers.ok() && start->index == message.last &&
               start->term == message.last_term && message.prev <= message.last;
   if (!fits) {
-    LOG(kWarn, "dropped an offer that fails its checks", kv("uid", message.to),
+    LOG(kWarn, "dropped a log start offer that failed validation", kv("uid", message.to),
         kv("from", message.from));
     return false;
   }
@@ -235,7 +235,7 @@ void Replicas::append_received(Replica& replica, const Received& received, Index
                 : received.is_settled ? store_.append_settled(uid, run)
                                       : store_.append_stored(uid, run);
     if (!done.ok()) {
-      LOG(kError, "entries of the leader do not continue this log", kv("uid", replica.spec.uid),
+      LOG(kError, "the leader's entries do not continue this log", kv("uid", replica.spec.uid),
           kv("why", done.error().text));
       on_fault(replica.spec.uid, done.error().text);
       return;

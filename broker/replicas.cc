@@ -49,8 +49,8 @@ void Replicas::open(Uid uid, bool active) {
   const bool is_alone =
       members.voters.size() == 1 && members.outgoing.empty() && members.voters.front().uid == uid;
   if (state.is_short() && is_alone) {
-    return on_fault(uid, "its entries behind " + std::to_string(state.last.value) +
-                             " are damaged, and nobody else has them");
+    return on_fault(uid, "its entries after " + std::to_string(state.last.value) +
+                             " are corrupt, and no other replica has them");
   }
   restored.hard = {state.term, state.vote};
   restored.start = state.start.index;
@@ -129,14 +129,16 @@ bool Replicas::in_service(Replica& replica) {
 // The bound is not asked of the sum: an item longer than it would be told to retry for ever.
 Result<void> Replicas::room_for_more(const Replica& replica) const {
   if (replica.uncommitted_bytes >= config_.uncommitted_bytes_group) {
-    return Error{Code::kBusy, std::to_string(replica.uncommitted_bytes) +
-                                  " bytes of this partition wait for a majority, the bound is " +
-                                  std::to_string(config_.uncommitted_bytes_group) + ": retry"};
+    return Error{Code::kBusy,
+                 std::to_string(replica.uncommitted_bytes) +
+                     " bytes of this partition are waiting for a majority; the limit is " +
+                     std::to_string(config_.uncommitted_bytes_group) + ": retry"};
   }
   if (uncommitted_bytes_ >= config_.uncommitted_bytes_broker) {
-    return Error{Code::kBusy, std::to_string(uncommitted_bytes_) +
-                                  " bytes of this broker wait for a majority, the bound is " +
-                                  std::to_string(config_.uncommitted_bytes_broker) + ": retry"};
+    return Error{Code::kBusy,
+                 std::to_string(uncommitted_bytes_) +
+                     " bytes on this broker are waiting for a majority; the limit is " +
+                     std::to_string(config_.uncommitted_bytes_broker) + ": retry"};
   }
   return {};
 }

@@ -147,7 +147,7 @@ void Retention::trim(Replica& replica, const store::LogStart& start, const char*
   if (!proposed.ok()) return;  // a transfer is under way: the next leader looks as well
   mark<"broker: retention trims a log">();
   ++context_.metrics.counters["trims_total"];
-  LOG(kInfo, "a log lets go of its oldest records", kv("why", why),
+  LOG(kInfo, "a log lets go of its oldest records: deleting them permanently", kv("why", why),
       kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
       kv("from", from), kv("to", start.offset));
 }
@@ -155,8 +155,8 @@ void Retention::trim(Replica& replica, const store::LogStart& start, const char*
 void Retention::handle(const ReplyTo& to, const wire::TrimRequest& request) {
   if (request.items.size() > kMostTrimmed) {
     context_.fail(to, Code::kTooLarge,
-                  "a trim names at most " + std::to_string(kMostTrimmed) +
-                      " partitions, this one " + std::to_string(request.items.size()));
+                  "a trim request can name at most " + std::to_string(kMostTrimmed) +
+                      " partitions; this one names " + std::to_string(request.items.size()));
     return;
   }
   wire::TrimAnswer answer;
@@ -171,16 +171,18 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
   if (!located.replica) return {asked.where, located.error, {}, {}};
   if (located.replica->spec.topic_name == wire::kGroupsTopic) {
     return {asked.where,
-            wire::WireError{Code::kDenied, "the cluster alone shortens this topic", {}, {}},
+            wire::WireError{Code::kDenied, "only brokers can trim this topic", {}, {}},
             {},
             {}};
   }
   if (!located.replica->group->committed_in_term()) {
-    return {
-        asked.where,
-        wire::WireError{Code::kNoLeader, "its leader is new and knows no end yet: retry", {}, {}},
-        {},
-        {}};
+    return {asked.where,
+            wire::WireError{Code::kNoLeader,
+                            "the partition's new leader does not know the end offset yet: retry",
+                            {},
+                            {}},
+            {},
+            {}};
   }
   auto wanted = decide(*located.replica, {.before = asked.before});
   if (wanted && !only_plan) trim(*located.replica, *wanted, "asked for");

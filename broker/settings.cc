@@ -48,128 +48,134 @@ OptionTable daemon_options() {
        .unit = "N",
        .min = 1,
        .max = 1'000'000,
-       .help = "this broker's number in its cluster; required, except with --dev (1)"},
+       .help = "this broker's ID, unique in its cluster; required, except with --dev (default 1)"},
       {.name = "data.dir",
        .type = OptionType::kString,
        .unit = "DIR",
-       .help = "the data directory, formatted at the first start; required, except with --dev"},
+       .help = "the data directory, formatted at first startup; required, except with --dev"},
       {.name = "listen",
        .type = OptionType::kString,
        .unit = "HOST:PORT",
        .fallback = "127.0.0.1:7400",
-       .help = "where clients connect"},
+       .help = "the address to listen on for clients"},
       {.name = "listen.peer",
        .type = OptionType::kString,
        .unit = "HOST:PORT",
        .fallback = "127.0.0.1:7500",
-       .help = "where other brokers connect"},
+       .help = "the address to listen on for other brokers"},
       {.name = "advertise",
        .type = OptionType::kString,
        .unit = "HOST:PORT",
-       .help = "the client address told to others (default: listen)"},
+       .help = "the address advertised to clients (default: listen)"},
       {.name = "advertise.peer",
        .type = OptionType::kString,
        .unit = "HOST:PORT",
-       .help = "the peer address told to others (default: listen.peer)"},
+       .help = "the address advertised to other brokers (default: listen.peer)"},
       {.name = "seeds",
        .type = OptionType::kList,
        .unit = "HOST:PORT,…",
-       .help = "peer addresses of other brokers; keep them: a new, wiped, damaged or moved one "
-               "needs them"},
+       .help = "peer addresses of other brokers; keep this set: a broker that is new, wiped, "
+               "corrupt or moved needs it to find the cluster"},
       {.name = "security.allow.plaintext",
        .type = OptionType::kBool,
        .fallback = "false",
-       .help = "allow listeners beyond loopback although nothing is encrypted or authenticated"},
+       .help = "allow listening on non-loopback addresses; traffic is neither encrypted nor "
+               "authenticated"},
       bytes_option("tail.cache.bytes", "64MiB", kMiB, 64 * 1024 * kMiB,
-                   "recent entries kept in memory for readers"),
+                   "size of the in-memory cache of recent entries for readers"),
       bytes_option("journal.file.bytes", "16MiB", 1 * kMiB, 1024 * kMiB, "size of a journal file"),
-      bytes_option("journal.max.bytes", "256MiB", 4 * kMiB + kLargestRequest, 64 * 1024 * kMiB,
-                   "size of all journal files together, at least that of four and 16MiB more"),
-      bytes_option("segment.bytes", "64MiB", 1 * kMiB, 1024 * kMiB, "a segment ends at this size"),
+      bytes_option(
+          "journal.max.bytes", "256MiB", 4 * kMiB + kLargestRequest, 64 * 1024 * kMiB,
+          "total size of all journal files; at least four times journal.file.bytes plus 16MiB"),
+      bytes_option("segment.bytes", "64MiB", 1 * kMiB, 1024 * kMiB,
+                   "the size at which the broker starts a new segment"),
       bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * 1024 * kMiB,
-                   "free space that records may not use; writes are refused before it is touched"),
+                   "free disk space to reserve; the broker rejects writes that would use it"),
       bytes_option("max.message.bytes", "1MiB", 1024, kMostMessageBytes,
-                   "the largest record batch, unless its topic says otherwise"),
+                   "maximum size of a record batch; a topic can override it"),
       {.name = "disk.stall",
        .type = OptionType::kDuration,
        .fallback = "1s",
        .min = 50,
        .max = 600'000,
-       .help = "a journal write that takes longer costs this broker its leaderships; other work of "
-               "the disk: ten times as long"},
+       .help = "the broker gives up its leaderships if a journal write takes longer than this, or "
+               "another disk operation ten times as long"},
       {.name = "create.timeout",
        .type = OptionType::kDuration,
        .fallback = "10s",
        .min = 1000,
        .max = 3'600'000,
-       .help = "a partition that is not created after this long begins anew on live brokers"},
+       .help = "if a partition is not created within this time, the controller creates it again on "
+               "live brokers"},
       {.name = "replace.after",
        .type = OptionType::kDuration,
        .fallback = "10m",
        .min = 1000,
        .max = 7 * 24 * 3'600'000,
-       .help = "replicas of a broker that is silent for this long are made anew on others"},
+       .help =
+           "if a broker is unreachable for this long, its replicas are rebuilt on other brokers"},
       {.name = "offsets.retention",
        .type = OptionType::kDuration,
        .fallback = "168h",
        .min = 1000,
        .max = 10 * 365 * 24 * int64_t{3'600'000},
-       .help = "the offsets of a group of consumers without members are kept so long"},
+       .help = "how long the committed offsets of a consumer group without members are kept"},
       {.name = "delete.grace",
        .type = OptionType::kDuration,
        .fallback = "10m",
        .min = 0,
        .max = 30 * 24 * int64_t{3'600'000},
-       .help = "the records of a deleted topic stay on the disk so long, unless it is short of "
-               "space"},
+       .help = "how long the records of a deleted topic stay on disk, unless disk space is low"},
       bytes_option("restore.max.bytes.per.second", "0", 0, int64_t{1} << 40,
-                   "from this broker to replicas that are being made anew; 0: as fast as they "
-                   "take it"),
+                   "maximum rate at which this broker sends data to replicas that are being "
+                   "rebuilt; 0: no limit"),
       bytes_option("restore.busy.bytes.per.second", "40MiB", 0, int64_t{1} << 40,
-                   "the same while clients write to this broker, and four times what they write "
-                   "besides; 0: copying does not wait for them"),
+                   "while producers write to this broker, its outbound rebuild rate is limited to "
+                   "this plus four times the produce rate; 0 disables this throttle"),
       {.name = "restore.concurrency",
        .type = OptionType::kInteger,
        .fallback = "16",
        .min = 1,
        .max = 10'000,
-       .help = "so many replicas at a time are made on one broker; what the broker that leads the "
-               "catalog says counts"},
+       .help = "maximum number of replicas rebuilt at a time on one broker; the controller's value "
+               "applies"},
       {.name = "retention.ms",
        .type = OptionType::kInteger,
        .unit = "MS",
        .fallback = "604800000",
        .min = -1,
-       .help = "records may go this long after they were appended, unless their topic says "
-               "otherwise; -1: never for their age"},
+       .help = "records may be deleted this long after they were appended; a topic can override "
+               "it; -1: no time limit"},
       {.name = "retention.bytes",
        .type = OptionType::kInteger,
        .unit = "BYTES",
        .fallback = "-1",
        .min = -1,
-       .help = "the oldest records of a partition may go while more than this is kept, unless "
-               "their topic says otherwise; -1: no bound"},
+       .help = "the oldest records of a partition may be deleted while it is larger than this; a "
+               "topic can override it; -1: no size limit"},
       bytes_option("disk.budget", "0", 0, int64_t{1} << 50,
-                   "while all partitions here are longer than this together, the oldest records of "
-                   "the longest ones go, whatever their topics say; 0: no bound"),
+                   "limit on the total size of this broker's partitions; above it, the oldest "
+                   "records of the largest partitions are deleted from all replicas, regardless of "
+                   "topic retention settings; 0: no limit"),
       {.name = "retention.check.interval",
        .type = OptionType::kDuration,
        .fallback = "5s",
        .min = 100,
        .max = 3'600'000,
-       .help = "time between looks at what may go"},
+       .help = "time between checks for records that retention can delete"},
       {.name = "scrub.interval",
        .type = OptionType::kDuration,
        .fallback = "7d",
        .min = 0,
        .max = 365 * 24 * int64_t{3'600'000},
-       .help = "all segments are read once in this time, to find damage, with 16 MiB a second and "
-               "a tenth of the disk's time at most, and the journal is written anew; 0: never"},
+       .help = "once per interval, the broker reads all segments to detect corruption and rewrites "
+               "the journal; the reads use at most 16 MiB/s and a tenth of the disk's time; 0 "
+               "disables scrubbing"},
       {.name = "log.level",
        .type = OptionType::kChoice,
        .fallback = "info",
        .choices = {"debug", "info", "warn", "error"},
-       .help = "what is logged to stderr"},
+       .help = "the lowest level of messages logged to stderr"},
   };
   table = with_environment(std::move(table));
   table.push_back({.name = "config",
@@ -181,12 +187,12 @@ OptionTable daemon_options() {
   table.push_back({.name = "dev",
                    .type = OptionType::kBool,
                    .fallback = "false",
-                   .help = "one broker that founds a cluster of itself, in ./strandlog-dev unless "
-                           "data.dir says otherwise"});
+                   .help = "run a single-broker cluster that initializes itself; data.dir defaults "
+                           "to ./strandlog-dev"});
   table.push_back({.name = "check-config",
                    .type = OptionType::kBool,
                    .fallback = "false",
-                   .help = "check the settings and exit: 0 good, 2 bad"});
+                   .help = "check the settings and exit with 0 if they are valid, 2 if not"});
   table.push_back({.name = "print-config",
                    .type = OptionType::kChoice,
                    .choices = {"default", "effective"},
@@ -196,7 +202,7 @@ OptionTable daemon_options() {
                    .type = OptionType::kChoice,
                    .fallback = "ini",
                    .choices = {"ini", "json", "md"},
-                   .help = "the form of --print-config"});
+                   .help = "the output format of --print-config"});
   table.push_back({.name = "version",
                    .type = OptionType::kBool,
                    .fallback = "false",
@@ -205,7 +211,7 @@ OptionTable daemon_options() {
                    .flag = 'h',
                    .type = OptionType::kBool,
                    .fallback = "false",
-                   .help = "print this and exit"});
+                   .help = "print this help and exit"});
   return table;
 }
 
@@ -214,10 +220,12 @@ Result<Settings> settings_from(const OptionValues& values) {
   BrokerConfig& broker = settings.broker;
   bool dev = values.flag("dev");
   if (!dev && !values.has("broker.id")) {
-    return Error{Code::kInvalidArgument, "broker.id is required: --broker.id 1, or in the file"};
+    return Error{Code::kInvalidArgument,
+                 "broker.id is required: pass --broker.id N, or set it in the configuration file"};
   }
   if (!dev && !values.has("data.dir")) {
-    return Error{Code::kInvalidArgument, "data.dir is required: --data.dir DIR, or in the file"};
+    return Error{Code::kInvalidArgument,
+                 "data.dir is required: pass --data.dir DIR, or set it in the configuration file"};
   }
   broker.id =
       BrokerId{values.has("broker.id") ? static_cast<uint64_t>(values.integer("broker.id")) : 1};
@@ -238,14 +246,14 @@ Result<Settings> settings_from(const OptionValues& values) {
     if (plaintext || is_loopback(address)) continue;
     return Error{Code::kInvalidArgument,
                  address +
-                     " is not a loopback address and nothing is encrypted yet; to accept that: "
+                     " is not a loopback address, and traffic is not encrypted; to allow this, set "
                      "security.allow.plaintext=true"};
   }
   for (const auto& [name, address] :
        {std::pair("advertise", broker.advertise), {"advertise.peer", broker.advertise_peer}}) {
     if (!is_anywhere(address)) continue;
-    return Error{Code::kInvalidArgument,
-                 "nobody can reach " + address + ": give " + name + " an address of this machine"};
+    return Error{Code::kInvalidArgument, "clients and brokers cannot connect to " + address +
+                                             ": set " + name + " to an address of this machine"};
   }
   broker.max_message_bytes = static_cast<uint32_t>(values.bytes("max.message.bytes"));
   broker.disk_stall_ms = values.duration("disk.stall").count();
@@ -278,7 +286,7 @@ Result<Settings> settings_from(const OptionValues& values) {
     return Error{Code::kInvalidArgument,
                  "journal.max.bytes is " + values.text("journal.max.bytes") + ", at least " +
                      option_text(OptionType::kBytes, least) + " is needed: four times " +
-                     "journal.file.bytes (" + values.text("journal.file.bytes") + ") and 16MiB"};
+                     "journal.file.bytes (" + values.text("journal.file.bytes") + ") plus 16MiB"};
   }
   constexpr const char* kLevels[] = {"debug", "info", "warn", "error"};
   for (int i = 0; i < 4; ++i) {

@@ -57,11 +57,13 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
   shard->next_tick_ = shard->context_.now;
   shard->worth_telling_ = store.durable();
   if (!shard->founding_.restore()) {
-    return Error{Code::kCorruption, "the founding document in the journal cannot be read"};
+    return Error{Code::kCorruption, "the bootstrap document in the journal cannot be read"};
   }
   if (Bytes note = store.note(kRememberedNote); !note.empty()) {
     auto stores = wire::decode_remembered_stores(note);
-    if (!stores.ok()) return Error{Code::kCorruption, "the remembered stores cannot be read"};
+    if (!stores.ok()) {
+      return Error{Code::kCorruption, "the boot history of peers in the journal cannot be read"};
+    }
     shard->peers_.remember(*stores);
   }
   shard->context_.outcast = std::string(store.note(kOutcastNote).text());
@@ -114,9 +116,9 @@ void Shard::seal() {
   if (!store_.writing()) store_.seal();
   if (store_.lacks_journal() && context_.now >= stop_deadline_->plus_ms(kRescuePatienceMs)) {
     failure_ =
-        Error{Code::kIo, "files of the journal were deleted, and the disk took no new one in " +
+        Error{Code::kIo, "journal files were deleted, and no replacement could be written within " +
                              std::to_string(kRescuePatienceMs / 1000) +
-                             " s: the next start may not trust this data directory"};
+                             " s: the next startup may not trust this data directory"};
   }
 }
 
@@ -150,7 +152,8 @@ void Shard::on_client(const NetEvent& event) {
   if (!request->cluster.is_nil() && request->cluster != context_.cluster) {
     // Who lost its disk knows no cluster for a moment: its clients go on with others.
     if (context_.cluster.is_nil()) {
-      context_.fail(to, Code::kStale, "this broker has not joined a cluster yet: ask another one");
+      context_.fail(to, Code::kStale,
+                    "this broker has not joined a cluster yet: try another broker");
       return;
     }
     context_.fail(to, Code::kWrongIdentity,
@@ -160,8 +163,9 @@ void Shard::on_client(const NetEvent& event) {
   }
   if (request->minimum_catalog_index > catalog_.applied().value) {
     context_.fail(to, Code::kStale,
-                  "this broker's catalog is at " + std::to_string(catalog_.applied().value) + ", " +
-                      std::to_string(request->minimum_catalog_index) + " is asked for: retry");
+                  "this broker's catalog is at index " + std::to_string(catalog_.applied().value) +
+                      ", but the request needs " + std::to_string(request->minimum_catalog_index) +
+                      ": retry");
     return;
   }
   on_request(to, *request, event.message.blobs);
@@ -176,27 +180,28 @@ void Shard::on_request(const ReplyTo& to, wire::Request& request,
   if (!may_be_blank && context_.founding != wire::FoundingState::kFounded) {
     context_.fail(to, Code::kBlank,
                   "broker " + std::to_string(self_.address.broker.value) +
-                      " belongs to no cluster yet: strandlog cluster found -s " +
+                      " is not in a cluster yet; if the cluster is not initialized, run: strandlog "
+                      "cluster init -s " +
                       self_.address.client_address + ",…");
     return;
   }
   if (!context_.outcast.empty() && !may_be_blank) {
-    context_.fail(to, Code::kStale, context_.outcast + ": ask another broker");
+    context_.fail(to, Code::kStale, context_.outcast + ": try another broker");
     return;
   }
   uint32_t deadline = request.deadline_ms;
   if (auto* produce = std::get_if<wire::ProduceRequest>(&request.body)) {
     if (produce->items.size() > wire::kMaxBlobFrames) {
       context_.fail(to, Code::kTooLarge,
-                    "a request names at most " + std::to_string(wire::kMaxBlobFrames) +
-                        " batches, this one " + std::to_string(produce->items.size()));
+                    "a request can name at most " + std::to_string(wire::kMaxBlobFrames) +
+                        " batches; this one names " + std::to_string(produce->items.size()));
       return;
     }
     if (stop_deadline_ || !backlog_.takes_records()) {
       const std::string half = std::to_string(config_.max_deferred_bytes / 2);
-      std::string text = stop_deadline_
-                             ? "this broker is stopping, another one takes over: retry"
-                             : half + " bytes wait for the journal, which is the bound: retry";
+      std::string text =
+          stop_deadline_ ? "this broker is stopping and another broker will take over: retry"
+                         : half + " bytes are waiting for the journal, which is the limit: retry";
       produce_.refuse(to, *produce, frames, {Code::kBusy, std::move(text), {}, {}});
       return;
     }
@@ -274,7 +279,7 @@ void Shard::run_backlog() {
     if (next->deadline > context_.now) {
       produce_.handle(next->to, *next->produce, next->deadline, next->frames);
     } else {
-      std::string text = "the journal had no room until the request's deadline: retry";
+      std::string text = "the journal had no space before the request's deadline: retry";
       produce_.refuse(next->to, *next->produce, next->frames,
                       {Code::kBusy, std::move(text), {}, {}});
     }
@@ -322,8 +327,9 @@ void Shard::tick() {
   if (!context_.outcast.empty()) return;  // it campaigns for nothing and reports nothing
   if (is_due) {
     if (catalog_.written_off().contains(self_.address.store)) {
-      failure_ =
-          Error{Code::kStale, "this store was given up for lost; the others went on without"};
+      failure_ = Error{
+          Code::kStale,
+          "a forced recovery declared this data directory lost; the cluster continued without it"};
     }
     replicas_.tick();
     look_for_silent_brokers();
@@ -459,7 +465,7 @@ void Shard::expire() {
 void Shard::begin_stop() {
   if (stop_deadline_) return;
   stop_deadline_ = clock_.now().plus_ms(kStopPatienceMs);
-  LOG(kInfo, "stopping: handing leaderships over");
+  LOG(kInfo, "stopping: transferring leaderships");
 }
 
 bool Shard::stopped() const {

@@ -29,12 +29,13 @@ void Shard::on_peer(const NetEvent& event) {
   Peers::Verdict verdict = Peers::Verdict::kRefused;
   bool is_heard = replicas_.alive(message.from);
   if (is_heard && !is_current_store(message)) {
-    why = "broker " + std::to_string(message.from.value) +
-          (catalog_.removed().contains(message.store) ? " was removed"
-                                                      : " is heard from with another store");
+    why =
+        "broker " + std::to_string(message.from.value) +
+        (catalog_.removed().contains(message.store) ? " was removed"
+                                                    : " is already running with another store ID");
   } else if (is_heard && peers_.is_another_boot(message)) {
     // One that began anew is heard once its earlier process is known to be gone, a second at most.
-    why = "broker " + std::to_string(message.from.value) + " is heard from as another process";
+    why = "broker " + std::to_string(message.from.value) + " is already running as another process";
   } else {
     verdict = peers_.judge(message, context_.cluster, why);
   }

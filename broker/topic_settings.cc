@@ -37,8 +37,8 @@ Error unknown_setting(const std::string& name) {
   std::string all;
   for (const std::string& one : names) all += (all.empty() ? "" : ", ") + one;
   std::string shown = name.substr(0, 40);
-  return Error{Code::kInvalidArgument, "no topic setting is called \"" + shown +
-                                           "\"; there are: " + all + did_you_mean(shown, names)};
+  return Error{Code::kInvalidArgument, "unknown topic setting \"" + shown + "\"; valid settings: " +
+                                           all + did_you_mean(shown, names)};
 }
 
 const NumberSetting* find_number(const std::string& name) {
@@ -50,15 +50,15 @@ const NumberSetting* find_number(const std::string& name) {
 Result<void> check_one(const std::string& name, const std::string& value) {
   if (name == kCleanupPolicy) {
     if (value == "delete") return {};
-    return Error{Code::kInvalidArgument, "cleanup.policy can only be delete yet"};
+    return Error{Code::kInvalidArgument, "cleanup.policy supports only delete"};
   }
   const NumberSetting* known = find_number(name);
   if (known == nullptr) return unknown_setting(name);
   auto number = number_of(value);
   if (number && *number >= known->least && *number <= known->most) return {};
-  return Error{Code::kInvalidArgument, name + " is a number from " + std::to_string(known->least) +
-                                           " to " + std::to_string(known->most) + ", not \"" +
-                                           value.substr(0, 40) + "\""};
+  return Error{Code::kInvalidArgument,
+               name + " must be a number from " + std::to_string(known->least) + " to " +
+                   std::to_string(known->most) + ", not \"" + value.substr(0, 40) + "\""};
 }
 
 }  // namespace
@@ -74,7 +74,7 @@ Result<void> check_setting_changes(const SettingMap& set, const std::vector<std:
   for (const std::string& name : unset) {
     if (name != kCleanupPolicy && find_number(name) == nullptr) return unknown_setting(name);
     if (!set.contains(name) && seen.insert(name).second) continue;
-    return Error{Code::kInvalidArgument, name + " is to be changed twice at once"};
+    return Error{Code::kInvalidArgument, name + " is changed twice in one request"};
   }
   return {};
 }

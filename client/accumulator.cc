@@ -84,12 +84,12 @@ Accumulator::Verdict Accumulator::append(Time now, int64_t wall_ms, const Record
   RecordView view = view_record(record, wall_ms);
   size_t alone = BatchBuilder().estimated_bytes_with(view);
   if (alone > config_.max_message_bytes || alone > config_.buffer_memory) {
-    refusal =
-        public_error(strandlog::Code::kTooLarge,
-                     "a record of " + std::to_string(alone) + " bytes in its batch is over " +
-                         (alone > config_.max_message_bytes
-                              ? "max.message.bytes = " + std::to_string(config_.max_message_bytes)
-                              : "buffer.memory = " + std::to_string(config_.buffer_memory)));
+    refusal = public_error(
+        strandlog::Code::kTooLarge,
+        "a record of " + std::to_string(alone) + " bytes (with batch overhead) exceeds " +
+            (alone > config_.max_message_bytes
+                 ? "max.message.bytes = " + std::to_string(config_.max_message_bytes)
+                 : "buffer.memory = " + std::to_string(config_.buffer_memory)));
     return Verdict::kRefused;
   }
   const bool is_sticky = !record.partition && !record.key;

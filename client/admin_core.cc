@@ -168,7 +168,7 @@ Result<TopicDescription> AdminCore::create_topic(const TopicSpec& spec) {
   auto topic = await_leaders(spec.name);
   if (!topic.ok()) return topic.error();
   if (own && !is_as_asked(*topic, spec)) {
-    return public_error(strandlog::Code::kConflict, "topic \"" + spec.name + "\" exists already");
+    return public_error(strandlog::Code::kConflict, "topic \"" + spec.name + "\" already exists");
   }
   return describe_topic(spec.name);
 }
@@ -191,7 +191,7 @@ Result<wire::MetadataAnswer::Topic> AdminCore::await_leaders(const std::string& 
     }
     if (port_.now() >= deadline) {
       return public_error(strandlog::Code::kTimeout,
-                          "topic \"" + name + "\" is there, but only " + std::to_string(ready) +
+                          "topic \"" + name + "\" exists, but only " + std::to_string(ready) +
                               " of " + std::to_string(all) + " partitions have a leader so far",
                           Written::kYes);
     }

@@ -79,8 +79,9 @@ Result<GroupDescription> AdminCore::describe_group(const std::string& name) {
   }
   const wire::GroupState& group = groups->groups[0];
   if (group.members.empty() && group.offsets.empty() && !group.expired.empty()) {
-    return public_error(strandlog::Code::kNotFound,
-                        "group \"" + name + "\" expired: nobody used it for offsets.retention");
+    return public_error(
+        strandlog::Code::kNotFound,
+        "group \"" + name + "\" expired: it was unused for longer than offsets.retention");
   }
   return described(group, *topics);
 }
@@ -122,8 +123,9 @@ Result<void> AdminCore::set_offsets(const std::string& group,
   if (!answer.ok()) return answer.error();
   const auto* committed = std::get_if<wire::CommitOffsetsAnswer>(&*answer);
   if (committed && committed->refused.empty()) return {};
-  return public_error(strandlog::Code::kConflict,
-                      "group \"" + group + "\" has members: only they move its offsets");
+  return public_error(
+      strandlog::Code::kConflict,
+      "group \"" + group + "\" has members: stop its consumers before you change its offsets");
 }
 
 }  // namespace strandlog::client

@@ -159,7 +159,7 @@ Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run
   }
   if (configurations.empty()) {
     return public_error(strandlog::Code::kUnreachable,
-                        "no broker that answers has a copy of the catalog's log");
+                        "no reachable broker has a replica of the catalog");
   }
   Index newest;
   for (const auto& [address, index] : configurations) newest = std::max(newest, index);

@@ -141,9 +141,9 @@ Result<void> AdminCore::transfer_leader(const std::string& topic, int32_t partit
   while (true) {
     auto place = find_partition(topic, partition);
     if (!place.ok()) return place.error();
-    Result<wire::DoneAnswer> done =
-        public_error(strandlog::Code::kNoLeader, topic + "/" + std::to_string(partition) +
-                                                     " has no leader that could hand over");
+    Result<wire::DoneAnswer> done = public_error(
+        strandlog::Code::kNoLeader, topic + "/" + std::to_string(partition) +
+                                        " has no leader, so its leadership cannot be transferred");
     if (!place->leader.empty()) {
       done = body_of<wire::DoneAnswer>(
           port_.call(place->leader, wire::TransferLeaderRequest{place->where, broker_of(to)},

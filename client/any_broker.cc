@@ -168,11 +168,11 @@ Error AnyBroker::give_up(const Inquiry& inquiry) {
     int64_t waited_ms = (now_.us - inquiry.started.us) / 1000;
     return public_error(
         strandlog::Code::kUnreachable,
-        "no broker answered within " + std::to_string(waited_ms) + " ms; tried " + addresses(),
+        "no broker responded within " + std::to_string(waited_ms) + " ms; tried " + addresses(),
         written);
   }
   Error error = inquiry.last_error.value_or(
-      public_error(strandlog::Code::kTimeout, "no answer in time; tried " + addresses()));
+      public_error(strandlog::Code::kTimeout, "the request timed out; tried " + addresses()));
   error.written = written;
   return error;
 }

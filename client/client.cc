@@ -30,8 +30,9 @@ Result<Client> Client::connect(ClientConfig config) {
     auto runtime = std::make_unique<ThreadRuntime>(config);
     return Runtime::client_on(std::move(runtime), std::move(config));
   } catch (const std::exception& e) {  // of descriptors, or threads
-    return public_error(strandlog::Code::kIo, std::string("the system has no room for a client: ") +
-                                                  e.what() + "; see ulimit -n and -u");
+    return public_error(strandlog::Code::kIo,
+                        std::string("not enough system resources to create a client: ") + e.what() +
+                            "; see ulimit -n and -u");
   }
 }
 

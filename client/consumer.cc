@@ -19,15 +19,15 @@ Error not_assigned(const TopicPartition& where) {
 }  // namespace
 
 Error Consumer::Impl::either_or() {
-  return public_error(strandlog::Code::kInvalidArgument,
-                      "a consumer either reads what assign() gives it or, after subscribe(), what "
-                      "its group does: make another one");
+  return public_error(
+      strandlog::Code::kInvalidArgument,
+      "a consumer cannot use both assign() and subscribe(): create a second consumer");
 }
 
 Error Consumer::Impl::two_threads() {
   return public_error(strandlog::Code::kInvalidArgument,
-                      "another thread is in a call of this consumer: give each its own; wake() "
-                      "alone comes from others");
+                      "another thread is using this consumer: give each thread its own consumer; "
+                      "only wake() may be called from other threads");
 }
 
 // What is not known, or old, all at once: one lookup after the other would have a request each.
@@ -86,9 +86,9 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
     }
   }
   if (!times.empty() && !config_.copy_at.empty()) {
-    return public_error(
-        strandlog::Code::kInvalidArgument,
-        "leaders alone look for times: a copy is read from start, end or an offset");
+    return public_error(strandlog::Code::kInvalidArgument,
+                        "only a leader can look up an offset by time: read a specific replica from "
+                        "start, end or an offset");
   }
   if (!times.empty()) {
     auto at = look_up_times(runtime(), times, timeout_ms);
@@ -285,7 +285,7 @@ void Consumer::Impl::take_troubles(Polled& out) {
 Result<Polled> Consumer::Impl::poll(size_t max_records, milliseconds wait) {
   if (runtime().on_own_thread() || is_polling_) {
     return public_error(strandlog::Code::kInvalidArgument,
-                        "poll() would wait for itself in a callback");
+                        "poll() cannot be called from a callback: it would deadlock");
   }
   struct Polling {
     explicit Polling(bool& is) : is_polling(is) { is_polling = true; }
@@ -374,9 +374,9 @@ Result<Consumer> Client::consumer(ConsumerConfig config) {
   if (!config.copy_at.empty()) {
     if (auto is_one = check_address(config.copy_at); !is_one.ok()) return is_one.error();
     if (!config.group_id.empty()) {
-      return public_error(
-          strandlog::Code::kInvalidArgument,
-          "copy_at goes without group.id: what a copy holds may never be committed");
+      return public_error(strandlog::Code::kInvalidArgument,
+                          "copy_at cannot be used with group.id: a replica may hold records that "
+                          "are never committed");
     }
   }
   return Consumer(impl_->runtime.handle_to(std::make_shared<Consumer::Impl>(impl_, config)));

@@ -206,7 +206,7 @@ void ConsumerCore::on_reply(const std::string& address, Reply reply) {
   learn_pace(address, fetch.bytes, reply);
   const auto* answer = std::get_if<wire::FetchAnswer>(&reply.answer.body);
   if (reply.failure || reply.answer.error || answer == nullptr) {
-    wire::WireError error{strandlog::Code::kTimeout, "no answer", {}, {}};
+    wire::WireError error{strandlog::Code::kTimeout, "no response", {}, {}};
     if (!reply.failure && reply.answer.error) error = *reply.answer.error;
     for (const Asked& asked : fetch.asked) on_error(asked, error, address);
     return;
@@ -256,7 +256,7 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
     // Damaged on the way, or entries of another group: worth another attempt, and a word.
     Error why = public_error(strandlog::Code::kCorruption,
                              address + " sent " + std::to_string(bytes) +
-                                 " bytes that are no entries of this partition; trying again");
+                                 " bytes that are not valid entries of this partition; retrying");
     why.retry = Retry::kSafe;
     sink_.trouble({asked.where, asked.generation, asked.from, std::move(why)});
     return retry(*partition, asked.where.topic, false);
@@ -315,12 +315,13 @@ void ConsumerCore::unanswered(const TopicPartition& where, Partition& partition)
   const bool is_long = now_ >= partition.unanswered_since.plus_ms(kLongSilenceMs);
   if (partition.has_told || !is_long) return;
   partition.has_told = true;
-  sink_.trouble({where, partition.generation, partition.next,
-                 public_error(strandlog::Code::kUnreachable,
-                              "nothing has come from " +
-                                  (config_.copy_at.empty() ? "a leader of it" : config_.copy_at) +
-                                  " for " + std::to_string(kLongSilenceMs / 1000) +
-                                  " s; it is read on as soon as one answers")});
+  sink_.trouble(
+      {where, partition.generation, partition.next,
+       public_error(strandlog::Code::kUnreachable,
+                    "no response from " +
+                        (config_.copy_at.empty() ? "the partition's leader" : config_.copy_at) +
+                        " for " + std::to_string(kLongSilenceMs / 1000) +
+                        " s; the consumer keeps retrying")});
 }
 
 void ConsumerCore::retry(Partition& partition, const std::string& topic, bool at_once) {

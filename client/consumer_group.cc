@@ -267,15 +267,15 @@ void Consumer::Impl::tell_resets(const Kept& kept, const std::map<TopicPartition
     if (kept.offsets.contains(where) || is_sought) continue;
     const std::string cause = kept.has_expired(where)
                                   ? "the group's offsets expired (offsets.retention)"
-                                  : "the group has committed nothing there";
+                                  : "the group has no committed offset for this partition";
     if (start == kUntilSought) {
       out.events.push_back(
           {ConsumerEvent::Kind::kError, where, 0, 0,
            public_error(strandlog::Code::kOutOfRange, cause + ", and auto.offset.reset is none")});
     } else if (kept.has_expired(where)) {
-      Error why = public_error(strandlog::Code::kExpired, cause + ": it begins anew at offset " +
-                                                              std::to_string(start) +
-                                                              ", as auto.offset.reset says");
+      Error why = public_error(strandlog::Code::kExpired,
+                               cause + ": the consumer restarts at offset " +
+                                   std::to_string(start) + ", according to auto.offset.reset");
       why.retry = Retry::kSafe;  // it reads on
       out.events.push_back({ConsumerEvent::Kind::kError, where, start, start, std::move(why)});
     }
@@ -337,7 +337,7 @@ Result<void> Consumer::Impl::commit(const std::map<TopicPartition, int64_t>& off
   if (config_.group_id.empty()) return no_group("commit()");
   if (runtime().on_own_thread()) {
     return public_error(strandlog::Code::kInvalidArgument,
-                        "commit() would wait for itself in a callback");
+                        "commit() cannot be called from a callback: it would deadlock");
   }
   if (offsets.empty()) return {};
   for (const auto& [where, offset] : offsets) {

@@ -66,7 +66,8 @@ class Coordinators {
         port_.ask_any(wire::MetadataRequest{{wire::kGroupsTopic}, false, true}, left_ms(), 0));
     if (!known.ok()) return known.error();
     if (known->topics.empty()) {
-      return public_error(strandlog::Code::kInternal, "an answer without the topic asked for");
+      return public_error(strandlog::Code::kInternal,
+                          "the metadata response lacks the requested topic");
     }
     for (const auto& broker : known->brokers) {
       addresses_[broker.address.broker] = broker.address.client_address;
@@ -89,7 +90,8 @@ class Coordinators {
   bool may_count_ = false;
   Backoff backoff_;
   std::map<BrokerId, std::string> addresses_;
-  Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo, "no coordinator in time"};
+  Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo,
+                    "timed out waiting for the group coordinator"};
 };
 
 }  // namespace

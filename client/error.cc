@@ -71,16 +71,16 @@ Error no_topic(const std::string& name) {
 }
 
 Error topic_replaced(const std::string& name) {
-  return public_error(
-      strandlog::Code::kNotFound,
-      "topic \"" + name +
-          "\" was deleted and created again: offsets of the old one mean nothing in the new one");
+  return public_error(strandlog::Code::kNotFound,
+                      "topic \"" + name +
+                          "\" was deleted and created again: offsets of the old topic are not "
+                          "valid in the new one");
 }
 
 Error no_partition(const std::string& name, size_t partitions, int64_t number) {
-  return public_error(strandlog::Code::kNotFound, "topic \"" + name + "\" has " +
-                                                      std::to_string(partitions) +
-                                                      " partitions, no " + std::to_string(number));
+  return public_error(strandlog::Code::kNotFound,
+                      "topic \"" + name + "\" has " + std::to_string(partitions) +
+                          " partitions; there is no partition " + std::to_string(number));
 }
 
 bool certainly_not_written(strandlog::Code code) {

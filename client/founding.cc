@@ -45,16 +45,18 @@ class Founder {
   Result<void> inspect() {
     if (addresses_.empty() || addresses_.size() > kMaxFounders) {
       return public_error(strandlog::Code::kInvalidArgument,
-                          "a cluster is founded by 1 to 5 brokers, not " +
-                              std::to_string(addresses_.size()) + "; others join later");
+                          "a cluster is initialized with 1 to 5 brokers, not " +
+                              std::to_string(addresses_.size()) + "; more brokers can join later");
     }
     for (const std::string& address : addresses_) {
       TRY(check_address(address));
       Reply reply =
           port_.call(address, wire::FoundRequest{Step::kInspect, {}}, timeouts_.connect_ms);
       if (reply.failure) {
-        return public_error(strandlog::Code::kUnreachable,
-                            reply.failure->text + "; every founding broker must be there");
+        return public_error(
+            strandlog::Code::kUnreachable,
+            reply.failure->text +
+                "; every listed broker must be reachable to initialize the cluster");
       }
       auto answer = body_of<wire::FoundAnswer>(reply, address);
       if (!answer.ok()) return answer.error();
@@ -73,7 +75,7 @@ class Founder {
         const auto& b = inspected_[i].answer.address;
         if (a.broker != b.broker && a.store != b.store) continue;
         std::string what = a.broker == b.broker ? "broker id " + std::to_string(a.broker.value)
-                                                : "store " + a.store.text();
+                                                : "store ID " + a.store.text();
         return public_error(
             strandlog::Code::kConflict,
             inspected_[j].address + " and " + inspected_[i].address + " have the same " + what);
@@ -102,12 +104,12 @@ class Founder {
       const auto& document = one.answer.document;
       std::string reason;
       if (!document) {
-        reason = "belongs to a cluster already";
+        reason = "already belongs to a cluster";
       } else if (!names_exactly_these(*document)) {
-        reason = "holds the founding of cluster " + document->cluster.text() +
-                 " by other brokers or stores";
+        reason = "is part of the initialization of cluster " + document->cluster.text() +
+                 ", which lists other brokers or store IDs";
       } else if (held && *held != *document) {
-        reason = "holds another founding, of cluster " + document->cluster.text();
+        reason = "is part of a different initialization, of cluster " + document->cluster.text();
       } else {
         held = document;
         continue;
@@ -138,8 +140,10 @@ class Founder {
           one.address);
       if (answer.ok()) continue;
       Error error = answer.error();
-      error.text += step == Step::kPrepare ? "; nothing is founded yet, the same command resumes"
-                                           : "; founding is half done, the same command resumes";
+      error.text +=
+          step == Step::kPrepare
+              ? "; the cluster is not initialized yet: run the same command again to resume"
+              : "; the cluster is partly initialized: run the same command again to resume";
       return error;
     }
     return {};
@@ -166,9 +170,10 @@ class Founder {
       }
       if (ready == inspected_.size()) return cluster_of(*last);
       if (port_.now() >= deadline) {
-        return public_error(strandlog::Code::kTimeout,
-                            "founded, but " + waiting_for + " knows no catalog leader yet",
-                            Written::kYes);
+        return public_error(
+            strandlog::Code::kTimeout,
+            "the cluster is initialized, but " + waiting_for + " does not report a controller yet",
+            Written::kYes);
       }
       port_.pause(kFoundingPollMs);
     }

@@ -23,8 +23,10 @@ bool is_no_coordinator(strandlog::Code code) {
 }
 
 Error no_member_now(Written written) {
-  return public_error(strandlog::Code::kFenced,
-                      "the group took it for gone: others may read what it read", written);
+  return public_error(
+      strandlog::Code::kFenced,
+      "this consumer was removed from its group: other members may now read its partitions",
+      written);
 }
 
 void GroupCommits::add(std::vector<wire::CommittedOffset> offsets, uint64_t generation,
@@ -77,8 +79,8 @@ void GroupCommits::on_reply(Reply reply) {
     outcome = public_error(*reply.answer.error, "");
   } else if (!answer || !answer->refused.empty()) {
     outcome = public_error(strandlog::Code::kFenced,
-                           "some partitions belong to another member of the group by now, or the "
-                           "group has members and this is none");
+                           "some partitions now belong to another member of the group, or the "
+                           "group has members and this consumer is not one of them");
   }
   // A coordinator that loses its leadership says `stale` of what it has proposed.
   Commit& commit = commits_.front();
@@ -113,7 +115,8 @@ void GroupCommits::fence() {
 void GroupCommits::turn(Time now) {
   now_ = now;
   while (next_deadline() <= now) {
-    end_first(public_error(strandlog::Code::kTimeout, "no coordinator took the commit in time",
+    end_first(public_error(strandlog::Code::kTimeout,
+                           "timed out waiting for the group coordinator to confirm the commit",
                            Written::kMaybe));
   }
 }

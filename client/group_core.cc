@@ -23,9 +23,10 @@ bool is_final(strandlog::Code code) {
 }
 
 Error nobody_polled(int64_t most_ms) {
-  return public_error(strandlog::Code::kTimeout,
-                      "nobody polled within max.poll.interval.ms = " + std::to_string(most_ms) +
-                          ": others read its partitions");
+  return public_error(
+      strandlog::Code::kTimeout,
+      "poll() was not called within max.poll.interval.ms = " + std::to_string(most_ms) +
+          ": the group reassigns this consumer's partitions");
 }
 
 }  // namespace
@@ -130,9 +131,9 @@ void GroupCore::tell_silence(Time now) {
   if (is_silence_told_ || now < asks_since_->plus_ms(kLongSilenceMs)) return;
   is_silence_told_ = true;
   sink_.unheard(
-      public_error(strandlog::Code::kUnreachable, "no coordinator of the group has answered for " +
+      public_error(strandlog::Code::kUnreachable, "the group coordinator has not responded for " +
                                                       std::to_string(kLongSilenceMs / 1000) +
-                                                      " s; it joins as soon as one does"));
+                                                      " s; the consumer keeps trying to join"));
 }
 
 // What it reads of a topic ends with that, by the word of whoever led it or because the group takes
@@ -188,8 +189,8 @@ void GroupCore::turn(Time now) {
   const bool belongs = generation_ > 0;
   if (belongs && now >= heard_at_.plus_ms(settings_.session_ms)) {
     const std::string former = id_;
-    lose_place(
-        public_error(strandlog::Code::kTimeout, "no coordinator answered within the session"));
+    lose_place(public_error(strandlog::Code::kTimeout,
+                            "the group coordinator did not respond within session.timeout.ms"));
     if (settings_.instance.empty()) former_ = former;  // nobody has to wait for its session
   }
   is_idle_ = !topics_.empty() && now >= idle_at();
@@ -390,8 +391,9 @@ void GroupCore::commit(Time now, const std::map<TopicPartition, int64_t>& offset
   for (const auto& [where, offset] : offsets) {
     auto topic = topic_of(where);
     if (!topic) {
-      return done(public_error(strandlog::Code::kNotFound,
-                               "topic \"" + where.topic + "\" is not known (any more)"));
+      return done(public_error(
+          strandlog::Code::kNotFound,
+          "topic \"" + where.topic + "\" is unknown to this consumer, or was deleted"));
     }
     items.push_back(
         {{*topic, static_cast<uint32_t>(where.partition)}, Offset{static_cast<uint64_t>(offset)}});

@@ -123,7 +123,8 @@ class LeaderRounds {
   Take take_;
   std::map<TopicPartition, TopicId> topics_;
   std::set<TopicPartition> open_;
-  Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo, "no leader answered in time"};
+  Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo,
+                    "timed out waiting for a partition leader"};
 };
 
 }  // namespace strandlog::client

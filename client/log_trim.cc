@@ -17,7 +17,7 @@ std::optional<Error> check_inside(const std::map<TopicPartition, int64_t>& befor
     return public_error(strandlog::Code::kOutOfRange,
                         "offset " + std::to_string(offset) + " is out of range: " + where.topic +
                             "/" + std::to_string(where.partition) + " ends at " +
-                            std::to_string(end) + "; nothing went");
+                            std::to_string(end) + "; nothing was deleted");
   }
   return std::nullopt;
 }

@@ -55,7 +55,7 @@ Result<std::map<TopicPartition, int64_t>> look_up_times(
 }
 
 Error no_copy(const TopicPartition& where, const std::string& address) {
-  return public_error(strandlog::Code::kNotFound, address + " serves no copy of " + where.topic +
+  return public_error(strandlog::Code::kNotFound, address + " serves no replica of " + where.topic +
                                                       "/" + std::to_string(where.partition));
 }
 

@@ -12,14 +12,14 @@ Result<Body> body_of(const Reply& reply, const std::string& address) {
   if (reply.failure) return *reply.failure;
   if (reply.answer.error) return public_error(*reply.answer.error, address);
   if (const auto* body = std::get_if<Body>(&reply.answer.body)) return *body;
-  return public_error(strandlog::Code::kInternal, address + " answered another kind of request");
+  return public_error(strandlog::Code::kInternal, address + " sent a response of the wrong type");
 }
 
 template <class Body>
 Result<Body> body_of(AnyReply reply) {
   if (reply.failure) return *reply.failure;
   if (auto* body = std::get_if<Body>(&reply.answer.body)) return std::move(*body);
-  return public_error(strandlog::Code::kInternal, "a broker answered another kind of request");
+  return public_error(strandlog::Code::kInternal, "a broker sent a response of the wrong type");
 }
 
 template Result<wire::EventsAnswer> body_of(const Reply&, const std::string&);
@@ -46,10 +46,10 @@ Result<void> check_address(const std::string& address) {
     shaped = error == std::errc{} && rest == end && port >= 1 && port <= 65535;
   }
   if (shaped) return {};
-  return public_error(strandlog::Code::kInvalidArgument,
-                      "\"" + address +
-                          "\" is no broker address: HOST:PORT is needed, as in "
-                          "127.0.0.1:7400");
+  return public_error(
+      strandlog::Code::kInvalidArgument,
+      "\"" + address +
+          "\" is not a valid broker address; expected HOST:PORT, such as 127.0.0.1:7400");
 }
 
 }  // namespace strandlog::client

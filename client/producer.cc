@@ -36,10 +36,10 @@ Result<void> check_config(const ProducerConfig& config) {
   if (!checked.ok()) return checked;
   if (config.linger >= config.delivery_timeout) {
     return public_error(strandlog::Code::kInvalidArgument,
-                        "linger.ms is below delivery.timeout.ms " +
+                        "linger.ms must be below delivery.timeout.ms = " +
                             std::to_string(config.delivery_timeout.count()) + ", not " +
                             std::to_string(config.linger.count()) +
-                            ": what gathers for so long has no time left to be written");
+                            ": a batch would time out before it is sent");
   }
   switch (config.compression) {
     case Compression::kNone:
@@ -48,13 +48,14 @@ Result<void> check_config(const ProducerConfig& config) {
       return {};
   }
   return public_error(strandlog::Code::kInvalidArgument,
-                      "compression.type is 0 (none), 3 (lz4) or 4 (zstd), not " +
+                      "compression.type must be 0 (none), 3 (lz4) or 4 (zstd), not " +
                           std::to_string(static_cast<int>(config.compression)));
 }
 
 Error in_a_callback(const std::string& what) {
-  return public_error(strandlog::Code::kInvalidArgument,
-                      what + " would wait for itself in a callback; call it from another thread");
+  return public_error(
+      strandlog::Code::kInvalidArgument,
+      what + " cannot be called from a callback: it would deadlock; call it from another thread");
 }
 
 // Random and far above anything that brokers give to idempotent producers.
@@ -192,7 +193,8 @@ Result<void> Producer::Impl::await_room(uint64_t seen, Time deadline) {
     if (room) return {};
     return interrupted_error(Written::kNo);
   }
-  std::string text = "no room within max.block.ms = " + std::to_string(config_.max_block.count()) +
+  std::string text = "no buffer space became free within max.block.ms = " +
+                     std::to_string(config_.max_block.count()) +
                      ": buffer.memory = " + std::to_string(config_.buffer_memory);
   if (config_.max_in_flight_batches > 0) {
     text += ", batches in flight at most " + std::to_string(config_.max_in_flight_batches);
@@ -225,7 +227,7 @@ Result<void> Producer::Impl::flush(milliseconds patience) {
   if (runtime().interrupted()) return interrupted_error(Written::kMaybe);
   return public_error(
       strandlog::Code::kTimeout,
-      "not everything was acknowledged within " + std::to_string(patience.count()) + " ms",
+      "not all records were acknowledged within " + std::to_string(patience.count()) + " ms",
       Written::kMaybe);
 }
 

@@ -28,7 +28,7 @@ void ProducerCore::on_reply(uint64_t key, Reply reply) {
   --in_flight_[sent.address];
   const auto* answer = std::get_if<wire::ProduceAnswer>(&reply.answer.body);
   Error whole = public_error(strandlog::Code::kInternal,
-                             sent.address + ": the answer does not fit the request");
+                             sent.address + ": the response does not match the request");
   bool clearly_not = false;
   if (reply.failure) {
     whole = std::move(*reply.failure);
@@ -164,7 +164,7 @@ void ProducerCore::expire(Time now, Queue& queue) {
     bool maybe = batch.maybe_written || (batch.state == State::kSent && queue.requests > 0);
     std::string text = "not acknowledged within delivery.timeout.ms = " +
                        std::to_string(config_.delivery_timeout.count());
-    if (!queue.last_error.text.empty()) text += "; last: " + queue.last_error.text;
+    if (!queue.last_error.text.empty()) text += "; last error: " + queue.last_error.text;
     batch.state = State::kRefused;
     batch.error =
         public_error(strandlog::Code::kTimeout, text, maybe ? Written::kMaybe : Written::kNo);
@@ -211,8 +211,8 @@ void ProducerCore::abort() {
     for (Batch& batch : queue.batches) {
       if (batch.state == State::kDone || batch.state == State::kRefused) continue;
       batch.state = State::kRefused;
-      std::string text = "the producer was closed before this was acknowledged";
-      if (!queue.last_error.text.empty()) text += "; last: " + queue.last_error.text;
+      std::string text = "the producer was closed before this record was acknowledged";
+      if (!queue.last_error.text.empty()) text += "; last error: " + queue.last_error.text;
       batch.error = public_error(strandlog::Code::kClosed, text, Written::kMaybe);
     }
     advance(queue);

@@ -74,7 +74,8 @@ void ProducerCore::leave_silent(Time now) {
       ++(leader.empty() || leader == address ? left : gone);
     }
     if (gone > 0 && left == 0)
-      requests_.drop(now, address, "it was silent, and others lead by now");
+      requests_.drop(now, address,
+                     "the broker stopped responding, and its partitions have new leaders");
   }
 }
 

@@ -26,7 +26,7 @@ void ProducerCore::on_number(AnyReply reply) {
   if (reply.failure || !answer) {
     Error error = reply.failure ? std::move(*reply.failure)
                                 : public_error(strandlog::Code::kInternal,
-                                               "an answer that does not fit the request");
+                                               "the response does not match the request");
     for (Slot slot : active_) queues_.at(slot).last_error = error;
     return;
   }

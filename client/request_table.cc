@@ -184,7 +184,7 @@ void RequestTable::expire(Time now) {
     std::string address = pending.address;
     bool sent = pending.link != LinkId{};
     bool drop_link = sent && pending.drop_link_on_timeout;
-    fail(id, sent ? public_error(strandlog::Code::kTimeout, address + ": no answer in time",
+    fail(id, sent ? public_error(strandlog::Code::kTimeout, address + ": the request timed out",
                                  Written::kMaybe)
                   : public_error(strandlog::Code::kUnreachable, address + ": cannot connect"));
     if (drop_link) drop(now, address, "the connection was dropped after a timeout");

@@ -297,9 +297,9 @@ std::optional<Result<TopicRoute>> Router::outcome(Time now, const Lookup& lookup
   bool unreachable =
       last_error_ && last_error_->code == Code::kUnreachable && failed_start_ >= lookup.started;
   if (!unreachable && now < lookup.deadline) return std::nullopt;
-  return Result<TopicRoute>(last_error_.value_or(public_error(
-      strandlog::Code::kTimeout,
-      "no metadata of topic \"" + lookup.topic + "\" in time; asked " + any_.addresses())));
+  return Result<TopicRoute>(last_error_.value_or(
+      public_error(strandlog::Code::kTimeout, "the metadata request for topic \"" + lookup.topic +
+                                                  "\" timed out; tried " + any_.addresses())));
 }
 
 void Router::settle_lookups(Time now) {

@@ -77,8 +77,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
   if (header->kind == EntryKind::kLossMarker) {
     gap(position, end,
         public_error(strandlog::Code::kLost,
-                     "a majority of the disks with this partition was lost, and with them whatever "
-                     "was behind offset " +
+                     "a majority of this partition's replicas was lost, and with them any records "
+                     "they held from offset " +
                          std::to_string(begin)),
         position, out);
     return;
@@ -98,8 +98,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
   if (records->size() != header->record_count || records->front().offset != header->base_offset) {
     return gap(position, end,
                public_error(strandlog::Code::kCorruptBatch,
-                            "a batch of " + std::to_string(records->size()) +
-                                " records stands where the log counts " +
+                            "a batch has " + std::to_string(records->size()) +
+                                " records, but its entry header counts " +
                                 std::to_string(header->record_count)),
                position, out);
   }

@@ -100,9 +100,9 @@ void Runtime::unwatch(Gate& gate) {
 
 std::optional<Error> Runtime::why_not_wait() const {
   if (on_own_thread()) {
-    return public_error(strandlog::Code::kInvalidArgument,
-                        "a callback must not wait for an answer: it runs on the thread that would "
-                        "bring it");
+    return public_error(
+        strandlog::Code::kInvalidArgument,
+        "a callback must not wait for a response: it runs on the thread that receives responses");
   }
   if (interrupted()) return interrupted_error(Written::kNo);
   return std::nullopt;

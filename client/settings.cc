@@ -8,9 +8,9 @@ namespace strandlog::client {
 Result<void> check(const std::vector<Setting>& settings) {
   for (const auto& [name, value, least, most] : settings) {
     if (value >= least && value <= most) continue;
-    return public_error(strandlog::Code::kInvalidArgument, name + " is " + std::to_string(least) +
-                                                               " to " + std::to_string(most) +
-                                                               ", not " + std::to_string(value));
+    return public_error(strandlog::Code::kInvalidArgument,
+                        name + " must be " + std::to_string(least) + " to " + std::to_string(most) +
+                            ", not " + std::to_string(value));
   }
   return {};
 }

@@ -19,10 +19,10 @@ int fail(const Error& error) {
 
 struct Listener : GroupListener {
   void on_assigned(const std::vector<TopicPartition>& partitions) override {
-    std::fprintf(stderr, "reads %zu partitions more\n", partitions.size());
+    std::fprintf(stderr, "assigned %zu more partitions\n", partitions.size());
   }
   void on_revoking(const std::vector<TopicPartition>& partitions) override {
-    std::fprintf(stderr, "gives %zu partitions away\n", partitions.size());
+    std::fprintf(stderr, "revoked %zu partitions\n", partitions.size());
   }
 };
 

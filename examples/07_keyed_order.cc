@@ -64,7 +64,7 @@ int main(int argc, char** argv) {
     for (const ConsumedRecord& record : polled->records) {
       int& next = steps[record.key.value_or("")];
       if (record.value != std::to_string(next)) {
-        std::fprintf(stderr, "%s: not step %d\n", record.key->c_str(), next);
+        std::fprintf(stderr, "%s: expected step %d\n", record.key->c_str(), next);
         return 1;
       }
       ++next;

@@ -60,7 +60,7 @@ int main(int argc, char** argv) {
     }
     if (auto done = producer->flush(milliseconds(130000)); !done.ok()) return fail(done.error());
     if (failed > 0) {
-      std::fprintf(stderr, "%d records did not arrive\n", failed.load());
+      std::fprintf(stderr, "%d records were not acknowledged\n", failed.load());
       return 1;
     }
     // A partition may have gone to another copy of this program, which sends these again.

@@ -178,7 +178,7 @@ std::optional<std::string> contradiction_of(const ImageReplica& replica) {
   if (s.fault) return std::nullopt;
   std::string log =
       "entries " + std::to_string(s.start.index.value + 1) + " to " + std::to_string(s.last.value);
-  if (s.last < s.start.index || s.last.value >= kMaxNumber) return "no log has " + log;
+  if (s.last < s.start.index || s.last.value >= kMaxNumber) return "invalid range: " + log;
   if (!terms_fit(s)) return "its terms do not fit " + log;
   if (!segments_fit(s, replica.segments)) return "its segments do not hold " + log;
   return std::nullopt;
@@ -204,7 +204,7 @@ Result<ImageReplica> decode_image_replica(ByteView payload) {
   FieldReader r(payload);
   uint8_t version = r.number<uint8_t>();
   if (version < kImageWithoutTrims || version > kImageVersion) {
-    return Error{Code::kUnsupported, "journal: base image part of version " +
+    return Error{Code::kUnsupported, "journal: checkpoint part of version " +
                                          std::to_string(version) + ", this build reads " +
                                          std::to_string(kImageVersion)};
   }
@@ -229,7 +229,7 @@ Result<ImageReplica> decode_image_replica(ByteView payload) {
     replica.state.had.last = r.id<Index>();
   }
   if (!r.finished() || !is_life(static_cast<uint16_t>(replica.state.life))) {
-    return malformed("base image part");
+    return malformed("checkpoint part");
   }
   return replica;
 }
@@ -246,7 +246,7 @@ Result<Made> decode_made(ByteView payload) {
   Made made;
   made.spec = get_spec(r);
   made.configuration = Bytes::copy(r.blob());
-  if (!r.finished()) return malformed("made uid");
+  if (!r.finished()) return malformed("replica creation record");
   return made;
 }
 

@@ -53,7 +53,7 @@ enum class Found { kAbsent, kBlank, kFormatted };
 
 // Reads only: whatever is refused here stays untouched.
 Result<Found> examine(const std::string& path) {
-  if (path.empty()) return Error{Code::kInvalidArgument, "the data directory has no path"};
+  if (path.empty()) return Error{Code::kInvalidArgument, "the path of the data directory is empty"};
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0) {
     if (errno == ENOENT) return Found::kAbsent;
@@ -72,8 +72,8 @@ Result<Found> examine(const std::string& path) {
   }
   return Error{Code::kWrongIdentity,
                path +
-                   " is not empty and has no FORMAT file, so it is no Strandlog directory: "
-                   "choose an empty or absent one"};
+                   " is not empty and has no FORMAT file, so it is not a Strandlog data directory: "
+                   "choose an empty or new directory"};
 }
 
 Error locked_by(const std::string& path, const std::optional<std::string>& pid) {
@@ -189,7 +189,8 @@ Result<DataDirectory> DataDirectory::format(const std::string& path, BrokerId br
       return directory;
     }
   }
-  return Error{Code::kConflict, path + " is formatted already: open it, or choose an empty one"};
+  return Error{Code::kConflict,
+               path + " is already formatted: use it as it is, or choose an empty directory"};
 }
 
 Result<void> DataDirectory::prepare_layout(bool read_only) const {
@@ -209,7 +210,9 @@ Result<void> DataDirectory::prepare_layout(bool read_only) const {
 Result<DataDirectory> DataDirectory::open(const std::string& path, BrokerId broker) {
   ASSIGN(Found found, examine(path));
   if (found != Found::kFormatted) {
-    return Error{Code::kNotFound, path + " holds no store: it is absent, empty or half formatted"};
+    return Error{
+        Code::kNotFound,
+        path + " holds no store: the directory is missing, empty or only partly formatted"};
   }
   // Before LOCK is touched: a refused directory stays as it is.
   ASSIGN(Identity identity, read_identity(path, broker));
@@ -238,8 +241,8 @@ Result<void> DataDirectory::move_to_lost() const {
   });
   if (!is_begun && held.size() >= kMostLost) {
     return Error{Code::kConflict, lost + " holds " + std::to_string(held.size()) +
-                                      " stores already: look at them, remove what nobody needs, "
-                                      "and start again"};
+                                      " quarantined stores already: inspect them, delete those you "
+                                      "do not need, and restart the broker"};
   }
   if (::mkdir(into.c_str(), 0700) != 0 && errno != EEXIST) return failed("make directory " + into);
   TRY(replace_file(into, "identity", encode_identity(identity_)));
@@ -285,7 +288,9 @@ Result<DataDirectory> DataDirectory::set_aside(const std::string& path, BrokerId
 Result<DataDirectory> DataDirectory::open_read_only(const std::string& path) {
   ASSIGN(Found found, examine(path));
   if (found != Found::kFormatted) {
-    return Error{Code::kNotFound, path + " holds no store: it is absent, empty or half formatted"};
+    return Error{
+        Code::kNotFound,
+        path + " holds no store: the directory is missing, empty or only partly formatted"};
   }
   ASSIGN(DataDirectory directory, lock(path, true));
   ASSIGN(directory.identity_, read_identity(path));

@@ -17,8 +17,8 @@ constexpr size_t kCrcLine = sizeof("crc32c 00000000\n") - 1;
 Error damaged_identity(const std::string& what) {
   return {Code::kCorruption,
           "identity file: " + what +
-              "; restore this file from a copy of this very store, or move the directory away and "
-              "start with an empty one: the cluster then fills it again"};
+              "; restore this file from a backup of this same data directory, or move the "
+              "directory away and start with an empty one: the cluster then rebuilds its replicas"};
 }
 
 std::string crc_line(std::string_view text) {
@@ -56,7 +56,7 @@ Result<void> check_broker_of(const Identity& identity, BrokerId broker, const st
   if (identity.broker == broker) return {};
   return Error{Code::kWrongIdentity,
                path + " belongs to broker " + std::to_string(identity.broker.value) +
-                   ", this one is configured as broker " + std::to_string(broker.value) +
+                   ", but this broker is configured as broker " + std::to_string(broker.value) +
                    ": correct broker.id or data.dir"};
 }
 
@@ -71,7 +71,7 @@ std::string encode_identity(const Identity& identity) {
 
 Result<Identity> decode_identity(const std::string& text) {
   if (text.size() < kTitle.size() + kCrcLine) {
-    return damaged_identity(std::to_string(text.size()) + " bytes are too few");
+    return damaged_identity(std::to_string(text.size()) + " bytes, which is too short");
   }
   std::string_view rest = std::string_view(text).substr(0, text.size() - kCrcLine);
   if (std::string stored = text.substr(rest.size()); stored != crc_line(rest)) {
@@ -85,7 +85,7 @@ Result<Identity> decode_identity(const std::string& text) {
     return Error{Code::kUnsupported, "identity file of version " + std::to_string(*version) +
                                          "; this program reads version " +
                                          std::to_string(kIdentityVersion) +
-                                         ": use the newer program"};
+                                         ": use a newer version of Strandlog"};
   }
   Identity identity;
   auto cluster = take_line(rest, "cluster");

@@ -64,9 +64,9 @@ Result<SegmentIndex> decode_index_pages(Uid uid, const SegmentRange& range, Byte
   std::vector<uint8_t> expected = head(uid, range, count).take();
   store_le(expected.data() + kIndexAtCrc, crc);
   if (!std::equal(expected.begin(), expected.end(), pages.begin()))
-    return damaged_index("of another log");
+    return damaged_index("they belong to another log");
   if (count == 0 || count > (pages.size() - kHeadBytes) / kPointBytes)
-    return damaged_index("too many");
+    return damaged_index("invalid number of index points");
   const ByteView points = pages.subspan(kHeadBytes, count * kPointBytes);
   if (crc32c(pages.subspan(kCheckedFrom, kHeadBytes - kCheckedFrom + points.size())) != crc) {
     return damaged_index("wrong CRC");
@@ -78,8 +78,7 @@ Result<SegmentIndex> decode_index_pages(Uid uid, const SegmentRange& range, Byte
     const auto offset = r.id<Offset>();
     const auto position = r.number<uint64_t>();
     const SegmentPoint point{entry, offset, position, r.number<int64_t>()};
-    if (!follows(index, point, range))
-      return damaged_index("points that do not follow one another");
+    if (!follows(index, point, range)) return damaged_index("index points are out of order");
     index.add(point);
   }
   return index;

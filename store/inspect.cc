@@ -59,7 +59,7 @@ void Inspector::find_damage(const std::string& file, const ScannedRound& round, 
                             ByteView bytes) {
   ByteView payload = item_payload(item, round.fixed, bytes);
   uint64_t position = round.position + round.fixed.payload_at + item.position;
-  std::string where = "round " + std::to_string(round.fixed.number.value) + ": ";
+  std::string where = "group commit " + std::to_string(round.fixed.number.value) + ": ";
   Index index = item.first;
   const ReplicaLog* log = table_.find(item.uid);
   if (item.kind == ItemKind::kEntries && log && !payload.empty()) {
@@ -77,7 +77,7 @@ void Inspector::find_damage(const std::string& file, const ScannedRound& round, 
   }
   add_damage(
       file, position, item.uid, index,
-      where + "item of kind " + std::to_string(static_cast<unsigned>(item.kind)) + " is damaged");
+      where + "item of kind " + std::to_string(static_cast<unsigned>(item.kind)) + " is corrupt");
 }
 
 Result<void> Inspector::look_at_round(const JournalScan& scan, const ScannedRound& round,
@@ -93,8 +93,9 @@ Result<void> Inspector::look_at_round(const JournalScan& scan, const ScannedRoun
     return {};
   }
   if (!head.ok()) {
-    add_damage(file.path, round.position, Uid{}, Index{},
-               "round " + std::to_string(round.fixed.number.value) + ": " + head.error().text);
+    add_damage(
+        file.path, round.position, Uid{}, Index{},
+        "group commit " + std::to_string(round.fixed.number.value) + ": " + head.error().text);
     return {};
   }
   for (const Item& item : head->items) {
@@ -127,7 +128,7 @@ Result<void> Inspector::look_at_journal(const JournalScan& scan, RoundNumber aft
       TRY(look_at_round(scan, *link.found, last));
     } else {
       add_damage(kJournalDirectory, 0, Uid{}, Index{},
-                 "round " + std::to_string(link.number.value) + ": its head is lost");
+                 "group commit " + std::to_string(link.number.value) + ": its header is lost");
     }
     if (!last || out_.torn_bytes == 0) {
       out_.last_round = link.number;
@@ -244,8 +245,8 @@ Result<void> Inspector::look_at_replica(const ReplicaLog& log) {
   }
   if (state.is_short() && !named) {
     add_damage(kJournalDirectory, 0, state.spec.uid, state.last.plus(1),
-               "the log went on to entry " + std::to_string(state.had.last.value) +
-                   " before it was damaged: the other replicas have the rest");
+               "the log reached entry " + std::to_string(state.had.last.value) +
+                   " before it was corrupted: the other replicas have the rest");
   }
   out_.replicas.push_back(std::move(out));
   return {};

@@ -101,8 +101,9 @@ Result<JournalFileHeader> decode_header_page(ByteView page, const StoreId& store
   JournalFileHeader header;
   std::memcpy(header.store.bytes.data(), p + kFileAtStore, header.store.bytes.size());
   if (header.store != store) {
-    return Error{Code::kWrongIdentity, "journal: file of store " + header.store.text() +
-                                           ", this is store " + store.text()};
+    return Error{Code::kWrongIdentity, "journal: the file has store ID " + header.store.text() +
+                                           ", but this data directory has store ID " +
+                                           store.text()};
   }
   header.sequence = load_le<uint64_t>(p + kFileAtSequence);
   header.salt = load_le<uint64_t>(p + kFileAtSalt);
@@ -110,7 +111,8 @@ Result<JournalFileHeader> decode_header_page(ByteView page, const StoreId& store
   header.file_bytes = load_le<uint64_t>(p + kFileAtFileBytes);
   header.followed_by = load_le<uint64_t>(p + kFileAtFollowedBy);
   if (header.sequence >= kMaxNumber || header.boot_epoch.value >= kMaxNumber) {
-    return damaged_journal("file header of use " + std::to_string(header.sequence) + " in start " +
+    return damaged_journal("file header has an invalid sequence number " +
+                           std::to_string(header.sequence) + " or boot epoch " +
                            std::to_string(header.boot_epoch.value));
   }
   return header;
@@ -247,16 +249,17 @@ void encode_round_head(RoundHead& head, uint64_t salt, MutableByteView out) {
 }
 
 Result<RoundFixed> decode_round_fixed(ByteView page, const JournalFileHeader& file) {
-  if (page.size() < kRoundFixedBytes) return damaged_journal("a round cut short");
+  if (page.size() < kRoundFixedBytes) return damaged_journal("a group commit is truncated");
   const uint8_t* p = page.data();
   if (load_le<uint32_t>(p + kAtMagic) != kRoundMagic ||
       load_le<uint64_t>(p + kAtFileSequence) != file.sequence) {
-    return damaged_journal("no round of this file's present use");
+    return damaged_journal("no group commit with this file's current sequence number");
   }
   uint32_t crc = crc_around(page.first(kRoundFixedBytes), kAtFixedCrc, salt_seed(file.salt));
-  if (crc != load_le<uint32_t>(p + kAtFixedCrc)) return damaged_journal("round head CRC");
+  if (crc != load_le<uint32_t>(p + kAtFixedCrc))
+    return damaged_journal("a group commit header fails its CRC");
   if (uint16_t version = load_le<uint16_t>(p + kAtVersion); version != kJournalVersion) {
-    return Error{Code::kUnsupported, "journal: round version " + std::to_string(version) +
+    return Error{Code::kUnsupported, "journal: group commit version " + std::to_string(version) +
                                          ", this build reads " + std::to_string(kJournalVersion)};
   }
   RoundFixed f;
@@ -276,13 +279,14 @@ Result<RoundFixed> decode_round_fixed(ByteView page, const JournalFileHeader& fi
               f.total_bytes % kPageBytes == 0 && f.total_bytes > 0 &&
               f.total_bytes <= kMaxRoundBytes;
   if (!sane)
-    return damaged_journal("round " + std::to_string(f.number.value) + " has impossible lengths");
+    return damaged_journal("group commit " + std::to_string(f.number.value) +
+                           " has impossible lengths");
   bool first = f.previous.value == 0 && f.before_previous.value == 0;
   bool ascending = f.number > f.previous && (first || f.previous > f.before_previous);
   if (!ascending || f.number.value >= kMaxNumber || f.boot_epoch.value >= kMaxNumber) {
-    return damaged_journal("round " + std::to_string(f.number.value) + " cannot follow round " +
-                           std::to_string(f.previous.value) + " and that one round " +
-                           std::to_string(f.before_previous.value));
+    return damaged_journal("group commit " + std::to_string(f.number.value) +
+                           " cannot follow group commits " + std::to_string(f.previous.value) +
+                           " and " + std::to_string(f.before_previous.value));
   }
   return f;
 }
@@ -306,10 +310,11 @@ Result<RoundHead> decode_round_head(ByteView round, const JournalFileHeader& fil
   RoundHead head;
   ASSIGN(head.fixed, decode_round_fixed(round, file));
   const RoundFixed& f = head.fixed;
-  if (round.size() < f.head_bytes) return damaged_journal("a round head cut short");
+  if (round.size() < f.head_bytes) return damaged_journal("a group commit header is truncated");
   ByteView lists = round.subspan(kRoundFixedBytes, f.head_bytes - kRoundFixedBytes);
   if (crc32c(lists, salt_seed(file.salt)) != load_le<uint32_t>(round.data() + kAtListCrc)) {
-    return damaged_journal("lists of round " + std::to_string(f.number.value) + " fail their CRC");
+    return damaged_journal("the item lists of group commit " + std::to_string(f.number.value) +
+                           " fail their CRC");
   }
   const uint8_t* at = lists.data();
   head.items.reserve(f.item_count);

@@ -67,8 +67,9 @@ Result<void> find_heads(Disk& disk, const ScannedFile& file, size_t number, Roun
       continue;
     }
     if (!rounds.emplace(fixed->number, ScannedRound{*fixed, number, position}).second) {
-      return Error{Code::kCorruption, "journal: round " + std::to_string(fixed->number.value) +
-                                          " is there twice, again in " + file.path};
+      return Error{Code::kCorruption, "journal: group commit " +
+                                          std::to_string(fixed->number.value) +
+                                          " occurs twice, the second time in " + file.path};
     }
     position += fixed->total_bytes;
   }
@@ -92,8 +93,9 @@ Result<void> check_unused(Disk& disk, const ScannedFile& file, uint64_t newest_u
     }
     if (head->file_sequence <= newest_use) break;
     if (before && before->salted == head->salted) {
-      return Error{Code::kCorruption,
-                   "journal: " + file.path + " holds the newest rounds and has lost its header"};
+      return Error{
+          Code::kCorruption,
+          "journal: " + file.path + " holds the newest group commits and has lost its header"};
     }
     before = head;
     position += head->total_bytes;
@@ -107,8 +109,9 @@ Result<void> check_newest(const JournalScan& scan, const RoundMap& rounds) {
   const size_t number = scan.files_in_use - 1;
   const ScannedFile& file = scan.files[number];
   if (file.header->followed_by > file.header->sequence) {
-    return Error{Code::kCorruption, "journal: the file with the newest rounds, which followed " +
-                                        file.path + ", is gone or has lost its header"};
+    return Error{Code::kCorruption,
+                 "journal: the file with the newest group commits, which followed " + file.path +
+                     ", is missing or has lost its header"};
   }
   uint64_t end = kJournalHeaderBytes;
   for (const auto& [name, round] : rounds) {
@@ -116,7 +119,7 @@ Result<void> check_newest(const JournalScan& scan, const RoundMap& rounds) {
   }
   if (file.bytes >= std::min(file.header->file_bytes, end + kPageBytes)) return {};
   return Error{Code::kCorruption, "journal: " + file.path +
-                                      " holds the newest rounds and ends at " +
+                                      " holds the newest group commits and is truncated to " +
                                       std::to_string(file.bytes) + " of its " +
                                       std::to_string(file.header->file_bytes) + " bytes"};
 }

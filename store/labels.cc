@@ -25,19 +25,20 @@ Result<void> check_format(const std::string& path, const std::string& text) {
   std::string where = path + "/FORMAT";
   if (text.substr(0, kFormatTitle.size()) != kFormatTitle) {
     bool ours = text.empty() || text.substr(0, 9) == "strandlog";
-    return ours ? Error{Code::kCorruption, where + " is damaged: its first line should be \"" +
+    return ours ? Error{Code::kCorruption, where + " is corrupt: its first line should be \"" +
                                                "strandlog data directory\""}
                 : Error{Code::kWrongIdentity,
-                        where + " is of another program: choose another directory"};
+                        where + " belongs to another program: choose another directory"};
   }
   std::string version = text.substr(kFormatTitle.size());
   if (version.substr(0, 8) == "version " && version.size() > 9 && version.back() == '\n' &&
       version.find_first_not_of("0123456789", 8) == version.size() - 1) {
     version = version.substr(8, version.size() - 9);
-    return Error{Code::kUnsupported, where + " says version " + version +
-                                         "; this program reads version 1: use the newer program"};
+    return Error{Code::kUnsupported,
+                 where + " has version " + version +
+                     "; this program reads version 1: use a newer version of Strandlog"};
   }
-  return Error{Code::kCorruption, where + " is damaged: its second line should be \"version 1\""};
+  return Error{Code::kCorruption, where + " is corrupt: its second line should be \"version 1\""};
 }
 
 Result<Identity> read_one(const std::string& path, const char* name) {

@@ -48,7 +48,7 @@ Result<void> LostStores::remove(const StoreId& store, const std::stop_token& sto
   std::vector<fs::path> files;
   std::error_code failed;
   if (!fs::is_directory(fs::symlink_status(root, failed))) {  // it was moved, and a link left
-    return Error{Code::kNotFound, root.string() + " is no directory"};
+    return Error{Code::kNotFound, root.string() + " is not a directory"};
   }
   for (fs::recursive_directory_iterator next(root, failed), end; next != end;
        next.increment(failed)) {

@@ -43,9 +43,10 @@ class Recovery {
   /// kCorruption when the head's lists are damaged.
   Result<Loaded> load(const ScannedRound& round);
   Error untrusted(const std::string& why) const {
-    return {Code::kCorruption, "journal: " + why +
-                                   "; this store cannot be trusted: wipe it and let it be restored "
-                                   "from its peers"};
+    return {Code::kCorruption,
+            "journal: " + why +
+                "; this data directory cannot be trusted: move it away and start with an empty "
+                "one, so that the cluster rebuilds its replicas from the other brokers"};
   }
 
   Disk& disk_;
@@ -97,8 +98,8 @@ Result<void> Recovery::judge_last_round() {
   if (!loaded.ok() && loaded.error().code != Code::kCorruption) return loaded.error();
   if (loaded.ok() && round_is_whole(loaded->head, loaded->bytes)) return {};
   mark<"store: a torn round is cut">();
-  LOG(kInfo, "torn journal round cut", kv("round", last.fixed.number),
-      kv("bytes", last.fixed.total_bytes));
+  LOG(kInfo, "discarded an incomplete write at the end of the journal",
+      kv("round", last.fixed.number), kv("bytes", last.fixed.total_bytes));
   if (loaded.ok()) cut_ = std::move(loaded->head);
   cut_at_ = last;
   scan_.chain.pop_back();
@@ -129,12 +130,12 @@ Result<void> Recovery::find_images() {
 }
 
 void Recovery::load_image_replica(const Item& item, const RoundFixed& fixed, ByteView bytes) {
-  Result<ImageReplica> part = Error{Code::kCorruption, "its part of the base image is damaged"};
+  Result<ImageReplica> part = Error{Code::kCorruption, "its part of the checkpoint is corrupt"};
   if (item_is_whole(item, fixed, bytes))
     part = decode_image_replica(item_payload(item, fixed, bytes));
   if (!part.ok() || part->state.spec.uid != item.uid) {
     table_.set_fault(
-        item.uid, part.ok() ? "its part of the base image names another uid" : part.error().text);
+        item.uid, part.ok() ? "its part of the checkpoint names another uid" : part.error().text);
     return;
   }
   ReplicaLog& log = table_.add(part->state.spec);
@@ -148,7 +149,7 @@ Result<void> Recovery::load_image(const Image& image) {
       load_image_replica(item, loaded.head.fixed, loaded.bytes);
     } else if (item.kind == ItemKind::kImageNote) {
       if (!item_is_whole(item, loaded.head.fixed, loaded.bytes)) {
-        return untrusted("the base image's notes are damaged");
+        return untrusted("the checkpoint's store metadata is corrupt");
       }
       ASSIGN(auto note, decode_note(item_payload(item, loaded.head.fixed, loaded.bytes)));
       table_.notes[note.first] = note.second;
@@ -172,8 +173,8 @@ Result<void> Recovery::choose_start() {
     recovered_.newest_image = best->shows;
   }
   if (!best && !scan_.reaches_first_round) {
-    return untrusted("rounds before " + std::to_string(scan_.chain.front().number.value) +
-                     " are missing and no base image is left");
+    return untrusted("group commits before " + std::to_string(scan_.chain.front().number.value) +
+                     " are missing and no checkpoint is left");
   }
   if (!best) return redo_from(RoundNumber{0});
   TRY(load_image(*best));
@@ -193,7 +194,8 @@ Result<std::vector<RepeatedItem>> Recovery::told_after(size_t link) {
     after = cut_;
   }
   if (!after || after->fixed.previous != number) {
-    return untrusted("nothing tells what round " + std::to_string(number.value) + " held");
+    return untrusted("cannot determine what group commit " + std::to_string(number.value) +
+                     " held");
   }
   return after->repeat;
 }
@@ -204,7 +206,7 @@ Result<void> Recovery::redo_from(RoundNumber shown) {
   if (begin == 0 && !scan_.chain.empty() && !(shown.value == 0 && scan_.reaches_first_round)) {
     const auto& first = scan_.chain.front().found;
     if (!first || first->fixed.previous != shown) {
-      return untrusted("rounds after " + std::to_string(shown.value) + " are missing");
+      return untrusted("group commits after " + std::to_string(shown.value) + " are missing");
     }
   }
   for (size_t link = begin; link < scan_.chain.size(); ++link) {

@@ -51,9 +51,9 @@ Result<void> Redo::apply(const RoundHead& head, ByteView bytes) {
       apply_damaged(*log, item, item_payload(item, head.fixed, bytes));
       continue;
     }
-    std::string what = "journal round " + std::to_string(head.fixed.number.value) + ": " +
+    std::string what = "journal: group commit " + std::to_string(head.fixed.number.value) + ": " +
                        item_name(item) + ", entries " + std::to_string(item.first.value) + " to " +
-                       std::to_string(item.last.value) + ", is damaged";
+                       std::to_string(item.last.value) + ", is corrupt";
     if (item.uid.value == 0) return Error{Code::kCorruption, what};
     table_.set_fault(item.uid, what);
   }
@@ -61,7 +61,8 @@ Result<void> Redo::apply(const RoundHead& head, ByteView bytes) {
 }
 
 Result<void> Redo::apply_lost(RoundNumber number, const std::vector<RepeatedItem>& items) {
-  std::string what = "journal round " + std::to_string(number.value) + ": the head is damaged";
+  std::string what =
+      "journal: group commit " + std::to_string(number.value) + ": the header is corrupt";
   for (const RepeatedItem& item : items) {
     constexpr uint32_t kHarmless = bit_of(ItemKind::kBoot) | bit_of(ItemKind::kReminder);
     ReplicaLog* log = table_.find(item.uid);
@@ -71,11 +72,12 @@ Result<void> Redo::apply_lost(RoundNumber number, const std::vector<RepeatedItem
     } else if (item.uid.value != 0) {
       table_.set_fault(item.uid, what);
     } else if ((item.kinds & ~kHarmless) != 0) {
-      return Error{Code::kCorruption, what + ", and it held notes of the whole store"};
+      return Error{Code::kCorruption, what + ", and it held metadata of the whole store"};
     }
   }
   found_damage_ = true;
-  LOG(kWarn, "journal round head lost", kv("round", number), kv("replicas", items.size()));
+  LOG(kWarn, "the header of a group commit in the journal is lost", kv("round", number),
+      kv("replicas", items.size()));
   return {};
 }
 
@@ -109,9 +111,11 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
   }
   ReplicaLog* log = table_.find(item.uid);
   if (!log || log->state().life == Life::kDead) {
-    if (!log && item.uid.value != 0) table_.set_fault(item.uid, item_name(item) + " before made");
+    if (!log && item.uid.value != 0)
+      table_.set_fault(item.uid, item_name(item) + " precedes the creation of the replica");
     if (item.uid.value == 0) {
-      return Error{Code::kUnsupported, "journal: " + item_name(item) + " of the whole store"};
+      return Error{Code::kUnsupported,
+                   "journal: " + item_name(item) + " is not supported as store metadata"};
     }
     return {};
   }
@@ -156,15 +160,16 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
 }
 
 Result<void> Redo::apply_made(const Item& item, ByteView payload) {
-  if (item.uid.value == 0) return Error{Code::kUnsupported, "journal: made uid 0"};
+  if (item.uid.value == 0)
+    return Error{Code::kUnsupported, "journal: a replica is created with uid 0"};
   auto made = decode_made(payload);
   if (!made.ok() || made->spec.uid != item.uid) {
-    table_.set_fault(item.uid, "journal: malformed made uid");
+    table_.set_fault(item.uid, "journal: malformed replica creation record");
     return {};
   }
   if (ReplicaLog* log = table_.find(item.uid)) {
     if (log->in_service()) {
-      table_.set_fault(item.uid, "journal: made a second time");
+      table_.set_fault(item.uid, "journal: the replica is created a second time");
     } else {  // its first sign was damage
       log->state().spec = made->spec;
     }
@@ -190,7 +195,7 @@ void Redo::apply_entries(ReplicaLog& log, const Item& item, ByteView run) {
     fits = Error{Code::kCorruption, "its last entry is not " + std::to_string(item.last.value)};
   }
   if (!fits.ok()) {
-    table_.set_fault(item.uid, "journal: entries that do not fit: " + fits.error().text);
+    table_.set_fault(item.uid, "journal: entries do not fit the log: " + fits.error().text);
     return;
   }
   table_.add_run(log, run, headers_, false);
@@ -268,7 +273,7 @@ void Redo::lose(ReplicaLog& log, Index first, LogEnd end) {
   if (keep >= state.last) return;
   if (auto cut = cut_log(disk_, log, keep); !cut.ok()) {
     table_.set_fault(state.spec.uid, "journal: entries from " + std::to_string(first.value) +
-                                         " on are damaged: " + cut.error().text);
+                                         " onward are corrupt: " + cut.error().text);
   }
 }
 
@@ -323,7 +328,7 @@ void Redo::apply_trim(ReplicaLog& log, const Item& item, ByteView payload) {
   auto known = log.point_at(item.first);
   if (known && (known->next_offset != trim->first || known->chain != trim->second)) {
     table_.set_fault(item.uid, "journal: a trim to entry " + std::to_string(item.first.value) +
-                                   " that is another one");
+                                   " does not match that entry in the log");
     return;
   }
   if (log.beyond && item.first > log.state().last) {
@@ -343,7 +348,7 @@ void Redo::apply_producers(ReplicaLog& log, const Item& item, ByteView payload) 
 
 void Redo::apply_life(ReplicaLog& log, const Item& item) {
   if (!is_life(item.argument)) {
-    table_.set_fault(item.uid, "journal: life " + std::to_string(item.argument));
+    table_.set_fault(item.uid, "journal: unknown replica state " + std::to_string(item.argument));
     return;
   }
   log.state().life = static_cast<Life>(item.argument);
@@ -354,7 +359,7 @@ void Redo::finish() {
   for (auto& [uid, log] : table_.logs) {
     if (log.beyond && log.in_service() && !log.state().is_short()) {
       table_.set_fault(uid, "journal: entries " + std::to_string(log.state().last.value + 1) +
-                                " and on are missing");
+                                " and later are missing");
     }
     log.beyond.reset();
   }

@@ -20,7 +20,7 @@ Error broken(const ReplicaState& state, const EntryHeader& header, const std::st
 }  // namespace
 
 void ReplicaLog::restore(ImageReplica image) {
-  if (auto why = contradiction_of(image)) image.state.fault = "base image: " + *why;
+  if (auto why = contradiction_of(image)) image.state.fault = "checkpoint: " + *why;
   state_ = std::move(image.state);
   segments_ = std::move(image.segments);
   filed_to_ = state_.last;

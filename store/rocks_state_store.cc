@@ -163,7 +163,7 @@ rocksdb::Status open_existing(const std::string& path, const Inside& inside,
     return ::access((path + "/" + name).c_str(), F_OK) == 0;
   };
   if (is_there(kDamagedMark)) {
-    return rocksdb::Status::Corruption("found damaged while in use");
+    return rocksdb::Status::Corruption("corruption was detected while it was in use");
   }
   // RocksDB would begin an empty one beside the files.
   if (!is_there("CURRENT")) return rocksdb::Status::Corruption("CURRENT is missing");

@@ -113,7 +113,8 @@ class Places {
       const bool is_same =
           mine.whole.size() == entry.whole.size() &&
           std::memcmp(mine.whole.data(), entry.whole.data(), kEntryHeaderBytes) == 0;
-      if (!is_same) return refused("entry " + std::to_string(index.value) + " is another one");
+      if (!is_same)
+        return refused("entry " + std::to_string(index.value) + " differs from the entry on disk");
       TRY(close_gap(entry.position, index, &mine));
       mine.position = entry.position;
       cover({entry.position, mine.end()});
@@ -134,14 +135,14 @@ class Places {
       if (expected_ == index) cover(gap);
       return {};
     }
-    if (first->index != expected_) return refused("what lies before them is damaged, too");
-    if ((until - 1)->index.plus(1) != index) return refused("what lies behind them is, too");
+    if (first->index != expected_) return refused("the data before them is also corrupt");
+    if ((until - 1)->index.plus(1) != index) return refused("the data after them is also corrupt");
     const std::span<Placed> lost(first, until);
     std::vector<Begins> ways;  // zeroes behind the last whole one may be padding, or damage
     add_ways({behind_padding_, position}, lost, ways);
     add_ways(gap, lost, ways);
     ASSIGN(const Begins begins, likeliest(ways, gap, lost));
-    if (begins.empty()) return refused("where they were cannot be told");
+    if (begins.empty()) return refused("their position in the file cannot be determined");
     for (size_t i = 0; i < lost.size(); ++i) lost[i].position = begins[i];
     cover(gap);
     return {};
@@ -231,7 +232,7 @@ Result<void> write_anew(Disk& disk, const SegmentFile& file, const Stretch& plac
     ASSIGN(uint64_t got, disk.read(handle, begin, written.view()));
     if (got == written.size() && std::memcmp(written.data(), pages.data(), got) == 0) return {};
     return Error{Code::kCorruption, file.path + " at " + std::to_string(begin) +
-                                        ": the disk does not keep what is written there"};
+                                        ": the data read back differs from the data written"};
   };
   Result<void> result = write();
   disk.close(handle);

@@ -22,7 +22,8 @@ SegmentReads::~SegmentReads() {
 
 Result<void> SegmentReads::start(const Wanted& wanted) {
   if (reads_.size() >= kMaxReads) {
-    return Error{Code::kBusy, std::to_string(reads_.size()) + " reads are under way; retry"};
+    return Error{Code::kBusy, std::to_string(reads_.size()) +
+                                  " reads are in progress, which is the limit; retry"};
   }
   auto read = std::make_unique<Read>();
   const OpenMode mode = wanted.is_direct ? OpenMode::kReadDirect : OpenMode::kRead;

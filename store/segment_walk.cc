@@ -92,9 +92,10 @@ bool SegmentWalk::has_its_term(const EntryHeader& h) const {
 
 Result<void> SegmentWalk::check_follows(const EntryHeader& h) const {
   if (h.index != next_index_) {
-    return damaged("the header there says entry " + std::to_string(h.index.value));
+    return damaged("the header there is that of entry " + std::to_string(h.index.value));
   }
-  if (!has_its_term(h)) return damaged("one of term " + std::to_string(h.term.value) + " is there");
+  if (!has_its_term(h))
+    return damaged("an entry of term " + std::to_string(h.term.value) + " is there");
   if (!before_) return {};
   if (h.term < before_->term) {
     return damaged("term " + std::to_string(h.term.value) + " after term " +
@@ -113,7 +114,7 @@ Result<void> SegmentWalk::check_end() const {
   if (!finished()) return {};
   if (before_->chain != range.end.chain || position_ != range.end_position) {
     return damaged("the entries end at " + std::to_string(position_) +
-                   " and are others than those recorded to end at " +
+                   " and differ from those recorded to end at " +
                    std::to_string(range.end_position));
   }
   return {};
@@ -122,7 +123,7 @@ Result<void> SegmentWalk::check_end() const {
 Result<std::optional<SegmentWalk::Entry>> SegmentWalk::next() {
   while (!finished()) {
     if (position_ >= file_.range.end_position || file_.range.end_position > kMaxEnd) {
-      return damaged("it lies behind " + std::to_string(file_.range.end_position) +
+      return damaged("it lies after " + std::to_string(file_.range.end_position) +
                      ", where the entries should end");
     }
     if (position_ < window_begin_ || position_ >= window_begin_ + window_.size()) return needs(1);

@@ -118,7 +118,7 @@ void ShardStore::tell_of_rot() {
       events_.push_back(
           EntriesDamaged{uid,
                          {index, index.plus(1), entry.base.plus(entry.records)},
-                         "entry " + std::to_string(index.value) + " is damaged in the journal"});
+                         "entry " + std::to_string(index.value) + " is corrupt in the journal"});
     }
   }
 }
@@ -152,8 +152,9 @@ Result<RoundWrite> ShardStore::place_boot_round(Recovered recovered) {
   auto write = journal_.place(content);
   if (write.ok() || sealed_ || !passes(write.error())) return write;
   mark<"store: a start has no room to write the last round anew">();
-  LOG(kWarn, "no room to write the last journal round anew", kv("round", recovered.last.number),
-      kv("bytes", journal_.length_of(content)), kv("why", write.error().text));
+  LOG(kWarn, "no space to rewrite the journal's last group commit",
+      kv("round", recovered.last.number), kv("bytes", journal_.length_of(content)),
+      kv("why", write.error().text));
   sealed_ = true;
   journal_.follow(std::move(recovered.last));
   content = {};
@@ -329,9 +330,10 @@ Result<void> ShardStore::append_rotten(Uid uid, ByteView entry) {
   const Index last = log.state().last;
   log.mark_damaged(last);
   hurry(uid);
-  events_.push_back(EntriesDamaged{uid,
-                                   {last, last.plus(1), log.state().next_offset},
-                                   "entry " + std::to_string(last.value) + " is lost everywhere"});
+  events_.push_back(
+      EntriesDamaged{uid,
+                     {last, last.plus(1), log.state().next_offset},
+                     "entry " + std::to_string(last.value) + " is lost on every replica"});
   return {};
 }
 
@@ -360,9 +362,10 @@ Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
   if (available_bytes() < needed) {
     mark<"store: an append is refused for want of space">();
     return Error{Code::kDiskFull, "free space is " + std::to_string(available_bytes()) +
-                                      " bytes; needed are " + std::to_string(bytes) + " now, " +
-                                      std::to_string(unsegmented_bytes()) + " already accepted, " +
-                                      std::to_string(spare) + " for the journal and a reserve of " +
+                                      " bytes; the broker needs " + std::to_string(bytes) +
+                                      " for this write, " + std::to_string(unsegmented_bytes()) +
+                                      " for writes already accepted, " + std::to_string(spare) +
+                                      " for the journal and a reserve of " +
                                       std::to_string(reserve)};
   }
   uint64_t files = journal_.free_files();
@@ -372,7 +375,7 @@ Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
   if (!alone && table_.buffer.round_bytes() + bytes > usable) {
     return Error{Code::kBusy, "the journal is full: " + std::to_string(journal_.bytes()) + " of " +
                                   std::to_string(options_.journal_max_bytes) +
-                                  " bytes wait for segments; retry"};
+                                  " bytes are waiting to be written to segments; retry"};
   }
   return {};
 }

@@ -6,7 +6,7 @@ namespace {
 
 Error over(const std::string& what, size_t bytes, size_t bound) {
   return {Code::kTooLarge,
-          what + " has " + std::to_string(bytes) + " bytes, the bound is " + std::to_string(bound)};
+          what + " has " + std::to_string(bytes) + " bytes, the limit is " + std::to_string(bound)};
 }
 
 }  // namespace

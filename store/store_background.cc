@@ -237,7 +237,9 @@ void ShardStore::bound_producers() {
     return sum;
   };
   if (bytes() <= options_.producer_bytes) return;
-  LOG(kWarn, "more producers than can be remembered: what some send again may be written twice",
+  LOG(kWarn,
+      "producer state exceeds its limit and is partly dropped: retried batches may be written "
+      "twice",
       kv("bytes", bytes()), kv("limit", options_.producer_bytes));
   for (size_t part = 1; bytes() > options_.producer_bytes; part *= 2) {
     for (auto& [uid, log] : table_.logs) {

@@ -61,7 +61,7 @@ Result<bool> ShardStore::read(const ReadRequest& request, uint64_t ticket, ReadR
   const AppendedAt* time = std::get_if<AppendedAt>(&request.from);
   if ((index && *index <= state.start.index) || (offset && *offset < state.start.offset)) {
     return Error{Code::kOutOfRange, "the log of replica " + std::to_string(request.uid.value) +
-                                        " begins behind entry " +
+                                        " begins after entry " +
                                         std::to_string(state.start.index.value) + ", at offset " +
                                         std::to_string(state.start.offset.value)};
   }
@@ -99,7 +99,7 @@ Result<bool> ShardStore::read(const ReadRequest& request, uint64_t ticket, ReadR
       return result.is_rotten = true;
     }
     tell_damaged(request, ticket, {first, first.plus(1), entry.base.plus(entry.records)},
-                 "entry " + std::to_string(first.value) + " is damaged in the journal");
+                 "entry " + std::to_string(first.value) + " is corrupt in the journal");
     return false;
   }
   read_from_memory(*log, first, last, request.max_bytes, result);
@@ -118,7 +118,7 @@ Result<bool> ShardStore::read_from_segments(const ReplicaLog& log, const ReadReq
   auto readable = filer_.find(log, request.from);
   if (!readable) {
     const Index before = log.memory_begin().previous();
-    tell_damaged(request, ticket, {before, before, {}}, "no segment holds what is asked for");
+    tell_damaged(request, ticket, {before, before, {}}, "no segment holds the requested entries");
     return false;
   }
   const SegmentRange& range = readable->file.range;
@@ -140,7 +140,8 @@ Result<bool> ShardStore::read_from_segments(const ReplicaLog& log, const ReadReq
 
 Result<void> ShardStore::mend(Uid uid, ByteView run) {
   const ReplicaLog* log = table_.find(uid);
-  if (!log || !log->in_service()) return Error{Code::kNotFound, "no such replica serves here"};
+  if (!log || !log->in_service())
+    return Error{Code::kNotFound, "the replica is not in service on this broker"};
   const GroupId& group = log->state().spec.group;
   const Index first = decode_entry_header(run, group).value().index;
   Index last;

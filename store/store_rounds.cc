@@ -68,7 +68,7 @@ void ShardStore::send(RoundContent content, bool seal) {
   }
   // As on a disk that stands still; nobody was promised anything of it yet.
   mark<"store: a round waits for space">();
-  LOG(kWarn, "a round waits for space", kv("round", in_flight_->number),
+  LOG(kWarn, "a journal write is waiting for disk space", kv("round", in_flight_->number),
       kv("free", available_bytes()), kv("why", write.error().text));
 }
 
@@ -76,7 +76,8 @@ void ShardStore::send(RoundContent content, bool seal) {
 // waited: it may have been cut since by what only the next one tells of.
 Result<RoundWrite> ShardStore::place_with_image() {
   RoundContent both = with_image(*unplaced_);
-  Result<RoundWrite> write = Error{Code::kDiskFull, "no file for a base image"};
+  Result<RoundWrite> write =
+      Error{Code::kDiskFull, "no journal file is available for a checkpoint"};
   if (journal_.has_file_for(journal_.length_of(both), available_bytes())) {
     write = journal_.place(both);
   }

@@ -34,8 +34,8 @@ void ShardStore::trim(Uid uid, const LogStart& start) {
   bool fits = log.term_at(start.index) == start.term;
   if (known) fits &= known->chain == start.chain && known->next_offset == start.offset;
   if (!fits) {
-    set_fault(uid, "the group trims its log to entry " + std::to_string(start.index.value) +
-                       ", which is another one here");
+    set_fault(uid, "the Raft group trims its log to entry " + std::to_string(start.index.value) +
+                       ", which differs from that entry on this replica");
     return;
   }
   touch(uid);

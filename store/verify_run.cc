@@ -26,7 +26,8 @@ Result<VerifiedRun> verify_run(ByteView run, const GroupId& group, Index first) 
         return wrong(expected, "offset " + std::to_string(h.base_offset.value) + ", expected " +
                                    std::to_string(before->next_offset().value));
       }
-      if (h.chain != chain_after(before->chain, h)) return wrong(expected, "the chain breaks");
+      if (h.chain != chain_after(before->chain, h))
+        return wrong(expected, "the hash chain is broken");
     }
     if (verified.terms.empty() || verified.terms.back().term != h.term) {
       verified.terms.push_back({h.index, h.term});

@@ -11,7 +11,7 @@
 namespace strandlog::tools {
 namespace {
 constexpr size_t kMostInOneMessage = 5;  // partitions in one message
-const std::string kWhatExists = "\n  what exists: strandlog ";
+const std::string kWhatExists = "\n  to see what exists: strandlog ";
 
 using Ends = std::map<client::TopicPartition, client::Ends>;
 
@@ -36,18 +36,25 @@ Result<Offsets> offsets_at(client::Client& client, int64_t time_ms, const Ends& 
   return offsets;
 }
 
+/// Advice to start a broker fits only when none has responded.
+const char* retry_hint(Code code) {
+  if (code == Code::kBlank)
+    return "\n  the cluster is not initialized; run: strandlog cluster init -s A,B,C";
+  if (code == Code::kBusy) return "\n  a limit was reached; see: strandlog explain busy";
+  if (code != Code::kUnreachable && code != Code::kTimeout)
+    return "\n  check the cluster: strandlog health      wait longer: --timeout 30s";
+  return "\n  check local brokers: strandlog dev status      start them: strandlog dev up -n 3\n  "
+         "use other brokers: -s HOST:PORT,…      wait longer: --timeout 30s";
+}
+
 }  // namespace
 
 Error explained(const Invocation& invocation, const Error& error, const std::string& list) {
   std::string text = error.text;
   switch (exit_of(error.code)) {
     case Exit::kUnreachable:
-      text += "\n  asked " + invocation.servers_text();
-      text +=
-          error.code == Code::kBlank
-              ? "\n  found the cluster: strandlog cluster found -s A,B,C"
-              : "\n  is one running? strandlog dev status      start some: strandlog dev up -n 3"
-                "\n  ask others: -s HOST:PORT,…      wait longer: --timeout 30s";
+      text += "\n  servers tried: " + invocation.servers_text();
+      text += retry_hint(error.code);
       break;
     case Exit::kNotFound:
       if (error.code == Code::kNotFound && text.find(kWhatExists) == std::string::npos)
@@ -80,7 +87,7 @@ Result<client::TopicSummary> find_topic(const Invocation& invocation, client::Ad
   std::string text = "topic \"" + printable(topic) + "\" does not exist (asked " +
                      invocation.servers_text() + ")" + did_you_mean(topic, names);
   text += "\n  create it: strandlog topic create " + printable(topic) +
-          "      what exists: strandlog topic list";
+          "      list topics: strandlog topic list";
   return Error{Code::kNotFound, std::move(text)};
 }
 
@@ -90,7 +97,8 @@ Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& 
   for (const auto& text : invocation.values.list("partition")) {
     const int32_t number = parse_decimal<int32_t>(text).value_or(-1);
     if (number < 0)
-      return Error{Code::kInvalidArgument, "-p is \"" + text + "\", wanted numbers with commas"};
+      return Error{Code::kInvalidArgument,
+                   "-p is \"" + text + "\", expected comma-separated partition numbers"};
     if (static_cast<uint32_t>(number) >= topic.partitions) {
       return Error{Code::kNotFound, "topic \"" + topic.name + "\" has no partition " + text +
                                         ", the last is " + std::to_string(topic.partitions - 1)};
@@ -99,7 +107,7 @@ Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& 
   }
   if (!chosen.empty()) return chosen;
   if (invocation.values.has("partition"))
-    return Error{Code::kInvalidArgument, "-p names no partition"};
+    return Error{Code::kInvalidArgument, "-p is empty; expected comma-separated partition numbers"};
   for (uint32_t i = 0; i < topic.partitions; ++i)
     chosen.push_back({topic.name, static_cast<int32_t>(i)});
   return chosen;
@@ -138,11 +146,10 @@ Result<Offsets> offsets_inside(const Invocation& invocation, client::Client& cli
   if (outside.empty()) return offsets;
   if (count > kMostInOneMessage)
     outside += " and " + std::to_string(count - kMostInOneMessage) + " more";
-  return Error{Code::kOutOfRange,
-               option + ": offset " + std::to_string(position.count) +
-                   " is out of range: " + outside +
-                   "\n  choose partitions: -p N,…      stay inside: +N (after the start)"
-                   ", -N (before the end)"};
+  return Error{Code::kOutOfRange, option + ": offset " + std::to_string(position.count) +
+                                      " is out of range: " + outside +
+                                      "\n  select partitions with -p N,…, or use a relative "
+                                      "position: +N (after the start), -N (before the end)"};
 }
 
 std::string name_of(const client::TopicPartition& where) {

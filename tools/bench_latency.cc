@@ -149,10 +149,10 @@ Result<Exit> bench_latency(Invocation& invocation) {
   auto ms = [](uint64_t us) { return fixed(static_cast<double>(us) / 1000, 2) + " ms"; };
   invocation.print({.document = figures,
                     .table = "p50 " + ms(latency.quantile(0.5)) + ", p99 " +
-                             ms(latency.quantile(0.99)) + ", longest " + ms(latency.max()) +
+                             ms(latency.quantile(0.99)) + ", max " + ms(latency.max()) +
                              "; acknowledged after " + ms(acked.quantile(0.5)) + " and " +
                              ms(acked.quantile(0.99)) + ", " + std::to_string(failed) +
-                             " failed, " + std::to_string(missing) + " did not come\n",
+                             " failed, " + std::to_string(missing) + " not received\n",
                     .names = {topic.name}});
   if (interrupted()) return Exit::kInterrupted;
   return failed + missing > 0 ? Exit::kPartial : Exit::kDone;
@@ -161,37 +161,39 @@ Result<Exit> bench_latency(Invocation& invocation) {
 }  // namespace
 
 Command bench_latency_command() {
-  return {.path = "bench latency",
-          .summary = "send at a steady rate, and read it in the same process",
-          .options = {{.name = "topic",
-                       .flag = 't',
-                       .fallback = "bench",
-                       .help = "an existing topic that nobody else writes to"},
-                      {.name = "rate",
-                       .type = OptionType::kInteger,
-                       .fallback = "10000",
-                       .min = 1,
-                       .max = 1'000'000,
-                       .help = "records a second"},
-                      {.name = "size",
-                       .type = OptionType::kBytes,
-                       .fallback = "100",
-                       .min = kStampBytes,
-                       .max = 1 << 20,
-                       .help = "of one record's value"},
-                      {.name = "duration",
-                       .type = OptionType::kDuration,
-                       .unit = "s",
-                       .fallback = "5s",
-                       .min = 1,
-                       .max = 86400000,
-                       .help = "of the measured part, behind 1 s of warm-up"}},
-          .examples = {"strandlog bench latency -t bench --rate 10000"},
-          .json = R"({"p50_us","p99_us","p999_us","max_us","acked_p50_us","acked_p99_us",)"
-                  R"("records","failed","missing"})",
-          .exits = asking({{Exit::kNotFound, "no such topic"},
-                           {Exit::kPartial, "some records failed, or did not come in time"}}),
-          .handler = bench_latency};
+  return {
+      .path = "bench latency",
+      .summary =
+          "measure end-to-end latency: produce at a steady rate and consume in the same process",
+      .options = {{.name = "topic",
+                   .flag = 't',
+                   .fallback = "bench",
+                   .help = "an existing topic with no other producers"},
+                  {.name = "rate",
+                   .type = OptionType::kInteger,
+                   .fallback = "10000",
+                   .min = 1,
+                   .max = 1'000'000,
+                   .help = "records per second"},
+                  {.name = "size",
+                   .type = OptionType::kBytes,
+                   .fallback = "100",
+                   .min = kStampBytes,
+                   .max = 1 << 20,
+                   .help = "size of each record's value"},
+                  {.name = "duration",
+                   .type = OptionType::kDuration,
+                   .unit = "s",
+                   .fallback = "5s",
+                   .min = 1,
+                   .max = 86400000,
+                   .help = "how long to measure, after 1 s of warm-up"}},
+      .examples = {"strandlog bench latency -t bench --rate 10000"},
+      .json = R"({"p50_us","p99_us","p999_us","max_us","acked_p50_us","acked_p99_us",)"
+              R"("records","failed","missing"})",
+      .exits = asking({{Exit::kNotFound, "no such topic"},
+                       {Exit::kPartial, "some records failed or were not received in time"}}),
+      .handler = bench_latency};
 }
 
 }  // namespace strandlog::tools

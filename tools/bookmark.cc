@@ -14,7 +14,7 @@ constexpr std::chrono::seconds kSaveEvery{1};
 client::ConsumerEvent trimmed_gap(const TopicPartition& where, int64_t from, int64_t to) {
   client::Error why;
   why.code = client::Code::kExpired;
-  why.text = "the log begins later now";
+  why.text = "the records were deleted by retention or a trim";
   return {client::ConsumerEvent::Kind::kGap, where, from, to, why};
 }
 
@@ -77,10 +77,11 @@ Result<void> Bookmark::check_unmoved() {
         found != known.end() && (found->second == offset || found->second == tried_.at(where));
     if (is_ours) continue;
     return Error{Code::kConflict,
-                 "somebody else moved \"" + name_ + "\" meanwhile: " + name_of(where) + " is at " +
+                 "another client changed the saved position of replay \"" + name_ +
+                     "\": " + name_of(where) + " is at " +
                      (found == known.end() ? "no offset" : std::to_string(found->second)) +
                      ", this replay left it at " + std::to_string(offset) +
-                     "; what two replays by one name gave out at once is there twice"};
+                     "; if two replays ran with the same name, some records were replayed twice"};
   }
   return {};
 }

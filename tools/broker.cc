@@ -9,9 +9,9 @@
 namespace strandlog::tools {
 namespace {
 
-/// "alive", or "silent, leaving".
+/// "alive", or "unreachable, leaving".
 std::string state_text(const client::BrokerDescription& broker) {
-  const std::string state = broker.alive ? "alive" : "silent";
+  const std::string state = broker.alive ? "alive" : "unreachable";
   return broker.wanted == "active" ? state : state + ", " + broker.wanted;
 }
 
@@ -48,7 +48,7 @@ Result<Exit> describe_broker(Invocation& invocation) {
                         {"replaceable", replica.replaceable}});
     const std::string role = !replica.leads        ? "follows"
                              : replica.replaceable ? "leads"
-                                                   : "leads, and nobody else could";
+                                                   : "leads (no other replica can)";
     table.add({replica.topic + "/" + std::to_string(replica.partition), std::to_string(replica.uid),
                role});
   }
@@ -56,7 +56,8 @@ Result<Exit> describe_broker(Invocation& invocation) {
   document["hosts"] = std::move(replicas);
   invocation.print({.document = std::move(document),
                     .table = "BROKER " + std::to_string(number) + "  " + broker.address + "  " +
-                             state_text(broker) + "  store " + broker.store + "\n" + table.text(),
+                             state_text(broker) + "  store ID " + broker.store + "\n" +
+                             table.text(),
                     .names = {std::to_string(number)}});
   return Exit::kDone;
 }
@@ -81,7 +82,7 @@ Result<Step> look_at_removal(client::Admin& admin, int32_t number) {
   if (!details.ok()) return details.error();
   if (details->broker.wanted != "leaving") {
     return Error{Code::kConflict,
-                 "the removal of broker " + std::to_string(number) + " was taken back meanwhile"};
+                 "the removal of broker " + std::to_string(number) + " was cancelled"};
   }
   std::string words = "broker " + std::to_string(number) + " still has " +
                       counted(details->replicas.size(), "replica");
@@ -90,7 +91,7 @@ Result<Step> look_at_removal(client::Admin& admin, int32_t number) {
   for (const auto& move : moves) {
     if (move.from == number) bytes += move.bytes;
   }
-  if (bytes > 0) words += ", " + human_bytes(bytes) + " of them copied";
+  if (bytes > 0) words += ", " + human_bytes(bytes) + " copied so far";
   return Step{false, std::move(words)};
 }
 
@@ -142,11 +143,11 @@ Result<int32_t> broker_number(const std::string& text) {
       !text.empty() && text.size() < 10 && text.find_first_not_of("0123456789") == text.npos;
   if (digits && text != "0") return static_cast<int32_t>(std::stol(text));
   return Error{Code::kInvalidArgument,
-               "\"" + text + "\" is no broker's number\n  see: strandlog broker list"};
+               "\"" + text + "\" is not a broker ID\n  see: strandlog broker list"};
 }
 
 std::vector<Command> broker_commands() {
-  const Positional number{.name = "BROKER", .help = "its number, as in `broker list`"};
+  const Positional number{.name = "BROKER", .help = "broker ID, as shown by `broker list`"};
   const std::string unknown = "no such broker";
   return {
       {.path = "broker list",
@@ -157,7 +158,7 @@ std::vector<Command> broker_commands() {
        .exits = asking({}),
        .handler = list_brokers},
       {.path = "broker describe",
-       .summary = "show a broker and the replicas it has",
+       .summary = "show a broker and its replicas",
        .positionals = {number},
        .examples = {"strandlog broker describe 3"},
        .json = R"({"broker","address","store","alive","wanted","leaders","replicas",)"
@@ -165,28 +166,33 @@ std::vector<Command> broker_commands() {
        .exits = asking({{Exit::kNotFound, unknown}}),
        .handler = describe_broker},
       {.path = "broker drain",
-       .summary = "let others lead, and give it nothing new: before it is stopped for a while",
-       .options = waiting_options("until it leads nothing that another broker could lead"),
+       .summary =
+           "move leadership off a broker and place no new replicas on it; use before maintenance",
+       .options = waiting_options(
+           "wait until the broker leads no partition that another broker could lead"),
        .positionals = {number},
        .examples = {"strandlog broker drain 3 --wait"},
        .json = R"({"broker","state":"draining|drained"})",
        .exits = asking({{Exit::kNotFound, unknown}}),
        .handler = drain},
       {.path = "broker undrain",
-       .summary = "take `broker drain` or `broker remove` back",
+       .summary = "cancel `broker drain` or `broker remove`",
        .positionals = {number},
        .examples = {"strandlog broker undrain 3"},
        .json = R"({"broker","state":"active"})",
        .exits = asking({{Exit::kNotFound, unknown}}),
        .handler = undrain},
       {.path = "broker remove",
-       .summary = "move what it has to others, then forget it; it may be alive or gone",
-       .options = waiting_options("until it has nothing any more and is forgotten"),
+       .summary = "move a broker's replicas to other brokers, then remove it from the cluster; the "
+                  "broker may be running or down",
+       .options = waiting_options("wait until the broker has no replicas and is removed"),
        .positionals = {number},
        .examples = {"strandlog broker remove 3 --wait"},
        .json = R"({"broker","state":"leaving|removed"})",
-       .exits = asking({{Exit::kNotFound, unknown},
-                        {Exit::kConflict, "too few brokers are left, or it has the last copies"}}),
+       .exits = asking(
+           {{Exit::kNotFound, unknown},
+            {Exit::kConflict,
+             "too few brokers would remain, or the broker has the last replica of a partition"}}),
        .handler = remove_broker},
   };
 }

@@ -21,14 +21,15 @@ Json cluster_json(const client::ClusterDescription& cluster) {
 
 Result<Exit> found(Invocation& invocation) {
   if (invocation.values.origin("server") != Origin::kFlag) {
-    return Error{Code::kInvalidArgument,
-                 "name every founding broker: strandlog cluster found -s HOST:PORT,HOST:PORT,…"};
+    return Error{
+        Code::kInvalidArgument,
+        "list every initial broker with -s: strandlog cluster init -s HOST:PORT,HOST:PORT,…"};
   }
   ASSIGN(auto client, invocation.connect());
   const auto cluster = lift(client.admin().found(invocation.servers));
   if (!cluster.ok()) return explained(invocation, cluster.error());
   invocation.print({.document = cluster_json(*cluster),
-                    .table = "founded cluster " + cluster->cluster + " on " +
+                    .table = "initialized cluster " + cluster->cluster + " on " +
                              std::to_string(cluster->brokers.size()) + " brokers\n",
                     .names = {cluster->cluster}});
   return Exit::kDone;
@@ -102,7 +103,7 @@ Result<Exit> status_of_all(const Invocation& invocation, client::Admin& admin) {
 Result<Exit> show_status(Invocation& invocation) {
   const bool all = invocation.values.flag("all");
   if (all && !invocation.positionals.empty())
-    return Error{Code::kInvalidArgument, "status: --all and an ADDRESS exclude each other"};
+    return Error{Code::kInvalidArgument, "status: --all cannot be used with an ADDRESS"};
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   if (all) return status_of_all(invocation, admin);
@@ -139,7 +140,7 @@ Result<Health> measure(client::Admin& admin, const std::optional<int32_t>& if_st
     findings.in_danger.broker = known.broker.broker;
   }
   if (findings.cluster.catalog_leader == 0) {
-    findings.unlisted = "nobody knows them all without a leader of the catalog";
+    findings.unlisted = "listing all topics requires a controller";
     return judge(findings);
   }
   const auto topics = lift(admin.list_topics());
@@ -206,46 +207,50 @@ Result<Exit> health(Invocation& invocation) {
 
 std::vector<Command> cluster_commands() {
   return {
-      {.path = "cluster found",
-       .summary = "make one cluster of exactly the blank brokers named by -s",
-       .examples = {"strandlog cluster found -s 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"},
+      {.path = "cluster init",
+       .summary = "initialize a new cluster from exactly the uninitialized brokers listed with -s",
+       .examples = {"strandlog cluster init -s 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"},
        .json = R"({"cluster","catalog_leader","brokers":[{"broker","address","store","alive",)"
                R"("wanted","leaders","replicas"}]})",
-       .exits = asking({{Exit::kUnreachable, "a broker is absent"},
+       .exits = asking({{Exit::kUnreachable, "a listed broker is unreachable"},
                         {Exit::kConflict, "a broker belongs to another cluster"}}),
-       .handler = found},
+       .handler = found,
+       .alias = "cluster found"},
       {.path = "status",
        .summary = "show every counter and histogram of a broker",
-       .options = {{.name = "all", .type = OptionType::kBool, .help = "of every broker"}},
+       .options = {{.name = "all", .type = OptionType::kBool, .help = "show every broker"}},
        .positionals = {{.name = "ADDRESS",
-                        .help = "the broker's HOST:PORT; else the first server that answers",
+                        .help = "the broker's HOST:PORT (default: the first server that responds)",
                         .required = false}},
        .examples = {"strandlog status 127.0.0.1:17400 -o json", "strandlog status --all"},
        .json = R"({"broker","address","store","cluster","version","state","founding",)"
                R"("boot_epoch","counters":{…},"histograms":{NAME:{"count","sum","p50","p99",)"
                R"("p999","max"}}}, with --all an array of these)",
-       .exits = asking({{Exit::kPartial, "--all: some brokers do not answer"}}),
+       .exits = asking({{Exit::kPartial, "with --all: some brokers did not respond"}}),
        .handler = show_status},
       {.path = "health",
-       .summary = "say whether the cluster is healthy (0), degraded (11), unavailable (10) or "
-                  "cannot be asked (4)",
+       .summary = "report whether the cluster is healthy (exit code 0), degraded (11), unavailable "
+                  "(10) or unreachable (4)",
        .options = {{.name = "if-stop",
                     .type = OptionType::kInteger,
                     .unit = "BROKER",
                     .min = 1,
                     .max = 999999999,
-                    .help = "also degraded when partitions would have no majority without this "
-                            "broker; names them"}},
-       .examples = {"strandlog health || echo not well",
+                    .help = "also report degraded if stopping this broker would leave partitions "
+                            "without a majority, and list them"}},
+       .examples = {"strandlog health || echo not healthy",
                     "strandlog health --if-stop 3 && strandlog dev stop 3"},
        .json =
            R"({"state":"healthy|degraded|unavailable","cluster","brokers","brokers_alive",)"
            R"("disk_full":[broker,…],"partitions","leaderless","under_replicated","catalog_leader",)"
            R"("reasons":[…]}, with --if-stop also "without_majority":["TOPIC/PARTITION",…])",
        .exits = asking({{Exit::kDone, "healthy"},
-                        {Exit::kUnreachable, "nobody can be asked"},
-                        {Exit::kUnavailable, "unavailable: something has no leader"},
-                        {Exit::kDegraded, "degraded: all is served, something is missing"}}),
+                        {Exit::kUnreachable, "no broker is reachable"},
+                        {Exit::kUnavailable,
+                         "unavailable: a partition has no leader, or there is no controller"},
+                        {Exit::kDegraded,
+                         "degraded: every partition has a leader, but a broker, disk or replica "
+                         "needs attention"}}),
        .handler = health},
   };
 }

@@ -15,7 +15,7 @@ Error usage(std::string text) { return Error{Code::kInvalidArgument, std::move(t
 
 const Command* command_at(const std::string& path) {
   for (const auto& command : commands())
-    if (command.path == path) return &command;
+    if (command.path == path || (!path.empty() && command.alias == path)) return &command;
   return nullptr;
 }
 
@@ -31,13 +31,13 @@ Error unknown_command(const std::vector<std::string>& words) {
       verbs.push_back(command.path.substr(noun.size() + 1));
   }
   if (verbs.empty()) {
-    return usage("no command \"" + words[0] + "\"" + did_you_mean(words[0], nouns) +
+    return usage("unknown command \"" + words[0] + "\"" + did_you_mean(words[0], nouns) +
                  "\n  all commands: strandlog help");
   }
   if (words.size() == 1)
-    return usage(words[0] + " needs a verb\n  see: strandlog help " + words[0]);
-  return usage("no command \"" + words[0] + " " + words[1] + "\"" + did_you_mean(words[1], verbs) +
-               "\n  see: strandlog help " + words[0]);
+    return usage(words[0] + " needs a subcommand\n  see: strandlog help " + words[0]);
+  return usage("unknown command \"" + words[0] + " " + words[1] + "\"" +
+               did_you_mean(words[1], verbs) + "\n  see: strandlog help " + words[0]);
 }
 
 OptionTable options_table(const Command* command) {
@@ -58,7 +58,7 @@ Result<void> check_positionals(const Command& command, const std::vector<std::st
   if (given.size() < least)
     return usage(command.path + " needs " + command.positionals[given.size()].name + see);
   if (given.size() > most)
-    return usage(command.path + ": nothing takes \"" + given[most] + "\"" + see);
+    return usage(command.path + ": unexpected argument \"" + given[most] + "\"" + see);
   return {};
 }
 
@@ -114,7 +114,7 @@ Result<void> read_globals(Invocation& invocation) {
   invocation.servers = values.list("server");
   invocation.positionals = values.positionals();
   if (!invocation.servers.empty()) return {};
-  return usage(values.find("server")->where + " names no broker; wanted HOST:PORT,…");
+  return usage(values.find("server")->where + " lists no broker; expected HOST:PORT,…");
 }
 
 }  // namespace
@@ -135,9 +135,10 @@ const std::vector<Command>& commands() {
 
 ExitMeanings asking(ExitMeanings meanings) {
   // The first meaning of a code wins.
-  meanings.insert(meanings.end(), {{Exit::kUnreachable,
-                                    "no broker reached, or no answer in time: may succeed later"},
-                                   {Exit::kDenied, "not allowed"}});
+  meanings.insert(
+      meanings.end(),
+      {{Exit::kUnreachable, "no broker is reachable, or a request timed out; a retry may succeed"},
+       {Exit::kDenied, "permission denied"}});
   return meanings;
 }
 
@@ -148,27 +149,30 @@ const OptionTable& global_options() {
        .type = OptionType::kList,
        .unit = "LIST",
        .fallback = "127.0.0.1:7400",
-       .help = "brokers to ask, HOST:PORT with commas between; any of the cluster will do; "
-               "else the profile that `dev up` writes",
+       .help = "comma-separated HOST:PORT of any brokers of the cluster; overrides the profile "
+               "that `dev up` writes",
        .env = "STRANDLOG_SERVERS"},
       {.name = "output",
        .flag = 'o',
        .type = OptionType::kChoice,
        .choices = {"table", "json", "jsonl", "names"},
-       .help = "form of what goes to stdout"},
+       .help = "output format"},
       {.name = "timeout",
        .type = OptionType::kDuration,
        .unit = "s",
        .fallback = "5s",
        .min = 1,
        .max = 86400000,
-       .help = "longest wait for a broker and for each request"},
-      {.name = "quiet", .flag = 'q', .type = OptionType::kBool, .help = "errors alone on stderr"},
+       .help = "timeout for connecting to a broker and for each request"},
+      {.name = "quiet",
+       .flag = 'q',
+       .type = OptionType::kBool,
+       .help = "print only errors on stderr"},
       {.name = "verbose",
        .flag = 'v',
        .type = OptionType::kBool,
-       .help = "on stderr: which brokers are asked, and what positions mean"},
-      {.name = "help", .flag = 'h', .type = OptionType::kBool, .help = "this help"},
+       .help = "print the brokers used and the resolved offsets on stderr"},
+      {.name = "help", .flag = 'h', .type = OptionType::kBool, .help = "show this help"},
   };
   return kGlobal;
 }
@@ -181,7 +185,7 @@ Result<Invocation> parse_invocation(const CommandLine& line) {
   const auto from_profile = parse_options(
       global_options(), {.file_name = line.profile_name, .file_text = line.profile_text});
   if (!from_profile.ok())
-    return usage(from_profile.error().text + "\n  mend or delete " + line.profile_name);
+    return usage(from_profile.error().text + "\n  fix or delete " + line.profile_name);
   auto values = parse_options(options_table(invocation.command),
                               {.arguments = arguments,
                                .environment = without_empty(line.environment),
@@ -218,7 +222,7 @@ Result<client::Client> Invocation::connect() const {
   const std::string& origin = values.find("server")->where;
   if (!client.ok())
     return Error{client.error().code, client.error().text + " (from " + origin + ")"};
-  if (verbose) note("asking " + servers_text());
+  if (verbose) note("using servers " + servers_text());
   return client;
 }
 
@@ -242,11 +246,24 @@ std::string with_blanks(const std::string& text) {
   return out;
 }
 
+/// Help for the options, with the unit of a bare duration and any older name.
+std::string options_text(OptionTable table, size_t width) {
+  for (auto& option : table) {
+    if (option.type == OptionType::kDuration) {
+      const std::string unit = option.unit.empty() ? "ms" : option.unit;
+      option.help += "; a bare number is in ";
+      option.help += unit == "ms" ? "milliseconds" : unit == "s" ? "seconds" : unit.c_str();
+    }
+    if (!option.alias.empty()) option.help += "; alias: --" + option.alias;
+  }
+  return option_help(table, width);
+}
+
 std::string exits_text(const Command& command, size_t width) {
   ExitMeanings all = command.exits;
   all.insert(all.end(), {{Exit::kDone, "done"},
-                         {Exit::kFailed, "another failure"},
-                         {Exit::kUsage, "wrong usage; nothing was sent"},
+                         {Exit::kFailed, "any other failure"},
+                         {Exit::kUsage, "invalid usage; nothing was sent"},
                          {Exit::kInterrupted, "interrupted"}});
   std::map<int, std::string> meanings;
   for (const auto& [exit, meaning] : all) meanings.emplace(static_cast<int>(exit), meaning);
@@ -273,9 +290,10 @@ std::string command_help(const Command& command, size_t width) {
   }
   std::string out = use + " [options]\n";
   out += "  " + wrapped(command.summary, width - 2, 2) + "\n";
+  if (!command.alias.empty()) out += "  alias: strandlog " + command.alias + "\n";
   if (!about.empty()) out += "\n" + about;
-  if (!command.options.empty()) out += "\noptions\n" + option_help(command.options, width);
-  out += "\nevery command\n" + option_help(global_options(), width);
+  if (!command.options.empty()) out += "\noptions\n" + options_text(command.options, width);
+  out += "\nglobal options\n" + options_text(global_options(), width);
   out += "\nexamples\n";
   for (const auto& example : command.examples) out += "  " + example + "\n";
   out += "\n-o json\n  " + wrapped(with_blanks(command.json), width - 2, 2) + "\n";
@@ -285,7 +303,7 @@ std::string command_help(const Command& command, size_t width) {
 std::string overview(const std::string& noun, size_t width) {
   std::string out;
   if (noun.empty()) {
-    out = "strandlog NOUN VERB [options]: topics, records and brokers of a Strandlog cluster\n\n";
+    out = "strandlog COMMAND [options]: manage a Strandlog cluster, its topics and records\n\n";
   }
   for (const auto& command : commands()) {
     if (!noun.empty() && first_word(command.path) != noun) continue;
@@ -300,8 +318,8 @@ std::string overview(const std::string& noun, size_t width) {
     out += use + wrapped(command.summary, width - 30, 30) + "\n";
   }
   if (!noun.empty()) return out;
-  out += "\nevery command\n" + option_help(global_options(), width);
-  out += "\nmore on one: strandlog help VERB      begin here: strandlog dev up -n 3\n";
+  out += "\nglobal options\n" + options_text(global_options(), width);
+  out += "\nmore: strandlog help COMMAND      start here: strandlog dev up -n 3\n";
   return out;
 }
 

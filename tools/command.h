@@ -40,6 +40,7 @@ struct Command {
   /// What its exit codes mean; those that every command has are added by the help.
   ExitMeanings exits = {};
   Handler handler = nullptr;
+  std::string alias = {};  ///< an older path with the same first word that still works
 };
 
 /// Every command, in the order help shows them.

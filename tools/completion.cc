@@ -6,11 +6,24 @@
 namespace strandlog::tools {
 namespace {
 
+/// Every command, and once more under its alias if it has one.
+std::vector<Command> commands_and_aliases() {
+  std::vector<Command> all;
+  for (const auto& command : commands()) {
+    all.push_back(command);
+    if (command.alias.empty()) continue;
+    all.push_back(command);
+    all.back().path = command.alias;
+  }
+  return all;
+}
+
 std::string flags_of(const OptionTable& table) {
   std::string out;
   for (const auto& option : table) {
     if (option.hidden) continue;
     out += (out.empty() ? "--" : " --") + option.name;
+    if (!option.alias.empty()) out += " --" + option.alias;
     if (option.flag != 0) out += std::string(" -") + option.flag;
   }
   return out;
@@ -28,7 +41,7 @@ std::string first_words() {
 /// Verbs of each noun that has some, in table order.
 std::vector<std::pair<std::string, std::string>> verbs_by_noun() {
   std::vector<std::pair<std::string, std::string>> out;
-  for (const auto& command : commands()) {
+  for (const auto& command : commands_and_aliases()) {
     const auto space = command.path.find(' ');
     if (space == std::string::npos) continue;
     const std::string noun = command.path.substr(0, space);
@@ -56,7 +69,7 @@ std::string bash_script() {
       first_words() + "' ;;\n";
   for (const auto& [noun, verbs] : verbs_by_noun())
     out += "    '" + noun + "') candidates='" + verbs + "' ;;\n";
-  for (const auto& command : commands())
+  for (const auto& command : commands_and_aliases())
     out += "    '" + command.path + "'*) candidates='" + flags_of(command.options) + "' ;;\n";
   out +=
       "  esac\n"
@@ -80,6 +93,7 @@ std::string fish_options(const OptionTable& table, const std::string& condition)
   for (const auto& option : table) {
     if (option.hidden) continue;
     out += "complete -c strandlog" + condition + " -l " + option.name;
+    if (!option.alias.empty()) out += " -l " + option.alias;
     if (option.flag != 0) out += std::string(" -s ") + option.flag;
     if (option.type != OptionType::kBool) out += " -r";
     out += " -d " + shell_quoted(option.help) + "\n";
@@ -90,7 +104,7 @@ std::string fish_options(const OptionTable& table, const std::string& condition)
 std::string fish_script() {
   std::string out = "complete -c strandlog -f\n" + fish_options(global_options(), "");
   out += "complete -c strandlog -n __fish_use_subcommand -a " + shell_quoted(first_words()) + "\n";
-  for (const auto& command : commands()) {
+  for (const auto& command : commands_and_aliases()) {
     const auto space = command.path.find(' ');
     const std::string noun = command.path.substr(0, space);
     std::string seen = "__fish_seen_subcommand_from " + noun;

@@ -38,7 +38,7 @@ Result<void> keep_copied(const Invocation& invocation, client::Admin& admin,
     return !is_there;
   });
   const std::string text =
-      "broker " + std::to_string(broker) + " has no copy of partition " + others;
+      "broker " + std::to_string(broker) + " has no replica of partition " + others;
   if (partitions.empty()) return Error{Code::kNotFound, text};
   if (!others.empty()) invocation.note(text);
   return {};
@@ -68,7 +68,7 @@ Result<Reading> common(const Invocation& invocation) {
   Reading reading;
   if (invocation.values.has("count"))
     reading.count = static_cast<uint64_t>(invocation.values.integer("count"));
-  reading.patience = invocation.values.duration("patience");
+  reading.patience = invocation.values.duration("wait-timeout");
   return reading;
 }
 
@@ -79,7 +79,7 @@ Result<std::optional<PositionText>> end_of(const OptionValues& values, int64_t n
     return follows ? std::nullopt : std::optional(PositionText{Kind::kEnd, 0});
   }
   if (follows && values.origin("follow") != Origin::kDefault)
-    return Error{Code::kInvalidArgument, "--to ends the read and --follow does not: choose one"};
+    return Error{Code::kInvalidArgument, "--to cannot be used with --follow"};
   ASSIGN(const auto to, parse_position(values.text("to"), now_ms));
   return std::optional(to);
 }
@@ -96,19 +96,21 @@ Result<Exit> consume(Invocation& invocation) {
                         (follows || reading.to->kind == Kind::kEnd) && is_reset;
   if (!is_whole) {
     return Error{Code::kInvalidArgument,
-                 "a group knows where it goes on: with -g no -p, no --copy-on, no --to but end, "
-                 "and --from start "
-                 "or end, where it begins for the first time; see: strandlog help offsets set"};
+                 "-g cannot be used with -p, --copy-on, a --to other than end, or a --from other "
+                 "than start or end: a consumer group resumes from its committed offsets\n  to "
+                 "move them, see: strandlog help offsets set"};
   }
   const std::string& topic = invocation.positionals[0];
   if (!follows && topic.starts_with('^'))
-    return Error{Code::kInvalidArgument, "a pattern finds topics that come later, and has no end"};
+    return Error{Code::kInvalidArgument,
+                 "a topic pattern cannot be used with --to or --follow=false: it also matches "
+                 "topics created later"};
   Membership membership{.group = invocation.values.text("group"),
                         .topic = topic,
                         .begins_at_end = reading.from.kind == Kind::kEnd,
                         .follows = follows,
                         .count = reading.count};
-  const bool is_said = invocation.values.origin("patience") != Origin::kDefault;
+  const bool is_said = invocation.values.origin("wait-timeout") != Origin::kDefault;
   if (is_said) membership.patience = reading.patience;
   return read_as_member(invocation, membership);
 }
@@ -129,19 +131,20 @@ Result<Exit> tail(Invocation& invocation) {
 ExitMeanings reading_exits() {
   return asking({{Exit::kNotFound, "no such topic or partition, or an offset out of range"},
                  {Exit::kUnreachable,
-                  "no broker reached, or the end not reached and no record within --patience"},
+                  "no broker is reachable, or no record arrived within --wait-timeout before the "
+                  "end was reached"},
                  {Exit::kPartial, "some records cannot be read"},
-                 {Exit::kCorruption, "some records cannot be read: they are damaged"}});
+                 {Exit::kCorruption, "some records are corrupt and cannot be read"}});
 }
 
 OptionTable with_view(OptionTable table) {
-  table.push_back({.name = "copy-on",
-                   .type = OptionType::kInteger,
-                   .unit = "BROKER",
-                   .min = 1,
-                   .help =
-                       "what this broker's copy holds, whoever leads: where a majority is lost; "
-                       "its last records may never have been acknowledged"});
+  table.push_back(
+      {.name = "copy-on",
+       .type = OptionType::kInteger,
+       .unit = "BROKER",
+       .min = 1,
+       .help = "read this broker's replica even if it is not the leader, for example when a "
+               "majority is lost; its last records may never have been acknowledged"});
   for (auto& option : view_options()) table.push_back(std::move(option));
   return table;
 }
@@ -150,26 +153,27 @@ OptionTable reading_options() {
   return with_view({{.name = "partition",
                      .flag = 'p',
                      .type = OptionType::kList,
-                     .help = "these partitions alone, with commas between"},
+                     .help = "only these partitions, comma-separated"},
                     {.name = "count",
                      .flag = 'n',
                      .type = OptionType::kInteger,
                      .min = 0,
-                     .help = "stop after so many records"},
-                    {.name = "patience",
+                     .help = "stop after this many records"},
+                    {.name = "wait-timeout",
                      .type = OptionType::kDuration,
                      .unit = "s",
                      .fallback = "30s",
                      .min = 1,
                      .max = 86400000,
-                     .help = "a read with an end gives up after so long without a record; with -g "
-                             "60s unless it is given"}});
+                     .help = "when reading up to an end position, fail if no record arrives for "
+                             "this long; with -g the default is 60s",
+                     .alias = "patience"}});
 }
 
 }  // namespace
 
 std::vector<Command> consume_commands() {
-  const Positional topic{.name = "TOPIC", .help = "what to read"};
+  const Positional topic{.name = "TOPIC", .help = "the topic to read"};
   const std::string json =
       R"([{"topic","partition","offset","timestamp","key","value","headers":[{"key","value"}]},…],)"
       R"( one a line with jsonl; bytes that are not UTF-8 as base64 with "encoding":"base64")";
@@ -177,31 +181,30 @@ std::vector<Command> consume_commands() {
       .name = "follow",
       .type = OptionType::kBool,
       .fallback = "true",
-      .help = "go on with what arrives; --follow=false ends where the topic ends now"};
+      .help = "keep printing new records; --follow=false stops at the current end of the topic"};
   OptionTable consume_options = {
       {.name = "group",
        .flag = 'g',
        .unit = "GROUP",
-       .help =
-           "as a member of this group of consumers: it goes on where the group has come to, and "
-           "shares the partitions with the other members. No -p with it, no --to but end, and "
-           "--from start or end only tells where a new group begins. TOPIC may begin with ^: an "
-           "expression for all topics that match it"},
+       .help = "join this consumer group: resume from its committed offsets and share the "
+               "partitions with its other members. -p is not allowed, and --to can only be end. "
+               "--from (start or end) applies only where the group has no committed offset. A "
+               "TOPIC that begins with ^ is a regular expression for topic names"},
       {.name = "from",
        .unit = "POS",
        .fallback = "start",
-       .help = "where to begin: start, end, N (offset), +N (after the start), -N (before the end), "
-               "@TIME (2026-05-04T10:11:12Z, seconds since 1970, or @-15m: when the log took it), "
-               "group:NAME (where that group goes on; the start where it never committed)"},
+       .help = "where to start: start, end, N (an offset), +N (after the start), -N (before the "
+               "end), @TIME (append time: 2026-05-04T10:11:12Z, seconds since 1970, or @-15m), "
+               "group:NAME (that group's committed offset, or the start if it has none)"},
       {.name = "to",
        .unit = "POS",
-       .help = "where to end (that record is not read), as of now; without it the read goes on for "
-               "ever"},
+       .help = "where to stop (exclusive), resolved when the command starts; without it the "
+               "command keeps waiting for new records"},
       follow};
   for (auto& option : reading_options()) consume_options.push_back(option);
   return {
       {.path = "consume",
-       .summary = "print the records of a topic, a value a line",
+       .summary = "print the records of a topic, one value per line",
        .options = consume_options,
        .positionals = {topic},
        .examples = {"strandlog consume orders --from start --to end",
@@ -227,11 +230,11 @@ std::vector<Command> consume_commands() {
                               .type = OptionType::kInteger,
                               .fallback = "10",
                               .min = 0,
-                              .help = "so many of each partition first"},
+                              .help = "first print this many records of each partition"},
                              {.name = "partition",
                               .flag = 'p',
                               .type = OptionType::kList,
-                              .help = "these partitions alone, with commas between"},
+                              .help = "only these partitions, comma-separated"},
                              follow}),
        .positionals = {topic},
        .examples = {"strandlog tail orders", "strandlog tail orders -n 100 --follow=false"},

@@ -103,7 +103,7 @@ class Bringup {
     for (int broker : brokers) {
       std::string last;
       while ((last = sentence(cluster_, admin_, broker)).empty())
-        TRY(still_waiting(broker, "does not answer"));
+        TRY(still_waiting(broker, "no response"));
       sentences.push_back(last);
     }
     return sentences;
@@ -113,7 +113,7 @@ class Bringup {
     for (int broker : brokers) {
       std::string last = sentence(cluster_, admin_, broker);
       while (!last.starts_with("ready")) {
-        TRY(still_waiting(broker, last.empty() ? "does not answer" : last));
+        TRY(still_waiting(broker, last.empty() ? "no response" : last));
         last = sentence(cluster_, admin_, broker);
       }
     }
@@ -132,8 +132,8 @@ class Bringup {
         });
         if (all) return cluster;
       }
-      TRY(still_waiting(brokers.front(),
-                        cluster.ok() ? "is not registered with the others" : cluster.error().text));
+      TRY(still_waiting(brokers.front(), cluster.ok() ? "not yet registered with the controller"
+                                                      : cluster.error().text));
     }
   }
 
@@ -143,8 +143,8 @@ class Bringup {
     const std::string who = "broker " + std::to_string(broker);
     if (interrupted()) return Error{Code::kInterrupted, "interrupted while waiting for " + who};
     if (cluster_.state(broker) == ProcessState::kGone) {
-      return Error{Code::kInternal, who + " ended right after its start; its log " +
-                                        cluster_.log_path(broker) + " ends\n" +
+      return Error{Code::kInternal, who + " exited during startup; the last lines of " +
+                                        cluster_.log_path(broker) + ":\n" +
                                         cluster_.log_tail(broker, 10)};
     }
     if (why.starts_with("removed")) return Error{Code::kConflict, who + ": " + why};
@@ -169,10 +169,11 @@ Result<void> select_profile(const DevCluster& cluster) {
   if (path.empty()) return Error{Code::kNotFound, "neither XDG_CONFIG_HOME nor HOME is set"};
   const auto before = read_file(path);
   if (before.ok() && !before->empty() && !before->starts_with(kOurs))
-    return Error{Code::kConflict, path + " is somebody's own, and stays"};
+    return Error{Code::kConflict, path + " was not written by `dev up` and is left unchanged"};
   std::error_code failure;
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), failure);
-  if (failure) return Error{Code::kIo, "making the place of " + path + ": " + failure.message()};
+  if (failure)
+    return Error{Code::kIo, "cannot create the directory for " + path + ": " + failure.message()};
   std::string servers;
   for (const auto& endpoint : cluster.endpoints())
     servers += (servers.empty() ? "" : ",") + endpoint;
@@ -244,10 +245,10 @@ Result<Exit> up(Invocation& invocation) {
                   " s   data " + cluster.directory() +
                   (selected.ok() ? "   profile selected" : ""));
   if (!selected.ok())
-    invocation.note("no profile: " + selected.error().text + "\n  name the brokers: -s " +
+    invocation.note("no profile: " + selected.error().text + "\n  specify the brokers with -s " +
                     cluster.endpoint(1) + " or STRANDLOG_SERVERS");
   if (values.origin("server") == Origin::kEnvironment)
-    invocation.note("STRANDLOG_SERVERS is set and goes before the profile: commands ask " +
+    invocation.note("STRANDLOG_SERVERS is set and overrides the profile: commands will use " +
                     values.find("server")->texts.front());
   invocation.note(
       "try:  printf 'a\\nb\\n' | strandlog produce hello --create && strandlog cat hello");
@@ -272,7 +273,7 @@ Result<Exit> start(Invocation& invocation) {
   if (awake.size() * 2 <= static_cast<size_t>(cluster.size())) {
     invocation.note("only " + std::to_string(awake.size()) + " of " +
                     std::to_string(cluster.size()) +
-                    " brokers run: none can be ready before a majority does");
+                    " brokers are running: none can become ready until a majority is running");
   } else {
     TRY(bringup.wait_ready(started));
   }
@@ -348,17 +349,18 @@ std::vector<Command> dev_commands() {
                    .flag = 'd',
                    .unit = "D",
                    .fallback = "./.strandlog-dev",
-                   .help = "where the brokers' data, configuration and logs live"};
+                   .help = "directory for the brokers' data, configuration and logs"};
   const Positional brokers{
-      .name = "N", .help = "brokers by number, or all", .required = true, .repeated = true};
+      .name = "N", .help = "broker IDs, or all", .required = true, .repeated = true};
   const std::string json =
       R"([{"broker":1,"pid":4242|null,"state":"ready|stopped|paused|starting",)"
       R"("endpoint":"127.0.0.1:17400","data":"…"},…])";
   const ExitMeanings exits = {
-      {Exit::kNotFound, "no development cluster there, or no such broker"},
-      {Exit::kUnreachable, "not done in time"},
-      {Exit::kConflict, "not possible in the state it is in, or another command holds it for 30 s"},
-      {Exit::kCorruption, "dev.json is damaged"}};
+      {Exit::kNotFound, "no development cluster in the directory, or no such broker"},
+      {Exit::kUnreachable, "timed out"},
+      {Exit::kConflict,
+       "not possible in the current state, or another dev command held the lock for 30 s"},
+      {Exit::kCorruption, "dev.json is corrupt"}};
   const auto verb = [&](const char* name, const char* summary, Handler handler) {
     return Command{.path = std::string("dev ") + name,
                    .summary = summary,
@@ -371,26 +373,29 @@ std::vector<Command> dev_commands() {
   };
   std::vector<Command> all = {
       {.path = "dev up",
-       .summary =
-           "start a cluster on this machine, or what of it is stopped, and select its profile",
+       .summary = "start a local cluster, or restart its stopped brokers, and make it the default "
+                  "in the profile",
        .options = {{.name = "brokers",
                     .flag = 'n',
                     .type = OptionType::kInteger,
                     .min = 1,
                     .max = 10,
-                    .help = "how many (default 3, or as recorded)"},
+                    .help = "number of brokers (default 3, or that of the existing cluster)"},
                    dir,
                    {.name = "port-base",
                     .type = OptionType::kInteger,
                     .min = 1024,
                     .max = 65000,
-                    .help = "client port of broker 1 (default 17400, or as recorded); of broker "
-                            "i: + 10(i-1), for peers 100 more"}},
+                    .help =
+                        "client port of broker 1 (default 17400, or that of the existing cluster); "
+                        "broker i uses this port + 10(i-1) for clients, and 100 more for peers"}},
        .examples = {"strandlog dev up -n 3"},
        .json = json,
-       .exits = {{Exit::kUnreachable, "not ready within 30 s"},
-                 {Exit::kConflict, "a port is taken, or the directory holds another shape"},
-                 {Exit::kCorruption, "dev.json is damaged"}},
+       .exits =
+           {{Exit::kUnreachable, "not ready within 30 s"},
+            {Exit::kConflict,
+             "a port is in use, or the directory holds a cluster with another size or other ports"},
+            {Exit::kCorruption, "dev.json is corrupt"}},
        .handler = up},
       {.path = "dev status",
        .summary = "show each broker's process and state",
@@ -401,10 +406,10 @@ std::vector<Command> dev_commands() {
        .handler = show_processes},
       verb("start", "start stopped brokers and wait until they are ready", start),
       verb("stop", "stop brokers cleanly", stop),
-      verb("kill", "end brokers at once, with SIGKILL", end_at_once),
-      verb("pause", "freeze brokers, with SIGSTOP", freeze),
-      verb("resume", "let frozen brokers go on", resume),
-      verb("wipe", "delete the data of stopped brokers", wipe),
+      verb("kill", "kill brokers with SIGKILL", end_at_once),
+      verb("pause", "pause brokers with SIGSTOP", freeze),
+      verb("resume", "resume paused brokers", resume),
+      verb("wipe", "permanently delete the data directories of stopped brokers", wipe),
       {.path = "dev logs",
        .summary = "print the last lines of the brokers' logs",
        .options = {dir,
@@ -414,11 +419,9 @@ std::vector<Command> dev_commands() {
                     .fallback = "50",
                     .min = 1,
                     .max = 1000000,
-                    .help = "so many of each"}},
-       .positionals = {{.name = "N",
-                        .help = "brokers by number, or all",
-                        .required = false,
-                        .repeated = true}},
+                    .help = "number of lines per broker"}},
+       .positionals =
+           {{.name = "N", .help = "broker IDs, or all", .required = false, .repeated = true}},
        .examples = {"strandlog dev logs 2"},
        .json = R"([{"broker","path","log"},…])",
        .exits = exits,
@@ -428,7 +431,8 @@ std::vector<Command> dev_commands() {
        .options = {dir,
                    {.name = "wipe",
                     .type = OptionType::kBool,
-                    .help = "delete everything `dev up` made as well"}},
+                    .help = "also permanently delete the brokers' data directories, configuration "
+                            "and logs, and the profile that `dev up` wrote"}},
        .examples = {"strandlog dev down", "strandlog dev down --wipe"},
        .json = json,
        .exits = exits,

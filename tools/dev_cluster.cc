@@ -54,7 +54,7 @@ Result<int> take_lock(const std::string& path) {
       if (std::chrono::steady_clock::now() >= deadline) {
         close(descriptor);
         return Error{Code::kLocked,
-                     "another `strandlog dev` command holds " + path + " since 30 s"};
+                     "another `strandlog dev` command has held " + path + " for 30 s"};
       }
       std::this_thread::sleep_for(milliseconds{20});
     }
@@ -73,7 +73,7 @@ Result<void> remove_tree(const std::string& path) {
 }  // namespace
 
 Result<std::string> absolute_path(const std::string& directory) {
-  if (directory.empty()) return Error{Code::kInvalidArgument, "a directory's name is empty"};
+  if (directory.empty()) return Error{Code::kInvalidArgument, "the directory name is empty"};
   std::error_code failure;
   std::string absolute = fs::absolute(directory, failure).lexically_normal().string();
   if (failure) return Error{Code::kIo, directory + ": " + failure.message()};
@@ -81,9 +81,9 @@ Result<std::string> absolute_path(const std::string& directory) {
   const bool usable = absolute.find(" #") == std::string::npos && printable(absolute) == absolute &&
                       !absolute.ends_with(' ');
   if (usable) return absolute;
-  return Error{Code::kInvalidArgument,
-               "\"" + printable(absolute) +
-                   "\" cannot be used: no \" #\", control characters or blanks at the end"};
+  return Error{Code::kInvalidArgument, "\"" + printable(absolute) +
+                                           "\" cannot be used: a path must not contain \" #\" or "
+                                           "control characters, or end with a space"};
 }
 
 std::string shell_word(const std::string& path) {
@@ -145,7 +145,7 @@ Result<DevCluster> DevCluster::open_or_make(const std::string& directory,
   std::error_code failure;
   TRY(absolute_path(directory));
   fs::create_directories(directory, failure);
-  if (failure) return Error{Code::kIo, "making " + directory + " failed: " + failure.message()};
+  if (failure) return Error{Code::kIo, "creating " + directory + " failed: " + failure.message()};
   ASSIGN(auto cluster, locked(directory));
   ASSIGN(const bool found, cluster.load());
   if (!found) {
@@ -162,17 +162,18 @@ Result<DevCluster> DevCluster::open_or_make(const std::string& directory,
   if (same) return cluster;
   return Error{Code::kConflict, directory + " holds " + std::to_string(cluster.size()) +
                                     " brokers from port " + std::to_string(cluster.port_base_) +
-                                    "\n  take another --dir, or: strandlog dev down --wipe --dir " +
+                                    "\n  use another --dir, or delete that cluster and its data: "
+                                    "strandlog dev down --wipe --dir " +
                                     directory};
 }
 
 Result<bool> DevCluster::load() {
   const auto text = read_file(directory_ + "/dev.json");
   if (!text.ok()) return false;
-  const Error damaged{Code::kCorruption, directory_ +
-                                             "/dev.json is not what `dev up` wrote\n  the brokers' "
-                                             "data is beside it; without the file `dev up` "
-                                             "begins anew with what is there"};
+  const Error damaged{Code::kCorruption,
+                      directory_ +
+                          "/dev.json is corrupt\n  the brokers' data directories are next to it; "
+                          "if you delete the file, `dev up` writes a new one and reuses them"};
   const Json document = Json::parse(*text, nullptr, false);
   if (!document.is_object()) return damaged;
   // The library throws for a missing or mistyped member.
@@ -223,9 +224,10 @@ std::vector<std::string> DevCluster::endpoints() const {
 Result<int> DevCluster::number_of(const std::string& text) const {
   const auto broker = parse_decimal<int>(text);
   if (!broker)
-    return Error{Code::kInvalidArgument, "\"" + text + "\" is neither a broker's number nor all"};
+    return Error{Code::kInvalidArgument, "\"" + text + "\" is not a broker ID or \"all\""};
   if (*broker >= 1 && *broker <= size()) return *broker;
-  return Error{Code::kNotFound, "no broker " + text + ": there are 1 to " + std::to_string(size())};
+  return Error{Code::kNotFound,
+               "no broker " + text + ": the broker IDs are 1 to " + std::to_string(size())};
 }
 
 std::string DevCluster::config_text(int broker, const std::string& data, int clone) const {
@@ -243,13 +245,13 @@ Result<void> DevCluster::write_config(int broker) const {
 Result<void> DevCluster::check_ports(int broker) const {
   if (state(broker) != ProcessState::kGone) return {};
   for (const auto& [address, use] :
-       {std::pair(endpoint(broker), "clients"), std::pair(peer(broker), "other brokers")}) {
+       {std::pair(endpoint(broker), "clients"), std::pair(peer(broker), "peers")}) {
     if (!is_taken(address)) continue;
-    return Error{Code::kConflict,
-                 "port " + address.substr(address.rfind(':') + 1) + ", for the " + use +
-                     " of broker " + std::to_string(broker) +
-                     ", is taken: another process listens at " + address +
-                     "\n  stop that, or take others: strandlog dev up --port-base N --dir D"};
+    return Error{
+        Code::kConflict,
+        "port " + address.substr(address.rfind(':') + 1) + ", for the " + use + " of broker " +
+            std::to_string(broker) + ", is in use: another process listens at " + address +
+            "\n  stop that process, or use other ports: strandlog dev up --port-base N --dir D"};
   }
   return {};
 }
@@ -269,7 +271,7 @@ Result<void> DevCluster::kill(int broker) {
   TRY(send_signal(target, SIGKILL));
   if (wait_gone(target, kKillPatience)) return {};
   return Error{Code::kTimeout, "broker " + std::to_string(broker) + " (pid " +
-                                   std::to_string(target.pid) + ") outlives SIGKILL"};
+                                   std::to_string(target.pid) + ") is still running after SIGKILL"};
 }
 
 void DevCluster::terminate(int broker) {
@@ -281,10 +283,11 @@ void DevCluster::terminate(int broker) {
 Result<void> DevCluster::wait_stopped(int broker, milliseconds patience) {
   const ProcessId& target = process(broker);
   if (wait_gone(target, patience)) return {};
-  return Error{Code::kTimeout,
-               "broker " + std::to_string(broker) + " (pid " + std::to_string(target.pid) +
-                   ") did not stop within " + std::to_string(patience.count() / 1000) +
-                   " s\n  end it: " + verb("kill", broker) + "      why: " + verb("logs", broker)};
+  return Error{Code::kTimeout, "broker " + std::to_string(broker) + " (pid " +
+                                   std::to_string(target.pid) + ") did not stop within " +
+                                   std::to_string(patience.count() / 1000) +
+                                   " s\n  kill it: " + verb("kill", broker) +
+                                   "      see its log: " + verb("logs", broker)};
 }
 
 Result<void> DevCluster::pause(int broker) {
@@ -294,7 +297,7 @@ Result<void> DevCluster::pause(int broker) {
   const auto deadline = std::chrono::steady_clock::now() + kKillPatience;
   while (state(broker) == ProcessState::kRunning) {
     if (std::chrono::steady_clock::now() >= deadline)
-      return Error{Code::kTimeout, "broker " + std::to_string(broker) + " does not pause"};
+      return Error{Code::kTimeout, "broker " + std::to_string(broker) + " did not pause"};
     std::this_thread::sleep_for(milliseconds{5});
   }
   return {};
@@ -308,8 +311,9 @@ Result<void> DevCluster::resume(int broker) {
 
 Result<void> DevCluster::check_stopped(int broker, const std::string& what) const {
   if (state(broker) == ProcessState::kGone) return {};
-  return Error{Code::kConflict, "broker " + std::to_string(broker) + " runs; " + what +
-                                    " needs it stopped\n  " + verb("kill", broker)};
+  return Error{Code::kConflict, "broker " + std::to_string(broker) +
+                                    " is running; stop it before " + what + "\n  " +
+                                    verb("kill", broker)};
 }
 
 Result<void> DevCluster::wipe(int broker) {

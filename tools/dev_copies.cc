@@ -27,7 +27,7 @@ bool is_there(const std::string& path) {
 Result<void> copy_into(const std::string& from, const std::string& to) {
   std::error_code failure;
   fs::create_directories(to, failure);
-  if (failure) return failed("making " + to, failure);
+  if (failure) return failed("creating " + to, failure);
   fs::permissions(to, fs::perms::owner_all, failure);
   fs::recursive_directory_iterator entry(from, failure);
   for (; !failure && entry != fs::recursive_directory_iterator(); entry.increment(failure)) {
@@ -46,7 +46,8 @@ Result<void> copy_into(const std::string& from, const std::string& to) {
 Result<void> copy_disk(const std::string& from, const std::string& to) {
   const std::string part = to + ".part";
   if (is_there(part))
-    return Error{Code::kConflict, part + " is there: delete it if an interrupted copy left it"};
+    return Error{Code::kConflict,
+                 part + " already exists: delete it if an interrupted copy left it"};
   std::error_code failure;
   auto copied = copy_into(from, part);
   if (copied.ok()) {
@@ -73,7 +74,7 @@ class Stillness {
     if (ours_) TRY(cluster_.pause(broker_));
     if (wait_still(cluster_.process(broker_), kStillPatience)) return {};
     return Error{Code::kTimeout, "broker " + std::to_string(broker_) +
-                                     " is paused, but its disk has not answered for 5 s"};
+                                     " is paused, but its disk I/O has not finished after 5 s"};
   }
 
  private:
@@ -87,9 +88,10 @@ Result<void> copy_broker(DevCluster& cluster, int broker, const std::string& to)
   if (!is_there(from + "/FORMAT"))
     return Error{Code::kNotFound,
                  "broker " + std::to_string(broker) + " has no data: " + from + " is empty"};
-  if (is_there(to)) return Error{Code::kConflict, to + " exists already: name another place"};
+  if (is_there(to)) return Error{Code::kConflict, to + " already exists: choose another path"};
   if (to.starts_with(from + "/"))
-    return Error{Code::kInvalidArgument, to + " is on that disk itself: name another place"};
+    return Error{Code::kInvalidArgument,
+                 to + " is inside the broker's data directory: choose another path"};
   Stillness stillness(cluster, broker);
   TRY(stillness.begin());
   return copy_disk(from, to);
@@ -127,12 +129,15 @@ Result<Exit> restore_backup(Invocation& invocation) {
   const OnInterrupt on_interrupt({});
   ASSIGN(auto about, asked(invocation));
   if (!is_there(about.copy + "/FORMAT"))
-    return Error{Code::kNotFound, about.copy + " is no copy of a broker's disk: it has no FORMAT"};
-  TRY(about.cluster.check_stopped(about.broker, "putting a copy in its place"));
+    return Error{Code::kNotFound,
+                 about.copy + " is not a copy of a data directory: it has no FORMAT file"};
+  TRY(about.cluster.check_stopped(about.broker, "restoring a backup"));
   const std::string data = about.cluster.data_path(about.broker), next = data + ".next";
   if (about.copy == data || about.copy == next || about.copy.starts_with(data + "/"))
-    return Error{Code::kInvalidArgument,
-                 about.copy + " goes with the disk it would replace: move the copy elsewhere"};
+    return Error{
+        Code::kInvalidArgument,
+        about.copy +
+            " would be deleted with the data directory it replaces: move the copy elsewhere"};
   std::error_code failure;
   for (const char* left : {"", ".part"}) fs::remove_all(next + left, failure);
   TRY(copy_disk(about.copy, next));
@@ -150,7 +155,7 @@ Result<int> free_ports(const DevCluster& cluster, int broker) {
       return beside;
   }
   return Error{Code::kConflict, "every port between " + cluster.endpoint(broker) +
-                                    " and the next broker's is taken: end a clone"};
+                                    " and the next broker's port is in use: stop a clone"};
 }
 
 Result<Exit> clone(Invocation& invocation) {
@@ -160,7 +165,7 @@ Result<Exit> clone(Invocation& invocation) {
   ASSIGN(const int beside, free_ports(about.cluster, about.broker));
   const std::string config = about.copy + ".conf";
   if (is_there(config))
-    return Error{Code::kConflict, config + " exists already: name another place"};
+    return Error{Code::kConflict, config + " already exists: choose another path"};
   TRY(copy_broker(about.cluster, about.broker, about.copy));
   TRY(write_file(config, about.cluster.config_text(about.broker, about.copy, beside)));
   const std::string command = shell_word(program) + " --config " + shell_word(config);
@@ -171,38 +176,45 @@ Result<Exit> clone(Invocation& invocation) {
                                  {"command", command}},
                     .table = command + "\n",
                     .names = {about.copy}});
-  invocation.note("this runs the clone, until Ctrl-C; `dev status` and `dev down` do not know it");
+  invocation.note(
+      "run this command to start the clone, and stop it with Ctrl-C; `dev status` and `dev down` "
+      "do not manage clones");
   return Exit::kDone;
 }
 
 }  // namespace
 
 std::vector<Command> dev_copy_commands(const Option& dir, const ExitMeanings& exits) {
-  const Positional broker{.name = "N", .help = "a broker's number"};
+  const Positional broker{.name = "N", .help = "broker ID"};
   const std::string copied = R"({"broker":2,"copy":"…"})";
   return {
       {.path = "dev backup",
-       .summary = "copy a broker's disk as it is at one moment: a running one is paused meanwhile",
+       .summary = "make a point-in-time copy of a broker's data directory; a running broker is "
+                  "paused during the copy",
        .options = {dir},
-       .positionals = {broker, {.name = "COPY", .help = "directory to make"}},
+       .positionals = {broker, {.name = "COPY", .help = "directory to create"}},
        .examples = {"strandlog dev backup 2 /tmp/old-disk"},
        .json = copied,
        .exits = exits,
        .handler = backup},
       {.path = "dev restore-backup",
-       .summary = "put a copy in the place of a stopped broker's disk: an old disk comes back",
+       .summary = "delete a stopped broker's data directory and replace it with a backup, to "
+                  "simulate a stale data directory",
        .options = {dir},
-       .positionals = {broker, {.name = "COPY", .help = "what `dev backup` made; it stays"}},
+       .positionals = {broker,
+                       {.name = "COPY",
+                        .help = "a directory created by `dev backup`; it is not modified"}},
        .examples = {"strandlog dev restore-backup 2 /tmp/old-disk"},
        .json = copied,
        .exits = exits,
        .handler = restore_backup},
       {.path = "dev clone",
-       .summary = "copy a broker's disk and print the command that runs the copy beside it, at "
-                  "ports of its own: a disk was cloned",
+       .summary = "copy a broker's data directory and print a command that runs the copy on other "
+                  "ports, to simulate a cloned disk",
        .options = {dir},
        .positionals = {broker,
-                       {.name = "COPY", .help = "directory to make, with COPY.conf beside it"}},
+                       {.name = "COPY",
+                        .help = "directory to create; COPY.conf is created next to it"}},
        .examples = {"strandlog dev clone 2 /tmp/clone"},
        .json = R"({"broker":2,"copy":"…","config":"….conf","endpoint":"127.0.0.1:17411",)"
                R"("command":"strandlogd --config ….conf"})",

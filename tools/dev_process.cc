@@ -155,7 +155,7 @@ Result<std::string> program_beside(const std::string& name) {
   std::string found(path.data(), static_cast<size_t>(length));
   found = found.substr(0, found.rfind('/') + 1) + name;
   if (access(found.c_str(), X_OK) != 0)
-    return Error{Code::kNotFound, found + " is not there; build it first: make"};
+    return Error{Code::kNotFound, found + " is missing or not executable; build it first: make"};
   return found;
 }
 

@@ -74,8 +74,8 @@ class EventReader {
     }
     cursors_[address] = told.next;
     if (told.missed > 0) {
-      invocation_.note("broker " + std::to_string(told.broker) + " keeps " +
-                       std::to_string(told.missed) + " earlier events no longer: its log has them");
+      invocation_.note("broker " + std::to_string(told.broker) + " no longer keeps " +
+                       std::to_string(told.missed) + " earlier events: see its log");
     }
     uint64_t number = told.next.count - told.events.size();
     for (auto& event : told.events) {
@@ -131,7 +131,7 @@ Result<int64_t> events_since(const OptionValues& values) {
 Result<Exit> show_events(Invocation& invocation) {
   const bool follows = invocation.values.flag("follow");
   if (follows && invocation.format == OutputFormat::kJson) {
-    return Error{Code::kInvalidArgument, "--follow has no end, which -o json needs: use -o jsonl"};
+    return Error{Code::kInvalidArgument, "--follow cannot be used with -o json: use -o jsonl"};
   }
   ASSIGN(const int64_t since_ms, events_since(invocation.values));
   ASSIGN(auto client, invocation.connect());
@@ -159,17 +159,18 @@ std::vector<Command> events_commands() {
            .summary = "show what happened to the brokers' disks and replicas since they started",
            .options = {{.name = "follow",
                         .type = OptionType::kBool,
-                        .help = "go on with what happens, until Ctrl-C"},
+                        .help = "keep printing new events until Ctrl-C"},
                        {.name = "since",
                         .unit = "TIME",
-                        .help = "leave out what is older: @-15m, @2026-05-04T10:00:00Z"}},
-           .positionals = {{.name = "ADDRESS",
-                            .help = "HOST:PORT of the brokers to ask; else all of the cluster",
-                            .required = false,
-                            .repeated = true}},
+                        .help = "omit events older than this: @-15m, @2026-05-04T10:00:00Z"}},
+           .positionals =
+               {{.name = "ADDRESS",
+                 .help = "HOST:PORT of the brokers to query (default: all brokers of the cluster)",
+                 .required = false,
+                 .repeated = true}},
            .examples = {"strandlog events --since @-15m", "strandlog events --follow -o jsonl"},
            .json = R"([{"time","broker","level":"info|warn|error","event","text","fields":{…}},…])",
-           .exits = asking({{Exit::kPartial, "some brokers do not answer"}}),
+           .exits = asking({{Exit::kPartial, "some brokers did not respond"}}),
            .handler = show_events}};
 }
 

@@ -15,66 +15,84 @@ struct Explanation {
 };
 
 constexpr Explanation kExplanations[] = {
-    {Code::kInternal, "The program found itself in a state that should not exist.",
-     "Report it, with the broker's log around that time (strandlog dev logs)."},
-    {Code::kInvalidArgument, "The request can never succeed as it is. Nothing was done.",
-     "Change it: the message names the value and what was wanted."},
-    {Code::kNotFound, "There is no topic, partition, broker, group or file of this name.",
+    {Code::kInternal, "The program reached a state that should be impossible.",
+     "Report it as a bug, with the broker's log from that time (strandlog dev logs)."},
+    {Code::kInvalidArgument, "The request is invalid and can never succeed. Nothing was changed.",
+     "Correct the request: the message names the invalid value and what was expected."},
+    {Code::kNotFound, "No topic, partition, broker, consumer group or file has this name.",
      "See what exists: strandlog topic list, broker list, group list."},
-    {Code::kOutOfRange, "The partition does not have this offset.",
-     "strandlog topic describe TOPIC shows start and end; +N and -N stay inside."},
-    {Code::kNotLeader, "The broker asked does not lead this partition any more.",
-     "Nothing: clients ask the new leader by themselves. If it stays, see strandlog health."},
+    {Code::kOutOfRange, "The offset is outside the range that the partition holds.",
+     "strandlog topic describe TOPIC shows the start and end offsets. The positions +N and -N are "
+     "always in range."},
+    {Code::kNotLeader, "The broker that received the request is not the leader of this partition.",
+     "No action is needed: clients retry at the new leader. If it persists, run strandlog health."},
     {Code::kNoLeader,
-     "The partition has no leader now: an election, or too few of its brokers run.",
-     "It passes by itself within a second; otherwise strandlog health says which brokers to "
+     "The partition has no leader: an election is in progress, or too few of its brokers are "
+     "running.",
+     "An election normally ends within a second. Otherwise strandlog health shows which brokers to "
      "start."},
-    {Code::kBusy, "A bound is reached: memory, requests under way, or producers of a partition.",
-     "Try again, more slowly; the message names the bound and its setting."},
-    {Code::kTimeout, "No answer came in time. It may have been done, or may still be.",
-     "Look before you repeat it, or give it longer: --timeout 30s."},
-    {Code::kUnreachable, "No broker answered at the addresses that were asked.",
-     "Is one running? strandlog dev status. Others: -s HOST:PORT."},
+    {Code::kBusy,
+     "A limit was reached, such as memory, requests in flight, or producers per partition.",
+     "Retry at a lower rate. The message names the limit and its setting."},
+    {Code::kTimeout,
+     "No response arrived in time. The request may have taken effect, or may still do so.",
+     "Check whether it took effect before you retry, or wait longer: --timeout 30s."},
+    {Code::kUnreachable, "No broker responded at the given addresses.",
+     "Check that a broker is running (strandlog dev status), or use other addresses: -s "
+     "HOST:PORT."},
     {Code::kCorruptBatch,
-     "Records arrived with a wrong checksum, count or shape; none was written.",
-     "Send them again. If it comes back, suspect memory or the network card of the sender."},
-    {Code::kTooLarge, "A record or request is over a size limit. It was not written.",
-     "Split it, or raise max.message.bytes, which the message names."},
-    {Code::kUnsupported, "The other side is of another version, or lacks a codec or feature.",
-     "Compare strandlog version and strandlog status."},
-    {Code::kConflict, "It exists already, or the state of things forbids it. Nothing was done.",
-     "The message says what stands against it."},
-    {Code::kDiskFull, "A broker's disk is full: it takes no records until space is free.",
-     "Free space, trim (strandlog topic trim) or set retention.bytes; it goes on by itself."},
-    {Code::kIo, "The operating system refused to read or write.",
-     "The message has its words; see the kernel's log for the disk."},
-    {Code::kCorruption, "Stored bytes fail their checksum. They are never served.",
-     "Nothing while other replicas are whole: it is mended from them. See strandlog restore "
-     "status."},
-    {Code::kWrongIdentity, "The directory or peer belongs to another cluster, broker or format.",
+     "A batch arrived with an invalid checksum, record count or format. None of its records was "
+     "written.",
+     "Send the records again. If the error recurs, check the sender's memory and network card."},
+    {Code::kTooLarge, "A record or request exceeds a size limit. It was not written.",
+     "Split it, or raise max.message.bytes. The message gives the limit."},
+    {Code::kUnsupported, "The other side runs a different version, or lacks a codec or feature.",
+     "Compare the versions shown by strandlog version and strandlog status."},
+    {Code::kConflict,
+     "The object already exists, or the current state does not allow the request. Nothing was "
+     "changed.",
+     "The message describes the conflict."},
+    {Code::kDiskFull,
+     "A broker's disk is full. The broker rejects new records until space is freed.",
+     "Free disk space, delete old records (strandlog topic trim) or set retention.bytes. The "
+     "broker resumes automatically."},
+    {Code::kIo, "The operating system reported a read or write error.",
+     "The message includes the system's error. Check the kernel log for disk errors."},
+    {Code::kCorruption, "Stored data failed its checksum. Brokers never serve corrupt data.",
+     "No action is needed if another replica is intact: the broker repairs the data from it. See "
+     "strandlog restore status."},
+    {Code::kWrongIdentity,
+     "The data directory or peer belongs to a different cluster or broker, or has a different "
+     "format.",
      "Check data.dir, broker.id and the addresses: two brokers may have been mixed up."},
-    {Code::kLocked, "Another process uses this directory.",
-     "Stop the broker first; log commands read a directory at rest."},
-    {Code::kBlank, "The broker belongs to no cluster yet.",
-     "strandlog cluster found -s A,B,C, once; or let it join through its seeds."},
-    {Code::kFaulty, "This replica is out of service because of damage.",
-     "Nothing: it is made anew from the others. See strandlog restore status."},
-    {Code::kClosed, "The producer, consumer or client was closed before.",
-     "Make a new one; what was not acknowledged was reported."},
-    {Code::kStale, "Somebody acted on what is no longer so: an old term, epoch or session.",
-     "Try again: clients learn the new state with the answer."},
-    {Code::kDenied, "This user may not do that.", "Ask whoever runs the cluster."},
-    {Code::kInterrupted, "The user stopped it.", "Nothing."},
-    {Code::kExpired, "The record is older than the log's start: retention let it go.",
-     "Readers go on at the start by themselves. Keep more: retention.ms, retention.bytes."},
-    {Code::kLost, "No broker has a copy of these records any more.",
-     "Readers go on behind them. strandlog restore plan shows what else is at stake."},
-    {Code::kOutOfSequence, "A batch of this producer that comes before this one is not in the log.",
-     "The producer goes on by itself, in a new epoch; failed records were reported."},
-    {Code::kFenced, "Another has taken this one's place: a later epoch, or a new owner.",
-     "Of a consumer: what it did not commit is read again by the partition's new owner."},
-    {Code::kUnknownProducer, "The log has forgotten this producer, after a day without a record.",
-     "The producer goes on by itself in a new epoch."},
+    {Code::kLocked, "Another process is using this data directory.",
+     "Stop the broker first: the log commands only read the data directory of a stopped broker."},
+    {Code::kBlank, "The broker is not initialized: it does not belong to a cluster yet.",
+     "For a new cluster, run strandlog cluster init -s A,B,C once. To join an existing cluster, "
+     "set the broker's seeds."},
+    {Code::kFaulty, "This replica is out of service because its data is corrupt.",
+     "No action is needed: the cluster rebuilds it from the other replicas. See strandlog restore "
+     "status."},
+    {Code::kClosed, "The producer, consumer or client is already closed.",
+     "Create a new one. Unacknowledged records were reported as failed."},
+    {Code::kStale, "The request used an outdated term, epoch or session.",
+     "Retry: the response updates the client's state."},
+    {Code::kDenied, "This user is not permitted to perform the operation.",
+     "Ask the cluster's administrator for access."},
+    {Code::kInterrupted, "The user interrupted the operation.", "No action is needed."},
+    {Code::kExpired, "The record is before the start of the log: retention deleted it.",
+     "Consumers resume at the start of the log automatically. To keep records longer, raise "
+     "retention.ms or retention.bytes."},
+    {Code::kLost, "The records are lost: no broker has a copy of them.",
+     "Consumers resume after the lost records. strandlog restore plan shows which other partitions "
+     "are at risk."},
+    {Code::kOutOfSequence, "An earlier batch from this producer is missing from the log.",
+     "The producer continues automatically with a new epoch. It has reported the failed records."},
+    {Code::kFenced, "This client is fenced: a later epoch or a new owner has replaced it.",
+     "For a consumer: the partition's new owner reads the uncommitted records again."},
+    {Code::kUnknownProducer,
+     "The partition no longer knows this producer ID: it expires after a day without records.",
+     "The producer continues automatically with a new epoch."},
 };
 
 /// "not-found" of "error[not-found]: …"
@@ -100,9 +118,9 @@ Result<Exit> explain(Invocation& invocation) {
                     one.next + "\n";
   }
   if (report.names.empty()) {
-    return Error{Code::kNotFound, "no error is called \"" + printable(wanted) + "\"" +
+    return Error{Code::kNotFound, "unknown error code \"" + printable(wanted) + "\"" +
                                       did_you_mean(wanted, names) +
-                                      "\n  all of them: strandlog explain"};
+                                      "\n  list all codes: strandlog explain"};
   }
   invocation.print(report);
   return Exit::kDone;
@@ -112,13 +130,13 @@ Result<Exit> explain(Invocation& invocation) {
 
 std::vector<Command> explain_commands() {
   return {{.path = "explain",
-           .summary = "say what an error means and what to do about it",
+           .summary = "explain an error code and what to do about it",
            .positionals = {{.name = "CODE",
-                            .help = "as it stands in error[CODE]; none: all of them",
+                            .help = "the name shown in error[CODE] (default: all codes)",
                             .required = false}},
            .examples = {"strandlog explain no-leader", "strandlog explain"},
            .json = R"([{"code","meaning","next","exit"},…])",
-           .exits = {{Exit::kNotFound, "no such error"}},
+           .exits = {{Exit::kNotFound, "no such error code"}},
            .handler = explain}};
 }
 

@@ -144,16 +144,17 @@ Result<Exit> delete_group(Invocation& invocation) {
 }  // namespace
 
 std::vector<Command> group_commands() {
-  const Positional group{.name = "GROUP", .help = "group.id of its consumers"};
+  const Positional group{.name = "GROUP", .help = "the consumer group's group.id"};
   return {
       {.path = "group list",
-       .summary = "list the groups of consumers",
+       .summary = "list the consumer groups",
        .examples = {"strandlog group list"},
        .json = R"([{"group","members","generation","coordinator"},…])",
        .exits = asking({}),
        .handler = list_groups},
       {.path = "group describe",
-       .summary = "show who of a group reads what, and how far it has come",
+       .summary =
+           "show a consumer group's committed offset, lag and assigned member for each partition",
        .positionals = {group},
        .examples = {"strandlog group describe billing"},
        .json = R"({"group","generation","coordinator",)"
@@ -162,18 +163,19 @@ std::vector<Command> group_commands() {
        .exits = asking({{Exit::kNotFound, "no such group"}}),
        .handler = describe_group},
       {.path = "group members",
-       .summary = "show who is in a group, and which partitions each one reads",
+       .summary = "show the members of a consumer group and their assigned partitions",
        .positionals = {group},
        .examples = {"strandlog group members billing"},
        .json = R"([{"member","instance","topics","partitions":[{"topic","partition"},…]},…])",
        .exits = asking({{Exit::kNotFound, "no such group"}}),
        .handler = members},
       {.path = "group delete",
-       .summary = "forget a group and its offsets",
+       .summary = "permanently delete a consumer group and its committed offsets",
        .positionals = {group},
        .examples = {"strandlog group delete billing"},
        .json = R"({"deleted"})",
-       .exits = asking({{Exit::kNotFound, "no such group"}, {Exit::kConflict, "it has members"}}),
+       .exits = asking(
+           {{Exit::kNotFound, "no such group"}, {Exit::kConflict, "the group has active members"}}),
        .handler = delete_group},
   };
 }

@@ -32,11 +32,11 @@ bool judge_disk(Health& health, const std::string& who, const client::BrokerStat
   const uint64_t free = counter(status, "disk_free_bytes", UINT64_MAX);
   const std::string left = free == UINT64_MAX ? "" : " (" + human_bytes(free) + " free)";
   if (counter(status, "disk_full", 0) > 0) {
-    worsen(health, Exit::kDegraded, who + " refuses writes: its disk is full" + left);
+    worsen(health, Exit::kDegraded, who + " rejects writes: its disk is full" + left);
     return true;
   }
   if (free < kLittleSpace)
-    worsen(health, Exit::kDegraded, who + " has hardly any disk space left" + left);
+    worsen(health, Exit::kDegraded, who + " is almost out of disk space" + left);
   return free < kLittleSpace;
 }
 
@@ -45,18 +45,17 @@ bool judge_broker(Health& health, const client::BrokerDescription& broker,
                   const client::Result<client::BrokerStatus>& status) {
   const std::string who = broker_text(broker);
   if (!status.ok()) {
-    worsen(health, Exit::kDegraded, who + " does not answer: " + status.error().text);
+    worsen(health, Exit::kDegraded, who + " does not respond: " + status.error().text);
     return false;
   }
   if (const uint64_t faulty = counter(*status, "replicas_faulty", 0); faulty > 0)
     worsen(health, Exit::kDegraded,
-           who + " has " + std::to_string(faulty) + " replicas out of service: damaged data");
+           who + " has " + std::to_string(faulty) + " replicas out of service: corrupt data");
   if (const uint64_t damaged = counter(*status, "replicas_damaged", 0); damaged > 0)
     worsen(health, Exit::kDegraded,
            who + " has " + std::to_string(damaged) +
-               " replicas with entries that cannot be read: they are made anew from the others, if "
-               "one "
-               "has these; see \"A file is damaged\" in docs/OPERATIONS.md");
+               " replicas with corrupt entries: the broker repairs them if another replica has "
+               "those entries; see docs/OPERATIONS.md");
   return judge_disk(health, who, *status);
 }
 
@@ -64,7 +63,7 @@ void judge_partitions(Health& health, const PartitionCounts& counts) {
   const std::string of = " of " + std::to_string(counts.total) + " partitions ";
   if (counts.under_replicated > 0)
     worsen(health, Exit::kDegraded,
-           std::to_string(counts.under_replicated) + of + "lack a replica");
+           std::to_string(counts.under_replicated) + of + "are under-replicated");
   if (counts.leaderless > 0)
     worsen(health, Exit::kUnavailable, std::to_string(counts.leaderless) + of + "have no leader");
 }
@@ -122,23 +121,22 @@ Health judge(const HealthFindings& findings) {
     if (!broker.alive) {
       const bool runs = is_asked && status->second.ok();
       worsen(health, Exit::kDegraded,
-             broker_text(broker) + " is silent" +
-                 (runs ? ", but runs: " + status->second->state : ""));
+             broker_text(broker) + " is unreachable" +
+                 (runs ? ", but its process is running: " + status->second->state : ""));
     }
     if (!broker.alive || !is_asked) continue;
     if (judge_broker(health, broker, status->second)) full.push_back(broker.broker);
   }
   judge_partitions(health, findings.partitions);
   if (findings.catalog.under_replicated > 0)
-    worsen(health, Exit::kDegraded, "the catalog's own group lacks a replica");
+    worsen(health, Exit::kDegraded, "the catalog is under-replicated");
   judge_danger(health, findings.in_danger);
   if (!findings.unlisted.empty())
-    worsen(health, Exit::kUnavailable, "the topics cannot be looked at: " + findings.unlisted);
+    worsen(health, Exit::kUnavailable, "cannot list the topics: " + findings.unlisted);
   if (findings.cluster.catalog_leader == 0)
-    worsen(
-        health, Exit::kUnavailable,
-        "the catalog has no leader: topics cannot be changed (what is missing: strandlog restore "
-        "plan)");
+    worsen(health, Exit::kUnavailable,
+           "there is no controller (the catalog has no leader): topics cannot be changed; see "
+           "strandlog restore plan");
   health.document = {{"state", health.state()},
                      {"cluster", findings.cluster.cluster},
                      {"brokers", findings.cluster.brokers.size()},

@@ -37,6 +37,8 @@ namespace {
 Result<Exit> help(Invocation& invocation) {
   std::string path;
   for (const auto& word : invocation.positionals) path += (path.empty() ? "" : " ") + word;
+  for (const auto& command : commands())
+    if (!path.empty() && path == command.alias) path = command.path;
   const size_t width = terminal_width(STDOUT_FILENO);
   Report report{.document = Json::array()};
   std::vector<std::string> nouns;
@@ -49,7 +51,8 @@ Result<Exit> help(Invocation& invocation) {
     if (path == command.path) report.table = command_help(command, width);
   }
   if (report.names.empty()) {
-    return Error{Code::kInvalidArgument, "no command \"" + path + "\"" + did_you_mean(path, nouns) +
+    return Error{Code::kInvalidArgument, "unknown command \"" + path + "\"" +
+                                             did_you_mean(path, nouns) +
                                              "\n  all commands: strandlog help"};
   }
   if (report.table.empty()) report.table = overview(path, width);
@@ -85,9 +88,11 @@ Result<Exit> version(Invocation& invocation) {
 std::vector<Command> help_commands() {
   return {
       {.path = "help",
-       .summary = "explain a command, or list them all",
-       .positionals =
-           {{.name = "COMMAND", .help = "one or two words", .required = false, .repeated = true}},
+       .summary = "show help for a command, or list all commands",
+       .positionals = {{.name = "COMMAND",
+                        .help = "a command name of one or two words",
+                        .required = false,
+                        .repeated = true}},
        .examples = {"strandlog help topic create", "strandlog help dev"},
        .json = R"([{"command","summary","positionals","options","examples","json","exits"},…])",
        .handler = help},

@@ -69,7 +69,7 @@ Json document_of(const Inspection& inspection, const Chains& chains) {
 
 std::string replica_state(const store::InspectedReplica& replica) {
   if (replica.fault) return "faulty: " + *replica.fault;
-  return replica.had == Index{} ? "ok" : "cut by damage";
+  return replica.had == Index{} ? "ok" : "truncated after corruption";
 }
 
 std::string replicas_table(const Inspection& inspection) {
@@ -82,9 +82,10 @@ std::string replicas_table(const Inspection& inspection) {
   }
   std::string text = table.text();
   if (inspection.torn_bytes > 0)
-    text += "torn tail " + std::to_string(inspection.torn_bytes) + " B (cut at the next start)\n";
+    text += "torn tail " + std::to_string(inspection.torn_bytes) +
+            " B (truncated at the next startup)\n";
   for (const auto& damage : inspection.damage)
-    text += "DAMAGE " + damage.file + " at " + std::to_string(damage.position) + ": " +
+    text += "CORRUPT " + damage.file + " at " + std::to_string(damage.position) + ": " +
             damage.what + "\n";
   return text;
 }
@@ -165,7 +166,7 @@ Result<Exit> dump(Invocation& invocation) {
   ASSIGN(const auto inspection, store::inspect_directory(invocation.positionals[0], visit));
   if (array) out.write(first ? "[]\n" : "]\n");
   for (const auto& damage : inspection.damage)
-    invocation.note("damage: " + damage.file + " at " + std::to_string(damage.position) + ": " +
+    invocation.note("corruption: " + damage.file + " at " + std::to_string(damage.position) + ": " +
                     damage.what);
   return inspection.sound() ? Exit::kDone : Exit::kCorruption;
 }
@@ -192,11 +193,11 @@ Result<Exit> cat_log(Invocation& invocation) {
   const auto& all = inspection.replicas;
   if (std::none_of(all.begin(), all.end(),
                    [&](const auto& replica) { return replica.spec.topic_name == topic; })) {
-    return Error{Code::kNotFound, "no records of a topic \"" + topic +
-                                      "\" lie there; `strandlog log verify` lists what does"};
+    return Error{Code::kNotFound, "the data directory has no records of topic \"" + topic +
+                                      "\"; `strandlog log verify` lists its partitions"};
   }
   for (const auto& damage : inspection.damage)
-    invocation.note("damage: " + damage.file + " at " + std::to_string(damage.position) + ": " +
+    invocation.note("corruption: " + damage.file + " at " + std::to_string(damage.position) + ": " +
                     damage.what);
   if (!inspection.sound()) return Exit::kCorruption;
   return gaps > 0 ? Exit::kPartial : Exit::kDone;
@@ -206,43 +207,49 @@ Result<Exit> cat_log(Invocation& invocation) {
 
 std::vector<Command> log_commands() {
   const Positional directory{.name = "DIR", .help = "the data directory of a stopped broker"};
-  const Positional topic{.name = "TOPIC", .help = "what to read; it may have been deleted"};
+  const Positional topic{.name = "TOPIC", .help = "the topic to read; it may be a deleted topic"};
   return {
       {.path = "log verify",
-       .summary = "check every checksum of a stopped broker's data (8: damage, 6: it runs)",
+       .summary = "verify every checksum in a stopped broker's data directory (exit code 8: "
+                  "corrupt, 6: the broker is running)",
        .positionals = {directory},
        .examples = {"strandlog log verify .strandlog-dev/broker-1 -o json"},
        .json = R"({"ok","partitions":[{"topic","partition","batches","records","start","end",)"
                R"("chain","torn_bytes","damage":[{"file","position","index","what"}]}]}; "damage" )"
                R"(beside "partitions" when it concerns the whole directory; copies of a partition )"
                R"(with the same "end" and "chain" hold the same records)",
-       .exits = {{Exit::kNotFound, "no store in the directory"},
-                 {Exit::kDenied, "the directory is open to others, or not a directory"},
-                 {Exit::kConflict, "a broker runs on it"},
-                 {Exit::kCorruption, "damage was found"}},
+       .exits = {{Exit::kNotFound, "not a broker's data directory"},
+                 {Exit::kDenied,
+                  "the directory is accessible to other users, or is not a directory"},
+                 {Exit::kConflict, "a running broker is using the directory"},
+                 {Exit::kCorruption, "corruption was found"}},
        .handler = verify},
       {.path = "log dump",
-       .summary = "list every entry of a stopped broker's data once",
+       .summary = "list every log entry in a stopped broker's data directory",
        .positionals = {directory},
        .examples = {"strandlog log dump .strandlog-dev/broker-1 -o jsonl"},
        .json = R"([{"topic","partition","index","term","kind","offset","records","bytes","time",)"
                R"("in"},…])",
-       .exits = {{Exit::kNotFound, "no store in the directory"},
-                 {Exit::kDenied, "the directory is open to others, or not a directory"},
-                 {Exit::kConflict, "a broker runs on it"},
-                 {Exit::kCorruption, "damage was found"}},
+       .exits = {{Exit::kNotFound, "not a broker's data directory"},
+                 {Exit::kDenied,
+                  "the directory is accessible to other users, or is not a directory"},
+                 {Exit::kConflict, "a running broker is using the directory"},
+                 {Exit::kCorruption, "corruption was found"}},
        .handler = dump},
       {.path = "log cat",
-       .summary = "print the records of a topic that a stopped broker's data holds, a value a line",
+       .summary =
+           "print a topic's records from a stopped broker's data directory, one value per line",
        .positionals = {directory, topic},
        .examples = {"strandlog log cat .strandlog-dev/broker-1 orders -o jsonl"},
        .json = R"([{"topic","partition","offset","timestamp","key","value",)"
                R"("headers":[{"key","value"}]},…])",
-       .exits = {{Exit::kNotFound, "no store in the directory, or nothing of that topic"},
-                 {Exit::kDenied, "the directory is open to others, or not a directory"},
-                 {Exit::kConflict, "a broker runs on it"},
+       .exits = {{Exit::kNotFound,
+                  "not a broker's data directory, or it has no records of that topic"},
+                 {Exit::kDenied,
+                  "the directory is accessible to other users, or is not a directory"},
+                 {Exit::kConflict, "a running broker is using the directory"},
                  {Exit::kPartial, "some records cannot be read"},
-                 {Exit::kCorruption, "damage was found"}},
+                 {Exit::kCorruption, "corruption was found"}},
        .handler = cat_log},
   };
 }

@@ -19,11 +19,11 @@ std::string stranded_name(const client::StrandedPartition& partition) {
 
 std::string what_to_do(const std::string& state) {
   static const std::map<std::string, std::string> kWords = {
-      {"ready", "can go on from what is left"},
-      {"broker_silent", "start its brokers: as always, or with an empty directory"},
-      {"damaged", "damaged on a broker that runs: see docs/OPERATIONS.md"},
-      {"catalog_first", "comes after the catalog"},
-      {"no_copy", "no copy is left: see docs/OPERATIONS.md"}};
+      {"ready", "ready for forced recovery"},
+      {"broker_silent", "start its brokers, with their data or with an empty data directory"},
+      {"damaged", "corrupt on a running broker: see docs/OPERATIONS.md"},
+      {"catalog_first", "the catalog must be recovered first"},
+      {"no_copy", "no replica is left: see docs/OPERATIONS.md"}};
   const auto found = kWords.find(state);
   return found == kWords.end() ? state : found->second;
 }
@@ -85,7 +85,7 @@ LastRecords last_records(client::Client& client, client::Admin& admin, const Str
 
 Report stranded_report(const Stranded& stranded, const LastRecords& last) {
   Report report{.document = Json::array()};
-  Table table({"PARTITION", "LOST ON", "SILENT", "LEFT ON", "LAST RECORD", "STATE"});
+  Table table({"PARTITION", "LOST ON", "UNREACHABLE", "LEFT ON", "LAST RECORD", "STATE"});
   for (const auto& partition : stranded) {
     Json left = Json::array();
     std::pair<int64_t, std::string> furthest = {-1, "-"};  // its end, and when that was sent
@@ -168,21 +168,22 @@ Result<Exit> force(Invocation& invocation) {
       stranded_report(*stranded, act ? LastRecords() : last_records(client, admin, *stranded));
   if (!act && !stranded->empty()) {
     report.table +=
-        "Records behind the furthest copy that is left are given up, if there were any: what was "
-        "acknowledged\nafter its last record. Readers see a gap, and the offsets go on "
-        "behind it. Disks that are\ngiven up never take part again.\n";
+        "Forced recovery permanently discards any records after the end of the longest surviving "
+        "replica,\neven if they were acknowledged. Consumers see a gap, and new offsets start "
+        "after it.\nThe lost replicas can never rejoin.\n";
   }
   Stranded left;
   if (act) {
     TRY(wait_until_done(
-        invocation, [&] { return go_on(invocation, admin, left); }, "run this again"));
+        invocation, [&] { return go_on(invocation, admin, left); }, "run this command again"));
   }
-  if (act && !stranded->empty() && left.empty()) report.table += "led again\n";
+  if (act && !stranded->empty() && left.empty())
+    report.table += "recovered: every partition listed has a leader again\n";
   invocation.print(report);
   for (const auto& one : left) invocation.note(stranded_name(one) + ": " + what_to_do(one.state));
   if (!left.empty()) return Exit::kPartial;
   if (act || stranded->empty()) return Exit::kDone;
-  invocation.note("nothing was given up: this shows what would be; to go on, add --yes");
+  invocation.note("dry run: nothing was discarded; add --yes to force recovery");
   return Exit::kUsage;
 }
 
@@ -193,37 +194,45 @@ std::vector<Command> loss_commands() {
       R"([{"topic","partition","lost":[broker],"silent":[broker],)"
       R"("left":[{"broker","end","bytes","last_ms"|null}],"state":"ready|broker_silent|damaged|)"
       R"(catalog_first|no_copy"},…])";
-  const Positional names{.name = "PARTITION",
-                         .help = "TOPIC/NUMBER, as in orders/0; none: all that are concerned",
-                         .required = false,
-                         .repeated = true};
+  const Positional names{
+      .name = "PARTITION",
+      .help = "TOPIC/NUMBER, such as orders/0 (default: all affected partitions)",
+      .required = false,
+      .repeated = true};
   OptionTable options = {
-      {.name = "yes", .type = OptionType::kBool, .help = "do it; without, the plan is shown"},
-      {.name = "patience",
+      {.name = "yes",
+       .type = OptionType::kBool,
+       .help =
+           "force recovery, which can lose acknowledged records; without this, only show the plan"},
+      {.name = "wait-timeout",
        .type = OptionType::kDuration,
        .unit = "s",
        .fallback = "30s",
        .min = 1,
        .max = 86400000,
-       .help = "longest wait without any progress"}};
+       .help = "stop waiting after this long without progress",
+       .alias = "patience"}};
   return {
       {.path = "restore plan",
-       .summary = "show partitions that lost a majority of their disks, and what is left of them",
+       .summary =
+           "show partitions that lost a majority of their replicas, and the replicas that survive",
        .positionals = {names},
        .examples = {"strandlog restore plan"},
        .json = shape,
-       .exits = asking({{Exit::kDone, "also when there are none"}}),
+       .exits = asking({{Exit::kDone, "done, also when no partition is affected"}}),
        .handler = plan},
       {.path = "restore force",
-       .summary = "go on with what is left of partitions that lost a majority of their disks for "
-                  "good; shows the plan unless --yes is given",
+       .summary =
+           "force recovery of partitions that permanently lost a majority of their replicas; "
+           "discards records that only the lost replicas had; a dry run unless --yes is given",
        .options = std::move(options),
        .positionals = {names},
        .examples = {"strandlog restore force", "strandlog restore force --yes"},
        .json = shape,
-       .exits = asking({{Exit::kDone, "each of them has a leader"},
-                        {Exit::kUsage, "wrong usage, or no --yes: nothing was given up"},
-                        {Exit::kPartial, "of some no copy is left; the others have a leader"}}),
+       .exits = asking(
+           {{Exit::kDone, "every affected partition has a leader"},
+            {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was discarded"},
+            {Exit::kPartial, "some partitions have no replica left; the others have a leader"}}),
        .handler = force},
   };
 }

@@ -77,9 +77,9 @@ class Member {
       const auto taken = misses_.take(event);
       if (taken.ok()) continue;
       if (taken.error().code != Code::kOutOfRange) return taken;
-      return Error{Code::kOutOfRange, taken.error().text + "\n  set it: strandlog offsets set " +
-                                          membership_.group + " " + event.where.topic +
-                                          " --to start|end|@TIME"};
+      return Error{Code::kOutOfRange,
+                   taken.error().text + "\n  reset the offset: strandlog offsets set " +
+                       membership_.group + " " + event.where.topic + " --to start|end|@TIME"};
     }
     invocation_.out->flush();
     invocation_.out->look();
@@ -89,8 +89,9 @@ class Member {
     const auto done = lift(consumer_.commit());
     uncommitted_.reset();
     if (done.ok() || interrupted()) return;
-    uncommitted_ =
-        Error{done.error().code, "not committed, so that it comes again: " + done.error().text};
+    uncommitted_ = Error{
+        done.error().code,
+        "offset commit failed, so these records will be delivered again: " + done.error().text};
     invocation_.note(uncommitted_->text);
   }
   /// Whichever of its members read there. Not known now is not yet.
@@ -112,7 +113,7 @@ class Member {
 
   /// Some of it may be nobody's to read: its leader is gone, or another member has it and hangs.
   Error stalled(const Ends& ends) const {
-    std::string text = "the group has not got on for " +
+    std::string text = "the consumer group has made no progress for " +
                        std::to_string(membership_.patience.count() / 1000) + " s:";
     for (const auto& [where, at] : come_to_) {
       const int64_t end = ends.at(where).end;

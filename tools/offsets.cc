@@ -46,7 +46,7 @@ Result<Exit> change(Invocation& invocation, client::Admin& admin, const Offsets&
     return explained(invocation,
                      Error{Code::kConflict, "group " + printable(name) + " has " +
                                                 std::to_string(known->members.size()) +
-                                                " members: stop them first"},
+                                                " active members: stop them first"},
                      "group describe " + name);
   }
   if (!dry_run) {
@@ -65,13 +65,14 @@ Result<Exit> change(Invocation& invocation, client::Admin& admin, const Offsets&
   report.table = table.text();
   invocation.print(report);
   if (!dry_run) return Exit::kDone;
-  invocation.note("nothing changed: this shows what would; to do it, add --yes");
+  invocation.note("dry run: nothing changed; add --yes to set the offsets");
   return Exit::kUsage;
 }
 
 Result<Exit> set_offsets(Invocation& invocation) {
   if (!invocation.values.has("to"))
-    return Error{Code::kInvalidArgument, "--to POS is missing: where the group goes on"};
+    return Error{Code::kInvalidArgument,
+                 "--to POS is missing: the position from which the group should resume"};
   ASSIGN(const auto position, parse_position(invocation.values.text("to"), wall_now_ms()));
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
@@ -100,12 +101,12 @@ Result<Offsets> read_offsets(std::istream& input) {
     if (!is_good) {
       return Error{Code::kInvalidArgument,
                    "line " + std::to_string(number) + " is \"" + printable(line.substr(0, 60)) +
-                       R"(", wanted {"topic","partition","offset"}, as of offsets export)"};
+                       R"(", expected {"topic","partition","offset"} as in offsets export)"};
     }
     offsets[{object["topic"].get<std::string>(), object["partition"].get<int32_t>()}] =
         object["offset"].get<int64_t>();
   }
-  if (offsets.empty()) return Error{Code::kInvalidArgument, "there is no offset in the input"};
+  if (offsets.empty()) return Error{Code::kInvalidArgument, "the input contains no offsets"};
   return offsets;
 }
 
@@ -134,34 +135,38 @@ Result<Exit> restore(Invocation& invocation) {
 const char* const kChanged = R"([{"topic","partition","offset"},…])";
 
 ExitMeanings changing_exits() {
-  return asking({{Exit::kUsage, "wrong usage, or no --yes: nothing changed"},
+  return asking({{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing changed"},
                  {Exit::kNotFound, "no such topic or partition, or an offset out of range"},
-                 {Exit::kConflict, "the group has members"}});
+                 {Exit::kConflict, "the group has active members"}});
 }
 
 }  // namespace
 
 std::vector<Command> offsets_commands() {
-  const Positional group{.name = "GROUP", .help = "group.id of its consumers"};
-  const Positional topic{.name = "TOPIC", .help = "where to move its offsets"};
-  const Option yes{.name = "yes", .type = OptionType::kBool, .help = "do it, do not only show it"};
+  const Positional group{.name = "GROUP", .help = "the consumer group's group.id"};
+  const Positional topic{.name = "TOPIC", .help = "the topic whose offsets to set"};
+  const Option yes{.name = "yes",
+                   .type = OptionType::kBool,
+                   .help = "overwrite the committed offsets; without this, only show the change"};
   return {
       {.path = "offsets get",
-       .summary = "show what a group has committed",
+       .summary = "show a consumer group's committed offsets",
        .positionals = {group},
        .examples = {"strandlog offsets get billing"},
        .json = kChanged,
        .exits = asking({{Exit::kNotFound, "no such group"}}),
        .handler = get},
       {.path = "offsets set",
-       .summary = "move where a group without members goes on",
+       .summary = "reset the committed offsets of a consumer group that has no active members; a "
+                  "dry run unless --yes is given",
        .options = {{.name = "to",
                     .unit = "POS",
-                    .help = "start, end, N, +N, -N, @TIME, group:NAME: as for consume --from"},
+                    .help = "the new position: start, end, N, +N, -N, @TIME or group:NAME, as for "
+                            "consume --from"},
                    {.name = "partition",
                     .flag = 'p',
                     .type = OptionType::kList,
-                    .help = "these partitions alone, with commas between"},
+                    .help = "only these partitions, comma-separated"},
                    yes},
        .positionals = {group, topic},
        .examples = {"strandlog offsets set billing orders --to @-1h",
@@ -170,17 +175,21 @@ std::vector<Command> offsets_commands() {
        .exits = changing_exits(),
        .handler = set_offsets},
       {.path = "offsets export",
-       .summary = "print what a group has committed, for offsets import",
+       .summary =
+           "print a consumer group's committed offsets in the format that offsets import reads",
        .positionals = {group},
        .examples = {"strandlog offsets export billing > billing.offsets"},
        .json = kChanged,
        .exits = asking({{Exit::kNotFound, "no such group"}}),
        .handler = save},
       {.path = "offsets import",
-       .summary = "let a group without members go on where offsets export says",
+       .summary = "set the committed offsets of a consumer group that has no active members from "
+                  "the output of offsets export; a dry run unless --yes is given",
        .options = {yes},
-       .positionals =
-           {group, {.name = "FILE", .help = "of offsets export; else stdin", .required = false}},
+       .positionals = {group,
+                       {.name = "FILE",
+                        .help = "output of offsets export (default: stdin)",
+                        .required = false}},
        .examples = {"strandlog offsets import billing billing.offsets --yes"},
        .json = kChanged,
        .exits = changing_exits(),

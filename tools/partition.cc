@@ -69,9 +69,9 @@ Result<client::PartitionDescription> find(const Invocation& invocation, client::
   if (!topic.ok()) return explained(invocation, topic.error(), "partition list");
   for (const auto& partition : topic->partitions)
     if (partition.partition == name.partition) return partition;
-  return Error{Code::kNotFound, "topic \"" + name.topic + "\" has " +
-                                    std::to_string(topic->partitions.size()) + " partitions, no " +
-                                    std::to_string(name.partition)};
+  return Error{Code::kNotFound,
+               "topic \"" + name.topic + "\" has " + std::to_string(topic->partitions.size()) +
+                   " partitions; there is no partition " + std::to_string(name.partition)};
 }
 
 Result<Exit> describe_partition(Invocation& invocation) {
@@ -140,7 +140,7 @@ Result<Exit> move(Invocation& invocation) {
                     .table = text + "\n",
                     .names = {name_text(name)}});
   if (act) return Exit::kDone;
-  invocation.note("nothing moves: this shows what would; to do it, add --yes");
+  invocation.note("dry run: nothing was moved; add --yes to move the replica");
   return Exit::kUsage;
 }
 
@@ -182,11 +182,12 @@ Option broker_option(const std::string& name, const std::string& help) {
 }
 
 OptionTable move_options() {
-  OptionTable options = {
-      broker_option("from", "who has the replica that goes"),
-      broker_option("to", "who gets one in its place"),
-      {.name = "yes", .type = OptionType::kBool, .help = "do it; without, the plan is shown"}};
-  const OptionTable waiting = waiting_options("with --yes: until the new one has its place");
+  OptionTable options = {broker_option("from", "the broker to move the replica from"),
+                         broker_option("to", "the broker to move the replica to"),
+                         {.name = "yes",
+                          .type = OptionType::kBool,
+                          .help = "start the move; without this, only show the plan"}};
+  const OptionTable waiting = waiting_options("with --yes: wait until the move is complete");
   options.insert(options.end(), waiting.begin(), waiting.end());
   return options;
 }
@@ -230,8 +231,9 @@ Result<PartitionName> partition_name(const std::string& text) {
   const bool digits = !number.empty() && number.size() < 10 &&
                       number.find_first_not_of("0123456789") == std::string::npos;
   if (slash == 0 || !digits) {
-    return Error{Code::kInvalidArgument,
-                 "\"" + text + "\" names no partition: wanted TOPIC/NUMBER, as in orders/0"};
+    return Error{
+        Code::kInvalidArgument,
+        "\"" + text + "\" is not a partition name: expected TOPIC/NUMBER, such as orders/0"};
   }
   return PartitionName{text.substr(0, slash), static_cast<int32_t>(std::stol(number))};
 }
@@ -248,7 +250,7 @@ Result<void> check_partitions(const Invocation& invocation, client::Admin& admin
 }
 
 std::vector<Command> partition_commands() {
-  const Positional name{.name = "PARTITION", .help = "TOPIC/NUMBER, as in orders/0"};
+  const Positional name{.name = "PARTITION", .help = "TOPIC/NUMBER, such as orders/0"};
   const std::string shape =
       R"({"topic","partition","leader"|null,"term","replicas":[{"broker","uid","state","match"}],)"
       R"("start","high_watermark","end","bytes"})";
@@ -258,16 +260,16 @@ std::vector<Command> partition_commands() {
        .summary = "list the partitions of all topics",
        .options = {{.name = "leaderless",
                     .type = OptionType::kBool,
-                    .help = "those without a leader"},
+                    .help = "only partitions without a leader"},
                    {.name = "under-replicated",
                     .type = OptionType::kBool,
-                    .help = "those that lack a replica"}},
+                    .help = "only under-replicated partitions"}},
        .examples = {"strandlog partition list --under-replicated"},
        .json = "[" + shape + ",…]",
        .exits = asking({}),
        .handler = list_partitions},
       {.path = "partition describe",
-       .summary = "show a partition and how far each of its replicas is",
+       .summary = "show a partition and the progress of each replica",
        .positionals = {name},
        .examples = {"strandlog partition describe orders/0",
                     "strandlog partition describe __catalog/0"},
@@ -282,24 +284,25 @@ std::vector<Command> partition_commands() {
        .json = R"({"topic","partition","from","to","bytes","state":"planned|moving|moved"})",
        .exits = asking({{Exit::kNotFound, unknown},
                         {Exit::kConflict,
-                         "that broker cannot take it, or another move is under "
-                         "way there"}}),
+                         "the target broker cannot take the replica, or the partition already has "
+                         "a move in progress"}}),
        .handler = move},
       {.path = "partition cancel",
-       .summary = "take a move back that has not ended",
+       .summary = "cancel a replica move that is in progress",
        .positionals = {name},
        .examples = {"strandlog partition cancel orders/0"},
        .json = R"({"topic","partition","state":"cancelled"})",
-       .exits = asking({{Exit::kNotFound, "nothing is on the move there"}}),
+       .exits = asking({{Exit::kNotFound, "the partition has no move in progress"}}),
        .handler = cancel},
       {.path = "partition transfer-leader",
-       .summary = "let another replica lead",
-       .options = {broker_option("to", "who shall lead")},
+       .summary = "transfer leadership of a partition to another replica",
+       .options = {broker_option("to", "the broker that should become the leader")},
        .positionals = {name},
        .examples = {"strandlog partition transfer-leader orders/0 --to 2"},
        .json = R"({"topic","partition","state"})",
-       .exits = asking({{Exit::kNotFound, unknown},
-                        {Exit::kConflict, "that broker has no replica of it, or is silent"}}),
+       .exits = asking(
+           {{Exit::kNotFound, unknown},
+            {Exit::kConflict, "that broker has no replica of the partition, or is unreachable"}}),
        .handler = transfer_leader},
   };
 }

@@ -48,9 +48,9 @@ Result<PositionText> parse_position(std::string_view text, int64_t now_ms) {
   const auto parsed = std::from_chars(digits.data(), end, position.count);
   const bool whole = parsed.ec == std::errc{} && parsed.ptr == end && !digits.starts_with('-');
   if (whole) return position;
-  return Error{Code::kInvalidArgument, "position \"" + std::string(text) +
-                                           "\" is none of start, end, N, +N (after the start), "
-                                           "-N (before the end), @TIME, group:NAME"};
+  return Error{Code::kInvalidArgument, "invalid position \"" + std::string(text) +
+                                           "\"; expected start, end, N, +N (after the start), -N "
+                                           "(before the end), @TIME or group:NAME"};
 }
 
 }  // namespace strandlog::tools

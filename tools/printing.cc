@@ -144,7 +144,7 @@ Error Printing::stalled() const {
                      " s: " + name_of(where) + " is at " +
                      (position.ok() ? std::to_string(*position) : "?") + " of " +
                      std::to_string(bound);
-  if (!misses_.last_warning().empty()) text += "; last: " + misses_.last_warning();
+  if (!misses_.last_warning().empty()) text += "; last warning: " + misses_.last_warning();
   return Error{Code::kTimeout, text + "\n  see: strandlog topic describe " + where.topic};
 }
 

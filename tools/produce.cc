@@ -33,7 +33,7 @@ Result<double> parse_rate(std::string text) {
   if (text.ends_with("/s")) text.resize(text.size() - 2);
   const auto rate = parse_bytes(text);
   if (!rate || *rate < 1)
-    return Error{Code::kInvalidArgument, "--rate is \"" + text + "\", wanted N/s, at least 1/s"};
+    return Error{Code::kInvalidArgument, "--rate is \"" + text + "\", expected N/s, at least 1/s"};
   return static_cast<double>(*rate);
 }
 
@@ -47,21 +47,21 @@ Result<LineShape> shape_of(const Invocation& invocation) {
   for (const auto& header : values.list("header")) {
     const auto equals = header.find('=');
     if (equals == std::string::npos)
-      return Error{Code::kInvalidArgument, "-H is \"" + header + "\", wanted KEY=VALUE"};
+      return Error{Code::kInvalidArgument, "-H is \"" + header + "\", expected KEY=VALUE"};
     shape.base.headers.push_back({header.substr(0, equals), header.substr(equals + 1)});
   }
   if (values.has("separator")) {
     shape.separator = unescaped(values.text("separator"));
     if (shape.separator->empty())
-      return Error{Code::kInvalidArgument, "-K is empty, wanted what stands between key and value"};
+      return Error{Code::kInvalidArgument,
+                   "-K is empty; expected the separator between key and value"};
   }
   shape.json = values.text("format") == "jsonl";
   shape.tombstone = values.flag("tombstone");
   if (shape.json && (shape.separator || shape.tombstone)) {
-    return Error{
-        Code::kInvalidArgument,
-        "jsonl says by itself what is key and value, and null is a deletion: neither -K nor "
-        "--tombstone goes with it"};
+    return Error{Code::kInvalidArgument,
+                 "-K and --tombstone cannot be used with --format jsonl: each line has its own key "
+                 "and value, and a null value is a tombstone"};
   }
   return shape;
 }
@@ -77,8 +77,8 @@ client::ProducerConfig config_of(const OptionValues& values) {
   config.compression = codec == "lz4"    ? client::Compression::kLz4
                        : codec == "zstd" ? client::Compression::kZstd
                                          : client::Compression::kNone;
-  config.delivery_timeout = values.duration("patience");
-  config.max_block = values.duration("patience");
+  config.delivery_timeout = values.duration("wait-timeout");
+  config.max_block = values.duration("wait-timeout");
   return config;
 }
 
@@ -135,7 +135,7 @@ class Feed {
       if (count > 0) all.append(block, 0, static_cast<size_t>(count));
       if (all.size() > kMaxLine)
         return Error{Code::kTooLarge, "the input is longer than " + std::to_string(kMaxLine) +
-                                          " bytes, the most that one record may be read from"};
+                                          " bytes, the limit for one record"};
     }
     ASSIGN(auto record, shape_.record(all));
     return send(std::move(record));
@@ -251,7 +251,7 @@ Result<void> produce_lines(const Invocation& invocation, client::Client& client,
   TRY(require_topic(invocation, client));
   const auto config = config_of(invocation.values);
   ASSIGN(auto producer, lift(client.producer(config)));
-  if (isatty(STDIN_FILENO) != 0) invocation.note("one record a line; end with Ctrl-D");
+  if (isatty(STDIN_FILENO) != 0) invocation.note("enter one record per line; end with Ctrl-D");
   const bool raw = invocation.values.text("format") == "raw";
   const auto fed = feed.run(producer, STDIN_FILENO, raw);
   // In slices, because Ctrl-C may come while it waits; close() itself waits whatever happens.
@@ -290,12 +290,12 @@ Result<Exit> produce(Invocation& invocation) {
 std::vector<Command> produce_commands() {
   return {
       {.path = "produce",
-       .summary = "send the lines of stdin to a topic, a record each",
+       .summary = "send each line of stdin to a topic as one record",
        .options = {{.name = "key", .flag = 'k', .help = "key of every record"},
                    {.name = "separator",
                     .flag = 'K',
                     .unit = "SEP",
-                    .help = "what stands before SEP in a line is its key (\\t: a tab)"},
+                    .help = "split each line into key and value at the first SEP (\\t for a tab)"},
                    {.name = "header",
                     .flag = 'H',
                     .type = OptionType::kRepeated,
@@ -306,48 +306,51 @@ std::vector<Command> produce_commands() {
                     .type = OptionType::kInteger,
                     .min = 0,
                     .max = 1000000,
-                    .help = "this partition, not one chosen by key"},
+                    .help = "send to this partition instead of choosing one by key"},
                    {.name = "compression",
                     .flag = 'z',
                     .type = OptionType::kChoice,
                     .fallback = "lz4",
                     .choices = {"none", "lz4", "zstd"},
-                    .help = "codec of the batches"},
+                    .help = "compression codec for batches"},
                    {.name = "acks",
                     .type = OptionType::kChoice,
                     .fallback = "all",
                     .choices = {"0", "1", "all"},
-                    .help =
-                        "durable where before it counts: nowhere, on the leader, on a majority"},
+                    .help = "when a record is acknowledged: 0 do not wait, 1 on the leader's disk, "
+                            "all on a majority's disks"},
                    {.name = "format",
                     .type = OptionType::kChoice,
                     .fallback = "lines",
                     .choices = {"lines", "raw", "jsonl"},
-                    .help = "a record per line, one of all input, or a JSON object per line"},
-                   {.name = "rate", .unit = "N/s", .help = "at most so many records a second"},
-                   {.name = "patience",
+                    .help = "input format: lines (one record per line), raw (all input is one "
+                            "record) or jsonl (one JSON object per line)"},
+                   {.name = "rate", .unit = "N/s", .help = "maximum number of records per second"},
+                   {.name = "wait-timeout",
                     .type = OptionType::kDuration,
                     .unit = "s",
                     .fallback = "120s",
                     .min = 1,
                     .max = 600000,
-                    .help = "give up when a record is not acknowledged after so long"},
+                    .help = "fail if a record is not acknowledged within this time",
+                    .alias = "patience"},
                    {.name = "create",
                     .type = OptionType::kBool,
                     .help = "create the topic if it does not exist"},
                    {.name = "tombstone",
                     .type = OptionType::kBool,
-                    .help = "an empty value is sent as no value"}},
-       .positionals = {{.name = "TOPIC", .help = "where the records go"}},
+                    .help = "send an empty value as null (a tombstone)"}},
+       .positionals = {{.name = "TOPIC", .help = "the topic to write to"}},
        .examples = {"strandlog produce orders --create < orders.txt",
                     "printf 'k1:v1\\n' | strandlog produce orders -K : -o json"},
        .json = R"(the last line of stderr: {"records","acked","failed","possible_duplicates",)"
                R"("bytes","seconds","records_per_s","p50_us","p99_us"})",
-       .exits = asking(
-           {{Exit::kNotFound, "no such topic or partition"},
-            {Exit::kUnreachable, "no broker reached, or no record acknowledged within --patience"},
-            {Exit::kPartial, "some records were not acknowledged"},
-            {Exit::kInterrupted, "interrupted, after its summary"}}),
+       .exits =
+           asking({{Exit::kNotFound, "no such topic or partition"},
+                   {Exit::kUnreachable,
+                    "no broker is reachable, or no record was acknowledged within --wait-timeout"},
+                   {Exit::kPartial, "some records were not acknowledged"},
+                   {Exit::kInterrupted, "interrupted; the summary is still printed"}}),
        .handler = produce},
   };
 }

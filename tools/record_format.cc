@@ -32,7 +32,7 @@ Result<std::optional<std::string>> text_field(const Json& object, const char* na
 Result<void> check_fields(const Json& object, const std::vector<std::string>& known) {
   for (const auto& field : object.items()) {
     if (std::find(known.begin(), known.end(), field.key()) == known.end())
-      return bad("no field is called \"" + field.key() + "\"" + did_you_mean(field.key(), known));
+      return bad("unknown field \"" + field.key() + "\"" + did_you_mean(field.key(), known));
   }
   return {};
 }

@@ -42,16 +42,15 @@ std::string field(char letter, const client::ConsumedRecord& record) {
 
 OptionTable view_options() {
   return {
-      {.name = "key", .unit = "KEY", .help = "records with this key alone"},
+      {.name = "key", .unit = "KEY", .help = "only records with this key"},
       {.name = "grep",
        .unit = "RE",
-       .help = "records alone whose value has a match of this expression, as of grep -E"},
+       .help = "only records whose value matches this regular expression (grep -E syntax)"},
       {.name = "format",
        .flag = 'f',
        .unit = "PATTERN",
-       .help = "print this for each record: %t topic, %p partition, %o offset, %T time, %k key, "
-               "%v value, %h headers, %% a percent sign, \\n, \\t, \\0; no line end comes by "
-               "itself"}};
+       .help = "print this for each record: %t topic, %p partition, %o offset, %T time, %k key, %v "
+               "value, %h headers, %% a percent sign, \\n, \\t, \\0; no newline is added"}};
 }
 
 Result<RecordView> RecordView::of(const Invocation& invocation) {
@@ -63,7 +62,7 @@ Result<RecordView> RecordView::of(const Invocation& invocation) {
   }
   if (!values.has("format")) return view;
   if (invocation.format_given)
-    return Error{Code::kInvalidArgument, "-f and -o both say how a record is printed: choose one"};
+    return Error{Code::kInvalidArgument, "-f cannot be used with -o: both set the output format"};
   view.pattern_ = unescaped(values.text("format"));
   TRY(check_pattern(*view.pattern_));
   return view;
@@ -84,7 +83,7 @@ Result<void> check_pattern(std::string_view pattern) {
   for (size_t i = pattern.find('%'); i != std::string_view::npos; i = pattern.find('%', i + 2)) {
     if (i + 1 < pattern.size() && kLetters.find(pattern[i + 1]) != std::string_view::npos) continue;
     return Error{Code::kInvalidArgument, "-f has \"" + printable(pattern.substr(i, 2)) +
-                                             "\", wanted %t, %p, %o, %T, %k, %v, %h or %%"};
+                                             "\", expected %t, %p, %o, %T, %k, %v, %h or %%"};
   }
   return {};
 }

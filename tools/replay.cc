@@ -82,7 +82,7 @@ class Pace {
     const bool is_good = std::string(end) == "x" && pace.factor_ >= 0.001 && pace.factor_ <= 1e6;
     if (is_good) return pace;
     return Error{Code::kInvalidArgument,
-                 "--speed is \"" + text + "\", wanted 1x, 10x, 0.5x or max"};
+                 "--speed is \"" + text + "\", expected 1x, 10x, 0.5x or max"};
   }
   /// When a record of that time is.
   Clock::time_point due(int64_t timestamp_ms) {
@@ -237,7 +237,7 @@ class Merge {
     ASSIGN(auto consumer, lift(client.consumer(config)));
     TRY(lift(consumer.assign({{where, Position::at(from)}})));
     begun_.push_back(std::make_unique<Cursor>(std::move(consumer), where, to,
-                                              invocation_.values.duration("patience")));
+                                              invocation_.values.duration("wait-timeout")));
     return {};
   }
   Result<Exit> run() {
@@ -295,13 +295,12 @@ class Merge {
 void tell_fresh(const Invocation& invocation, size_t fresh, size_t all) {
   const std::string name = "\"" + invocation.values.text("name") + "\"";
   if (fresh == all) {
-    invocation.note("nothing is remembered as " + name + ": it begins where --from says");
+    invocation.note("no saved position for " + name + ": starting at --from");
   } else if (fresh > 0) {
     invocation.note(std::to_string(fresh) + " of " + std::to_string(all) + " partitions " +
-                    (fresh == 1 ? "is" : "are") + " new to " + name +
-                    ": there it begins where --from says");
+                    (fresh == 1 ? "is" : "are") + " new to " + name + ": starting at --from there");
   } else if (invocation.values.origin("from") == Origin::kFlag) {
-    invocation.note(name + " goes on where it was, not where --from says");
+    invocation.note(name + " resumes from its saved position; --from is ignored");
   }
 }
 
@@ -312,7 +311,7 @@ Result<Exit> replay(Invocation& invocation) {
   ASSIGN(const auto end, parse_position(values.text("to"), now_ms));
   ASSIGN(const auto pace, Pace::of(values.text("speed")));
   if (values.text("order") != "time" && values.text("speed") != "max") {
-    return Error{Code::kInvalidArgument, "--speed needs --order time: partitions share their time"};
+    return Error{Code::kInvalidArgument, "--speed requires --order time"};
   }
   ASSIGN(auto view, RecordView::of(invocation));
   ASSIGN(auto client, invocation.connect());
@@ -325,7 +324,8 @@ Result<Exit> replay(Invocation& invocation) {
   ASSIGN(const auto to, offsets_inside(invocation, client, "--to", end, ends));
   Target target(invocation, std::move(view));
   if (values.has("into") && (values.has("format") || invocation.format_given)) {
-    return Error{Code::kInvalidArgument, "--into writes no text: neither -f nor -o goes with it"};
+    return Error{Code::kInvalidArgument,
+                 "--into cannot be used with -f or -o: it prints no records"};
   }
   if (values.has("into")) TRY(target.into(client, values.text("into"), topic.partitions));
   Bookmark bookmark;
@@ -363,54 +363,60 @@ Result<Exit> replay(Invocation& invocation) {
 
 std::vector<Command> replay_commands() {
   OptionTable options = {
-      {.name = "from", .unit = "POS", .fallback = "start", .help = "as for consume"},
+      {.name = "from",
+       .unit = "POS",
+       .fallback = "start",
+       .help = "where to start, as for consume --from"},
       {.name = "to",
        .unit = "POS",
        .fallback = "end",
-       .help = "where to end, as of now: that record does not come"},
+       .help = "where to stop (exclusive), resolved when the command starts"},
       {.name = "partition",
        .flag = 'p',
        .type = OptionType::kList,
-       .help = "these partitions alone, with commas between"},
+       .help = "only these partitions, comma-separated"},
       {.name = "into",
        .unit = "TOPIC",
-       .help =
-           "write them there with their keys, headers and timestamps; to partitions of the same "
-           "number where it has as many, else by key"},
+       .help = "write the records to this topic with their keys, headers and timestamps; they keep "
+               "their partition number if both topics have the same partition count, and are "
+               "otherwise partitioned by key"},
       {.name = "order",
        .type = OptionType::kChoice,
        .fallback = "time",
        .choices = {"time", "partition"},
-       .help = "merged by their timestamps, or one partition after the other"},
+       .help = "time merges the partitions by timestamp; partition replays one partition after "
+               "another"},
       {.name = "speed",
        .fallback = "max",
-       .help = "let their time pass so fast: 1x as it was, 10x, 0.5x, or max: do not wait"},
+       .help = "replay speed relative to the timestamps: 1x (original pace), 10x, 0.5x, or max (no "
+               "waiting)"},
       {.name = "name",
-       .help =
-           "remember by this name, of one replay at a time, how far it has come, and go on there "
-           "the next time, whatever --from says then; after a kill about a second before; kept as "
-           "the offsets of group replay.NAME, which the brokers forget after offsets.retention (7 "
-           "days) without a run"},
-      {.name = "patience",
+       .help = "save progress under this name and resume from it next time, ignoring --from. Run "
+               "only one replay per name at a time. After a kill, about one second of records is "
+               "repeated. Progress is stored as the offsets of consumer group replay.NAME, which "
+               "expire after offsets.retention (7 days) without a run"},
+      {.name = "wait-timeout",
        .type = OptionType::kDuration,
        .unit = "s",
        .fallback = "30s",
        .min = 1,
        .max = 86400000,
-       .help = "give up after so long without a record"}};
+       .help = "fail if no record arrives for this long",
+       .alias = "patience"}};
   for (auto& option : view_options()) options.push_back(std::move(option));
-  return {{.path = "replay",
-           .summary = "give out a range of a topic once more, in the order of time",
-           .options = std::move(options),
-           .positionals = {{.name = "TOPIC", .help = "what to read"}},
-           .examples = {"strandlog replay orders --from @-1h --to @-30m",
-                        "strandlog replay orders --from @-1h --speed 10x --key 42",
-                        "strandlog replay orders --into orders-again --name copy"},
-           .json = "as of consume",
-           .exits = asking({{Exit::kNotFound, "no such topic or partition, or out of range"},
-                            {Exit::kPartial, "some records cannot be read"},
-                            {Exit::kCorruption, "some records cannot be read: they are damaged"}}),
-           .handler = replay}};
+  return {
+      {.path = "replay",
+       .summary = "replay a range of a topic in timestamp order, to stdout or into another topic",
+       .options = std::move(options),
+       .positionals = {{.name = "TOPIC", .help = "the topic to read"}},
+       .examples = {"strandlog replay orders --from @-1h --to @-30m",
+                    "strandlog replay orders --from @-1h --speed 10x --key 42",
+                    "strandlog replay orders --into orders-again --name copy"},
+       .json = "the same as for consume",
+       .exits = asking({{Exit::kNotFound, "no such topic or partition, or out of range"},
+                        {Exit::kPartial, "some records cannot be read"},
+                        {Exit::kCorruption, "some records are corrupt and cannot be read"}}),
+       .handler = replay}};
 }
 
 }  // namespace strandlog::tools

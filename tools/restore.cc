@@ -15,16 +15,17 @@ using Clock = std::chrono::steady_clock;
 
 std::string words_for(const client::MoveDescription& move) {
   static const std::map<std::string, std::string> kWords = {
-      {"not_made", "newcomer not made yet"},
+      {"not_made", "learner not created yet"},
       {"catching_up", "catching up"},
-      {"leaving", "leaves, nobody comes"},
+      {"leaving", "leaving, no replacement"},
       {"cancelled", "cancelled"},
-      {"newcomer_silent", "the newcomer's broker is silent"},
-      {"queued", "waits for its turn"},
-      {"broker_silent", "its broker is silent: waits for it, or for replace.after"},
+      {"newcomer_silent", "the learner's broker is unreachable"},
+      {"queued", "queued"},
+      {"broker_silent",
+       "its broker is unreachable: waiting until it returns or replace.after elapses"},
       {"no_broker", "no other broker can take it"},
-      {"no_room", "who could take it has no room: disk full, or near disk.budget"},
-      {"no_majority", "no majority alive"}};
+      {"no_room", "no eligible broker has space: disk full, or near disk.budget"},
+      {"no_majority", "no majority is reachable"}};
   const auto found = kWords.find(move.state);
   return found == kWords.end() ? move.state : found->second;
 }
@@ -97,7 +98,7 @@ Report moves_report(const std::vector<client::MoveDescription>& moves, Speed& sp
   Report report{.document = Json::array()};
   Table table({"PARTITION", "FROM -> TO", "STATE", "ENTRIES", "BYTES", "RATE", "ETA"});
   for (const auto& move : moves) add_move(report, table, move, move.under_way ? speed.of(move) : 0);
-  report.table = moves.empty() ? "nothing to restore\n" : table.text();
+  report.table = moves.empty() ? "no replicas to rebuild or move\n" : table.text();
   return report;
 }
 
@@ -140,13 +141,13 @@ std::vector<Command> restore_commands() {
   const Command all = {
       .path = "restore status",
       .summary =
-          "show which replicas are on their way to a broker, how far they are, and what "
-          "others wait for",
+          "show the progress of replicas that are being rebuilt or moved, and why others are "
+          "waiting",
       .options = {{.name = "watch",
                    .type = OptionType::kBool,
-                   .help = "again every second, until nothing is left to restore"}},
+                   .help = "refresh every second until no rebuild or move is left"}},
       .positionals = {{.name = "PARTITION",
-                       .help = "TOPIC/NUMBER, as in orders/0; none: all",
+                       .help = "TOPIC/NUMBER, such as orders/0 (default: all)",
                        .required = false,
                        .repeated = true}},
       .examples = {"strandlog restore status", "strandlog restore status --watch"},
@@ -155,12 +156,12 @@ std::vector<Command> restore_commands() {
           R"(catching_up|leaving|cancelled|newcomer_silent|queued|broker_silent|no_broker|no_room|)"
           R"(no_majority","entries","entries_wanted","bytes","bytes_wanted",)"
           R"("bytes_per_s"|null,"eta_s"|null},…])",
-      .exits = asking({{Exit::kDone, "also when there is nothing to restore"},
+      .exits = asking({{Exit::kDone, "done, also when there is nothing to rebuild or move"},
                        {Exit::kNotFound, "no such partition"}}),
       .handler = restore_status};
   Command moved = all;
   moved.path = "partition status";
-  moved.summary = "show how far moves are: the same as restore status";
+  moved.summary = "show the progress of replica moves; the same as restore status";
   moved.examples = {"strandlog partition status orders/0 --watch"};
   return {all, moved};
 }

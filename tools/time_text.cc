@@ -138,7 +138,7 @@ Result<int64_t> parse_moment(std::string_view text, int64_t now_ms) {
   if (const auto moment = read_moment(text)) return milliseconds_of(*moment);
   return Error{Code::kInvalidArgument,
                "\"" + std::string(text) +
-                   "\" is no time: wanted 2026-05-04T10:11:12Z (without Z: local time), "
+                   "\" is not a time: expected 2026-05-04T10:11:12Z (local time without Z), "
                    "2026-05-04, seconds since 1970, or -15m (before now)"};
 }
 

@@ -84,7 +84,7 @@ Report compare(const Look& before, const Look& now) {
     report.names.push_back(std::to_string(number));
   }
   for (const int32_t number : now.silent) {
-    table.add({std::to_string(number), "silent", "-", "-", "-", "-", "-"});
+    table.add({std::to_string(number), "unreachable", "-", "-", "-", "-", "-"});
     report.document.push_back({{"broker", number}, {"silent", true}});
     report.names.push_back(std::to_string(number));
   }
@@ -123,25 +123,26 @@ Result<Exit> top(Invocation& invocation) {
 }  // namespace
 
 std::vector<Command> top_commands() {
-  return {{.path = "top",
-           .summary = "show what each broker does, again and again until Ctrl-C",
-           .options = {{.name = "interval",
-                        .type = OptionType::kDuration,
-                        .fallback = "2s",
-                        .min = 10,
-                        .max = 3'600'000,
-                        .help = "between two looks"},
-                       {.name = "count",
-                        .flag = 'n',
-                        .type = OptionType::kInteger,
-                        .min = 1,
-                        .max = 1'000'000'000,
-                        .help = "so many times (default: for ever on a terminal, else once)"}},
-           .examples = {"strandlog top", "strandlog top -n 10 --interval 1s -o jsonl"},
-           .json = R"([{"broker","leading","replicas","records_per_s","mb_in_per_s",)"
-                   R"("mb_out_per_s","requests_per_s"},…], or {"broker","silent":true})",
-           .exits = asking({}),
-           .handler = top}};
+  return {
+      {.path = "top",
+       .summary = "show each broker's throughput, refreshed until Ctrl-C",
+       .options = {{.name = "interval",
+                    .type = OptionType::kDuration,
+                    .fallback = "2s",
+                    .min = 10,
+                    .max = 3'600'000,
+                    .help = "time between refreshes"},
+                   {.name = "count",
+                    .flag = 'n',
+                    .type = OptionType::kInteger,
+                    .min = 1,
+                    .max = 1'000'000'000,
+                    .help = "number of refreshes (default: unlimited on a terminal, otherwise 1)"}},
+       .examples = {"strandlog top", "strandlog top -n 10 --interval 1s -o jsonl"},
+       .json = R"([{"broker","leading","replicas","records_per_s","mb_in_per_s",)"
+               R"("mb_out_per_s","requests_per_s"},…], or {"broker","silent":true})",
+       .exits = asking({}),
+       .handler = top}};
 }
 
 }  // namespace strandlog::tools

@@ -52,7 +52,7 @@ Result<std::map<std::string, std::string>> settings_of(const std::vector<std::st
   for (const auto& text : texts) {
     const auto equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
-      return Error{Code::kInvalidArgument, what + " is \"" + text + "\", wanted KEY=VALUE"};
+      return Error{Code::kInvalidArgument, what + " is \"" + text + "\", expected KEY=VALUE"};
     settings[text.substr(0, equals)] = text.substr(equals + 1);
   }
   return settings;
@@ -96,7 +96,7 @@ Result<Exit> set_settings(Invocation& invocation) {
                                  "a setting"));
   change.unset = invocation.values.list("unset");
   if (change.set.empty() && change.unset.empty())
-    return Error{Code::kInvalidArgument, "nothing to set: KEY=VALUE…, or --unset KEY"};
+    return Error{Code::kInvalidArgument, "nothing to set: give KEY=VALUE… or --unset KEY"};
   ASSIGN(const auto topic, alter(invocation, change));
   Report report{.document = {{"topic", topic.name}, {"settings", topic.settings}}};
   report.table = "TOPIC " + topic.name + "\n" + settings_text(topic);
@@ -108,7 +108,7 @@ Result<Exit> set_settings(Invocation& invocation) {
 Result<Exit> add_partitions(Invocation& invocation) {
   client::TopicChange change{.name = invocation.positionals[0]};
   if (!invocation.values.has("partitions"))
-    return Error{Code::kInvalidArgument, "-p TOTAL is missing: how many there shall be in all"};
+    return Error{Code::kInvalidArgument, "-p TOTAL is missing: the new total number of partitions"};
   change.partitions = static_cast<uint32_t>(invocation.values.integer("partitions"));
   ASSIGN(const auto topic, alter(invocation, change));
   auto report = topic_report(topic);
@@ -149,7 +149,8 @@ Report trim_report(const std::string& name, bool dry_run, const Offsets& before,
 
 Result<Exit> trim(Invocation& invocation) {
   if (!invocation.values.has("before"))
-    return Error{Code::kInvalidArgument, "--before POS is missing: what lies below it may go"};
+    return Error{Code::kInvalidArgument,
+                 "--before POS is missing: records before that position are deleted"};
   const bool dry_run = !invocation.values.flag("yes");
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
@@ -164,10 +165,10 @@ Result<Exit> trim(Invocation& invocation) {
   });
   if (shared)
     invocation.note(
-        "some records below --before stay: they share a batch, or further back a file, "
-        "with records that do");
+        "some records before --before are kept: they share a batch or an older segment with "
+        "records that must be kept");
   if (!dry_run) return Exit::kDone;
-  invocation.note("nothing went: this shows what would; to let it go, add --yes");
+  invocation.note("dry run: nothing was deleted; add --yes to delete");
   return Exit::kUsage;
 }
 
@@ -235,7 +236,7 @@ std::vector<Command> topic_commands() {
                     .fallback = "1",
                     .min = 1,
                     .max = 100000,
-                    .help = "how many partitions"},
+                    .help = "number of partitions"},
                    {.name = "replicas",
                     .flag = 'r',
                     .type = OptionType::kInteger,
@@ -265,65 +266,68 @@ std::vector<Command> topic_commands() {
        .exits = asking({{Exit::kNotFound, "no such topic"}}),
        .handler = describe_topic},
       {.path = "topic set",
-       .summary = "change settings of a topic; they count at once, without a restart",
+       .summary = "change a topic's settings; they take effect without a restart",
        .options = {{.name = "unset",
                     .type = OptionType::kRepeated,
                     .unit = "KEY",
-                    .help = "what the brokers are configured with holds again; may be repeated"}},
-       .positionals = {name,
-                       {.name = "KEY=VALUE",
-                        .help = "retention.ms, retention.bytes (-1: no bound), max.message.bytes; "
-                                "segment.bytes and cleanup.policy=delete are taken and change "
-                                "nothing",
-                        .required = false,
-                        .repeated = true}},
+                    .help =
+                        "revert this setting to the brokers' configured value; may be repeated"}},
+       .positionals =
+           {name,
+            {.name = "KEY=VALUE",
+             .help = "retention.ms, retention.bytes (-1: no limit), max.message.bytes; "
+                     "segment.bytes and cleanup.policy=delete are accepted but have no effect",
+             .required = false,
+             .repeated = true}},
        .examples = {"strandlog topic set orders retention.ms=86400000",
                     "strandlog topic set orders --unset retention.ms"},
        .json = R"({"topic":"orders","settings":{"retention.ms":"86400000",…}})",
        .exits = asking({{Exit::kNotFound, "no such topic"}}),
        .handler = set_settings},
       {.path = "topic add-partitions",
-       .summary =
-           "give a topic more partitions; records with keys are spread over all of them then",
+       .summary = "add partitions to a topic; keys may then map to different partitions",
        .options = {{.name = "partitions",
                     .flag = 'p',
                     .type = OptionType::kInteger,
                     .unit = "TOTAL",
                     .min = 1,
                     .max = 100000,
-                    .help = "how many there are to be in all"}},
+                    .help = "the new total number of partitions"}},
        .positionals = {name},
        .examples = {"strandlog topic add-partitions orders -p 12"},
        .json = described,
        .exits = asking({{Exit::kNotFound, "no such topic"},
-                        {Exit::kConflict, "it has more already: their number only grows"}}),
+                        {Exit::kConflict,
+                         "the topic already has more partitions; the count cannot be reduced"}}),
        .handler = add_partitions},
       {.path = "topic trim",
        .summary =
-           "let go of the oldest records for ever: whole batches, further back whole files of a "
-           "log; says where each partition begins then",
-       .options = {{.name = "before",
-                    .unit = "POS",
-                    .help = "what lies below may go: end, N (an offset), +N (after the start), -N "
-                            "(before the end), @TIME, group:NAME (what that group has read)"},
-                   {.name = "partition",
-                    .flag = 'p',
-                    .type = OptionType::kList,
-                    .help = "these partitions alone, with commas between"},
-                   {.name = "yes",
-                    .type = OptionType::kBool,
-                    .help = "do it; without this it only shows what would go"}},
+           "permanently delete the oldest records, in whole batches or, for older data, whole "
+           "segments, and print the new start offsets; a dry run unless --yes is given",
+       .options =
+           {{.name = "before",
+             .unit = "POS",
+             .help =
+                 "delete records before this position: end, N (an offset), +N (after the start), "
+                 "-N (before the end), @TIME, group:NAME (that group's committed offset)"},
+            {.name = "partition",
+             .flag = 'p',
+             .type = OptionType::kList,
+             .help = "only these partitions, comma-separated"},
+            {.name = "yes",
+             .type = OptionType::kBool,
+             .help = "delete the records; without this, only show what would be deleted"}},
        .positionals = {name},
        .examples = {"strandlog topic trim orders --before @-7d",
                     "strandlog topic trim orders --before 120000 -p 3 --yes"},
        .json = R"({"topic":"orders","dry_run":true,"partitions":[{"partition","start","before",)"
                R"("new_start"}]})",
        .exits =
-           asking({{Exit::kUsage, "wrong usage, or no --yes: nothing went"},
+           asking({{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was deleted"},
                    {Exit::kNotFound, "no such topic or partition, or an offset above its end"}}),
        .handler = trim},
       {.path = "topic delete",
-       .summary = "delete a topic with all its records",
+       .summary = "permanently delete a topic and all its records, without asking for confirmation",
        .positionals = {name},
        .examples = {"strandlog topic delete orders"},
        .json = R"({"deleted":"orders"})",

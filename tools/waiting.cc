@@ -8,13 +8,14 @@ namespace strandlog::tools {
 
 OptionTable waiting_options(const std::string& help) {
   return {{.name = "wait", .type = OptionType::kBool, .help = help},
-          {.name = "patience",
+          {.name = "wait-timeout",
            .type = OptionType::kDuration,
            .unit = "s",
            .fallback = "10m",
            .min = 1,
            .max = 86400000,
-           .help = "longest wait without any progress"}};
+           .help = "stop waiting after this long without progress",
+           .alias = "patience"}};
 }
 
 Result<void> wait_until_done(const Invocation& invocation,
@@ -22,7 +23,7 @@ Result<void> wait_until_done(const Invocation& invocation,
                              const std::string& afterwards) {
   using Clock = std::chrono::steady_clock;
   constexpr std::chrono::milliseconds kBetween{200};
-  const auto patience = invocation.values.duration("patience");
+  const auto patience = invocation.values.duration("wait-timeout");
   std::string words, trouble;
   for (auto progress = Clock::now(); Clock::now() < progress + patience;) {
     const auto step = look();
@@ -37,7 +38,7 @@ Result<void> wait_until_done(const Invocation& invocation,
     }
     std::this_thread::sleep_for(kBetween);
   }
-  return Error{Code::kTimeout, "no progress within --patience; " + afterwards + ": " +
+  return Error{Code::kTimeout, "no progress within --wait-timeout; " + afterwards + ": " +
                                    (trouble.empty() ? words : trouble)};
 }
 

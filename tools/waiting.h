@@ -14,13 +14,13 @@ struct Step {
   std::string words = {};
 };
 
-/// `--wait` and `--patience`.
+/// `--wait` and `--wait-timeout`.
 OptionTable waiting_options(const std::string& help);
 
-/// Looks again and again. kTimeout after --patience without progress, with what becomes of it then;
-/// an error that cannot pass by itself ends it at once.
-Result<void> wait_until_done(const Invocation& invocation,
-                             const std::function<Result<Step>()>& look,
-                             const std::string& afterwards = "it goes on all the same");
+/// Looks again and again. kTimeout after --wait-timeout without progress, with what becomes of it
+/// then; an error that cannot pass by itself ends it at once.
+Result<void> wait_until_done(
+    const Invocation& invocation, const std::function<Result<Step>()>& look,
+    const std::string& afterwards = "the operation continues in the background");
 
 }  // namespace strandlog::tools

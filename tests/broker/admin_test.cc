@@ -180,7 +180,7 @@ TEST_F(AdminTest, ARequestNamesABoundedNumberOfTopics) {
 
   wire::WireError refused = error();
   EXPECT_EQ(refused.code, Code::kTooLarge);
-  EXPECT_EQ(refused.text, "a metadata request names at most 1000 topics, this one 1001");
+  EXPECT_EQ(refused.text, "a metadata request can name at most 1000 topics; this one names 1001");
 }
 
 TEST_F(AdminTest, TheNamesInARequestHaveABoundedLength) {

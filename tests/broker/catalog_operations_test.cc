@@ -87,7 +87,7 @@ TEST_F(OperationsTest, ABrokerWithoutWhomTooFewAreLeftStays) {
   wire::WireError refused = refusal(wire::WantBrokerRequest{BrokerId{3}, wire::Wanted::kLeaving});
 
   EXPECT_EQ(refused.code, Code::kConflict);
-  EXPECT_NE(refused.text.find("3 replicas of each partition, and without broker 3 2 brokers"),
+  EXPECT_NE(refused.text.find("3 replicas of each partition, but without broker 3 only 2 brokers"),
             std::string::npos)
       << refused.text;
 }
@@ -145,7 +145,7 @@ TEST_F(OperationsTest, NothingIsGivenUpThatMayComeBack) {
   wire::WireError refused = refusal(wire::WriteOffRequest{partition(0)});
 
   EXPECT_EQ(refused.code, Code::kConflict);
-  EXPECT_NE(refused.text.find("waits for broker 2, 3"), std::string::npos) << refused.text;
+  EXPECT_NE(refused.text.find("unreachable broker 2, 3"), std::string::npos) << refused.text;
 }
 
 TEST_F(OperationsTest, WhatIsGoneForGoodIsGivenUp) {

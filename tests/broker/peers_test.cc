@@ -71,7 +71,7 @@ TEST_F(PeersTest, RefusesAStoreThatWentBackToAnEarlierBoot) {
   ASSERT_EQ(trusted(from_two(5, 7)), Peers::Verdict::kConfirmed);
 
   EXPECT_EQ(judge(from_two(4, 8)), Peers::Verdict::kRefused);
-  EXPECT_NE(why_.find("older copy"), std::string::npos);
+  EXPECT_NE(why_.find("stale data directory"), std::string::npos);
 }
 
 TEST_F(PeersTest, RefusesTheSecondOfTwoCopiesOfAStore) {

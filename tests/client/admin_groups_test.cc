@@ -63,7 +63,8 @@ TEST(AdminGroups, RefusesAPartitionThatIsNotThereAndSetsNoneOfThem) {
     auto set = tester.set_offsets({{{"t", 0}, 5}, {{"t", wrong}, 5}});
     ASSERT_FALSE(set.ok()) << wrong;
     EXPECT_EQ(set.error().code, Code::kNotFound);
-    EXPECT_EQ(set.error().text, "topic \"t\" has 2 partitions, no " + std::to_string(wrong));
+    EXPECT_EQ(set.error().text,
+              "topic \"t\" has 2 partitions; there is no partition " + std::to_string(wrong));
   }
   EXPECT_TRUE(tester.committed.empty());
 }

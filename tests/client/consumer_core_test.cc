@@ -380,7 +380,8 @@ TEST(ConsumerCore, ReportsAPartitionThatTheTopicNoLongerHas) {
   consumer.world.pass_ms(5000);
   ASSERT_EQ(consumer.troubles.size(), 1u);
   EXPECT_EQ(consumer.troubles[0].error.code, Code::kNotFound);
-  EXPECT_EQ(consumer.troubles[0].error.text, "topic \"t\" has 1 partitions, no 1");
+  EXPECT_EQ(consumer.troubles[0].error.text,
+            "topic \"t\" has 1 partitions; there is no partition 1");
 }
 
 /// Before the client has heard that the old one is gone.

@@ -340,7 +340,7 @@ TEST(Router, DeniesNoPartitionByTheWordOfABrokerThatLags) {
   world.ask_by_number = true;
   look_up(world, "t", 1);
 
-  EXPECT_THAT(look_up(world, "t", 1'000, 3), testing::HasSubstr("no metadata of topic"));
+  EXPECT_THAT(look_up(world, "t", 1'000, 3), testing::HasSubstr("the metadata request for topic"));
   EXPECT_FALSE(world.core.router().why_gone({"t", 2}));
   EXPECT_EQ(world.core.router().topic("t")->partitions.size(), 2u) << "it keeps what it knows";
   EXPECT_LT(world.metadata_requests, 12) << "asked more and more rarely";

@@ -62,7 +62,7 @@ def dev_up_is_ready_when_it_returns():
         states = lambda: [b["state"] for b in dev("status", "-o", "json").json()]
         dev("pause", 1)
         same(states(), ["paused", "ready", "ready"])
-        holds("runs; wiping needs it stopped", dev("wipe", 1, code=6).err)
+        holds("is running; stop it before wiping", dev("wipe", 1, code=6).err)
         dev("resume", 1)
         dev("kill", 2)
         dev("stop", "3")
@@ -72,9 +72,9 @@ def dev_up_is_ready_when_it_returns():
         holds("is stopped", dev("resume", 2, code=6).err)
         dev("start", 2, 3)
         same(states(), ["ready"] * 3)
-        holds("wiping needs it stopped", dev("wipe", "all", code=6).err)
+        holds("stop it before wiping", dev("wipe", "all", code=6).err)
         for bad in ("9", "0"):
-            holds("there are 1 to 3", dev("kill", bad, code=3).err)
+            holds("IDs are 1 to 3", dev("kill", bad, code=3).err)
         holds("broker", dev("logs", 1).out.decode())
         json.loads(dev("logs", "all", "-o", "json").out)
         dev("stop", "all")
@@ -105,13 +105,13 @@ def an_old_disk_comes_back():
         copy = k.path("old-disk")
         same(dev("backup", 2, copy, "-o", "json").json(), {"broker": 2, "copy": copy})
         same([b["state"] for b in dev("status", "-o", "json").json()], ["ready"] * 3, "it goes on")
-        holds("exists already", dev("backup", 2, copy, code=6).err)
-        holds("is on that disk itself", dev("backup", 2, dev.directory + "/broker-2/x", code=2).err)
-        holds("there are 1 to 3", dev("backup", 9, k.path("none"), code=3).err)
+        holds("already exists", dev("backup", 2, copy, code=6).err)
+        holds("inside the broker", dev("backup", 2, dev.directory + "/broker-2/x", code=2).err)
+        holds("IDs are 1 to 3", dev("backup", 9, k.path("none"), code=3).err)
         ask("produce", "t", stdin=b"since then\n")
-        holds("needs it stopped", dev("restore-backup", 2, copy, code=6).err)
+        holds("stop it before restoring", dev("restore-backup", 2, copy, code=6).err)
         dev("kill", 2)
-        holds("no copy", dev("restore-backup", 2, dev.directory, code=3).err)
+        holds("not a copy", dev("restore-backup", 2, dev.directory, code=3).err)
         dev("restore-backup", 2, copy)
         dev("start", 2)
         c.wait_for("every copy is there again", lambda: ask("health", code=None).code == 0)
@@ -152,7 +152,7 @@ def two_dev_ups_at_once():
 def dev_names_a_taken_port():
     env = {**k.env, "XDG_CONFIG_HOME": k.path("taken.config")}
     base = c.free_port_base(2)
-    for port, use in ((base + 10, "clients of broker 2"), (base + 100, "other brokers of broker 1")):
+    for port, use in ((base + 10, "clients of broker 2"), (base + 100, "peers of broker 1")):
         with socket.socket() as listener:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # others were here
             listener.bind(("127.0.0.1", port))
@@ -191,12 +191,12 @@ def dev_and_odd_directories():
     # A half-broken one: what it recorded is gone or wrong.
     with small("broken") as dev:
         run("topic", "create", "kept", env=dev.env, servers=False)
-        holds("is not what `dev up` wrote", (open(dev.directory + "/dev.json.bad", "w").write("{"),
+        holds("dev.json is corrupt", (open(dev.directory + "/dev.json.bad", "w").write("{"),
               os.replace(dev.directory + "/dev.json", k.path("right.json")),
               os.replace(dev.directory + "/dev.json.bad", dev.directory + "/dev.json"),
               dev("status", code=8))[-1].err)
         os.remove(dev.directory + "/dev.json")
-        holds("is taken", dev("up", "-n", 1, "--port-base", dev.base, code=6).err)
+        holds("is in use", dev("up", "-n", 1, "--port-base", dev.base, code=6).err)
         os.replace(k.path("right.json"), dev.directory + "/dev.json")
         dev("stop", 1)
         os.remove(dev.directory + "/broker-1.conf")
@@ -232,7 +232,7 @@ def dev_up_leaves_alone_what_is_not_its_own():
     try:
         done = run("dev", "up", "-n", 1, "--dir", k.path("own"), "--port-base", base, env=env,
                    servers=False)
-        holds("is somebody's own", done.err)
+        holds("is left unchanged", done.err)
         holds("STRANDLOG_SERVERS is set", done.err)
         c.require(not os.path.exists(elsewhere), "it took another broker's directory")
     finally:

@@ -169,7 +169,7 @@ def two_replays_by_one_name_hear_of_it():
             replay.send_signal(signal.SIGINT)
     ended = sorted((replay.wait(c.DEADLINE), replay.stderr.read()) for replay in both)
     c.require(ended[0][0] == 6, f"none ended with a conflict: {ended}")
-    holds('somebody else moved "both" meanwhile', ended[0][1].decode())
+    holds('changed the saved position of replay "both"', ended[0][1].decode())
 
 
 ROWS = (a_range_is_replayed, a_time_is_met_exactly,

@@ -21,7 +21,7 @@ def whom_to_ask():
         done = run("-s", "127.0.0.1:1,127.0.0.1:2", *words, "--timeout", "300ms", servers=False,
                    code=4)
         holds("error[unreachable]", done.err)
-        holds("asked 127.0.0.1:1,127.0.0.1:2 (from --server)", done.err)
+        holds("servers tried: 127.0.0.1:1,127.0.0.1:2 (from --server)", done.err)
         holds("strandlog dev up", done.err)
     done = run("-s", "127.0.0.1:1", "produce", t, "-o", "json", "--timeout", "300ms", stdin=b"a\n",
                servers=False, code=4)
@@ -40,12 +40,12 @@ def servers_from_environment_and_profile():
     holds("127.0.0.1:7400 (from default)", ask(nowhere, "--timeout", "200ms", code=4).err)
     env = {**nowhere, "STRANDLOG_SERVERS": k.servers}
     holds(t, ask(env).out.decode())
-    holds(f"asking {k.servers} (from STRANDLOG_SERVERS)", ask(env, "-v").err)
+    holds(f"using servers {k.servers} (from STRANDLOG_SERVERS)", ask(env, "-v").err)
     holds("from STRANDLOG_SERVERS", ask({**env, "STRANDLOG_SERVERS": "127.0.0.1:1"}, "--timeout",
                                         "200ms", code=4).err)
     holds(t, ask({**k.env, "STRANDLOG_SERVERS": ""}).out.decode())  # empty is as good as unset
     holds("(from STRANDLOG_SERVERS)", ask({**env, "STRANDLOG_SERVERS": "garbage"}, code=2).err)
-    holds("STRANDLOG_SERVERS names no broker", ask({**env, "STRANDLOG_SERVERS": ","}, code=2).err)
+    holds("STRANDLOG_SERVERS lists no broker", ask({**env, "STRANDLOG_SERVERS": ","}, code=2).err)
     holds(t, ask({**env, "STRANDLOG_OTHER": "x"}).out.decode())
     os.makedirs(k.path("profiled/strandlog"))
     profile = k.path("profiled/strandlog/profile")
@@ -59,7 +59,7 @@ def servers_from_environment_and_profile():
             out.write(text)
         done = ask(env, code=2)
         holds(f"{profile}:1", done.err)
-        holds("mend or delete", done.err)
+        holds("fix or delete", done.err)
 
 
 ROWS = (whom_to_ask, servers_from_environment_and_profile)

@@ -28,19 +28,20 @@ def settings_count_without_a_restart():
 def wrong_changes_are_explained():
     t = topic(2)
     for words, code, part in (
-            (["set", t], 2, "nothing to set"), (["set", t, "retention.ms"], 2, "wanted KEY=VALUE"),
+            (["set", t], 2, "nothing to set"),
+            (["set", t, "retention.ms"], 2, "expected KEY=VALUE"),
             (["set", t, "retention.mz=1"], 2, 'did you mean "retention.ms"'),
-            (["set", t, "retention.ms=soon"], 2, "is a number from -1"),
+            (["set", t, "retention.ms=soon"], 2, "must be a number from -1"),
             (["set", t, "--unset", "retention.mz"], 2, 'did you mean "retention.ms"'),
-            (["set", t, "retention.ms=1", "--unset", "retention.ms"], 2, "twice at once"),
+            (["set", t, "retention.ms=1", "--unset", "retention.ms"], 2, "twice in one request"),
             (["set", t + "x", "retention.ms=1"], 3, f'did you mean "{t}'),
             (["add-partitions", t], 2, "-p TOTAL is missing"),
             (["add-partitions", t, "-p", "0"], 2, "at least 1"),
-            (["add-partitions", t, "-p", "1"], 6, "only grows"),
+            (["add-partitions", t, "-p", "1"], 6, "can only increase"),
             (["add-partitions", "nope", "-p", "3"], 3, "does not exist"),
             (["trim", t], 2, "--before POS is missing"),
-            (["trim", t, "--before", "soon"], 2, "is none of start, end"),
-            (["trim", t, "--before", "1"], 3, "ends at 0; nothing went"),
+            (["trim", t, "--before", "soon"], 2, "expected start, end"),
+            (["trim", t, "--before", "1"], 3, "ends at 0; nothing was deleted"),
             (["trim", t, "--before", "end", "-p", "7"], 3, "has no partition 7"),
             (["trim", "nope", "--before", "end"], 3, "does not exist")):
         holds(part, run("topic", *words, code=code).err)

@@ -26,7 +26,7 @@ def every_form_of_every_command():
         ["dev", "up", "--dir", k.dir], ["topic", "set", t, "retention.ms=-1"],
         ["topic", "add-partitions", t, "-p", "2"], ["topic", "trim", t, "--before", "0", "--yes"],
         ["bench", "produce", "-t", t, "--duration", "100ms", "--size", "10"],
-        ["bench", "consume", "-t", topic()], ["cluster", "found"],
+        ["bench", "consume", "-t", topic()], ["cluster", "init"], ["cluster", "found"],
         ["bench", "latency", "-t", topic(), "--duration", "100ms", "--rate", "100"],
     ]
     for words in commands:
@@ -72,7 +72,7 @@ def described_as_documented():
 
     verdict = c.wait_for("healthy", healthy)
     same((verdict["state"], verdict["brokers_alive"], verdict["disk_full"]), ("healthy", 3, []))
-    same(run("restore", "status").out, b"nothing to restore\n")
+    same(run("restore", "status").out, b"no replicas to rebuild or move\n")
     same(run("restore", "status", "-o", "json").json(), [])
     for words, code in ((["broker", "drain", "x"], 2), (["broker", "drain", "9"], 3),
                         (["broker", "remove", "1"], 6), (["partition", "describe", "x"], 2),
@@ -84,7 +84,7 @@ def topic_defaults_and_conflicts():
     run("topic", "create", "plain")
     one = run("topic", "describe", "plain", "-o", "json").json()
     same((len(one["partitions"]), len(one["partitions"][0]["replicas"])), (1, 3), "defaults")
-    holds("exists already", run("topic", "create", "plain", code=6).err)
+    holds("already exists", run("topic", "create", "plain", code=6).err)
     holds('did you mean "plain"', run("topic", "describe", "plian", code=3).err)
     for verb in ("describe", "delete"):
         holds("error[not-found]", run("topic", verb, "nope", code=3).err)
@@ -104,8 +104,8 @@ def topic_defaults_and_conflicts():
 def wrong_words_are_named():
     for words, part in (
             (["tpoic", "list"], 'did you mean "topic"'), (["topic", "lst"], 'did you mean "list"'),
-            (["topic"], "needs a verb"), (["topic", "create"], "needs TOPIC"),
-            (["topic", "list", "more"], 'nothing takes "more"'),
+            (["topic"], "needs a subcommand"), (["topic", "create"], "needs TOPIC"),
+            (["topic", "list", "more"], 'unexpected argument "more"'),
             (["topic", "create", "x", "--partitons", "3"], 'did you mean "partitions"'),
             (["topic", "create", "x", "-p"], "--partitions"),
             (["topic", "create", "x", "-p", "0"], "at least 1"),
@@ -122,25 +122,27 @@ def wrong_words_are_named():
             (["produce", "x", "-z", "lz5"], 'did you mean "lz4"'),
             (["produce", "x", "--format", "line"], 'did you mean "lines"'),
             (["produce", "x", "--rate", "0"], "at least 1/s"),
-            (["produce", "x", "--rate", "fast"], "wanted N/s"),
-            (["produce", "x", "-H", "novalue"], "wanted KEY=VALUE"),
+            (["produce", "x", "--rate", "fast"], "expected N/s"),
+            (["produce", "x", "-H", "novalue"], "expected KEY=VALUE"),
             (["produce", "x", "-K", ""], "-K is empty"),
             (["produce", "x", "-p", "-1"], "at least 0"),
             (["consume", "x", "-n", "-1"], "at least 0"),
+            (["consume", "x", "--wait-timeout", "0"], "at least"),
             (["consume", "x", "--patience", "0"], "at least"),
             (["tail", "x", "--follow=maybe"], "true or false"),
-            (["status", "nowhere"], "HOST:PORT"), (["status", "--all", "127.0.0.1:1"], "exclude"),
+            (["status", "nowhere"], "HOST:PORT"), (["status", "--all", "127.0.0.1:1"], "cannot be"),
             (["events", "nowhere"], "HOST:PORT"), (["events", "--follow", "-o", "json"], "jsonl"),
             (["help", "tpoic"], 'did you mean "topic"'), (["completion", "ksh"], "bash, zsh or fish"),
             (["dev", "up", "-n", "0"], "at least 1"), (["dev", "up", "-n", "11"], "at most 10"),
-            (["dev", "kill", "x", "--dir", k.dir], "neither a broker's number nor all"),
+            (["dev", "kill", "x", "--dir", k.dir], "is not a broker ID"),
             (["bench", "produce", "--size", "0"], "at least 1"),
             (["bench", "produce", "--size", "1TiB"], "at most")):
         done = run(*words, code=2)
         holds("error[invalid-argument]", done.err)
         holds(part, done.err)
         same(done.out, b"", "data on stdout, the rest on stderr")
-    holds("name every founding broker", run("cluster", "found", servers=False, code=2).err)
+    for verb in ("init", "found"):
+        holds("list every initial broker", run("cluster", verb, servers=False, code=2).err)
 
 
 def no_control_character_reaches_a_terminal():
@@ -167,13 +169,14 @@ def help_explains_everything():
         text = run(*words, "--help").out.decode()
         same(run("help", *words).out.decode(), text)
         same(run(*words, "-h", "-o", "json").json()["command"], one["command"])
-        for part in ("examples", "exit codes", "every command", "-o json", one["summary"][:30],
+        for part in ("examples", "exit codes", "global options", "-o json", one["summary"][:30],
                      *one["examples"], *("--" + o["name"] for o in one["options"]),
                      *(f"default {o['default']}" for o in one["options"]
                        if o["default"] and o["default"] != "true")):
             holds(part.split("\n")[0], re.sub(r"\s+", " ", text))
         c.require(max(map(len, text.splitlines())) <= 120, f"{words}: help is too wide")
     holds("topic create", run("help", "topic").out.decode())
+    same(run("help", "cluster", "found").out, run("help", "cluster", "init").out)
 
 
 def completion_completes():
@@ -190,6 +193,10 @@ def completion_completes():
                                           "set", "trim"])
     holds("--partitions", candidates("topic", "create", "x", "--p"))
     holds("--server", candidates("topic", "list", "--s"))
+    same(candidates("cluster", ""), ["init", "found"])
+    holds("--server", candidates("cluster", "found", "--s"))
+    same(candidates("produce", "x", "--wait"), ["--wait-timeout"])
+    same(candidates("produce", "x", "--pat"), ["--patience"])
     same(candidates("-s", "a:1", "bro"), ["broker"])
     if shutil.which("fish"):
         subprocess.run(["fish", "-n"], input=run("completion", "fish").out, check=True)

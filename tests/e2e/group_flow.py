@@ -98,7 +98,7 @@ def come_hang_and_go(k, members, first, producers):
     c.report("a leader was killed every", (time.monotonic() - began) / max(kills, 1), "s")
     c.wait_for("who hung was put out", is_out)
     members[0].process.send_signal(signal.SIGCONT)
-    c.wait_for("and heard of it", lambda: "within the session" in members[0].said())
+    c.wait_for("and heard of it", lambda: "within session.timeout.ms" in members[0].said())
     return kills
 
 

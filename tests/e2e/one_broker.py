@@ -85,7 +85,7 @@ def catalog_tables_are_kept_or_made_again():
             c.require(replayed_after("stop", damage) >= 40, f"{what}: nothing was replayed")
             c.require(replayed_after("stop") <= 2, f"{what}: the new tables were not kept")
         with open(os.path.join(k.dir, "broker-1.log")) as log:
-            told = sum("state/ was damaged" in line for line in log)
+            told = sum("state/ was corrupt" in line for line in log)
         c.require(told == 2, f"damage was told {told} times")  # an absent directory is no damage
         for path, _, files in os.walk(k.data(1)):
             for name, wanted in [(".", 0o700)] + [(f, 0o600) for f in files]:

@@ -230,7 +230,7 @@ def rounds_lost_in_each_journal_come_from_the_others():
         c.wait_for("led, and every replica in sync again", lambda: k.in_sync("t", 3))
         for broker in markers:
             with open(os.path.join(k.dir, f"broker-{broker}.log"), encoding="utf-8") as log:
-                c.require("log cut where its journal is damaged" in log.read(), f"broker {broker}")
+                c.require("log truncated at corruption in the journal" in log.read(), f"broker {broker}")
         c.require(k.uids("t") == before, f"replicas {before} are {k.uids('t')}")
         with open(k.consume("t", 0), "rb") as back:
             lines = back.read().splitlines()
@@ -382,7 +382,7 @@ def only_copy_is_wiped():
         c.wait_for("the plan says that no copy is left", lambda: b'"no_copy"' in k.on_cluster(
             "restore", "plan", "-o", "json", code=None).stdout)
         told = k.on_cluster("restore", "force", "--yes", code=7)
-        c.require(b"no copy is left" in told.stderr and b"led again" not in told.stdout, f"{told}")
+        c.require(b"no replica is left" in told.stderr and b"recovered" not in told.stdout, f"{told}")
         k.on_cluster("topic", "delete", "t")
         c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 

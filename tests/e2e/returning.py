@@ -145,7 +145,7 @@ def one_number_is_one_broker():
                         f"127.0.0.1:{k.base + 15}", "--listen.peer", f"127.0.0.1:{k.base + 115}",
                         "--seeds", seeds):
                 c.wait_for("the blank one hears that its number is taken",
-                           lambda: "another broker runs under this number" in said(k))
+                           lambda: "another broker is running with this ID" in said(k))
                 stream.flows()
             c.require(k.uids("t") == before, f"replicas {before} are {k.uids('t')}")
             c.wait_for("healthy", lambda: is_healthy(k))

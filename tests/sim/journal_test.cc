@@ -127,7 +127,7 @@ TEST(Journal, ThatCannotBeMadeAnewEndsAStopWithAnError) {
   stop_without_a_journal(story, 600'000);
   const auto& why = story.cluster.broker(1).ended();
   ASSERT_TRUE(why.has_value());
-  EXPECT_NE(why->text.find("took no new one in 30 s"), std::string::npos) << why->text;
+  EXPECT_NE(why->text.find("be written within 30 s"), std::string::npos) << why->text;
 }
 
 // Else what rots there, in a backup perhaps, passes for a torn write that nobody was told of.

@@ -6,6 +6,8 @@
 
 #include <set>
 
+#include "tools/ask.h"
+
 namespace strandlog::tools {
 namespace {
 
@@ -115,7 +117,57 @@ TEST(CommandParser, TakesOnlyGlobalOptionsFromTheProfile) {
   const auto invocation = parse_invocation(line);
   ASSERT_FALSE(invocation.ok());
   EXPECT_THAT(invocation.error().text, HasSubstr("/p:1: no option \"partitions\""));
-  EXPECT_THAT(invocation.error().text, HasSubstr("mend or delete /p"));
+  EXPECT_THAT(invocation.error().text, HasSubstr("fix or delete /p"));
+}
+
+TEST(CommandParser, AcceptsClusterFoundForClusterInit) {
+  for (const char* verb : {"init", "found"}) {
+    const auto invocation = parse({"cluster", verb, "-s", "a:1"});
+    ASSERT_TRUE(invocation.ok()) << invocation.error().text;
+    EXPECT_EQ(invocation->command->path, "cluster init");
+  }
+  EXPECT_THAT(failure({""}), HasSubstr("unknown command"));
+}
+
+TEST(CommandParser, AcceptsPatienceForWaitTimeout) {
+  const std::vector<std::vector<std::string>> lines = {{"produce", "t"},
+                                                       {"consume", "t"},
+                                                       {"cat", "t"},
+                                                       {"replay", "t"},
+                                                       {"broker", "drain", "1"},
+                                                       {"broker", "remove", "1"},
+                                                       {"partition", "move", "t/0"},
+                                                       {"restore", "force"}};
+  for (const auto& line : lines) {
+    for (const char* flag : {"--wait-timeout", "--patience"}) {
+      auto arguments = line;
+      arguments.push_back(flag);
+      arguments.push_back("7");
+      const auto invocation = parse(arguments);
+      ASSERT_TRUE(invocation.ok()) << invocation.error().text;
+      EXPECT_EQ(invocation->values.duration("wait-timeout").count(), 7000);
+      EXPECT_EQ(invocation->values.origin("wait-timeout"), Origin::kFlag);
+    }
+  }
+  EXPECT_THAT(failure({"cat", "t", "--patience=1", "--wait-timeout=2"}),
+              HasSubstr("--wait-timeout"));
+}
+
+TEST(CommandTable, HelpGivesTheUnitOfABareDuration) {
+  const auto help = [](const char* name) {
+    return command_help(*parse({name, "-h"})->command, 400);
+  };
+  EXPECT_THAT(help("produce"), HasSubstr("a bare number is in seconds; alias: --patience"));
+  EXPECT_THAT(help("top"), HasSubstr("refreshes; a bare number is in milliseconds"));
+}
+
+TEST(CommandErrors, SuggestStartingABrokerOnlyWhenNoneResponded) {
+  const auto invocation = parse({"topic", "list"});
+  const auto hint = [&](Code code) { return explained(*invocation, Error{code, "x"}).text; };
+  EXPECT_THAT(hint(Code::kUnreachable), HasSubstr("strandlog dev up"));
+  EXPECT_THAT(hint(Code::kBlank), HasSubstr("strandlog cluster init"));
+  EXPECT_THAT(hint(Code::kNoLeader), HasSubstr("strandlog health"));
+  EXPECT_THAT(hint(Code::kBusy), ::testing::Not(HasSubstr("strandlog dev")));
 }
 
 TEST(CommandParser, SaysWhereHelpIs) {
@@ -126,7 +178,7 @@ TEST(CommandParser, SaysWhereHelpIs) {
 TEST(CommandParser, NamesTheNearestCommand) {
   EXPECT_THAT(failure({"tpoic", "list"}), HasSubstr("did you mean \"topic\"?"));
   EXPECT_THAT(failure({"topic", "lst"}), HasSubstr("did you mean \"list\"?"));
-  EXPECT_THAT(failure({"topic"}), HasSubstr("topic needs a verb"));
+  EXPECT_THAT(failure({"topic"}), HasSubstr("topic needs a subcommand"));
   EXPECT_EQ(parse({"topic", "--help"})->command->path, "help");
   EXPECT_EQ(parse({"--version"})->command->path, "version");
   EXPECT_THAT(failure({"topic", "list", "--servr", "x"}), HasSubstr("did you mean \"server\"?"));
@@ -134,7 +186,7 @@ TEST(CommandParser, NamesTheNearestCommand) {
 
 TEST(CommandParser, CountsPositionals) {
   EXPECT_THAT(failure({"topic", "describe"}), HasSubstr("needs TOPIC"));
-  EXPECT_THAT(failure({"topic", "describe", "a", "b"}), HasSubstr("nothing takes \"b\""));
+  EXPECT_THAT(failure({"topic", "describe", "a", "b"}), HasSubstr("unexpected argument \"b\""));
   EXPECT_THAT(failure({"dev", "kill"}), HasSubstr("needs N"));
   EXPECT_TRUE(parse({"dev", "kill", "1", "2", "3"}).ok());
 }

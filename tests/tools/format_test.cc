@@ -103,7 +103,7 @@ TEST(Position, RefusesTheRestWithTheGrammar) {
        {"", "+", "-", "--5", "+-5", "5x", "begin", "99999999999999999999", "group:"}) {
     const auto position = parse_position(text, 0);
     ASSERT_FALSE(position.ok()) << text;
-    EXPECT_THAT(position.error().text, HasSubstr("none of start, end, N"));
+    EXPECT_THAT(position.error().text, HasSubstr("expected start, end, N"));
   }
 }
 

@@ -46,7 +46,7 @@ TEST(Health, IsDegradedByABrokerThatRefusesWrites) {
   const Health health = judge(findings);
   EXPECT_EQ(health.exit, Exit::kDegraded);
   EXPECT_THAT(health.reasons,
-              ElementsAre("broker 2 at b2:1 refuses writes: its disk is full (1.0 GiB free)"));
+              ElementsAre("broker 2 at b2:1 rejects writes: its disk is full (1.0 GiB free)"));
   EXPECT_EQ(health.document["disk_full"], Json::array({2}));
   status(findings, 2).counters["disk_full"] = 0;
   EXPECT_EQ(judge(findings).exit, Exit::kDone);
@@ -58,15 +58,16 @@ TEST(Health, SaysWhatASilentBrokerThatRunsSaysItself) {
   status(findings, 2).state = "this store is an older copy";
   findings.statuses.at(3) = client::Error{};
   EXPECT_THAT(judge(findings).reasons,
-              ElementsAre("broker 2 at b2:1 is silent, but runs: this store is an older copy",
-                          "broker 3 at b3:1 is silent"));
+              ElementsAre("broker 2 at b2:1 is unreachable, but its process is running: this store "
+                          "is an older copy",
+                          "broker 3 at b3:1 is unreachable"));
 }
 
 TEST(Health, IsDegradedByABrokerWithHardlyAnySpace) {
   auto findings = well();
   status(findings, 3).counters["disk_free_bytes"] = 1u << 20;
   EXPECT_THAT(judge(findings).reasons,
-              ElementsAre("broker 3 at b3:1 has hardly any disk space left (1.0 MiB free)"));
+              ElementsAre("broker 3 at b3:1 is almost out of disk space (1.0 MiB free)"));
 }
 
 TEST(Health, IsDegradedByDamageAndByAbsence) {
@@ -79,10 +80,10 @@ TEST(Health, IsDegradedByDamageAndByAbsence) {
   findings.partitions.under_replicated = 4;
   const Health health = judge(findings);
   EXPECT_EQ(health.exit, Exit::kDegraded);
-  EXPECT_THAT(
-      health.reasons,
-      ElementsAre(HasSubstr("2 replicas out of service"), "broker 2 at b2:1 is silent",
-                  HasSubstr("does not answer: no answer"), "4 of 6 partitions lack a replica"));
+  EXPECT_THAT(health.reasons,
+              ElementsAre(HasSubstr("2 replicas out of service"), "broker 2 at b2:1 is unreachable",
+                          HasSubstr("does not respond: no answer"),
+                          "4 of 6 partitions are under-replicated"));
   EXPECT_EQ(health.document["brokers_alive"], 2);
 }
 
@@ -102,7 +103,7 @@ TEST(Health, IsDegradedWhenTheCatalogsOwnGroupLacksAReplica) {
   findings.catalog.add(topic_on({"in_sync", "in_sync", "lost"}));
   const Health health = judge(findings);
   EXPECT_EQ(health.exit, Exit::kDegraded);
-  EXPECT_THAT(health.reasons, ElementsAre("the catalog's own group lacks a replica"));
+  EXPECT_THAT(health.reasons, ElementsAre("the catalog is under-replicated"));
 }
 
 TEST(Health, NamesWhatWouldHaveNoMajorityWithoutABroker) {
