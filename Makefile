@@ -1,6 +1,7 @@
 # Short names for the scripts in tools/; nothing is decided here.
 .DEFAULT_GOAL := all
-.PHONY: all setup test demo test-asan test-tsan format tidy accept bench fuzz sim chaos \
+.PHONY: all setup test demo test-asan test-tsan format tidy lint accept bench fuzz sim chaos \
+  upgrade-test test-arm64 \
   build-mutants marks mutants install packages test-packages clean
 
 all:
@@ -45,7 +46,7 @@ format:
 tidy:
 	tests/tidy/run
 
-accept bench fuzz:
+accept bench fuzz lint upgrade-test test-arm64:
 	tools/$@
 
 MINUTES ?= 10
@@ -71,9 +72,10 @@ marks: build-mutants
 	build-mutants/strandlog-sim run --marks --jobs $$(nproc) --seeds 1..200
 
 mutants: build-mutants
-	build-mutants/sim_test --gtest_filter='Damage.*:Identity.*:Coordinator.*'
+	build-mutants/sim_test --gtest_filter='Damage.*:Identity.*:Coordinator.*:Clocks.*:Copies.*:FeatureLevels.*'
 	python3 tests/sim/shrink_test.py build-mutants/strandlog-sim
 	build-mutants/strandlog-sim mutants --jobs $$(nproc) --seeds 1..5000
 
 clean:
-	rm -rf build build-dev build-tsan build-fuzz build-mutants build-alone
+	rm -rf build build-dev build-tsan build-fuzz build-mutants build-alone build-lint \
+	  build-upgrade build-arm64

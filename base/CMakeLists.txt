@@ -7,12 +7,14 @@ strandlog_library(base SHAREABLE
     entry.cc
     expression.cc
     log.cc
+    log_writer.cc
     option_print.cc
     option_types.cc
     options.cc
     printable.cc
     record_batch.cc
     system_env.cc
+    text_file.cc
   DEPS Threads::Threads
   PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB Snappy::snappy
     Boost::program_options)

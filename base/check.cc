@@ -1,12 +1,16 @@
 #include "base/check.h"
 
-#include <cstdio>
 #include <cstdlib>
+#include <string>
+
+#include "base/log.h"
 
 namespace strandlog {
 
 void check_failed(const char* file, int line, const char* condition) {
-  std::fprintf(stderr, "strandlog: broken invariant at %s:%d: %s\n", file, line, condition);
+  write_to_log(std::string("strandlog: broken invariant at ") + file + ":" + std::to_string(line) +
+               ": " + condition + "\n");
+  flush_log();
   std::abort();
 }
 

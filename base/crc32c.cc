@@ -1,7 +1,14 @@
 // CRC32C with the processor's instruction, three lanes at a time, and its arithmetic of lengths.
 #include "base/crc32c.h"
 
+#if defined(__x86_64__)
 #include <nmmintrin.h>
+#elif defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#else
+#error "Strandlog supports x86-64 and ARM64"
+#endif
 
 #include <array>
 #include <cstring>
@@ -73,18 +80,37 @@ uint64_t load_word(const uint8_t* p) {
   return word;
 }
 
+// Only functions marked CRC_TARGET may contain the instruction, and only crc32c() decides to call
+// them: the rest of the program must run on processors without it.
+#if defined(__x86_64__)
+#define CRC_TARGET __attribute__((target("sse4.2")))
+CRC_TARGET inline uint64_t crc_word(uint64_t r, uint64_t word) { return _mm_crc32_u64(r, word); }
+CRC_TARGET inline uint32_t crc_byte(uint32_t r, uint8_t byte) { return _mm_crc32_u8(r, byte); }
+bool has_crc_instruction() {
+  __builtin_cpu_init();
+  return __builtin_cpu_supports("sse4.2");
+}
+#else
+#define CRC_TARGET __attribute__((target("+crc")))
+CRC_TARGET inline uint64_t crc_word(uint64_t r, uint64_t word) {
+  return __crc32cd(static_cast<uint32_t>(r), word);
+}
+CRC_TARGET inline uint32_t crc_byte(uint32_t r, uint8_t byte) { return __crc32cb(r, byte); }
+bool has_crc_instruction() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+#endif
+
 // The instruction answers after three cycles but starts every cycle: three independent lanes keep
 // it busy, and their registers are put together by shifting.
 template <size_t kLaneBytes>
-uint32_t take_lanes(uint32_t r, const uint8_t*& p, size_t& left) {
+CRC_TARGET uint32_t take_lanes(uint32_t r, const uint8_t*& p, size_t& left) {
   static_assert(kLaneBytes % 8 == 0);
   static constexpr ShiftTable kShift = make_shift_table(kLaneBytes);
   while (left >= 3 * kLaneBytes) {
     uint64_t a = r, b = 0, c = 0;
     for (size_t i = 0; i < kLaneBytes; i += 8) {
-      a = _mm_crc32_u64(a, load_word(p + i));
-      b = _mm_crc32_u64(b, load_word(p + kLaneBytes + i));
-      c = _mm_crc32_u64(c, load_word(p + 2 * kLaneBytes + i));
+      a = crc_word(a, load_word(p + i));
+      b = crc_word(b, load_word(p + kLaneBytes + i));
+      c = crc_word(c, load_word(p + 2 * kLaneBytes + i));
     }
     r = shift(kShift, static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b);
     r = shift(kShift, r) ^ static_cast<uint32_t>(c);
@@ -94,18 +120,39 @@ uint32_t take_lanes(uint32_t r, const uint8_t*& p, size_t& left) {
   return r;
 }
 
-}  // namespace
-
-uint32_t crc32c(ByteView bytes, uint32_t crc) {
+CRC_TARGET uint32_t crc32c_by_instruction(ByteView bytes, uint32_t crc) {
   const uint8_t* p = bytes.data();
   size_t left = bytes.size();
   uint32_t r = take_lanes<2048>(~crc, p, left);
   r = take_lanes<256>(r, p, left);
   uint64_t wide = r;
-  for (; left >= 8; p += 8, left -= 8) wide = _mm_crc32_u64(wide, load_word(p));
+  for (; left >= 8; p += 8, left -= 8) wide = crc_word(wide, load_word(p));
   r = static_cast<uint32_t>(wide);
-  for (; left > 0; ++p, --left) r = _mm_crc32_u8(r, *p);
+  for (; left > 0; ++p, --left) r = crc_byte(r, *p);
   return ~r;
+}
+
+}  // namespace
+
+uint32_t crc32c_by_table(ByteView bytes, uint32_t crc) {
+  static constexpr ShiftTable kByEight = make_shift_table(8);
+  static constexpr ShiftTable kByFour = make_shift_table(4);
+  static constexpr ShiftTable kByOne = make_shift_table(1);
+  const uint8_t* p = bytes.data();
+  size_t left = bytes.size();
+  uint32_t r = ~crc;
+  for (; left >= 8; p += 8, left -= 8) {
+    const uint64_t word = load_word(p);
+    r = shift(kByEight, r ^ static_cast<uint32_t>(word)) ^
+        shift(kByFour, static_cast<uint32_t>(word >> 32));
+  }
+  for (; left > 0; ++p, --left) r = shift(kByOne, r ^ *p);
+  return ~r;
+}
+
+uint32_t crc32c(ByteView bytes, uint32_t crc) {
+  static const bool has_instruction = has_crc_instruction();
+  return has_instruction ? crc32c_by_instruction(bytes, crc) : crc32c_by_table(bytes, crc);
 }
 
 // The inversions before and after cancel out: A's register travels over B, whose own began at ~0

@@ -151,4 +151,20 @@ Result<EntryView> decode_entry(ByteView run, const GroupId& group) {
   return EntryView{header, body, run.first(kEntryHeaderBytes + header.body_bytes)};
 }
 
+Result<void> check_kind_is_known(const EntryHeader& header) {
+  switch (header.kind) {
+    case EntryKind::kData:
+    case EntryKind::kNoop:
+    case EntryKind::kConfiguration:
+    case EntryKind::kTrim:
+    case EntryKind::kLossMarker:
+    case EntryKind::kCatalog:
+    case EntryKind::kGroups:
+      return {};
+  }
+  if ((header.flags & EntryHeader::kSkippable) != 0) return {};
+  return Error{Code::kUnsupported,
+               "unknown entry kind " + std::to_string(static_cast<int>(header.kind))};
+}
+
 }  // namespace strandlog

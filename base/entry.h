@@ -46,6 +46,10 @@ struct EntryHeader {
 };
 
 constexpr size_t kEntryHeaderBytes = 64;
+
+/// kUnsupported for a kind that this build does not know, unless the entry is skippable.
+Result<void> check_kind_is_known(const EntryHeader& header);
+
 /// Where two fields of it begin, for those who read them before they know its group.
 constexpr size_t kEntryAtBodyBytes = 12;
 constexpr size_t kEntryAtBodyCrc = 16;

@@ -1,10 +1,15 @@
 #include "base/log.h"
 
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
 #include <atomic>
 #include <chrono>
+#include <cstdio>
+#include <mutex>
+
+#include "base/log_writer.h"
+#include "base/printable.h"
 
 namespace strandlog {
 namespace {
@@ -17,15 +22,26 @@ std::function<int64_t()>& log_clock() {
   return clock;
 }
 
+// Never destroyed: threads may log while the process exits.
+std::atomic<LogWriter*> background_writer{nullptr};
+
+class StderrSink : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    write_to_log({line.data(), line.size()});
+  }
+  void flush_() override {}
+};
+
 spdlog::logger& logger() {
-  static spdlog::logger instance = [] {
-    spdlog::logger made("strandlog", std::make_shared<spdlog::sinks::stderr_sink_mt>());
-    made.set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %^%l%$ %v", spdlog::pattern_time_type::utc);
-    made.set_level(spdlog::level::trace);
-    made.flush_on(spdlog::level::info);
+  static spdlog::logger* const instance = [] {
+    auto* made = new spdlog::logger("strandlog", std::make_shared<StderrSink>());
+    made->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %^%l%$ %v", spdlog::pattern_time_type::utc);
+    made->set_level(spdlog::level::trace);
     return made;
   }();
-  return instance;
+  return *instance;
 }
 
 spdlog::level::level_enum spd(LogLevel level) {
@@ -47,9 +63,11 @@ void append_value(std::string& line, std::string_view value) {
   static constexpr char kHex[] = "0123456789abcdef";
   bool quote = value.empty() || value.find_first_of(" \"=") != std::string_view::npos;
   if (quote) line.push_back('"');
+  // C1 controls and bytes that are not UTF-8 are escaped, too; the rest is left to the loop.
+  const bool is_clean = printable(value, "\n\r\t") == value;
   for (char c : value) {
     auto u = static_cast<unsigned char>(c);
-    if (u < 0x20 || u == 0x7f) {
+    if (u < 0x20 || u == 0x7f || (u > 0x7f && !is_clean)) {
       line += "\\x";
       line.push_back(kHex[u >> 4]);
       line.push_back(kHex[u & 15]);
@@ -65,6 +83,26 @@ void append_value(std::string& line, std::string_view value) {
 void set_log_level(LogLevel level) { threshold.store(level, std::memory_order_relaxed); }
 void set_log_clock(std::function<int64_t()> clock) { log_clock() = std::move(clock); }
 LogLevel log_level() { return threshold.load(std::memory_order_relaxed); }
+
+void log_in_background() {
+  constexpr size_t kQueuedBytes = 4u << 20;
+  if (background_writer == nullptr) background_writer = new LogWriter(fileno(stderr), kQueuedBytes);
+}
+
+void write_to_log(std::string_view text) {
+  if (LogWriter* writer = background_writer) return writer->write(text);
+  std::fwrite(text.data(), 1, text.size(), stderr);
+  std::fflush(stderr);
+}
+
+void flush_log() {
+  if (LogWriter* writer = background_writer) (void)writer->flush(std::chrono::seconds(1));
+}
+
+uint64_t dropped_log_lines() {
+  const LogWriter* writer = background_writer;
+  return writer == nullptr ? 0 : writer->dropped_lines();
+}
 
 void log_event(LogLevel level, std::string_view event, const std::vector<LogField>& fields) {
   std::string line(event);

@@ -40,6 +40,14 @@ LogLevel log_level();
 /// What the lines' time is read from, in microseconds since 1970, at least a second of them; an
 /// empty one is the system's clock, as at the start. No other thread may log meanwhile.
 void set_log_clock(std::function<int64_t()> clock);
+/// From now on a thread writes the lines, and logging never blocks. Up to 4 MiB of lines wait for
+/// stderr; more are dropped and counted.
+void log_in_background();
+/// Writes `text` as it is, in order with the log's lines.
+void write_to_log(std::string_view text);
+/// Waits up to a second for lines that are not written yet. Call it before the process ends.
+void flush_log();
+uint64_t dropped_log_lines();
 /// Prints "time level event key=value …". Any thread.
 void log_event(LogLevel level, std::string_view event, const std::vector<LogField>& fields);
 

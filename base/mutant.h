@@ -34,6 +34,9 @@ enum class Mutant {
   kGapAccepted,
   kEpochsUnchecked,
   kCoordinatorReadsLater,
+  kOwnClockTrusted,
+  kCopyVotesAtOnce,
+  kLevelIgnoresOldBroker,
 };
 
 #ifdef STRANDLOG_MUTANTS

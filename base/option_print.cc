@@ -68,11 +68,13 @@ std::string value_text(const OptionValue& value) {
 // As it is, or between quotes when a file would not give it back.
 std::string ini_value(const std::string& text) {
   constexpr std::string_view kBlanks = " \t\r";
-  const bool bare = text.empty() ||
-                    (text.front() != '"' && text.front() != '#' &&
-                     kBlanks.find(text.front()) == std::string_view::npos &&
-                     kBlanks.find(text.back()) == std::string_view::npos &&
-                     text.find('\n') == std::string::npos && text.find(" #") == std::string::npos);
+  const auto is_plain_edge = [&](char c) {
+    return static_cast<unsigned char>(c) < 0x80 && kBlanks.find(c) == std::string_view::npos;
+  };
+  const bool bare =
+      text.empty() || (text.front() != '"' && text.front() != '\'' && is_plain_edge(text.front()) &&
+                       is_plain_edge(text.back()) &&
+                       text.find_first_of(std::string_view("\n#;\0", 4)) == std::string::npos);
   if (bare) return text;
   std::string out = "\"";
   for (const char c : text) {

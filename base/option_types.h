@@ -31,6 +31,8 @@ std::string did_you_mean(std::string_view name, const std::vector<std::string>& 
 
 /// Without the blanks, tabs and carriage returns around it.
 std::string_view trimmed(std::string_view text);
+/// With ASCII letters in lower case.
+std::string lowercase(std::string_view text);
 /// The parts between commas, without surrounding blanks; empty parts are left out.
 std::vector<std::string> split_list(std::string_view text);
 

@@ -8,7 +8,9 @@
 #include <exception>
 #include <set>
 
+#include "base/decimal.h"
 #include "base/option_types.h"
+#include "base/printable.h"
 
 namespace strandlog {
 namespace po = boost::program_options;
@@ -36,21 +38,30 @@ const Option* option_named(const OptionTable& table, std::string_view name) {
   return nullptr;
 }
 
-std::string_view without_comment(std::string_view line) {
-  line = trimmed(line);
-  if (line.starts_with('#') || line.starts_with(';')) return {};
-  return trimmed(line.substr(0, line.find(" #")));
+std::string_view without_comment(std::string_view line, std::string_view markers = "#;") {
+  for (size_t at = line.find_first_of(markers); at != std::string_view::npos;
+       at = line.find_first_of(markers, at + 1)) {
+    if (at > 0 && (line[at - 1] == ' ' || line[at - 1] == '\t')) return trimmed(line.substr(0, at));
+  }
+  return trimmed(line);
 }
 
-// What stands between double quotes at the front of `text`; `rest` is what follows them.
+// A word processor puts these where an editor has ' ' and '"'.
+bool has_typographic_edge(std::string_view value) {
+  for (std::string_view mark : {"\u00a0", "\u200b", "\ufeff", "\u2018", "\u201c", "\u201e"})
+    if (value.starts_with(mark) || value.ends_with(mark)) return true;
+  return false;
+}
+
+// What stands between quotes at the front of `text`; `rest` is what follows them.
 std::optional<std::string> unquoted(std::string_view text, std::string_view& rest) {
   std::string value;
   for (size_t i = 1; i < text.size(); ++i) {
-    if (text[i] == '"') {
+    if (text[i] == text[0]) {
       rest = text.substr(i + 1);
       return value;
     }
-    if (text[i] != '\\') {
+    if (text[i] != '\\' || text[0] == '\'') {
       value += text[i];
       continue;
     }
@@ -181,10 +192,10 @@ class OptionParser {
       const auto line = without_comment(whole);
       text.remove_prefix(std::min(end + 1, text.size()));
       const std::string where = name + ":" + std::to_string(line_number);
-      if (line.empty()) continue;
+      if (line.empty() || line.front() == '#' || line.front() == ';') continue;
       if (line.front() == '[') {
         if (line.back() != ']') return bad(where + ": the section lacks its \"]\"");
-        section = std::string(trimmed(line.substr(1, line.size() - 2)));
+        section = lowercase(trimmed(line.substr(1, line.size() - 2)));
         continue;
       }
       TRY(parse_line(section, line, whole, where));
@@ -197,22 +208,42 @@ class OptionParser {
                           const std::string& where) {
     const auto equals = line.find('=');
     if (equals == std::string_view::npos)
-      return bad(where + ": \"" + std::string(line) + "\" is not key = value");
-    const std::string key(trimmed(line.substr(0, equals)));
+      return bad(where + ": \"" + printable(line.substr(0, 200)) + "\" is not key = value");
+    const std::string key = lowercase(trimmed(line.substr(0, equals)));
     const std::string full = section.empty() ? key : section + "." + key;
     const Option* option = option_named(table_, full);
     if (option == nullptr)
-      return bad(where + ": no option \"" + full + "\"" + did_you_mean(full, names_of(table_)));
+      return bad(where + ": no option \"" + printable(full) + "\"" +
+                 did_you_mean(full, names_of(table_)));
     const auto quoted = trimmed(whole.substr(equals + 1));
-    if (!quoted.starts_with('"'))
-      return add(*option, std::string(trimmed(line.substr(equals + 1))), Origin::kFile, where);
+    if (!quoted.starts_with('"') && !quoted.starts_with('\''))
+      return add_unquoted(*option, whole.substr(equals + 1), where);
     std::string_view rest;
     const auto value = unquoted(quoted, rest);
     rest = trimmed(rest);
-    if (!value || !(rest.empty() || rest.starts_with('#')))
+    if (!value || !(rest.empty() || rest.starts_with('#') || rest.starts_with(';')))
       return bad(where + ": " + full + " wants its text between two double quotes, with \\\" and " +
                  "\\\\ for those characters in it");
-    return add(*option, *value, Origin::kFile, where);
+    TRY(add(*option, *value, Origin::kFile, where));
+    if (quoted.starts_with('\'')) keep_unparsed(*option, quoted, where);
+    return {};
+  }
+
+  Result<void> add_unquoted(const Option& option, std::string_view text, const std::string& where) {
+    // In a list, a semicolon is more likely a wrong separator, which its reader reports.
+    const auto value = without_comment(text, option.type == OptionType::kList ? "#" : "#;");
+    if (has_typographic_edge(value) || value.find('\0') != std::string_view::npos) {
+      return bad(where + ": " + option.name +
+                 " has a typographic quote or an invisible character; use plain quotes and spaces");
+    }
+    TRY(add(option, std::string(value), Origin::kFile, where));
+    keep_unparsed(option, text, where);
+    return {};
+  }
+
+  void keep_unparsed(const Option& option, std::string_view text, const std::string& where) {
+    auto& slot = result_.values_.find(option.name)->second;
+    if (slot && slot->where == where) slot->unparsed = trimmed(text.substr(0, text.find(" #")));
   }
 
   Result<void> add(const Option& option, const std::string& text, Origin origin,
@@ -228,7 +259,14 @@ class OptionParser {
     if (option.type == OptionType::kList) {
       for (auto& part : split_list(text)) slot->texts.push_back(std::move(part));
     } else {
-      slot->texts.push_back(text);
+      slot->texts.push_back(option.type == OptionType::kChoice ? lowercase(text) : text);
+    }
+    const bool is_bare_duration = option.type == OptionType::kDuration && option.unit.empty() &&
+                                  parse_decimal<int64_t>(trimmed(text)).value_or(0) != 0;
+    if (is_bare_duration && origin != Origin::kDefault) {
+      result_.warnings_.push_back(printable(where) + ": " + option.name +
+                                  " has no unit and is read as " + std::to_string(*number) +
+                                  " milliseconds; write a unit: ms, s, m, h or d");
     }
     return {};
   }

@@ -17,8 +17,8 @@ namespace strandlog {
 enum class OptionType {
   kString,
   kInteger,   ///< decimal, may be negative
-  kBytes,     ///< N, NKiB, NMiB, NGiB (powers of 1024), Nk, NM, NG (powers of 1000)
-  kDuration,  ///< N with ms, s, m, h or d; without one it counts in Option::unit
+  kBytes,     ///< N with KiB to TiB (powers of 1024), kB to TB (powers of 1000) or no unit
+  kDuration,  ///< such as 250ms, 1.5s, 1h30m, 7d; a bare number counts in Option::unit
   kBool,      ///< true/false, yes/no, on/off, 1/0; as a flag alone it means true
   kList,      ///< parts between commas; giving it again appends
   kRepeated,  ///< each time it is given adds one value, commas and all
@@ -39,6 +39,8 @@ struct Option {
   std::string env = {};    ///< environment variable; empty: none (see with_environment)
   bool hidden = false;     ///< works, but is not in help or the reference
   std::string alias = {};  ///< an older name that still works; values are looked up by `name`
+  /// kBytes or kDuration: an integer of bytes or milliseconds that may be written with a unit.
+  OptionType takes_units_of = OptionType::kInteger;
 };
 
 /// Ordered as it shall be shown. Names and letters must be unique.
@@ -55,6 +57,8 @@ struct OptionValue {
   int64_t number = 0;                   ///< integers, bytes, milliseconds, 0/1
   Origin origin = Origin::kDefault;
   std::string where = {};  ///< "default", "broker.conf:3", "STRANDLOG_DATA_DIR", "--data.dir"
+  /// Of an unquoted value in a file, up to " #": what version 0.1.0 took for the value.
+  std::string unparsed = {};
 };
 
 /// The outcome of parsing. Asking for a name that is not in the table is a bug (CHECK), as is
@@ -73,6 +77,8 @@ class OptionValues {
   const OptionValue* find(std::string_view name) const;  ///< nullptr: unset
   /// The arguments that are neither flags nor their values.
   const std::vector<std::string>& positionals() const { return positionals_; }
+  /// About values that are valid, but often written by mistake.
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   friend class OptionParser;
@@ -80,6 +86,7 @@ class OptionValues {
 
   std::map<std::string, std::optional<OptionValue>, std::less<>> values_;
   std::vector<std::string> positionals_;
+  std::vector<std::string> warnings_;
 };
 
 /// What parse_options() reads, strongest first: arguments, environment, file, defaults.
@@ -93,9 +100,10 @@ struct OptionSources {
 /// kInvalidArgument for an unknown flag or key (with the nearest known name, and the line in a
 /// file), a missing or misshapen value, a value out of range, or a key given twice. Names are never
 /// abbreviated. A list given by a stronger source replaces the weaker one's whole.
-/// INI: `key = value` with the dotted name, or `[section]` and the rest of the name; lines that
-/// begin with # or ; and what follows " #" are comments. A value between double quotes is taken as
-/// it stands there, blanks and # included; in it \n, \r, \t, \" and \\ have their usual meanings.
+/// INI: `key = value` with the dotted name in any letter case, or `[section]` and the rest of the
+/// name. # or ; begins a comment at the start of a line or after a blank; in a list only # does. A
+/// value between quotes is taken as it stands there. Between double quotes, the escapes
+/// \n, \r, \t, \" and \\ have their usual meanings.
 Result<OptionValues> parse_options(const OptionTable& table, const OptionSources& sources);
 
 /// The process's variables whose names begin with STRANDLOG_.

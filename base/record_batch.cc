@@ -125,24 +125,28 @@ class Cursor {
   ByteView rest_;
 };
 
-bool read_headers(Cursor& cursor, std::vector<HeaderView>& headers) {
+// Without `headers` it only checks them.
+bool read_headers(Cursor& cursor, std::vector<HeaderView>* headers) {
   int64_t count = 0;
   if (!cursor.varint(0, count)) return false;
   if (static_cast<size_t>(count) > cursor.left() / 2) return false;  // two lengths each, at least
-  headers.resize(static_cast<size_t>(count));
-  for (HeaderView& header : headers) {
+  if (headers) headers->reserve(static_cast<size_t>(count));
+  for (int64_t i = 0; i < count; ++i) {
+    HeaderView header;
     int64_t key_bytes = 0;
     ByteView key;
     if (!cursor.varint(0, key_bytes)) return false;
     if (!cursor.take(static_cast<size_t>(key_bytes), key)) return false;
     header.key = text_of(key);
     if (!cursor.nullable(header.value)) return false;
+    if (headers) headers->push_back(header);
   }
   return true;
 }
 
 // Reads one record; false when its bytes make no sense. Leaves the offset's delta in `delta`.
-bool read_record(Cursor& records, const BatchHeader& header, RecordView& record, int64_t& delta) {
+bool read_record(Cursor& records, const BatchHeader& header, RecordView& record, int64_t& delta,
+                 bool keeps_headers) {
   int64_t size = 0;
   ByteView bytes, attributes;
   if (!records.varint(0, size) || !records.take(static_cast<size_t>(size), bytes)) return false;
@@ -151,7 +155,8 @@ bool read_record(Cursor& records, const BatchHeader& header, RecordView& record,
   if (!cursor.take(1, attributes)) return false;  // none are defined
   if (!cursor.varlong(time_delta) || !cursor.varint(0, delta)) return false;
   if (!cursor.nullable(record.key) || !cursor.nullable(record.value)) return false;
-  if (!read_headers(cursor, record.headers) || cursor.left() != 0) return false;
+  if (!read_headers(cursor, keeps_headers ? &record.headers : nullptr) || cursor.left() != 0)
+    return false;
   bool appended = (header.attributes & BatchHeader::kLogAppendTime) != 0;
   record.timestamp_ms =
       appended ? header.max_timestamp_ms : sum(header.base_timestamp_ms, time_delta);
@@ -159,19 +164,23 @@ bool read_record(Cursor& records, const BatchHeader& header, RecordView& record,
   return true;
 }
 
-Result<std::vector<RecordView>> read_all(const BatchHeader& header, ByteView unpacked) {
+// Without `records` it only checks them.
+Result<void> walk_records(const BatchHeader& header, ByteView unpacked,
+                          std::vector<RecordView>* records) {
   if (header.record_count < 0 ||
       static_cast<size_t>(header.record_count) > unpacked.size() / kMinRecordBytes) {
     return corrupt("count " + std::to_string(header.record_count) + ", but the records take " +
                    std::to_string(unpacked.size()) + " bytes");
   }
-  std::vector<RecordView> records(static_cast<size_t>(header.record_count));
+  const auto count = static_cast<size_t>(header.record_count);
+  if (records) records->resize(count);
+  RecordView unused;
   Cursor cursor(unpacked);
   int64_t previous = -1;
-  for (size_t i = 0; i < records.size(); ++i) {
+  for (size_t i = 0; i < count; ++i) {
     int64_t delta = 0;
-    if (!read_record(cursor, header, records[i], delta)) {
-      return corrupt("record " + std::to_string(i) + " of " + std::to_string(records.size()) +
+    if (!read_record(cursor, header, records ? (*records)[i] : unused, delta, records != nullptr)) {
+      return corrupt("record " + std::to_string(i) + " of " + std::to_string(count) +
                      " cannot be read");
     }
     if (delta <= previous || delta > header.last_offset_delta) {
@@ -183,8 +192,14 @@ Result<std::vector<RecordView>> read_all(const BatchHeader& header, ByteView unp
   }
   if (cursor.left() != 0) {
     return corrupt(std::to_string(cursor.left()) + " bytes after the last of " +
-                   std::to_string(records.size()) + " records");
+                   std::to_string(count) + " records");
   }
+  return {};
+}
+
+Result<std::vector<RecordView>> read_all(const BatchHeader& header, ByteView unpacked) {
+  std::vector<RecordView> records;
+  TRY(walk_records(header, unpacked, &records));
   return records;
 }
 
@@ -266,6 +281,19 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes) {
                    std::to_string(record_bytes) + " bytes of records");
   }
   return h;
+}
+
+Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
+                                size_t max_unpacked_bytes) {
+  ASSIGN(Codec codec, header.codec());
+  ByteView records = batch.subspan(kBatchHeaderBytes);
+  std::vector<uint8_t> unpacked;
+  if (codec != Codec::kNone) {
+    ASSIGN(unpacked, decompress(codec, records, max_unpacked_bytes));
+    records = unpacked;
+  }
+  TRY(walk_records(header, records, nullptr));
+  return records.size();
 }
 
 void stamp_batch(MutableByteView batch, Offset base, Term leader_epoch) {

@@ -56,8 +56,14 @@ Result<BatchHeader> decode_batch_header(ByteView batch);
 /// What a leader requires of a producer's batch: at most `max_bytes` (else kTooLarge); magic 2, a
 /// known codec, neither control nor transactional (else kUnsupported); exact length, valid CRC, a
 /// count of at least 1, last offset delta = count - 1, and not more records than uncompressed bytes
-/// can hold (else kCorruptBatch). Does not unpack: records are the reader's to check.
+/// can hold (else kCorruptBatch). Does not look at the records: validate_records() does.
 Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes);
+
+/// Checks that a reader can read every record of a batch that passed validate_batch(), with offset
+/// deltas 0, 1, 2, …. Returns the size of the uncompressed records. kCorruptBatch, or kTooLarge
+/// when they unpack to more than `max_unpacked_bytes`.
+Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
+                                size_t max_unpacked_bytes);
 
 /// Writes base offset and leader epoch, which the batch's CRC does not cover. Needs a whole header.
 /// A term beyond the field's 31 bits is stored as 2^31 - 1.

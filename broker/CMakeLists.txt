@@ -13,6 +13,9 @@ strandlog_library(broker
     catalog_requests.cc
     catalog_tables.cc
     confirmed_reads.cc
+    cluster_clock.cc
+    copy_guard.cc
+    feature_level.cc
     cut_logs.cc
     disk_patience.cc
     context.cc
@@ -49,5 +52,5 @@ strandlog_library(broker
     topic_settings.cc
   DEPS raft store wire base)
 
-add_executable(strandlogd main.cc lost_space.cc settings.cc)
+add_executable(strandlogd main.cc directory_labels.cc lost_space.cc settings.cc)
 target_link_libraries(strandlogd PRIVATE broker)

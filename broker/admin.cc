@@ -100,6 +100,7 @@ void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
   wire::MetadataAnswer answer;
   answer.cluster = context_.cluster;
   answer.catalog_index = context_.catalog.applied().value;
+  answer.feature_level = context_.catalog.feature_level();
   if (keeper_.begun()) {
     if (const auto* leader = context_.leader_of(keeper_.group())) {
       answer.catalog_leader = leader->broker;
@@ -111,7 +112,8 @@ void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
         id == context_.self.address.broker && broker.address.store == context_.self.address.store;
     bool alive = is_self || context_.replicas.alive(id);
     bool crowded = context_.crowded_brokers.contains(id);
-    answer.brokers.push_back({broker.address, alive, broker.wanted, crowded});
+    answer.brokers.push_back({broker.address, alive, broker.wanted, crowded,
+                              context_.running_software(id).value_or(broker.software)});
   }
   std::set<std::string> names(request.topics.begin(), request.topics.end());
   if (request.all) {
@@ -252,6 +254,15 @@ std::string Admin::state() const {
            context_.self.address.client_address + ",…";
   }
   if (!context_.outcast.empty()) return context_.outcast;
+  if (!context_.unsupported_entry.empty()) return "unsupported: " + context_.unsupported_entry;
+  if (copy_guard_.held() > 0) {
+    std::string brokers;
+    for (BrokerId id : copy_guard_.awaited())
+      brokers += (brokers.empty() ? "" : ", ") + name_of(id);
+    return "waiting: this data directory is a copy, and " + std::to_string(copy_guard_.held()) +
+           " of its replicas do not vote until they reach " + brokers +
+           "; if that is impossible, restart this broker with --accept-copied-directory";
+  }
   if (context_.founding == FoundingState::kPrepared) {
     return "prepared: cluster initialization is in progress; if this state persists, run the same "
            "`strandlog cluster init` again";
@@ -305,6 +316,9 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   answer.counters["replicas"] = context_.replicas.all().size();
   answer.counters["replicas_leading"] = leaders;
   answer.counters["replicas_faulty"] = faulty;
+  answer.counters["replicas_held_as_copies"] = copy_guard_.held();
+  answer.counters["feature_level"] = context_.catalog.feature_level();
+  answer.counters["stopped_at_unsupported_entry"] = context_.unsupported_entry.empty() ? 0 : 1;
   std::set<Uid> damaged;
   for (const auto& entries : context_.replicas.damaged()) damaged.insert(entries.uid);
   answer.counters["replicas_damaged"] = damaged.size();

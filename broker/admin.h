@@ -6,12 +6,14 @@
 
 #include "broker/catalog_keeper.h"
 #include "broker/context.h"
+#include "broker/copy_guard.h"
 
 namespace strandlog::broker {
 
 class Admin {
  public:
-  Admin(Context& context, CatalogKeeper& keeper) : context_(context), keeper_(keeper) {}
+  Admin(Context& context, CatalogKeeper& keeper, const CopyGuard& copy_guard)
+      : context_(context), keeper_(keeper), copy_guard_(copy_guard) {}
 
   /// kTooLarge when it names more than wire::kMaxTopicsAsked topics.
   void handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms);
@@ -39,6 +41,7 @@ class Admin {
 
   Context& context_;
   CatalogKeeper& keeper_;
+  const CopyGuard& copy_guard_;
 };
 
 }  // namespace strandlog::broker

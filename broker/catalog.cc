@@ -49,6 +49,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.next_uid_ = state.next_uid;
   catalog.next_creation_ = state.next_creation;
   catalog.chain_ = state.chain;
+  catalog.feature_level_ = state.feature_level;
   catalog.note_move(kCatalogPartition, catalog.own_);
   for (const auto& [id, topic] : catalog.topics_) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
@@ -111,11 +112,15 @@ void Catalog::apply_one(const wire::catalog::RegisterBroker& command) {
   // Entries count, and a catalog that has lost some of them skips many uids.
   bool is_new = !same_store || command.boot_epoch != broker.boot_epoch;
   uint64_t start = is_new ? applied_.value + next_uid_.value : broker.start;
-  broker = {command.address, command.boot_epoch, broker.wanted, start};
+  broker = {command.address, command.boot_epoch, broker.wanted, start, command.software};
   changes_.brokers.insert(command.address.broker);
   if (same_store) return;
   forget_lost_in_tombstones();
   cancel_lost_moves();
+}
+
+void Catalog::apply_one(const wire::catalog::SetFeatureLevel& command) {
+  feature_level_ = std::max(feature_level_, command.level);
 }
 
 // The store that a newcomer was to come to is gone.

@@ -71,6 +71,7 @@ struct CatalogBroker {
   BootEpoch boot_epoch;
   wire::Wanted wanted = wire::Wanted::kActive;
   uint64_t start = 0;  ///< no two starts of brokers have the same; 0: none is registered
+  wire::Software software = {};
   bool operator==(const CatalogBroker&) const = default;
 };
 
@@ -87,6 +88,7 @@ struct CatalogState {
   Uid next_uid{1};
   uint64_t next_creation = 1;
   uint64_t chain = 0;
+  uint32_t feature_level = kFirstFeatureLevel;
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -119,6 +121,7 @@ class Catalog {
   void note_chain(uint64_t chain) { chain_ = chain; }
 
   Index applied() const { return applied_; }
+  uint32_t feature_level() const { return feature_level_; }
   uint64_t chain() const { return chain_; }  ///< of the entry applied last; 0: not known
   const std::optional<wire::FoundingDocument>& founding() const { return founding_; }
   const std::map<BrokerId, CatalogBroker>& brokers() const { return brokers_; }
@@ -172,6 +175,7 @@ class Catalog {
   void apply_one(const wire::catalog::ForgetBroker& command);
   void apply_one(const wire::catalog::WriteOff& command);
   void apply_one(const wire::catalog::SnapshotPart&) {}
+  void apply_one(const wire::catalog::SetFeatureLevel& command);
   CatalogPartition* find(const wire::TopicPartition& where);
   void take_voters(const wire::GroupMembers& command, CatalogPartition& partition);
   void cancel(const wire::TopicPartition& where, CatalogPartition& partition);
@@ -200,6 +204,7 @@ class Catalog {
   Uid next_uid_{1};
   uint64_t next_creation_ = 1;
   uint64_t chain_ = 0;
+  uint32_t feature_level_ = kFirstFeatureLevel;
   CatalogChanges changes_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "broker/catalog_news.h"
+#include "broker/feature_level.h"
 
 namespace strandlog::broker {
 namespace {
@@ -45,7 +46,7 @@ bool CatalogKeeper::follows_from_afar() const {
 }
 
 void CatalogKeeper::advanced() {
-  while (!reading_) {
+  while (!reading_ && !is_stopped_) {
     const Replica* replica = own();  // what is applied may put it out of service
     if (!replica || !replica->group) return;
     // Only what this store can never forget is applied.
@@ -115,40 +116,47 @@ bool CatalogKeeper::apply_run(ByteView run, Index up_to) {
       return true;
     }
     run = run.subspan(entry->whole.size());
-    if (entry->header.index > up_to) return true;
+    if (entry->header.index > up_to || is_stopped_) return true;
     if (entry->header.index <= context_.catalog.applied()) continue;
     if (entry->header.index != context_.catalog.applied().plus(1)) {
       look_for_snapshot(*entry);
       continue;
     }
     if (!context_.catalog.continues_with(entry->header)) return false;
-    apply_entry(*entry);
+    if (auto applied = apply_entry(*entry); !applied.ok()) {
+      stop_applying(entry->header.index, applied.error());
+      return true;
+    }
     context_.catalog.note_chain(entry->header.chain);
   }
   return true;
 }
 
-void CatalogKeeper::apply_entry(const EntryView& entry) {
+// Skipping the entry would make this broker's catalog differ from the others' for good.
+void CatalogKeeper::stop_applying(Index index, const Error& why) {
+  is_stopped_ = true;
+  context_.report_unsupported_entry(kCatalogName, index, why);
+}
+
+Result<void> CatalogKeeper::apply_entry(const EntryView& entry) {
   const bool is_replay = entry.header.index <= known_at_start_;
   if (is_replay) ++context_.metrics.counters["catalog_entries_replayed"];
   if (entry.header.kind == EntryKind::kLossMarker) {
     context_.catalog.lose(entry.header.index);
-    return;
+    return {};
   }
   if (entry.header.kind != EntryKind::kCatalog) {
+    TRY(check_kind_is_known(entry.header));
     context_.catalog.skip(entry.header.index);
-    return;
+    return {};
   }
-  auto command = wire::decode_command(entry.body);
-  if (!command.ok()) {
-    // Committed by a newer broker: every broker of this version skips it alike.
-    LOG(kError, "a catalog command cannot be read", kv("index", entry.header.index),
-        kv("why", command.error().text));
-    context_.catalog.skip(entry.header.index);
-    return;
+  ASSIGN(const auto command, wire::decode_command(entry.body));
+  if (const auto* raised = std::get_if<wire::catalog::SetFeatureLevel>(&command)) {
+    TRY(check_feature_level(raised->level, context_.self.software.supported_level));
   }
-  apply_and_tell(context_, entry.header.index, *command, is_replay);
-  settle_requests(*command);
+  apply_and_tell(context_, entry.header.index, command, is_replay);
+  settle_requests(command);
+  return {};
 }
 
 void CatalogKeeper::finish_run() {
@@ -193,7 +201,8 @@ std::optional<wire::RegisterReport> CatalogKeeper::registration() const {
       found->second.boot_epoch >= context_.self.boot_epoch) {
     return std::nullopt;
   }
-  return wire::RegisterReport{context_.self.address, context_.self.boot_epoch};
+  return wire::RegisterReport{context_.self.address, context_.self.boot_epoch,
+                              context_.self.software};
 }
 
 void CatalogKeeper::tick(Peers& peers) {
@@ -250,12 +259,14 @@ void CatalogKeeper::tell_reports(Peers& peers) {
 void CatalogKeeper::lead(Time now) {
   std::erase_if(proposed_,
                 [&](const auto& entry) { return entry.second.plus_ms(kProposeAgainMs) < now; });
-  if (!own()->group->committed_in_term()) return;
+  if (!own()->group->committed_in_term() || is_stopped_) return;
   if (!context_.catalog.founding()) {
     propose_once("found", wire::catalog::Found{*document_});
     return;
   }
-  if (auto report = registration()) on_registration(*report, context_.now);
+  const Self& self = context_.self;
+  on_registration({self.address, self.boot_epoch, self.software}, context_.now);
+  raise_feature_level();
   tell_what_is_written_off();
   for (const auto& report : open_reports()) on_report(report);
   if (now >= next_look_) {  // before topics take the next uids: those are planned again at once
@@ -269,6 +280,15 @@ void CatalogKeeper::lead(Time now) {
   }
   next_topic_change();
   shorten_log();
+}
+
+// No registration of an older broker may come between the decision and the command: so the log must
+// be applied to its end, and on_registration() honours the level from the proposal on.
+void CatalogKeeper::raise_feature_level() {
+  if (own()->group->last() != context_.catalog.applied()) return;
+  const auto level = next_feature_level(
+      context_.catalog, [this](BrokerId broker) { return context_.running_software(broker); });
+  if (level && propose(wire::catalog::SetFeatureLevel{*level}).ok()) proposed_level_ = *level;
 }
 
 bool CatalogKeeper::is_here(BrokerId broker) const {
@@ -456,14 +476,19 @@ void CatalogKeeper::on_registration(const wire::RegisterReport& report, Time sai
   Claim& claim = claims_.try_emplace(report.address.broker, now).first->second;
   if (claim.store != store && context_.now < claim.heard.plus_ms(kSilentMs)) return;
   claim = now;
-  if (!leads() || !context_.catalog.founding()) return;
+  if (!leads() || !context_.catalog.founding() || is_stopped_) return;
+  const uint32_t level = std::max(context_.catalog.feature_level(), proposed_level_);
+  if (report.software.supported_level < level) return;
   const auto& brokers = context_.catalog.brokers();
   auto found = brokers.find(report.address.broker);
   bool own = report.address.broker == context_.self.address.broker;
   if (found != brokers.end()) {
     bool current =
         found->second.address == report.address && found->second.boot_epoch >= report.boot_epoch;
-    if (current) return;
+    // A controller of version 0.1.0 registers a broker without its software.
+    const bool lacks_software =
+        found->second.boot_epoch == report.boot_epoch && found->second.software != report.software;
+    if (current && !lacks_software) return;
     // Another disk claims this broker's place: not while the old one is still heard from.
     bool other_store = found->second.address.store != report.address.store;
     if (other_store && !own && context_.replicas.alive(report.address.broker)) return;
@@ -471,9 +496,9 @@ void CatalogKeeper::on_registration(const wire::RegisterReport& report, Time sai
     return;
   }
   const bool has_new_disk = found != brokers.end() && found->second.address.store != store;
-  const bool is_new =
-      propose_once("register " + std::to_string(report.address.broker.value),
-                   wire::catalog::RegisterBroker{report.address, report.boot_epoch});
+  const bool is_new = propose_once(
+      "register " + std::to_string(report.address.broker.value),
+      wire::catalog::RegisterBroker{report.address, report.boot_epoch, report.software});
   if (is_new && has_new_disk) {
     context_.tell(events::kDiskReplaced, {kv("broker", report.address.broker), kv("store", store),
                                           kv("was", found->second.address.store)});
@@ -530,6 +555,7 @@ void CatalogKeeper::on_entries(const wire::CatalogEntries& entries,
 
 void CatalogKeeper::lost_leadership() {
   refusals_ = {};
+  proposed_level_ = 0;
   proposed_.clear();
   unfinished_.clear();
   heard_.clear();

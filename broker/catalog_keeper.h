@@ -120,7 +120,10 @@ class CatalogKeeper {
   void serve(const Serving& serving, const store::ReadResult& result);
   void search_anew_if_stuck();
   void shorten_log();
-  void apply_entry(const EntryView& entry);
+  /// An error: this build does not understand the entry, and nothing has changed.
+  Result<void> apply_entry(const EntryView& entry);
+  void raise_feature_level();
+  void stop_applying(Index index, const Error& why);
   void finish_run();
   void settle_requests(const wire::catalog::Command& command);
   void reconcile();
@@ -196,7 +199,8 @@ class CatalogKeeper {
   bool reconcile_due_ = false;  ///< what was loaded has not been carried out yet
   Index known_at_start_;        ///< end of the catalog's log when this broker began
   bool reading_ = false;
-  Index unreadable_;  ///< the last entry behind which the log could not be read: said once
+  bool is_stopped_ = false;  ///< at an entry that this build does not understand
+  Index unreadable_;         ///< the last entry behind which the log could not be read: said once
   uint64_t next_ticket_ = 0;
   SnapshotParts snapshot_;
   Index looked_to_;         ///< in search of one; below what is applied: none is needed
@@ -235,6 +239,7 @@ class CatalogKeeper {
   /// Of the catalog's own group, by an operator's word: committed once this broker leads it.
   std::vector<wire::CatalogReplica> written_off_;
   Time next_duty_;
+  uint32_t proposed_level_ = 0;  ///< in this term
   Peers* peers_ = nullptr;
 };
 

@@ -25,6 +25,9 @@ void CatalogKeeper::look_for_snapshot(const EntryView& entry) {
   auto rows = part ? snapshot_.add(entry.header.index, std::move(*part)) : std::nullopt;
   if (!rows) return;
   auto restored = tables_.restore(*rows, entry.header.index);
+  if (!restored.ok() && restored.error().code == Code::kUnsupported) {
+    return stop_applying(entry.header.index, restored.error());
+  }
   if (!restored.ok()) {
     LOG(kError, "a snapshot of the catalog cannot be read", kv("index", entry.header.index),
         kv("why", restored.error().text));

@@ -44,7 +44,11 @@ void apply_and_tell(Context& context, Index index, const wire::catalog::Command&
   const StoreId was = registered_store(context);
   const bool may_be_told = is_replay && context.self.boot_epoch != BootEpoch{1};
   const auto before = may_be_told ? std::nullopt : changed_by(context.catalog, command);
+  const uint32_t level_before = context.catalog.feature_level();
   context.catalog.apply(index, command);
+  if (context.catalog.feature_level() != level_before && !may_be_told) {
+    context.tell(events::kFeatureLevelRaised, {kv("level", context.catalog.feature_level())});
+  }
   if (before) tell_change(context, *before, changed_by(context.catalog, command).value());
 
   // A new store reads the catalog only once it is in it: its boot says whether that is news.

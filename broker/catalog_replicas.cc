@@ -18,6 +18,9 @@ void CatalogKeeper::reconcile() {
     }
   }
   destroy_deleted();
+  if (context_.catalog.feature_level() >= kLevelForgetsDeletedReplicas) {
+    context_.store.forget_dead_replicas();
+  }
   if (peers_) {
     for (const auto& [id, broker] : context_.catalog.brokers()) {
       if (id != context_.self.address.broker) peers_->meet(broker.address);
@@ -48,7 +51,9 @@ void CatalogKeeper::reconcile_replica(const store::ReplicaSpec& spec,
   bool was_made = partition.made.contains(spec.uid);
   bool may_speak = comes ? was_made : partition.created;
   if (found == local.end()) {
-    bool is_new = !was_made && (comes || !partition.created);
+    // A catalog that is replayed from an earlier index names replicas that have died since.
+    bool is_new =
+        !was_made && (comes || !partition.created) && !context_.store.may_have_died(spec.uid);
     if (is_new || is_mutant(Mutant::kLostIsMadeAgain)) make_replica(spec, partition);
     return;
   }

@@ -5,6 +5,7 @@
 
 #include "base/endian.h"
 #include "base/log.h"
+#include "broker/feature_level.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -84,7 +85,8 @@ class Reader {
   void operator()(wire::catalog::TableHead row) { head = std::move(row); }
   void operator()(wire::catalog::BrokerRow row) {
     BrokerId id = row.address.broker;
-    state_.brokers[id] = {std::move(row.address), row.boot_epoch, row.wanted, row.start};
+    state_.brokers[id] = {std::move(row.address), row.boot_epoch, row.wanted, row.start,
+                          std::move(row.software)};
   }
   void operator()(wire::catalog::TopicRow row) {
     sizes_[row.topic] = row.partitions;
@@ -134,6 +136,7 @@ class Reader {
     state_.removed = {head->removed.begin(), head->removed.end()};
     state_.written_off = {head->written_off.begin(), head->written_off.end()};
     state_.chain = head->chain;
+    state_.feature_level = head->feature_level;
     state_.next_uid = head->next_uid;
     state_.next_creation = head->next_creation;
     return Catalog::from(std::move(state_));
@@ -229,6 +232,7 @@ Result<Catalog> CatalogTables::restore(const std::vector<std::string>& rows, Ind
     std::visit([&](auto& one) { reader(std::move(one)); }, row);
   }
   TRY(check_owner(reader.head, document_));
+  TRY(check_feature_level(reader.head->feature_level, kSupportedFeatureLevel));
   ASSIGN(Catalog catalog, reader.finish(applied));
   drop("the log starts after the last entry in the tables");
   catalog.change_all();
@@ -247,12 +251,14 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                catalog.next_creation(),
                                {catalog.removed().begin(), catalog.removed().end()},
                                {catalog.written_off().begin(), catalog.written_off().end()},
-                               catalog.chain()});
+                               catalog.chain(),
+                               catalog.feature_level()});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {
       const CatalogBroker& known = broker->second;
-      put(wire::catalog::BrokerRow{known.address, known.boot_epoch, known.wanted, known.start});
+      put(wire::catalog::BrokerRow{known.address, known.boot_epoch, known.wanted, known.start,
+                                   known.software});
     } else {
       batch.erase(broker_key(id));
     }

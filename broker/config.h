@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/version.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
@@ -33,9 +34,15 @@ struct BrokerConfig {
   uint64_t disk_budget = 0;                              ///< of all logs here; 0: no bound
   int64_t scrub_interval_ms = 7 * 24 * 3600 * int64_t{1000};  ///< all is read once in it; 0: never
   int64_t offsets_retention_ms = 7 * 24 * 3600 * int64_t{1000};  ///< of groups without members
+  uint32_t max_feature_level = kSupportedFeatureLevel;  ///< the cluster's level does not rise above
+  int64_t max_clock_skew_ms = 5000;         ///< a clock further from the cluster's time is not used
+  uint64_t max_unpacked_bytes = 64u << 20;  ///< of one compressed batch
+  bool validates_compressed = true;         ///< compressed batches are unpacked before the append
+  bool is_unverified_copy = false;          ///< of the data directory; see CopyGuard
   store::StoreOptions store;
 
   // ---- no settings
+  uint32_t supported_feature_level = kSupportedFeatureLevel;  ///< lower: as an older build
   int64_t tick_ms = 50;
   uint32_t election_ticks = 12;  ///< 0.6 to 1.2 s of silence
   uint32_t heartbeat_ticks = 2;

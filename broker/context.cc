@@ -139,6 +139,19 @@ void Context::tell_of(Uid uid, const EventKind& kind, std::vector<LogField> fiel
   tell(kind, std::move(fields));
 }
 
+std::optional<wire::Software> Context::running_software(BrokerId broker) const {
+  if (broker == self.address.broker) return self.software;
+  const auto reported = software_elsewhere.find(broker);
+  if (reported == software_elsewhere.end() || !replicas.alive(broker)) return std::nullopt;
+  return reported->second;
+}
+
+void Context::report_unsupported_entry(const std::string& log, Index index, const Error& why) {
+  unsupported_entry = "cannot apply entry " + std::to_string(index.value) + " of " + log + " (" +
+                      why.text + "): upgrade this broker";
+  tell(events::kUnsupportedEntry, {kv("log", log), kv("index", index), kv("why", why.text)});
+}
+
 void Context::hear_of_space(BrokerId broker, bool full, bool crowded) {
   auto note = [broker](std::set<BrokerId>& all, bool is_one) {
     if (is_one) all.insert(broker);

@@ -10,6 +10,7 @@
 #include "base/env.h"
 #include "base/metrics.h"
 #include "broker/catalog.h"
+#include "broker/cluster_clock.h"
 #include "broker/config.h"
 #include "broker/events.h"
 #include "broker/leaders.h"
@@ -43,8 +44,8 @@ struct Context {
   Leaders& leaders;
   Metrics& metrics;
   Events& events;
-  Time now;  ///< of this turn
-  int64_t wall_ms = 0;
+  Time now;             ///< of this turn
+  int64_t wall_ms = 0;  ///< the cluster's time, by `clock`
   wire::FoundingState founding = wire::FoundingState::kBlank;
   ClusterId cluster;
   /// Replicas that other brokers, each for itself, last reported out of service, or damaged, and
@@ -63,6 +64,15 @@ struct Context {
   std::string outcast = {};
   /// Another process lives under this broker's number, or did lately: it is not claimed before.
   Time waits_until = {};
+  ClusterClock clock{config.max_clock_skew_ms};
+  /// What each other broker's present process has reported.
+  std::map<BrokerId, wire::Software> software_elsewhere = {};
+  /// Why this broker has stopped applying a log; empty while it has not.
+  std::string unsupported_entry = {};
+
+  /// Nothing if the broker is unreachable.
+  std::optional<wire::Software> running_software(BrokerId broker) const;
+  void report_unsupported_entry(const std::string& log, Index index, const Error& why);
 
   void answer(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> frames = {});
   void fail(const ReplyTo& to, wire::WireError error);

@@ -23,6 +23,11 @@ CutLogs::CutLogs(Context& context) : context_(context) {
 void CutLogs::tick() {
   for (auto next = cut_.begin(); next != cut_.end();) {
     auto& [uid, cut] = *next;
+    if (!context_.store.replicas().contains(uid)) {  // deleted and forgotten
+      lacking_.erase(uid);
+      next = cut_.erase(next);
+      continue;
+    }
     const store::ReplicaState& state = context_.store.replicas().at(uid);
     Replica* replica = context_.replicas.find(uid);
     const bool serves = replica && replica->group;

@@ -40,6 +40,24 @@ constexpr EventKind kLogCut{
     "log-cut", LogLevel::kWarn,
     "log truncated at corruption in the journal: the rest must come from other replicas"};
 
+constexpr EventKind kDirectoryCopied{
+    "directory-copied", LogLevel::kWarn,
+    "this data directory is a copy: its replicas do not vote until all other voters are reachable"};
+constexpr EventKind kCopyVerified{"copy-verified", LogLevel::kInfo,
+                                  "all other voters have confirmed the copied data directory"};
+
+// ---- its software and its clock
+constexpr EventKind kFeatureLevelRaised{
+    "feature-level-raised", LogLevel::kInfo,
+    "the cluster's feature level has risen: versions that do not support it can no longer be used"};
+constexpr EventKind kUnsupportedEntry{
+    "unsupported-entry", LogLevel::kError,
+    "cannot apply a committed entry: this broker stopped applying that log; upgrade the broker"};
+constexpr EventKind kClockSkew{"clock-skew", LogLevel::kWarn,
+                               "this broker's clock differs from the other brokers' clocks"};
+constexpr EventKind kClockInSync{"clock-in-sync", LogLevel::kInfo,
+                                 "this broker's clock agrees with the cluster's time again"};
+
 // ---- its disk
 constexpr EventKind kReplicaFaulty{"replica-faulty", LogLevel::kError,
                                    "a replica is out of service"};

@@ -12,7 +12,7 @@ constexpr uint64_t kReadBytes = 1u << 20;
 }  // namespace
 
 void GroupLog::advance(const Applied& applied) {
-  while (!reading_) {
+  while (!reading_ && !is_stopped_) {
     const Replica* replica = context_.replicas.find(uid_);
     if (!replica || !replica->group) return;
     const store::ReplicaState& log = context_.store.replicas().at(uid_);
@@ -53,42 +53,51 @@ bool GroupLog::apply(const std::vector<Bytes>& pieces, Index up_to, const Applie
 }
 
 void GroupLog::apply_run(ByteView run, Index up_to, const Applied& applied) {
-  const GroupId& group = context_.store.replicas().at(uid_).spec.group;
-  while (!run.empty()) {
+  const Replica* replica = context_.replicas.find(uid_);
+  if (!replica) return;
+  const GroupId group = replica->spec.group;
+  const uint32_t partition = replica->spec.partition;
+  while (!run.empty() && !is_stopped_) {
     auto entry = decode_entry(run, group);
     if (!entry.ok()) return tell_unreadable(entry.error());
     if (entry->header.index > up_to) return;
-    if (entry->header.index > applied_) apply_entry(*entry, applied);
     run = run.subspan(entry->whole.size());
+    if (entry->header.index <= applied_) continue;
+    if (auto done = apply_entry(*entry, applied); !done.ok()) {
+      is_stopped_ = true;
+      context_.report_unsupported_entry(wire::kGroupsTopic + ("/" + std::to_string(partition)),
+                                        entry->header.index, done.error());
+    }
   }
 }
 
-void GroupLog::apply_entry(const EntryView& entry, const Applied& applied) {
+Result<void> GroupLog::apply_entry(const EntryView& entry, const Applied& applied) {
   const EntryHeader& header = entry.header;
+  TRY(check_kind_is_known(header));
+  std::optional<wire::groups::Command> command;
+  if (header.kind == EntryKind::kGroups) {
+    ASSIGN(command, wire::decode_group_command(entry.body));
+  }
   is_whole_ &= header.index == applied_.plus(1);
   applied_ = header.index;
-  if (header.kind != EntryKind::kGroups) return;
-  auto command = wire::decode_group_command(entry.body);
-  if (!command.ok()) {
-    LOG(kError, "cannot read a consumer group command", kv("index", header.index),
-        kv("why", command.error().text));
-    return;
-  }
+  if (!command) return {};
   if (is_whole_) {
     auto refused = table_.apply(*command, header.append_time_ms);
-    return applied(header.index, *command, std::move(refused));
+    applied(header.index, *command, std::move(refused));
+    return {};
   }
   auto* part = std::get_if<wire::SnapshotPart>(&*command);
   auto rows = part ? snapshot_.add(header.index, std::move(*part)) : std::nullopt;
-  if (!rows) return;
+  if (!rows) return {};
   auto table = GroupTable::from(*rows);
   if (!table.ok()) {
     LOG(kError, "cannot read a consumer group snapshot", kv("why", table.error().text));
-    return;
+    return {};
   }
   mark<"broker: groups are taken from a snapshot">();
   table_ = std::move(*table);
   is_whole_ = true;
+  return {};
 }
 
 void GroupLog::shorten(Replica& replica) {

@@ -37,7 +37,8 @@ class GroupLog {
   bool apply(const std::vector<Bytes>& pieces, Index up_to, const Applied& applied);
   void apply_run(ByteView run, Index up_to, const Applied& applied);
   void tell_unreadable(const Error& why);
-  void apply_entry(const EntryView& entry, const Applied& applied);
+  /// An error: this build does not understand the entry, and nothing has changed.
+  Result<void> apply_entry(const EntryView& entry, const Applied& applied);
 
   Context& context_;
   Uid uid_;
@@ -46,6 +47,7 @@ class GroupLog {
   bool is_whole_ = true;  ///< false: what came before is missing, and a snapshot to come
   SnapshotParts snapshot_;
   bool reading_ = false;
+  bool is_stopped_ = false;          ///< at an entry that this build does not understand
   std::optional<Index> unreadable_;  ///< what comes behind it could not be read; told already
 };
 

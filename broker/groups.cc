@@ -340,6 +340,7 @@ void Groups::tick() {
 }
 
 void Groups::forget_unused(Replica& replica, Partition& partition) {
+  if (!context_.clock.is_confirmed()) return;
   for (const auto& [name, group] : partition.log.table().groups()) {
     const bool is_old = group.used_ms + context_.config.offsets_retention_ms < context_.wall_ms;
     if (!group.members.empty() || !is_old || partition.live[name].proposed != Index{}) continue;

@@ -8,14 +8,15 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
-#include <fstream>
-#include <iterator>
 #include <memory>
 
 #include "base/log.h"
 #include "base/option_print.h"
+#include "base/printable.h"
 #include "base/system_env.h"
+#include "base/text_file.h"
 #include "base/version.h"
+#include "broker/directory_labels.h"
 #include "broker/lost_space.h"
 #include "broker/settings.h"
 #include "broker/shard.h"
@@ -32,9 +33,8 @@ namespace {
 constexpr int kOther = 1, kBadConfig = 2, kForeignDirectory = 6, kDamaged = 8;
 
 int complain(const Error& error, int code) {
-  std::string_view name = code_name(error.code);
-  std::fprintf(stderr, "strandlogd: error[%.*s]: %s\n", static_cast<int>(name.size()), name.data(),
-               error.text.c_str());
+  write_to_log("strandlogd: error[" + std::string(code_name(error.code)) +
+               "]: " + printable(error.text) + "\n");
   return code;
 }
 
@@ -51,11 +51,9 @@ Result<OptionValues> read_options(const std::vector<std::string>& arguments) {
   ASSIGN(OptionValues first, parse_options(table, sources));
   if (!first.has("config")) return first;
   sources.file_name = first.text("config");
-  std::ifstream file(sources.file_name);
-  if (!file) {
-    return Error{Code::kInvalidArgument, "cannot read the configuration file " + sources.file_name};
-  }
-  sources.file_text.assign(std::istreambuf_iterator<char>(file), {});
+  auto text = read_text_file(sources.file_name, "the configuration file");
+  if (!text.ok()) return Error{Code::kInvalidArgument, text.error().text};
+  sources.file_text = std::move(*text);
   return parse_options(table, sources);
 }
 
@@ -79,11 +77,18 @@ int print_config(const OptionValues& values) {
   return 0;
 }
 
-// The directory says whose it is, so that without its journal it is not taken for a blank one.
-Result<void> mark_cluster(const Shard& shard, store::DataDirectory& directory) {
-  ClusterId cluster = shard.cluster();
-  if (cluster.is_nil() || directory.identity().cluster == cluster) return {};
-  return directory.join(cluster);
+void publish_process_counters(Shard& shard, const wire::ZmqTransport& transport,
+                              const store::PosixDisk& disk) {
+  shard.set_counter("log_lines_dropped_total", dropped_log_lines());
+  shard.set_counter("connections_closed_at_limit_total", transport.closed_connections());
+  shard.set_counter("idle_files_closed_total", disk.idle_files_closed());
+}
+
+void handle_signal(int signals, Shard& shard) {
+  signalfd_siginfo info;
+  if (read(signals, &info, sizeof info) != sizeof info) return;
+  if (info.ssi_signo != SIGHUP) return shard.begin_stop();
+  LOG(kInfo, "ignoring SIGHUP: the broker reads its settings only at startup");
 }
 
 Result<int> serve(Shard& shard, wire::ZmqTransport& transport, store::PosixDisk& disk,
@@ -91,6 +96,8 @@ Result<int> serve(Shard& shard, wire::ZmqTransport& transport, store::PosixDisk&
   constexpr int64_t kLongestWaitUs = 1'000'000;
   std::string told;
   LostSpace lost(directory.path());
+  DirectoryLabels labels(directory);
+  Time publish_at;
   for (;;) {
     shard.run_once();
     if (shard.failure()) {
@@ -98,17 +105,22 @@ Result<int> serve(Shard& shard, wire::ZmqTransport& transport, store::PosixDisk&
       return *shard.failure();
     }
     if (shard.stopped()) break;
-    TRY(mark_cluster(shard, directory));
-    lost.look(shard, clock.now());
+    const Time now = clock.now();
+    TRY(labels.update(shard, now));
+    lost.look(shard, now);
+    if (now >= publish_at) {
+      publish_at = now.plus_ms(100);
+      publish_process_counters(shard, transport, disk);
+    }
     if (std::string state = shard.state(); state != told) {
       LOG(kInfo, "state", kv("now", state));
       told = state;
     }
-    signalfd_siginfo info;
-    if (read(signals, &info, sizeof info) == sizeof info) shard.begin_stop();
+    handle_signal(signals, shard);
     int64_t until = shard.next_deadline().us - clock.now().us;
     if (until > 0) transport.wait(std::min(until, kLongestWaitUs), {disk.wake_fd(), signals});
   }
+  labels.on_stop(shard);
   LOG(kInfo, "stopped");
   return 0;
 }
@@ -119,6 +131,16 @@ void allow_many_files() {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   limit.rlim_cur = limit.rlim_max;
   setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+// Connections must leave descriptors for the journal, the links to peers and open segments.
+size_t max_connections(ListenerKind kind) {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return SIZE_MAX;
+  const size_t for_peers = std::max<size_t>(limit.rlim_cur / 8, 16);
+  if (kind == ListenerKind::kPeer) return for_peers;
+  const size_t reserved = for_peers + 96;
+  return limit.rlim_cur > reserved + 8 ? limit.rlim_cur - reserved : 8;
 }
 
 // What lies there can be computed again: whatever is wrong with it, the broker starts.
@@ -145,7 +167,7 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
   ASSIGN(auto directory,
          store::DataDirectory::open_or_format(settings.data_dir, settings.broker.id, random));
   ASSIGN(auto disk, store::PosixDisk::open(settings.data_dir));
-  wire::ZmqTransport transport;
+  wire::ZmqTransport transport({.max_connections = max_connections});
   TRY(transport.listen(ListenerKind::kClient, settings.broker.listen));
   TRY(transport.listen(ListenerKind::kPeer, settings.broker.listen_peer));
   StoreId store_id = directory.identity().store;
@@ -158,8 +180,13 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
             {kv("version", kVersion), kv("broker", settings.broker.id), kv("store", store_id),
              kv("directory", store::name_of(past)), kv("boot", opened->boot_epoch()),
              kv("listen", settings.broker.listen), kv("peers", settings.broker.listen_peer)});
+  if (directory.is_copy() && settings.accepts_copied_directory) {
+    LOG(kWarn, "this data directory is a copy: its replicas vote at once, as the flag asks");
+  }
+  BrokerConfig config = settings.broker;
+  config.is_unverified_copy = directory.is_copy() && !settings.accepts_copied_directory;
   ASSIGN(auto shard,
-         Shard::open(settings.broker, store_id, clock, random, *opened, *state, transport, told));
+         Shard::open(config, store_id, clock, random, *opened, *state, transport, told));
   const ClusterId& marked = directory.identity().cluster;
   if (!marked.is_nil() && shard->cluster() != marked) {
     return Error{Code::kCorruption,
@@ -211,8 +238,10 @@ int run(const Settings& settings) {
   sigemptyset(&stop_signals);
   sigaddset(&stop_signals, SIGTERM);
   sigaddset(&stop_signals, SIGINT);
+  sigaddset(&stop_signals, SIGHUP);
   sigprocmask(SIG_BLOCK, &stop_signals, nullptr);  // before any thread: all inherit it
   signal(SIGPIPE, SIG_IGN);
+  log_in_background();
   umask(077);  // RocksDB asks for 0644
   int signals = signalfd(-1, &stop_signals, SFD_NONBLOCK | SFD_CLOEXEC);
 
@@ -235,7 +264,7 @@ int main_with(const std::vector<std::string>& arguments) {
   if (values->flag("help")) {
     std::printf(
         "strandlogd: a Strandlog broker\n\nusage: strandlogd --config FILE | --dev "
-        "[options]\n\n%s",
+        "[options]\n\n%s\nA duration without a unit is in milliseconds.\n",
         option_help(daemon_options(), terminal_width(STDOUT_FILENO)).c_str());
     return 0;
   }
@@ -254,7 +283,10 @@ int main_with(const std::vector<std::string>& arguments) {
   auto settings = settings_from(*values);
   if (!settings.ok()) return complain(settings.error(), kBadConfig);
   if (values->has("print-config")) return print_config(*values);
+  for (const std::string& warning : values->warnings()) LOG(kWarn, warning);
   if (values->flag("check-config")) {
+    auto usable = store::DataDirectory::check(settings->data_dir, settings->broker.id);
+    if (!usable.ok()) return complain(usable.error(), kBadConfig);
     std::printf("the settings are good\n");
     return 0;
   }
@@ -264,4 +296,8 @@ int main_with(const std::vector<std::string>& arguments) {
 }  // namespace
 }  // namespace strandlog::broker
 
-int main(int argc, char** argv) { return strandlog::broker::main_with({argv + 1, argv + argc}); }
+int main(int argc, char** argv) {
+  const int code = strandlog::broker::main_with({argv + 1, argv + argc});
+  strandlog::flush_log();
+  return code;
+}

@@ -134,6 +134,8 @@ wire::PeerMessage Peers::envelope(const Peer* peer, const Announcement& announce
   message.boot_id = self_.boot_id;
   message.durable_round = announcement.durable_round;
   message.sent_at = now;
+  message.supported_level = self_.software.supported_level;
+  message.clocks = announcement.clocks;
   message.leaderships_lost = announcement.leaderships_lost;
   message.founding = announcement.founding;
   message.registration = announcement.registration;

@@ -17,6 +17,7 @@ struct Self {
   wire::BrokerAddress address;
   BootEpoch boot_epoch;
   BootId boot_id;
+  wire::Software software = {};
 };
 
 /// Two links per peer: control (votes, answers, heartbeats) and bulk (appends), so that a large
@@ -51,6 +52,7 @@ class Peers {
     std::optional<uint64_t> longest_log = {};          ///< for all of them to fit its budget
     bool outcast = false;  ///< this store is an older copy: nothing else is said
     bool waits = false;    ///< another process lives under its number, which it does not claim
+    wire::WallClocks clocks = {};
   };
 
   // ---- outbox of this turn
@@ -147,7 +149,7 @@ class Peers {
 
   std::optional<wire::RegisterReport> own_claim(const Announcement& announcement) const {
     if (announcement.waits) return std::nullopt;
-    return wire::RegisterReport{self_.address, self_.boot_epoch};
+    return wire::RegisterReport{self_.address, self_.boot_epoch, self_.software};
   }
   void greet(std::map<std::string, Seed>& seeds, const Announcement& announcement, Time now);
   Outbox& control_box(Peer& peer);

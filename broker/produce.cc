@@ -11,6 +11,12 @@
 namespace strandlog::broker {
 namespace {
 
+bool frames_add_up(const wire::ProduceRequest& request, size_t frames) {
+  uint64_t declared = 0;
+  for (const auto& item : request.items) declared += item.frames;
+  return declared == frames;
+}
+
 // The latest of its records is from then, as its producer says.
 int64_t claimed_ms(ByteView batch) {
   return static_cast<int64_t>(load_be<uint64_t>(batch.data() + 35));
@@ -27,6 +33,29 @@ bool is_out_of_step(Code code) {
 }
 
 }  // namespace
+
+// Unpacking runs on the event loop, so one request may ask for only so much of it.
+Result<void> Produce::check_records(const BatchHeader& header, ByteView batch) {
+  const uint64_t batch_limit = context_.config.max_unpacked_bytes;
+  if ((header.attributes & BatchHeader::kCodecMask) == 0) {
+    TRY(validate_records(header, batch, batch_limit));
+    return {};
+  }
+  if (!context_.config.validates_compressed) return {};
+  if (unpacked_ >= batch_limit) {
+    return Error{unpacked_before_item_ > 0 ? Code::kBusy : Code::kTooLarge,
+                 "the request's earlier batches have unpacked to max.unpacked.bytes = " +
+                     std::to_string(batch_limit) + ": send the rest in another request"};
+  }
+  const auto size = validate_records(header, batch, batch_limit);
+  const uint64_t cost = size.ok() ? *size : batch_limit;
+  unpacked_ += cost;
+  unpacked_in_turn_ += cost;
+  if (size.ok()) return {};
+  if (size.error().code != Code::kTooLarge) return size.error();
+  return Error{Code::kTooLarge,
+               "a batch unpacks to more than max.unpacked.bytes = " + std::to_string(batch_limit)};
+}
 
 // A frame is one or more whole batches, back to back.
 Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>& out) {
@@ -50,6 +79,7 @@ Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>
                                             " are present"};
     }
     ASSIGN(BatchHeader valid, validate_batch(frame.first(whole), max_bytes));
+    TRY(check_records(valid, frame.first(whole)));
     Batch batch{frame.first(whole), static_cast<uint32_t>(valid.record_count),
                 store::producer_batch_of(frame)};
     bool is_next = out.empty() || out.back().producer.has_value() == batch.producer.has_value();
@@ -68,7 +98,8 @@ Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>
 
 Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
                                                         const std::vector<Bytes>& frames,
-                                                        size_t first, size_t count) const {
+                                                        size_t first, size_t count) {
+  unpacked_before_item_ = unpacked_;
   std::vector<Batch> batches;
   const CatalogTopic* topic = context_.catalog.topic(replica.spec.topic);
   uint32_t most_bytes = context_.config.max_message_bytes;
@@ -129,6 +160,10 @@ Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& a
     bytes += batches[i].bytes.size() + kEntryHeaderBytes;
   }
   if (bytes > 0) {
+    if (context_.clock.is_worth_waiting_for()) {
+      return Error{Code::kBusy,
+                   "this broker is comparing its clock with the other brokers': retry"};
+    }
     TRY(context_.store.room_for(bytes));
     TRY(context_.majority_has_room(replica));
     TRY(context_.replicas.room_for_more(replica));
@@ -212,14 +247,18 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
   pending->deadline = deadline;
   pending->open = request.items.size();
   pending->answered = request.acks == 0;  // nobody waits for it
+  // With a frame missing or added, batches would be taken for those of a neighbouring item.
+  const bool is_consistent = frames_add_up(request, frames.size());
+  unpacked_ = 0;
   size_t frame = 0;
   for (const auto& item : request.items) {
     size_t index = pending->answer.items.size();
     pending->answer.items.push_back({item.where, std::nullopt, {}, 0});
     pending->decided.push_back(false);
     size_t first = frame;
-    if (item.frames > frames.size() - first) {
-      std::string text = "the request declares more blob frames than it contains";
+    if (!is_consistent) {
+      std::string text = "the items' frame counts do not add up to the request's " +
+                         std::to_string(frames.size()) + " blob frames; nothing was appended";
       decide(*pending, index, wire::WireError{Code::kInvalidArgument, std::move(text), {}, {}});
       continue;
     }
@@ -371,6 +410,7 @@ void Produce::lost_leadership(Uid uid) {
 }
 
 void Produce::expire() {
+  unpacked_in_turn_ = 0;
   while (!by_deadline_.empty()) {
     auto first = by_deadline_.begin();
     auto pending = first->second.lock();

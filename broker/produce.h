@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/record_batch.h"
 #include "broker/context.h"
 #include "broker/fence.h"
 #include "store/producers.h"
@@ -31,6 +32,10 @@ class Produce {
   void handle(const ReplyTo& to, const wire::ProducerIdRequest& request);
   /// What was appended and not committed may or may not survive: tells the producers so.
   void lost_leadership(Uid uid);
+  /// False once this turn has unpacked so much that further requests must wait for the next one:
+  /// Raft's heartbeats leave only at the end of a turn.
+  bool has_time_left() const { return unpacked_in_turn_ < (8u << 20); }
+  /// Ends a turn.
   void expire();
   Time next_deadline() const;
   size_t waiting() const { return by_deadline_.size(); }
@@ -90,9 +95,10 @@ class Produce {
   std::variant<Accepted, wire::WireError> accept(const wire::ProduceRequest::Item& item,
                                                  const Sender& sender,
                                                  const std::vector<Bytes>& frames, size_t first);
-  static Result<void> split(ByteView frame, size_t max_bytes, std::vector<Batch>& out);
+  Result<void> split(ByteView frame, size_t max_bytes, std::vector<Batch>& out);
+  Result<void> check_records(const BatchHeader& header, ByteView batch);
   Result<std::vector<Batch>> batches_of(const Replica& replica, const std::vector<Bytes>& frames,
-                                        size_t first, size_t count) const;
+                                        size_t first, size_t count);
   Result<bool> is_written(const Replica& replica, const Batch& batch, Accepted& accepted) const;
   Result<void> append_item(const std::vector<Batch>& batches, Accepted& accepted);
   void wait_for(std::deque<Waiter>& waiters, Waiter waiter);
@@ -106,6 +112,9 @@ class Produce {
   std::map<Uid, Waiters> waiters_;
   std::map<uint64_t, Doubted> doubted_;  ///< by the token of a read that confirms the leadership
   uint64_t next_token_ = 0;
+  /// Bytes unpacked for the request being handled, and for its items before the present one.
+  uint64_t unpacked_ = 0, unpacked_before_item_ = 0;
+  uint64_t unpacked_in_turn_ = 0;
   uint64_t producers_ = 0;  ///< that got a number from this process
   std::multimap<Time, std::weak_ptr<Pending>> by_deadline_;
 };

@@ -74,7 +74,15 @@ void Replicas::open(Uid uid, bool active) {
 
 void Replicas::activate(Uid uid) {
   Replica* replica = find(uid);
-  if (replica && replica->group) replica->group->set_active(true);
+  if (replica && replica->group) replica->group->set_active(!replica->is_held);
+}
+
+void Replicas::set_held(Uid uid, bool is_held) {
+  Replica* replica = find(uid);
+  if (!replica || !replica->group) return;
+  replica->is_held = is_held;
+  replica->group->set_active(!is_held && store_.replicas().at(uid).life == store::Life::kLive);
+  host_.touch(uid);
 }
 
 void Replicas::close(Uid uid) {

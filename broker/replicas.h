@@ -36,6 +36,7 @@ struct Replica {
   };
   std::deque<Uncommitted> uncommitted;  ///< a leader's own appends
   std::string fault;
+  bool is_held = false;
   std::set<Index> lost;     ///< committed, and no voter can read them
   uint64_t hurried_at = 0;  ///< in ticks: its store, by a leader's word without entries
   Time gives_way_again;     ///< as a leader that cannot read what somebody needs
@@ -68,6 +69,8 @@ class Replicas {
   /// Starts the raft group of a replica that the store holds. `active`: it may vote and ack.
   void open(Uid uid, bool active);
   void activate(Uid uid);
+  /// While held, the replica neither votes nor acknowledges, whether it is active or not.
+  void set_held(Uid uid, bool is_held);
   /// Stops the group; the store's part is the caller's.
   void close(Uid uid);
   Replica* find(Uid uid);

@@ -99,7 +99,23 @@ bool Retention::is_newcomer(const Replica& replica) const {
   return partition && partition->move && partition->move->to.uid == replica.spec.uid;
 }
 
+// Retention deletes whole segments and never the newest, so a log must have several within its
+// limit. Every replica ends its own segments, whoever leads.
+void Retention::limit_segments() {
+  constexpr int64_t kSmallestSegment = 256 << 10;
+  segments_limited_at_ = context_.catalog.applied();
+  for (const auto& [uid, replica] : context_.replicas.all()) {
+    const CatalogTopic* topic = context_.catalog.topic(replica.spec.topic);
+    if (topic == nullptr) continue;
+    int64_t bytes = setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX);
+    const int64_t kept = rule_of(replica.spec).bytes;
+    if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
+    context_.store.limit_segments(uid, static_cast<uint64_t>(bytes));
+  }
+}
+
 void Retention::tick() {
+  if (segments_limited_at_ != context_.catalog.applied()) limit_segments();
   if (context_.now < next_look_) return;
   next_look_ = context_.now.plus_ms(context_.config.retention_check_ms);
   // Who is away may come back with another budget, or disk, when the logs are much longer.
@@ -112,6 +128,7 @@ void Retention::tick() {
     Replica& replica = *context_.replicas.find(uid);
     RetentionRule rule = rule_of(known.spec);
     rule.most = longest_for_voters(replica);
+    if (!context_.clock.is_confirmed()) rule.ms = -1;
     if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
   }
 }
@@ -147,7 +164,7 @@ void Retention::trim(Replica& replica, const store::LogStart& start, const char*
   if (!proposed.ok()) return;  // a transfer is under way: the next leader looks as well
   mark<"broker: retention trims a log">();
   ++context_.metrics.counters["trims_total"];
-  LOG(kInfo, "a log lets go of its oldest records: deleting them permanently", kv("why", why),
+  LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
       kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
       kv("from", from), kv("to", start.offset));
 }

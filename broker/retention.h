@@ -48,6 +48,7 @@ class Retention {
 
  private:
   RetentionRule rule_of(const store::ReplicaSpec& spec) const;
+  void limit_segments();
   /// How long a log may be for all that are here to fit `disk.budget`; none: they do. One that is
   /// still to get its vote counts for nothing: it may be given up.
   std::optional<uint64_t> longest_in_budget();
@@ -60,6 +61,7 @@ class Retention {
 
   Context& context_;
   Time next_look_;
+  Index segments_limited_at_;  ///< the catalog's index then
   bool is_near_budget_ = false;
 };
 

@@ -4,10 +4,12 @@
 #include <net/if.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "base/option_types.h"
 #include "broker/address.h"
 #include "broker/topic_settings.h"
+#include "wire/host_address.h"
 
 namespace strandlog::broker {
 namespace {
@@ -28,15 +30,86 @@ constexpr int64_t kMiB = int64_t{1} << 20;
 // checkpoints.
 constexpr int64_t kLargestRequest = 16 * kMiB;
 
-bool is_loopback(const std::string& address) {
-  return address.starts_with("127.") || address.starts_with("localhost:") ||
-         address.starts_with("[::1]:");
+bool is_loopback(const std::string& ip) { return ip.starts_with("127.") || ip == "[::1]"; }
+
+/// `error` with the setting and the place where it was given, such as "broker.conf:3".
+Error located(const OptionValues& values, const std::string& name, const std::string& text) {
+  const OptionValue* value = values.find(name);
+  const bool is_given = value != nullptr && value->origin != Origin::kDefault;
+  const bool is_flag = is_given && value->origin == Origin::kFlag;
+  return {Code::kInvalidArgument,
+          (is_given && !is_flag ? value->where + ": " : "") + name + ": " + text};
+}
+
+bool is_wildcard(const std::string& host) {
+  return host == "0.0.0.0" || host == "[::]" || host == "*";
+}
+
+/// Returns what a start would bind.
+Result<std::vector<wire::HostPort>> check_listener(const OptionValues& values,
+                                                   const std::string& name) {
+  const std::string& address = values.text(name);
+  const auto ips = wire::local_addresses_of(wire::parse_host_port(address)->host);
+  const bool is_private = ips.ok() && std::all_of(ips->begin(), ips->end(), is_loopback);
+  const bool names_an_ip = wire::is_ip_address(wire::parse_host_port(address)->host);
+  if (!is_private && (ips.ok() || names_an_ip) && !values.flag("security.allow.plaintext")) {
+    return located(values, name,
+                   address +
+                       " is not a loopback address, and traffic is not encrypted; to allow "
+                       "this, set security.allow.plaintext=true");
+  }
+  if (!ips.ok())
+    return located(values, name, "cannot listen on " + address + ": " + ips.error().text);
+  std::vector<wire::HostPort> bound;
+  for (const std::string& ip : *ips) bound.push_back({ip, wire::parse_host_port(address)->port});
+  return bound;
+}
+
+Result<void> check_addresses(const OptionValues& values) {
+  for (const char* name : {"listen", "listen.peer", "advertise", "advertise.peer", "seeds"}) {
+    for (const std::string& address : values.list(name)) {
+      if (auto valid = check_address(address); !valid.ok()) {
+        return located(values, name, valid.error().text);
+      }
+    }
+  }
+  ASSIGN(const auto for_clients, check_listener(values, "listen"));
+  ASSIGN(const auto for_peers, check_listener(values, "listen.peer"));
+  for (const wire::HostPort& a : for_clients) {
+    for (const wire::HostPort& b : for_peers) {
+      if (a.port != b.port || !(a.host == b.host || is_wildcard(a.host) || is_wildcard(b.host)))
+        continue;
+      return located(values, "listen.peer", "must differ from listen: the address would be in use");
+    }
+  }
+  return {};
+}
+
+/// A shell expands "~" in arguments, but nothing does in a file.
+Result<void> check_data_dir(const OptionValues& values) {
+  if (!values.has("data.dir")) return {};
+  const std::string& path = values.text("data.dir");
+  if (path.empty()) return located(values, "data.dir", "the path is empty");
+  std::error_code ignored;
+  const std::string& unparsed = values.find("data.dir")->unparsed;
+  if (!unparsed.empty() && unparsed != path && std::filesystem::exists(unparsed, ignored)) {
+    return located(values, "data.dir",
+                   "the path is \"" + path + "\", but version 0.1.0 used the directory \"" +
+                       unparsed +
+                       "\", which exists; rename that directory, or write it in double quotes");
+  }
+  const bool is_unexpanded = path.starts_with('~') || path.find('$') != std::string::npos;
+  if (is_unexpanded && !std::filesystem::exists(path, ignored)) {
+    return located(values, "data.dir",
+                   "\"~\" and variables are not expanded in \"" + path + "\"; write the full path");
+  }
+  return {};
 }
 
 // It may listen there; others take an interface's name for a host's.
 bool is_anywhere(const std::string& address) {
   const std::string host = address.substr(0, address.rfind(':'));
-  return host == "0.0.0.0" || host == "[::]" || host == "*" || if_nametoindex(host.c_str()) != 0;
+  return is_wildcard(host) || if_nametoindex(host.c_str()) != 0;
 }
 
 }  // namespace
@@ -93,6 +166,28 @@ OptionTable daemon_options() {
                    "free disk space to reserve; the broker rejects writes that would use it"),
       bytes_option("max.message.bytes", "1MiB", 1024, kMostMessageBytes,
                    "maximum size of a record batch; a topic can override it"),
+      bytes_option("max.unpacked.bytes", "64MiB", 1024, 1024 * kMiB,
+                   "maximum size of a compressed batch's records after unpacking; once a request "
+                   "has unpacked this much, its other batches are refused"),
+      {.name = "validate.compressed",
+       .type = OptionType::kBool,
+       .fallback = "true",
+       .help = "unpack compressed batches and check their records before the append; false saves "
+               "CPU time, but lets a faulty producer store batches that no consumer can read"},
+      {.name = "feature.level.max",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .min = kFirstFeatureLevel,
+       .max = 1'000'000,
+       .help = "keep the cluster's feature level from rising above this, so that an upgrade can be "
+               "rolled back; one broker with this setting is enough (default: no limit)"},
+      {.name = "clock.max.skew",
+       .type = OptionType::kDuration,
+       .fallback = "5s",
+       .min = 1000,
+       .max = 3'600'000,
+       .help = "if this broker's clock differs from the other brokers' by more than this, it "
+               "reports the skew and uses their time"},
       {.name = "disk.stall",
        .type = OptionType::kDuration,
        .fallback = "1s",
@@ -145,14 +240,16 @@ OptionTable daemon_options() {
        .fallback = "604800000",
        .min = -1,
        .help = "records may be deleted this long after they were appended; a topic can override "
-               "it; -1: no time limit"},
+               "it; -1: no time limit",
+       .takes_units_of = OptionType::kDuration},
       {.name = "retention.bytes",
        .type = OptionType::kInteger,
        .unit = "BYTES",
        .fallback = "-1",
        .min = -1,
        .help = "the oldest records of a partition may be deleted while it is larger than this; a "
-               "topic can override it; -1: no size limit"},
+               "topic can override it; -1: no size limit",
+       .takes_units_of = OptionType::kBytes},
       bytes_option("disk.budget", "0", 0, int64_t{1} << 50,
                    "limit on the total size of this broker's partitions; above it, the oldest "
                    "records of the largest partitions are deleted from all replicas, regardless of "
@@ -189,6 +286,13 @@ OptionTable daemon_options() {
                    .fallback = "false",
                    .help = "run a single-broker cluster that initializes itself; data.dir defaults "
                            "to ./strandlog-dev"});
+  table.push_back({.name = "accept-copied-directory",
+                   .type = OptionType::kBool,
+                   .fallback = "false",
+                   .help =
+                       "let the replicas of a copied or restored data directory vote without "
+                       "waiting for all other voters; if the copy is stale, acknowledged records "
+                       "can be lost"});
   table.push_back({.name = "check-config",
                    .type = OptionType::kBool,
                    .fallback = "false",
@@ -237,18 +341,8 @@ Result<Settings> settings_from(const OptionValues& values) {
   broker.advertise_peer =
       values.has("advertise.peer") ? values.text("advertise.peer") : broker.listen_peer;
   broker.seeds = values.list("seeds");
-  std::vector<std::string> addresses = {broker.listen, broker.listen_peer, broker.advertise,
-                                        broker.advertise_peer};
-  addresses.insert(addresses.end(), broker.seeds.begin(), broker.seeds.end());
-  for (const std::string& address : addresses) TRY(check_address(address));
-  bool plaintext = values.flag("security.allow.plaintext");
-  for (const std::string& address : {broker.listen, broker.listen_peer}) {
-    if (plaintext || is_loopback(address)) continue;
-    return Error{Code::kInvalidArgument,
-                 address +
-                     " is not a loopback address, and traffic is not encrypted; to allow this, set "
-                     "security.allow.plaintext=true"};
-  }
+  TRY(check_data_dir(values));
+  TRY(check_addresses(values));
   for (const auto& [name, address] :
        {std::pair("advertise", broker.advertise), {"advertise.peer", broker.advertise_peer}}) {
     if (!is_anywhere(address)) continue;
@@ -256,6 +350,17 @@ Result<Settings> settings_from(const OptionValues& values) {
                                              ": set " + name + " to an address of this machine"};
   }
   broker.max_message_bytes = static_cast<uint32_t>(values.bytes("max.message.bytes"));
+  broker.max_unpacked_bytes = values.bytes("max.unpacked.bytes");
+  broker.validates_compressed = values.flag("validate.compressed");
+  broker.max_clock_skew_ms = values.duration("clock.max.skew").count();
+  if (values.has("feature.level.max")) {
+    broker.max_feature_level = static_cast<uint32_t>(values.integer("feature.level.max"));
+  }
+  settings.accepts_copied_directory = values.flag("accept-copied-directory");
+  if (values.origin("accept-copied-directory") == Origin::kFile) {
+    return located(values, "accept-copied-directory",
+                   "give it as a flag for one start; in a file it would accept every later copy");
+  }
   broker.disk_stall_ms = values.duration("disk.stall").count();
   broker.create_timeout_ms = values.duration("create.timeout").count();
   broker.replace_after_ms = values.duration("replace.after").count();

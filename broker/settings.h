@@ -17,6 +17,7 @@ struct Settings {
   BrokerConfig broker;
   std::string data_dir;
   LogLevel log_level = LogLevel::kInfo;
+  bool accepts_copied_directory = false;
 };
 
 /// kInvalidArgument in words for what a single option's type cannot express: addresses that are

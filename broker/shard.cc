@@ -14,6 +14,7 @@ constexpr int64_t kSealPatienceMs = 500;       // the last of them
 constexpr int64_t kRescuePatienceMs = 30'000;  // more, where all that is stored is at stake
 constexpr const char* kRememberedNote = "stores";
 constexpr int64_t kKeepRoundsMs = 1000;
+constexpr int64_t kSkewLastsMs = 1000;
 constexpr size_t kMostFaultyTold = 1000;
 constexpr uint32_t kMostDeadlineMs = 300'000;
 }  // namespace
@@ -35,7 +36,7 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
       fetch_(context_),
       list_offsets_(context_),
       groups_(context_),
-      admin_(context_, keeper_),
+      admin_(context_, keeper_, copy_guard_),
       retention_(context_),
       scrub_(context_),
       cut_logs_(context_),
@@ -49,7 +50,9 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
                                            Events& told) {
   Self self{{config.id, store_id, config.advertise, config.advertise_peer},
             store.boot_epoch(),
-            store.boot_id()};
+            store.boot_id(),
+            {kVersion, config.supported_feature_level,
+             std::min(config.supported_feature_level, config.max_feature_level)}};
   std::unique_ptr<Shard> shard(
       new Shard(config, self, clock, random, store, state_store, transport, told));
   shard->context_.now = clock.now();
@@ -77,6 +80,10 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
                               {kv("ends", state.last), kv("ended", state.had.last)});
     }
   }
+  if (config.is_unverified_copy && !shard->replicas_.all().empty()) {
+    shard->context_.tell(events::kDirectoryCopied, {kv("replicas", shard->replicas_.all().size())});
+    shard->copy_guard_.hold_all();
+  }
   if (config.found_alone) shard->founding_.found_alone();
   for (const std::string& seed : config.seeds) shard->peers_.add_seed(seed);
   shard->join_cluster_if_founded();
@@ -89,7 +96,8 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
 
 void Shard::run_once() {
   context_.now = clock_.now();  // read once: time stands still inside a turn
-  context_.wall_ms = clock_.wall_ms();
+  own_wall_ms_ = clock_.wall_ms();
+  update_cluster_time();
   if (is_sealing_) return seal();
   receive();
   finish_disk();
@@ -104,6 +112,33 @@ void Shard::run_once() {
   if (!stop_deadline_) return;
   is_sealing_ = has_ended_all() || context_.now >= stop_deadline_->plus_ms(-kSealPatienceMs);
   if (is_sealing_) seal();
+}
+
+void Shard::update_cluster_time() {
+  // Until the catalog lists this broker, it cannot know whether it is alone.
+  const auto& brokers = catalog_.brokers();
+  const size_t others = brokers.contains(self_.address.broker) ? brokers.size() - 1 : SIZE_MAX;
+  context_.clock.update(context_.now, own_wall_ms_, others);
+  context_.wall_ms = context_.clock.wall_ms();
+}
+
+// When all clocks are set at once, each looks wrong until the others' heartbeats arrive.
+void Shard::watch_clock() {
+  const int64_t skew_ms = context_.clock.skew_ms();
+  if (skew_ms == 0) skewed_since_.reset();
+  if (skew_ms != 0 && !skewed_since_) skewed_since_ = context_.now;
+  const bool is_skewed = skewed_since_ && context_.now >= skewed_since_->plus_ms(kSkewLastsMs);
+  metrics_.counters["clock_skew_ms"] = is_skewed ? static_cast<uint64_t>(std::abs(skew_ms)) : 0;
+  if (std::exchange(is_skew_reported_, is_skewed) == is_skewed) return;
+  if (!is_skewed) return context_.tell(events::kClockInSync, {});
+  context_.tell(events::kClockSkew,
+                {kv("ahead_ms", skew_ms), kv("limit_ms", config_.max_clock_skew_ms)});
+}
+
+void Shard::watch_copy() {
+  if (copy_guard_.held() == 0) return;
+  copy_guard_.tick();
+  if (copy_guard_.held() == 0) context_.tell(events::kCopyVerified, {});
 }
 
 // Nothing more is taken, and so nothing promised.
@@ -144,7 +179,8 @@ void Shard::on_client(const NetEvent& event) {
   auto request = wire::decode_request(event.message.control);
   if (!request.ok()) {
     ++metrics_.counters["requests_malformed_total"];
-    context_.fail({event.link, 0, {}}, request.error().code, request.error().text);
+    context_.fail({event.link, wire::request_id_of(event.message.control), {}},
+                  request.error().code, request.error().text);
     return;
   }
   ReplyTo to{event.link, request->id, {}};
@@ -258,6 +294,7 @@ void Shard::on_request(const ReplyTo& to, wire::Request& request,
 // waits for nothing.
 bool Shard::has_room_for(const Backlog::Item& next) const {
   if (next.produce && next.deadline <= context_.now) return true;
+  if (next.produce && !produce_.has_time_left()) return false;
   if (next.append && next.frames.empty()) return true;  // only its place behind entries counts
   const bool goes_aside = next.is_settled && (replicas_.is_settled(*next.append, next.frames) ||
                                               store_.settles(next.append->to));
@@ -334,7 +371,9 @@ void Shard::tick() {
     replicas_.tick();
     look_for_silent_brokers();
     watch_space();
-    if (!is_active(self_.address.broker)) drain();
+    watch_clock();
+    watch_copy();
+    if (!is_active(self_.address.broker) || !context_.unsupported_entry.empty()) drain();
     if (full_) give_way_to_space();
     transfers_.tick();
   }
@@ -416,6 +455,7 @@ void Shard::send() {
   announcement.durable_round = worth_telling_;
   announcement.leaderships_lost = replicas_.leaderships_lost();
   announcement.founding = context_.founding;
+  announcement.clocks = context_.clock.reading();
   if (context_.founding == wire::FoundingState::kFounded)
     announcement.document = founding_.document();
   announcement.waits = context_.now < context_.waits_until;

@@ -15,6 +15,7 @@
 #include "broker/catalog_keeper.h"
 #include "broker/config.h"
 #include "broker/context.h"
+#include "broker/copy_guard.h"
 #include "broker/cut_logs.h"
 #include "broker/disk_patience.h"
 #include "broker/fetch.h"
@@ -63,6 +64,12 @@ class Shard {
   bool is_led_everywhere() const;
   /// Nor is any replica on its way, nor one of a topic lost.
   bool has_all_copies() const;
+  uint32_t feature_level() const { return catalog_.feature_level(); }
+  const ClusterClock& cluster_clock() const { return context_.clock; }
+  /// The data directory is a copy, and not every replica's voters have confirmed it yet.
+  bool is_unverified_copy() const { return copy_guard_.held() > 0 || !context_.outcast.empty(); }
+  /// For figures of the process that `status` shows beside the shard's own.
+  void set_counter(const std::string& name, uint64_t value) { metrics_.counters[name] = value; }
 
  private:
   Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random, store::Store& store,
@@ -98,6 +105,9 @@ class Shard {
   void announce_leader(Uid uid);
   void watch_disk();
   void watch_space();
+  void update_cluster_time();
+  void watch_clock();
+  void watch_copy();
   void give_way_to_space();
   bool is_active(BrokerId broker) const { return catalog_.wanted(broker) == wire::Wanted::kActive; }
   void hand_over();
@@ -130,6 +140,7 @@ class Shard {
   Peers peers_;
   Replicas replicas_;
   Context context_;
+  CopyGuard copy_guard_{self_.address.broker, replicas_, catalog_};
   Founding founding_;
   CatalogKeeper keeper_;
   Produce produce_;
@@ -154,6 +165,9 @@ class Shard {
   std::optional<Time> stop_deadline_;
   bool is_sealing_ = false;   ///< the last thing before it stops
   bool place_taken_ = false;  ///< said so
+  std::optional<Time> skewed_since_;
+  bool is_skew_reported_ = false;
+  int64_t own_wall_ms_ = 0;  ///< of this turn
   /// Of two processes that speak as one broker, the second.
   struct Second {
     BootId boot;

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "broker/address.h"
+#include "broker/feature_level.h"
 #include "broker/shard.h"
 
 namespace strandlog::broker {
@@ -28,7 +29,10 @@ void Shard::on_peer(const NetEvent& event) {
   std::string why;
   Peers::Verdict verdict = Peers::Verdict::kRefused;
   bool is_heard = replicas_.alive(message.from);
-  if (is_heard && !is_current_store(message)) {
+  const auto level = check_feature_level(catalog_.feature_level(), message.supported_level);
+  if (!level.ok()) {
+    why = level.error().text + ": upgrade it";
+  } else if (is_heard && !is_current_store(message)) {
     why =
         "broker " + std::to_string(message.from.value) +
         (catalog_.removed().contains(message.store) ? " was removed"
@@ -47,7 +51,17 @@ void Shard::on_peer(const NetEvent& event) {
     keeper_.on_registration(*newcomer, message.heard_at);
   }
   if (!is_current_store(message)) return learn_from_stranger(message, event.message.blobs);
-  if (message.from != self_.address.broker) peers_.trust(message);
+  if (message.from != self_.address.broker) {
+    peers_.trust(message);
+    copy_guard_.on_confirmed(message.from);
+    context_.clock.observe(message, context_.now);
+    // A replica may be elected and append in this very turn.
+    if (!context_.clock.is_confirmed()) update_cluster_time();
+    if (!replicas_.alive(message.from)) context_.software_elsewhere.erase(message.from);
+    if (const auto* report = introduction(message)) {
+      context_.software_elsewhere[message.from] = report->software;
+    }
+  }
   // The catalog's leader may be somewhere that only others know, and does not know of this broker.
   if (keeper_.begun() && !context_.leader_of(keeper_.group())) keeper_.ask_for_news(message.from);
   if (message.faulty) {
@@ -142,9 +156,10 @@ void Shard::compare_past(const wire::PeerMessage& message) {
   const auto& known = message.known;
   bool is_older = known && !store_.has_had(known->boot_epoch, known->boot_id, known->durable_round);
   if (is_older && context_.outcast.empty()) {
-    context_.outcast = "this store is an older copy: broker " + std::to_string(message.from.value) +
-                       " remembers round " + std::to_string(known->durable_round.value) +
-                       " of its boot " + std::to_string(known->boot_epoch.value);
+    context_.outcast = "this data directory is stale: broker " +
+                       std::to_string(message.from.value) + " has seen group commit " +
+                       std::to_string(known->durable_round.value) + " of its boot " +
+                       std::to_string(known->boot_epoch.value);
     context_.tell(events::kOlderCopy, {kv("why", context_.outcast)});
     store_.put_note(kOutcastNote, Bytes::copy(context_.outcast));  // it stays one when it starts
     replicas_.step_down_all();

@@ -18,7 +18,7 @@ constexpr const char* kRetentionBytes = "retention.bytes";
 constexpr const char* kRetentionMs = "retention.ms";
 
 /// Kafka's names, numbers and meanings; kInvalidArgument names what there is and what fits.
-/// segment.bytes and cleanup.policy have no effect yet.
+/// segment.bytes counts only below the broker's; cleanup.policy has no effect yet.
 Result<void> check_topic_settings(const SettingMap& settings);
 
 /// What is to be set and what unset of a topic that exists; each setting once.

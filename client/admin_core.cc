@@ -123,6 +123,7 @@ ClusterDescription cluster_of(const wire::MetadataAnswer& metadata) {
   ClusterDescription out;
   out.cluster = metadata.cluster.text();
   out.catalog_leader = number_of(metadata.catalog_leader);
+  out.feature_level = metadata.feature_level;
   for (const auto& broker : metadata.brokers) {
     BrokerDescription& shown = out.brokers.emplace_back();
     shown.broker = number_of(broker.address.broker);
@@ -130,6 +131,9 @@ ClusterDescription cluster_of(const wire::MetadataAnswer& metadata) {
     shown.store = broker.address.store.text();
     shown.alive = broker.alive;
     shown.wanted = name_of(broker.wanted);
+    shown.version = broker.software.version;
+    shown.supported_feature_level = broker.software.supported_level;
+    shown.allowed_feature_level = broker.software.allowed_level;
     for (const auto& topic : metadata.topics) {
       for (const auto& partition : topic.partitions) {
         if (partition.leader == broker.address.broker) ++shown.leaders;

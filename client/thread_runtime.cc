@@ -1,11 +1,10 @@
 // ThreadRuntime: the only file of the client with a thread and the real clock.
 #include "client/thread_runtime.h"
 
-#include <signal.h>
-
 #include <algorithm>
 #include <thread>
 
+#include "base/background_thread.h"
 #include "base/system_env.h"
 #include "wire/zmq_transport.h"
 
@@ -27,26 +26,6 @@ class LockedRandom : public Random {
 
 // The library wakes at least this often, whatever the core says.
 constexpr int64_t kLongestWaitUs = 1'000'000;
-
-/// The threads that begin while it lives take no signals: these are the program's. What a thread
-/// does to itself stays where it is.
-class WithoutSignals {
- public:
-  WithoutSignals() {
-    sigset_t all;
-    sigfillset(&all);
-    for (int own : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT, SIGPROF}) {
-      sigdelset(&all, own);
-    }
-    pthread_sigmask(SIG_SETMASK, &all, &before_);
-  }
-  ~WithoutSignals() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  WithoutSignals(const WithoutSignals&) = delete;
-  WithoutSignals& operator=(const WithoutSignals&) = delete;
-
- private:
-  sigset_t before_;
-};
 }  // namespace
 
 struct ThreadRuntime::Loop {
@@ -88,8 +67,7 @@ struct ThreadRuntime::Loop {
 };
 
 ThreadRuntime::ThreadRuntime(const ClientConfig& config) : loop_(std::make_unique<Loop>(config)) {
-  const WithoutSignals quiet;
-  loop_->thread = std::thread([loop = loop_.get()] { loop->work(); });
+  loop_->thread = background_thread([loop = loop_.get()] { loop->work(); });
 }
 
 ThreadRuntime::~ThreadRuntime() {
@@ -104,8 +82,7 @@ bool ThreadRuntime::on_own_thread() const {
 
 void ThreadRuntime::end(std::shared_ptr<void> part) const {
   if (!on_own_thread()) return;  // with `part`
-  const WithoutSignals quiet;
-  std::thread([part = std::move(part)]() mutable { part.reset(); }).detach();
+  background_thread([part = std::move(part)]() mutable { part.reset(); }).detach();
 }
 
 void ThreadRuntime::nudge() {

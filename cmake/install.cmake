@@ -9,7 +9,7 @@ install(TARGETS strandlog_client EXPORT strandlog
 install(DIRECTORY client/include/strandlog TYPE INCLUDE COMPONENT libstrandlog-dev)
 install(EXPORT strandlog NAMESPACE strandlog:: FILE strandlogConfig.cmake
   DESTINATION ${package_dir} COMPONENT libstrandlog-dev)
-write_basic_package_version_file(strandlogConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(strandlogConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/strandlogConfigVersion.cmake
   DESTINATION ${package_dir} COMPONENT libstrandlog-dev)
 # Found from where the file lies: the prefix may be chosen at the installation.
@@ -19,7 +19,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/strandlog.pc
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libstrandlog-dev)
 
 set(CPACK_GENERATOR DEB)
-set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
+set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_PACKAGE_CONTACT "Strandlog <strandlog@localhost>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Replicated log service")

@@ -3,16 +3,16 @@ add_library(strandlog_flags INTERFACE)
 target_compile_features(strandlog_flags INTERFACE cxx_std_20)
 target_compile_options(strandlog_flags INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wswitch-enum
-  -fno-strict-aliasing -msse4.2)
+  -fno-strict-aliasing)
 if(STRANDLOG_WERROR)
   target_compile_options(strandlog_flags INTERFACE -Werror)
 endif()
 target_compile_definitions(strandlog_flags INTERFACE _GLIBCXX_ASSERTIONS)
 # A CHECK names its file from here, wherever this is; compiler caches see it from the build directory.
-file(RELATIVE_PATH up ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+file(RELATIVE_PATH up ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 target_compile_options(strandlog_flags INTERFACE
-  -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/= -fmacro-prefix-map=${up}=)
-target_include_directories(strandlog_flags INTERFACE ${CMAKE_SOURCE_DIR})
+  -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${up}=)
+target_include_directories(strandlog_flags INTERFACE ${PROJECT_SOURCE_DIR})
 
 if(STRANDLOG_SANITIZE)
   target_compile_options(strandlog_flags INTERFACE -fsanitize=${STRANDLOG_SANITIZE} -fno-omit-frame-pointer)

@@ -21,6 +21,8 @@ strandlog_library(store
     store_trim.cc
     verify_run.cc
     posix_disk.cc
+    open_files.cc
+    copy_stamp.cc
     producers.cc
     data_directory.cc
     identity_file.cc

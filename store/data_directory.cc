@@ -14,6 +14,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/version.h"
+#include "store/copy_stamp.h"
 #include "store/labels.h"
 #include "store/lost_stores.h"
 #include "store/small_files.h"
@@ -25,8 +27,9 @@ namespace fs = std::filesystem;
 
 constexpr std::array kDirectories = {"journal", "state", "partitions", "tmp", "lost"};
 constexpr std::array kLogDirectories = {"journal", "partitions"};
-constexpr std::array kFiles = {"LOCK",         "FORMAT",        "FORMAT.new",       "identity",
-                               "identity.new", "identity.copy", "identity.copy.new"};
+constexpr std::array kFiles = {"LOCK",         "FORMAT",        "FORMAT.new",        "identity",
+                               "identity.new", "identity.copy", "identity.copy.new", "STAMP",
+                               "STAMP.new"};
 
 template <class Names>
 bool contains(const Names& names, std::string_view name) {
@@ -122,7 +125,9 @@ DataDirectory::DataDirectory(DataDirectory&& other) noexcept
       directory_fd_(std::exchange(other.directory_fd_, -1)),
       lock_fd_(std::exchange(other.lock_fd_, -1)),
       identity_(other.identity_),
-      past_(other.past_) {}
+      past_(other.past_),
+      format_version_(other.format_version_),
+      is_copy_(other.is_copy_) {}
 
 const char* name_of(DataDirectory::Past past) {
   if (past == DataDirectory::Past::kFresh) return "fresh";
@@ -167,7 +172,7 @@ Result<DataDirectory> DataDirectory::lock(const std::string& path, bool read_onl
 Result<void> DataDirectory::write_layout() {
   TRY(make_directories(path_, true));
   TRY(write_identity(path_, identity_));
-  TRY(write_format(path_));
+  TRY(write_format(path_, kFirstFeatureLevel));
   fs::path parent = fs::absolute(path_).lexically_normal();
   if (!parent.has_filename()) parent = parent.parent_path();
   return sync_directory(parent.parent_path());
@@ -222,6 +227,12 @@ Result<DataDirectory> DataDirectory::open(const std::string& path, BrokerId brok
   ASSIGN(directory.identity_, read_identity(path, broker));
   TRY(mend_labels(path, directory.identity_));
   TRY(directory.prepare_layout(false));
+  directory.format_version_ = read_format_version(path);
+  // Version 0.1.0 wrote no stamp.
+  const StampCheck stamp = check_copy_stamp(path);
+  directory.is_copy_ =
+      stamp == StampCheck::kDiffers ||
+      (stamp == StampCheck::kAbsent && directory.format_version_ > kFirstFeatureLevel);
   return directory;
 }
 
@@ -230,6 +241,23 @@ Result<DataDirectory> DataDirectory::open_or_format(const std::string& path, Bro
   ASSIGN(Found found, examine(path));
   if (found == Found::kFormatted) return open(path, broker);
   return format(path, broker, random);
+}
+
+Result<void> DataDirectory::check(const std::string& path, BrokerId broker) {
+  const Result<Found> found = examine(path);
+  if (!found.ok()) return found.error().code == Code::kCorruption ? Result<void>() : found.error();
+  if (*found == Found::kFormatted) {
+    const Result<Identity> identity = read_identity(path, broker);
+    if (identity.ok()) return check_broker_of(*identity, broker, path);
+    return identity.error().code == Code::kCorruption ? Result<void>() : identity.error();
+  }
+  fs::path writable = fs::absolute(path).lexically_normal();
+  if (*found == Found::kAbsent) {
+    if (!writable.has_filename()) writable = writable.parent_path();
+    writable = writable.parent_path();
+  }
+  if (::access(writable.c_str(), W_OK | X_OK) == 0) return {};
+  return failed("cannot create the data directory " + path + " in " + writable.string());
 }
 
 Result<void> DataDirectory::move_to_lost() const {
@@ -296,6 +324,19 @@ Result<DataDirectory> DataDirectory::open_read_only(const std::string& path) {
   ASSIGN(directory.identity_, read_identity(path));
   TRY(directory.prepare_layout(true));
   return directory;
+}
+
+Result<void> DataDirectory::raise_format_version(uint32_t version) {
+  if (version <= format_version_) return {};
+  TRY(write_format(path_, version));
+  format_version_ = version;
+  return {};
+}
+
+Result<void> DataDirectory::mark_as_original() {
+  TRY(write_copy_stamp(path_));
+  is_copy_ = false;
+  return {};
 }
 
 Result<void> DataDirectory::join(ClusterId cluster) {

@@ -45,6 +45,9 @@ class DataDirectory {
   /// of a directory that is another's.
   static Result<DataDirectory> set_aside(const std::string& path, BrokerId broker, Random& random);
   static constexpr size_t kMostLost = 3;
+  /// What open_or_format() would refuse, except for a lock and for corruption, which a broker
+  /// recovers from. Changes nothing.
+  static Result<void> check(const std::string& path, BrokerId broker);
   /// For offline tools: any broker's; locks but changes nothing (the pid in LOCK excepted).
   static Result<DataDirectory> open_read_only(const std::string& path);
 
@@ -60,6 +63,16 @@ class DataDirectory {
   /// Names the cluster, durably. kConflict when it already belongs to another one.
   Result<void> join(ClusterId cluster);
 
+  /// The version in FORMAT. It follows the cluster's feature level, so that a broker too old for
+  /// that level refuses the directory.
+  uint32_t format_version() const { return format_version_; }
+  Result<void> raise_format_version(uint32_t version);
+
+  /// open() found that the files are a copy of those that the last broker wrote (copy_stamp.h).
+  /// Every later open() finds the same, until mark_as_original().
+  bool is_copy() const { return is_copy_; }
+  Result<void> mark_as_original();
+
  private:
   DataDirectory(std::string path, int directory_fd, int lock_fd)
       : path_(std::move(path)), directory_fd_(directory_fd), lock_fd_(lock_fd) {}
@@ -74,6 +87,8 @@ class DataDirectory {
   int lock_fd_ = -1;  ///< -1: read-only and never opened by a daemon
   Identity identity_;
   Past past_ = Past::kClean;
+  uint32_t format_version_ = 1;
+  bool is_copy_ = false;
 };
 const char* name_of(DataDirectory::Past past);
 

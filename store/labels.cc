@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/version.h"
 #include "store/journal_format.h"
 #include "store/small_files.h"
 
@@ -16,12 +17,22 @@ namespace strandlog::store {
 namespace {
 
 constexpr std::string_view kFormatTitle = "strandlog data directory\n";
-constexpr std::string_view kFormat = "strandlog data directory\nversion 1\n";
 constexpr const char* kFirst = "identity";
 constexpr const char* kSecond = "identity.copy";
 
+std::string format_text(uint32_t version) {
+  return std::string(kFormatTitle) + "version " + std::to_string(version) + "\n";
+}
+
+std::optional<uint32_t> supported_version_in(const std::string& text) {
+  for (uint32_t version = kFirstFeatureLevel; version <= kSupportedFeatureLevel; ++version) {
+    if (text == format_text(version)) return version;
+  }
+  return std::nullopt;
+}
+
 Result<void> check_format(const std::string& path, const std::string& text) {
-  if (text == kFormat) return {};
+  if (supported_version_in(text)) return {};
   std::string where = path + "/FORMAT";
   if (text.substr(0, kFormatTitle.size()) != kFormatTitle) {
     bool ours = text.empty() || text.substr(0, 9) == "strandlog";
@@ -35,10 +46,10 @@ Result<void> check_format(const std::string& path, const std::string& text) {
       version.find_first_not_of("0123456789", 8) == version.size() - 1) {
     version = version.substr(8, version.size() - 9);
     return Error{Code::kUnsupported,
-                 where + " has version " + version +
-                     "; this program reads version 1: use a newer version of Strandlog"};
+                 where + " has version " + version + "; this program reads versions up to " +
+                     std::to_string(kSupportedFeatureLevel) + ": use a newer version of Strandlog"};
   }
-  return Error{Code::kCorruption, where + " is corrupt: its second line should be \"version 1\""};
+  return Error{Code::kCorruption, where + " is corrupt: its second line should be \"version N\""};
 }
 
 Result<Identity> read_one(const std::string& path, const char* name) {
@@ -108,12 +119,21 @@ Result<void> write_identity(const std::string& path, const Identity& identity) {
   return sync_directory(path);
 }
 
-Result<void> write_format(const std::string& path) { return replace_file(path, "FORMAT", kFormat); }
+uint32_t read_format_version(const std::string& path) {
+  const auto text = read_small(path + "/FORMAT");
+  if (!text.ok() || !*text) return kFirstFeatureLevel;
+  return supported_version_in(**text).value_or(kFirstFeatureLevel);
+}
+
+Result<void> write_format(const std::string& path, uint32_t version) {
+  return replace_file(path, "FORMAT", format_text(version));
+}
 
 Result<void> mend_labels(const std::string& path, const Identity& identity) {
   const std::string text = encode_identity(identity);
+  const std::string format = format_text(read_format_version(path));
   const std::array<std::pair<const char*, std::string_view>, 3> all = {
-      {{kFirst, text}, {kSecond, text}, {"FORMAT", kFormat}}};
+      {{kFirst, text}, {kSecond, text}, {"FORMAT", format}}};
   for (const auto& [name, wanted] : all) {
     const auto there = read_small(path + "/" + name);
     if (there.ok() && *there && **there == wanted) continue;

@@ -18,7 +18,9 @@ Result<bool> has_format(const std::string& path);
 Result<Identity> read_identity(const std::string& path, std::optional<BrokerId> meant = {});
 Result<void> write_identity(const std::string& path, const Identity& identity);
 /// Comes last when formatting: where it is, everything else is too.
-Result<void> write_format(const std::string& path);
+Result<void> write_format(const std::string& path, uint32_t version);
+/// The first version if FORMAT is absent or corrupt.
+uint32_t read_format_version(const std::string& path);
 /// Writes what is not as it should be. A full disk may do without.
 Result<void> mend_labels(const std::string& path, const Identity& identity);
 

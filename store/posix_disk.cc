@@ -16,13 +16,19 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <mutex>
 #include <system_error>
+#include <utility>
+
+#include "base/log.h"
+#include "store/journal_format.h"
+#include "store/pages.h"
 
 namespace strandlog::store {
 namespace {
 
 constexpr uint64_t kAlignment = 4096;
-constexpr mode_t kFileMode = 0600;
+constexpr uint64_t kPollsPerHeadroomCheck = 16;
 constexpr mode_t kDirectoryMode = 0700;
 
 Error failed_call(const std::string& what, int number) {
@@ -101,12 +107,34 @@ Result<uint64_t> read_all(int fd, const std::string& path, uint64_t position,
   return done;
 }
 
+// From the end of the file up to `bytes`, in whole pages, which O_DIRECT accepts.
+Result<void> extend_with_zeroes(int fd, const std::string& path, uint64_t bytes) {
+  static std::once_flag warned;
+  std::call_once(warned, [] {
+    LOG(kWarn, "the file system does not support fallocate: writing zeroes to reserve space");
+  });
+  struct stat info {};
+  if (::fstat(fd, &info) != 0) return failed_call("stat " + path, errno);
+  Pages zeroes(1u << 20);
+  std::memset(zeroes.data(), 0, zeroes.size());
+  for (uint64_t at = page_up(static_cast<uint64_t>(info.st_size)); at < bytes;
+       at += zeroes.size()) {
+    const size_t size = std::min<uint64_t>(zeroes.size(), page_up(bytes) - at);
+    TRY(write_all(fd, path, at, {ByteView(zeroes.data(), size)}));
+  }
+  return {};
+}
+
+// Without fallocate(2), posix_fallocate() tries single bytes, which O_DIRECT refuses with EINVAL.
 Result<void> allocate_all(int fd, const std::string& path, uint64_t bytes) {
   int number = 0;
   do {
     number = ::posix_fallocate(fd, 0, static_cast<off_t>(bytes));
   } while (number == EINTR);
   if (number == 0 || bytes == 0) return {};
+  if (number == EOPNOTSUPP || number == ENOSYS || number == EINVAL) {
+    return extend_with_zeroes(fd, path, bytes);
+  }
   return failed_call(at("allocate", path, 0, bytes), number);
 }
 
@@ -122,8 +150,13 @@ Result<void> remove_at(int root_fd, const std::string& path) {
   return failed_call("remove " + path, errno);
 }
 
-Result<void> flush_directory_at(int root_fd, const std::string& path) {
-  int fd = ::openat(root_fd, directory_name(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+int open_directory(OpenFiles& files, const std::string& path) {
+  return files.open_descriptor(directory_name(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC,
+                               OpenFiles::kLongTimeout);
+}
+
+Result<void> flush_directory_at(OpenFiles& files, const std::string& path) {
+  int fd = open_directory(files, path);
   if (fd < 0) return failed_call("open directory " + path, errno);
   int number = ::fsync(fd) == 0 ? 0 : errno;
   ::close(fd);
@@ -167,7 +200,8 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::open(const std::string& root) {
   return disk;
 }
 
-PosixDisk::PosixDisk(int root_fd, int wake_fd) : root_fd_(root_fd), wake_fd_(wake_fd) {}
+PosixDisk::PosixDisk(int root_fd, int wake_fd)
+    : root_fd_(root_fd), wake_fd_(wake_fd), open_files_(root_fd) {}
 
 PosixDisk::~PosixDisk() {
   for (Lane& lane : lanes_) {
@@ -178,7 +212,7 @@ PosixDisk::~PosixDisk() {
   for (Lane& lane : lanes_) {
     if (lane.thread.joinable()) lane.thread.join();
   }
-  for (const auto& [handle, file] : files_) ::close(file->fd);
+  for (const auto& [handle, file] : files_) open_files_.remove(*file->descriptor);
   ::close(wake_fd_);
   ::close(root_fd_);
 }
@@ -189,15 +223,27 @@ const std::shared_ptr<const PosixDisk::OpenFile>& PosixDisk::opened(FileHandle f
   return it->second;
 }
 
+template <class Use>
+std::invoke_result_t<Use, int> PosixDisk::with_descriptor(const OpenFile& file, const Use& use) {
+  const OpenFiles::Lease lease = open_files_.lease(*file.descriptor);
+  if (lease.fd() < 0) return failed_call("open " + file.path + " again", lease.error());
+  return use(lease.fd());
+}
+
 // ------------------------------------------------------------------------------------- blocking
 
 Result<FileHandle> PosixDisk::open(const std::string& path, OpenMode mode) {
   int flags = O_CLOEXEC | O_NOFOLLOW | (is_for_reading(mode) ? O_RDONLY : O_RDWR | O_CREAT);
-  bool direct = is_direct(mode);
-  int fd = ::openat(root_fd_, path.c_str(), flags | (direct ? O_DIRECT : 0), kFileMode);
+  constexpr std::chrono::milliseconds kTimeout(100);  // the event loop waits
+  const bool direct = is_direct(mode);
+  if (direct) flags |= O_DIRECT;
+  int fd = open_files_.open_descriptor(path, flags, kTimeout);
   if (fd < 0 && direct && errno == EINVAL) {  // tmpfs and some FUSE file systems
-    direct_refused_ = true;
-    fd = ::openat(root_fd_, path.c_str(), flags, kFileMode);
+    if (!std::exchange(direct_refused_, true)) {
+      LOG(kWarn, "the file system does not support O_DIRECT: using buffered I/O");
+    }
+    flags &= ~O_DIRECT;
+    fd = open_files_.open_descriptor(path, flags, kTimeout);
     if (fd >= 0 && mode == OpenMode::kReadDirect) ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
   }
   // An absent directory is not an absent file: the caller of a write asked for creation.
@@ -211,7 +257,10 @@ Result<FileHandle> PosixDisk::open(const std::string& path, OpenMode mode) {
     return Error{Code::kIo, "open " + path + ": not a regular file"};
   }
   FileHandle handle{next_handle_++};
-  files_[handle] = std::make_shared<const OpenFile>(OpenFile{fd, mode, path});
+  // A journal file or a file that is being read may be deleted meanwhile, and is still needed.
+  const bool keep_open = path.starts_with(kJournalDirectory) || is_for_reading(mode);
+  files_[handle] = std::make_shared<const OpenFile>(
+      OpenFile{open_files_.add(fd, path, flags, keep_open), mode, path});
   return handle;
 }
 
@@ -225,40 +274,43 @@ void PosixDisk::close(FileHandle handle) {
                           [&](const Task& task) { return task.file == it->second; });
     });
   }
-  ::close(it->second->fd);
+  open_files_.remove(*it->second->descriptor);
   files_.erase(it);
 }
 
 Result<uint64_t> PosixDisk::size(FileHandle handle) {
   const OpenFile& file = *opened(handle);
-  struct stat info {};
-  if (::fstat(file.fd, &info) != 0) return failed_call("stat " + file.path, errno);
-  return static_cast<uint64_t>(info.st_size);
+  return with_descriptor(file, [&](int fd) -> Result<uint64_t> {
+    struct stat info {};
+    if (::fstat(fd, &info) != 0) return failed_call("stat " + file.path, errno);
+    return static_cast<uint64_t>(info.st_size);
+  });
 }
 
 Result<uint64_t> PosixDisk::read(FileHandle handle, uint64_t position, MutableByteView into) {
   const OpenFile& file = *opened(handle);
   check_aligned(file.mode, position, into.data(), into.size());
-  return read_all(file.fd, file.path, position, into);
+  return with_descriptor(file, [&](int fd) { return read_all(fd, file.path, position, into); });
 }
 
 Result<void> PosixDisk::write(FileHandle handle, uint64_t position, ByteView bytes) {
   const OpenFile& file = *opened(handle);
   CHECK(!is_for_reading(file.mode));
   check_aligned(file.mode, position, bytes.data(), bytes.size());
-  auto written = write_all(file.fd, file.path, position, {bytes});
+  auto written =
+      with_descriptor(file, [&](int fd) { return write_all(fd, file.path, position, {bytes}); });
   if (!written.ok()) return written.error();
   return {};
 }
 
 Result<void> PosixDisk::flush(FileHandle handle) {
   const OpenFile& file = *opened(handle);
-  return flush_all(file.fd, file.path);
+  return with_descriptor(file, [&](int fd) { return flush_all(fd, file.path); });
 }
 
 Result<void> PosixDisk::allocate(FileHandle handle, uint64_t bytes) {
   const OpenFile& file = *opened(handle);
-  return allocate_all(file.fd, file.path, bytes);
+  return with_descriptor(file, [&](int fd) { return allocate_all(fd, file.path, bytes); });
 }
 
 Result<void> PosixDisk::make_directory(const std::string& path) {
@@ -275,11 +327,11 @@ Result<void> PosixDisk::make_directory(const std::string& path) {
 }
 
 Result<void> PosixDisk::flush_directory(const std::string& path) {
-  return flush_directory_at(root_fd_, path);
+  return flush_directory_at(open_files_, path);
 }
 
 Result<std::vector<std::string>> PosixDisk::list(const std::string& path) {
-  int fd = ::openat(root_fd_, directory_name(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  int fd = open_directory(open_files_, path);
   if (fd < 0) return failed_call("open directory " + path, errno);
   DIR* directory = ::fdopendir(fd);
   if (directory == nullptr) {
@@ -334,6 +386,7 @@ void PosixDisk::submit(DiskOp op) {
 }
 
 void PosixDisk::poll(std::vector<DiskDone>& done) {
+  if (++polls_ % kPollsPerHeadroomCheck == 0) open_files_.check_headroom();
   uint64_t count = 0;
   // Cleared first: what completes from here on raises it again.
   [[maybe_unused]] ssize_t got = ::read(wake_fd_, &count, sizeof count);
@@ -346,31 +399,23 @@ void PosixDisk::poll(std::vector<DiskDone>& done) {
 
 Result<uint64_t> PosixDisk::run(const Task& task) {
   const DiskOp& op = task.op;
-  switch (op.kind) {
-    case DiskOp::Kind::kWrite: {
-      CHECK(!is_for_reading(task.file->mode));
-      std::vector<ByteView> pieces(op.pieces.begin(), op.pieces.end());
-      ASSIGN(uint64_t written, write_all(task.file->fd, task.file->path, op.position, pieces));
-      if (op.flush_after) TRY(flush_all(task.file->fd, task.file->path));
-      return written;
-    }
-    case DiskOp::Kind::kRead:
-      return read_all(task.file->fd, task.file->path, op.position, op.into);
-    case DiskOp::Kind::kAllocate:
-      TRY(allocate_all(task.file->fd, task.file->path, op.position));
-      if (op.flush_after) TRY(flush_all(task.file->fd, task.file->path));
-      return uint64_t{0};
-    case DiskOp::Kind::kFlush:
-      TRY(flush_all(task.file->fd, task.file->path));
-      return uint64_t{0};
-    case DiskOp::Kind::kRemove:
-      TRY(remove_at(root_fd_, op.path));
-      return uint64_t{0};
-    case DiskOp::Kind::kFlushDirectory:
-      TRY(flush_directory_at(root_fd_, op.path));
-      return uint64_t{0};
+  if (names_a_path(op.kind)) {
+    TRY(op.kind == DiskOp::Kind::kRemove ? remove_at(root_fd_, op.path)
+                                         : flush_directory_at(open_files_, op.path));
+    return uint64_t{0};
   }
-  CHECK(false);
+  const std::string& path = task.file->path;
+  return with_descriptor(*task.file, [&](int fd) -> Result<uint64_t> {
+    if (op.kind == DiskOp::Kind::kRead) return read_all(fd, path, op.position, op.into);
+    uint64_t written = 0;
+    if (op.kind == DiskOp::Kind::kWrite) {
+      CHECK(!is_for_reading(task.file->mode));
+      ASSIGN(written, write_all(fd, path, op.position, {op.pieces.begin(), op.pieces.end()}));
+    }
+    if (op.kind == DiskOp::Kind::kAllocate) TRY(allocate_all(fd, path, op.position));
+    if (op.kind == DiskOp::Kind::kFlush || op.flush_after) TRY(flush_all(fd, path));
+    return written;
+  });
 }
 
 void PosixDisk::serve(Lane& lane) {

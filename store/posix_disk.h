@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "store/open_files.h"
 
 namespace strandlog::store {
 
@@ -41,6 +42,8 @@ class PosixDisk : public Disk {
   /// True once a file was opened that could not be O_DIRECT: announce only after rewriting the
   /// last round, as on every buffered file system.
   bool direct_refused() const { return direct_refused_; }
+  /// Files that were closed for lack of descriptors, to be opened again at their next use.
+  uint64_t idle_files_closed() const { return open_files_.idle_files_closed(); }
 
   Result<FileHandle> open(const std::string& path, OpenMode mode) override;
   /// Waits for this file's submitted operations first.
@@ -60,7 +63,7 @@ class PosixDisk : public Disk {
 
  private:
   struct OpenFile {
-    int fd = -1;
+    std::shared_ptr<OpenFiles::File> descriptor;
     OpenMode mode = OpenMode::kRead;
     std::string path;
   };
@@ -81,10 +84,15 @@ class PosixDisk : public Disk {
   PosixDisk(int root_fd, int wake_fd);
   void serve(Lane& lane);
   Result<uint64_t> run(const Task& task);
+  /// Calls `use` with the file's descriptor, which it opens again if it was closed.
+  template <class Use>
+  std::invoke_result_t<Use, int> with_descriptor(const OpenFile& file, const Use& use);
   const std::shared_ptr<const OpenFile>& opened(FileHandle file) const;
 
   const int root_fd_;
   const int wake_fd_;
+  OpenFiles open_files_;
+  uint64_t polls_ = 0;
   bool direct_refused_ = false;
   uint64_t next_handle_ = 1;
   std::map<FileHandle, std::shared_ptr<const OpenFile>> files_;

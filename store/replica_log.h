@@ -111,10 +111,11 @@ class ReplicaLog {
   void forget_chunk(uint64_t chunk);
 
   // ---- bookkeeping of the store
-  uint64_t noted_chunk = 0;         ///< chunk that knows of this replica
-  RoundNumber touched_round;        ///< gathering round that knows of it
-  RoundNumber cut_in;               ///< the round that tells of its last truncation
-  std::optional<Index> beyond;      ///< redo alone: last entry as journalled, past what is here
+  uint64_t segment_limit = UINT64_MAX;  ///< a segment that has reached it is ended
+  uint64_t noted_chunk = 0;             ///< chunk that knows of this replica
+  RoundNumber touched_round;            ///< gathering round that knows of it
+  RoundNumber cut_in;                   ///< the round that tells of its last truncation
+  std::optional<Index> beyond;          ///< redo alone: last entry as journalled, past what is here
   std::map<Index, Bytes> remnants;  ///< whole entries behind damage, until the log is as long again
 
  private:

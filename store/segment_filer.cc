@@ -14,7 +14,8 @@ uint64_t SegmentFiler::take(Uid owner) {
 
 Result<SegmentWriter*> SegmentFiler::writer_for(Files& files, ReplicaLog& log,
                                                 const EntryRef& next) {
-  if (files.writer && files.writer->full()) {
+  const bool is_at_limit = files.writer && files.writer->taken().bytes >= log.segment_limit;
+  if (is_at_limit || (files.writer && files.writer->full())) {
     files.writer->end();
     drain(files, log);
   }

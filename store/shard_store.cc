@@ -85,6 +85,7 @@ Result<void> ShardStore::start() {
     appended_bytes_ += log.unfiled_bytes();
     if (log.state().life == Life::kDead) {
       dead_.push_back({uid, RoundNumber{0}});
+      highest_dead_ = uid;
     } else if (log.state().fault) {
       report_fault(uid, *log.state().fault);
     }
@@ -224,7 +225,12 @@ void ShardStore::set_life(Uid uid, Life life) {
   ready_.erase(uid);
   settled_.erase(uid);
   dead_.push_back({uid, gathering()});
+  highest_dead_ = std::max(highest_dead_, uid);
   std::erase_if(dropped_, [&](const Dropped& dropped) { return dropped.uid == uid; });
+}
+
+void ShardStore::limit_segments(Uid uid, uint64_t bytes) {
+  if (ReplicaLog* log = table_.find(uid)) log->segment_limit = bytes;
 }
 
 void ShardStore::set_hard_state(Uid uid, Term term, Uid vote) {

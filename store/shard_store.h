@@ -33,6 +33,9 @@ class ShardStore final : public Store {
 
   void make(const ReplicaSpec& spec, Bytes configuration) override;
   void set_life(Uid uid, Life life) override;
+  void forget_dead_replicas() override { forgets_dead_ = true; }
+  bool may_have_died(Uid uid) const override { return uid <= highest_dead_; }
+  void limit_segments(Uid uid, uint64_t bytes) override;
   void set_hard_state(Uid uid, Term term, Uid vote) override;
   void truncate(Uid uid, Index from) override;
   void trim(Uid uid, const LogStart& start) override;
@@ -156,6 +159,8 @@ class ShardStore final : public Store {
   void evict();
   bool may_drop_oldest();
   void bury();
+  void bury_one(Uid uid);
+  void forget_buried();
   void move_start(ReplicaLog& log, const LogStart& start);
   void drop_segments(const std::vector<SegmentRange>& before, const ReplicaLog& log);
   void look_for_dropped();
@@ -201,7 +206,13 @@ class ShardStore final : public Store {
   Checkpoint checkpoint_;
   std::set<Uid> ready_;  ///< have a piece's worth of entries to file
   std::map<Uid, Settled> settled_;
-  std::vector<Dead> dead_;
+  std::deque<Dead> dead_;  ///< oldest first
+  /// Dead replicas, in the order of their steps: the removal of their files has begun; a flush of
+  /// the directory above them has begun; nothing is left of them on the disk.
+  std::vector<Uid> being_removed_, being_flushed_, buried_;
+  Uid highest_dead_;
+  bool forgets_dead_ = false;
+  uint64_t forgotten_since_checkpoint_ = 0;
   std::deque<Dropped> dropped_;
   std::deque<std::string> to_remove_;  ///< files; the disk has a few at a time
   size_t removing_ = 0;                ///< with the disk

@@ -37,12 +37,17 @@ Result<void> check_owner(const std::string& path, bool directory) {
   if (directory != S_ISDIR(info.st_mode) || (!directory && !S_ISREG(info.st_mode))) {
     return Error{Code::kDenied, path + " is not a " + (directory ? "directory" : "regular file")};
   }
+  // A volume's mount point as Kubernetes prepares it for fsGroup. The files in it are ours.
+  const bool is_shared_volume = directory && info.st_uid == 0 && ::geteuid() != 0 &&
+                                (info.st_gid == ::getegid() || ::group_member(info.st_gid) != 0) &&
+                                (info.st_mode & 072) == 070;
+  if (is_shared_volume) return {};
   if (info.st_uid != ::geteuid()) {
     return Error{Code::kDenied, path + " belongs to user " + std::to_string(info.st_uid) +
                                     ", this process runs as user " + std::to_string(::geteuid()) +
                                     ": run as that user, or chown the directory"};
   }
-  if ((info.st_mode & 077) != 0) {
+  if ((info.st_mode & 007) != 0) {
     return Error{Code::kDenied, path + " has mode " + mode_text(info.st_mode) +
                                     " and is open to others: chmod " +
                                     (directory ? "700 " : "600 ") + path};

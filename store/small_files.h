@@ -31,7 +31,8 @@ class Fd {
 
 /// What errno says of it: kDiskFull or kIo.
 Error failed(const std::string& what);
-/// kDenied unless it is this user's alone: a stranger's file there could be read as a log.
+/// kDenied unless only this user and its group have access: a stranger's file there could be read
+/// as a log.
 Result<void> check_owner(const std::string& path, bool directory);
 /// In order.
 Result<std::vector<std::string>> names_in(const std::string& path);

@@ -237,7 +237,7 @@ class Store {
   // ---- what is known
   virtual BootEpoch boot_epoch() const = 0;  ///< of this start; durable since open()
   virtual BootId boot_id() const = 0;
-  virtual const std::map<Uid, ReplicaState>& replicas() const = 0;  ///< dead ones included
+  virtual const std::map<Uid, ReplicaState>& replicas() const = 0;  ///< and some dead ones
   /// False when this round, which somebody knows to have been durable in that boot of this store,
   /// is not in its past: the directory is an older copy, or another went on from a copy of it.
   virtual bool has_had(BootEpoch epoch, BootId boot, RoundNumber round) const = 0;
@@ -247,6 +247,13 @@ class Store {
   // ---- into the gathering round. CHECKs that the uid is known, alive and not faulty.
   virtual void make(const ReplicaSpec& spec, Bytes configuration) = 0;
   virtual void set_life(Uid uid, Life life) = 0;  ///< kDead drops its log; files go in background
+  /// From now on the store drops all memory of a dead replica once its files are gone, except of
+  /// the one with the highest uid. Version 0.1.0 must not open the store afterwards.
+  virtual void forget_dead_replicas() = 0;
+  /// True if `uid` may be that of a dead replica, remembered or not: it must not be made.
+  virtual bool may_have_died(Uid uid) const = 0;
+  /// Ends the replica's segments at this size, if it is below `segment_bytes`. Not stored.
+  virtual void limit_segments(Uid uid, uint64_t bytes) = 0;
   virtual void set_hard_state(Uid uid, Term term, Uid vote) = 0;
   virtual void truncate(Uid uid, Index from) = 0;  ///< drops `from` and later; above log start
   /// Moves the log start up to `start`, which is an entry of this log, durable here and committed

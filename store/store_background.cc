@@ -9,6 +9,9 @@ namespace {
 
 constexpr uint64_t kRemoveTicket = uint64_t{1} << 59;
 constexpr size_t kMostRemovals = 64;
+constexpr uint64_t kFlushRemovalsTicket = kRemoveTicket + 1;
+constexpr size_t kBurialsPerPoll = 256;
+constexpr uint64_t kForgottenWorthACheckpoint = 1000;  // a start would read them all again
 constexpr uint64_t kLookEveryPolls = 16;
 constexpr uint64_t kMeasureEveryBytes = 8u << 20;  // handed to the disk
 constexpr uint64_t kMeasureEveryPolls = 64;        // others write to it, too
@@ -79,6 +82,13 @@ void ShardStore::on_disk_done(const DiskDone& done) {
     auto added = journal_.on_done(done);
     check(added);
     if (added.ok()) keep_spare_files();
+  } else if (done.ticket == kFlushRemovalsTicket) {
+    // After a failure they stay in the table, and the next start removes their files again.
+    for (Uid uid : std::exchange(being_flushed_, {})) {
+      const auto left = disk_.list(segment_directory(uid));
+      const bool is_gone = !left.ok() && left.error().code == Code::kNotFound;
+      if (done.result.ok() && is_gone) buried_.push_back(uid);
+    }
   } else if (done.ticket == kRemoveTicket) {
     --removing_;
     if (!done.result.ok()) {
@@ -108,6 +118,7 @@ void ShardStore::background() {
   if (polls_ % kLookEveryPolls == 0) look_for_dropped();
   remove_dropped();
   remove_files();
+  forget_buried();
   if (dirty() || writing() || failed_) return;
   if (image_is_due()) {
     send({}, true);  // it protects the round before it as a seal would
@@ -133,6 +144,7 @@ void ShardStore::file_ready() {
 bool ShardStore::may_drop_oldest() {
   bool may = true;
   for (Uid uid : table_.buffer.users_of_oldest()) {
+    if (table_.find(uid) == nullptr) continue;  // dead and forgotten
     ReplicaLog& log = *table_.find(uid);
     auto last = log.last_in_chunk(table_.buffer.oldest());
     if (!log.in_service() || !last || filer_.written_to(log) >= *last) continue;
@@ -146,26 +158,55 @@ void ShardStore::evict() {
   while (table_.buffer.bytes() > options_.tail_cache_bytes && table_.buffer.chunk_count() > 1) {
     if (!may_drop_oldest()) return;
     for (Uid uid : table_.buffer.users_of_oldest()) {
-      table_.find(uid)->forget_chunk(table_.buffer.oldest());
+      if (ReplicaLog* log = table_.find(uid)) log->forget_chunk(table_.buffer.oldest());
     }
     table_.buffer.drop_oldest();
   }
 }
 
-// Removes the segments of one dead replica, unless some are still being written.
+// Removes the segments of dead replicas, unless some are still being written.
 void ShardStore::bury() {
-  auto next = std::find_if(dead_.begin(), dead_.end(), [&](const Dead& dead) {
-    if (dead.round > durable_) return false;
-    filer_.give_up(dead.uid);  // what the disk had no room for
-    return filer_.idle(dead.uid);
-  });
-  if (next == dead_.end()) return;
-  Uid uid = next->uid;
-  dead_.erase(next);
+  for (size_t left = std::min(dead_.size(), kBurialsPerPoll); left > 0; --left) {
+    const Dead dead = dead_.front();
+    dead_.pop_front();
+    if (dead.round <= durable_) filer_.give_up(dead.uid);  // what the disk had no room for
+    if (dead.round <= durable_ && filer_.idle(dead.uid)) {
+      bury_one(dead.uid);
+    } else {
+      dead_.push_back(dead);
+    }
+  }
+}
+
+void ShardStore::bury_one(Uid uid) {
   filer_.forget(uid);
+  being_removed_.push_back(uid);
   auto names = disk_.list(segment_directory(uid));
   if (!names.ok()) return;  // it never had any
   for (const std::string& name : *names) remove_file(segment_directory(uid) + "/" + name);
+  remove_file(segment_directory(uid));
+}
+
+// A forgotten replica's files would stay for ever if a crash brought them back: the removal of its
+// directory is made durable first.
+void ShardStore::forget_buried() {
+  if (!forgets_dead_) return;
+  if (!being_removed_.empty() && being_flushed_.empty() && to_remove_.empty()) {
+    being_flushed_.swap(being_removed_);
+    DiskOp op;
+    op.kind = DiskOp::Kind::kFlushDirectory;
+    op.lane = DiskOp::Lane::kBackground;  // after the removals
+    op.ticket = kFlushRemovalsTicket;
+    op.path = kSegmentsDirectory;
+    disk_.submit(std::move(op));
+  }
+  std::erase_if(buried_, [this](Uid uid) {
+    if (uid == highest_dead_) return false;
+    table_.logs.erase(uid);
+    table_.states.erase(uid);
+    ++forgotten_since_checkpoint_;
+    return true;
+  });
 }
 
 // A log may have many thousand: all at once they would fill the disk's queue, and whoever comes
@@ -192,7 +233,8 @@ bool ShardStore::image_is_due() const {
 bool ShardStore::checkpoint_due() const {
   if (checkpoint_.phase() != Checkpoint::Phase::kIdle || dirty() || failed_) return false;
   uint64_t enough = std::min(options_.journal_max_bytes / 8, kMostToRedo);
-  const bool is_long = bytes_since_checkpoint_ >= std::max(options_.journal_file_bytes, enough);
+  const bool is_long = bytes_since_checkpoint_ >= std::max(options_.journal_file_bytes, enough) ||
+                       (forgotten_since_checkpoint_ >= kForgottenWorthACheckpoint && dead_.empty());
   // The first image after damage leaves the next start without remnants.
   const bool may_wait = newest_image_ < damaged_until_ && bytes_since_checkpoint_ < kMostToRedo;
   if (is_long && !(may_wait && has_remnants())) return true;
@@ -251,6 +293,7 @@ void ShardStore::bound_producers() {
 
 void ShardStore::begin_checkpoint() {
   bytes_since_checkpoint_ = 0;
+  forgotten_since_checkpoint_ = 0;
   bound_producers();
   for (auto& [uid, settled] : settled_) settled.is_awaited = true;
   checkpoint_.begin(last_round(), table_, filer_);

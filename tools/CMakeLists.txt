@@ -13,6 +13,8 @@ strandlog_library(strandlog_tools
     dev_cluster.cc
     dev_copies.cc
     dev_process.cc
+    dev_settings.cc
+    input_warnings.cc
     events.cc
     explain.cc
     group.cc

@@ -69,6 +69,11 @@ Result<void> Bookmark::save(const Offsets& refused) {
   return {};
 }
 
+Result<void> Bookmark::postpone() {
+  due_ = Clock::now() + kSaveEvery;
+  return consumer_ && !saved_.empty() ? check_unmoved() : Result<void>();
+}
+
 Result<void> Bookmark::check_unmoved() {
   ASSIGN(const auto known, lift(consumer_->committed({saved_.begin()->first.topic})));
   for (const auto& [where, offset] : saved_) {

@@ -29,6 +29,8 @@ class Bookmark {
   /// What was passed has arrived, but for what begins at `refused`. kConflict when somebody else
   /// has moved the bookmark: then it stays where they put it.
   Result<void> save(const Offsets& refused = {});
+  /// Skips a save that is due.
+  Result<void> postpone();
 
  private:
   Result<void> check_unmoved();

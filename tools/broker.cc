@@ -20,12 +20,19 @@ Result<Exit> list_brokers(Invocation& invocation) {
   const auto cluster = lift(client.admin().describe_cluster());
   if (!cluster.ok()) return explained(invocation, cluster.error(), "broker list");
   Report report{.document = Json::array()};
-  Table table({"BROKER", "ADDRESS", "STATE", "LEADERS", "REPLICAS"});
+  Table table(
+      {"BROKER", "ADDRESS", "STATE", "LEADERS", "REPLICAS", "VERSION", "LEVEL", "CLUSTER-LEVEL"});
   for (const auto& broker : cluster->brokers) {
     report.document.push_back(broker_json(broker));
+    report.document.back()["cluster_feature_level"] = cluster->feature_level;
+    std::string level = std::to_string(broker.supported_feature_level);
+    if (broker.allowed_feature_level < broker.supported_feature_level) {
+      level += " (held at " + std::to_string(broker.allowed_feature_level) + ")";
+    }
     report.names.push_back(std::to_string(broker.broker));
     table.add({std::to_string(broker.broker), broker.address, state_text(broker),
-               std::to_string(broker.leaders), std::to_string(broker.replicas)});
+               std::to_string(broker.leaders), std::to_string(broker.replicas), broker.version,
+               level, std::to_string(cluster->feature_level)});
   }
   report.table = table.text();
   invocation.print(report);
@@ -133,9 +140,16 @@ Result<Exit> remove_broker(Invocation& invocation) {
 }  // namespace
 
 Json broker_json(const client::BrokerDescription& broker) {
-  return {{"broker", broker.broker},    {"address", broker.address}, {"store", broker.store},
-          {"alive", broker.alive},      {"wanted", broker.wanted},   {"leaders", broker.leaders},
-          {"replicas", broker.replicas}};
+  return {{"broker", broker.broker},
+          {"address", broker.address},
+          {"store", broker.store},
+          {"alive", broker.alive},
+          {"wanted", broker.wanted},
+          {"leaders", broker.leaders},
+          {"replicas", broker.replicas},
+          {"version", broker.version},
+          {"feature_level", broker.supported_feature_level},
+          {"feature_level_allowed", broker.allowed_feature_level}};
 }
 
 Result<int32_t> broker_number(const std::string& text) {

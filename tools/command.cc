@@ -204,7 +204,7 @@ Result<Invocation> parse_invocation(const CommandLine& line) {
 
 void Invocation::note(std::string_view text) const {
   if (quiet) return;
-  std::fprintf(stderr, "%s\n", printable(text, "\n").c_str());
+  std::fprintf(stderr, "%s\n", stderr_text(text).c_str());
 }
 
 std::string Invocation::servers_text() const {

@@ -78,9 +78,9 @@ Result<std::optional<PositionText>> end_of(const OptionValues& values, int64_t n
   if (!values.has("to")) {
     return follows ? std::nullopt : std::optional(PositionText{Kind::kEnd, 0});
   }
-  if (follows && values.origin("follow") != Origin::kDefault)
-    return Error{Code::kInvalidArgument, "--to cannot be used with --follow"};
   ASSIGN(const auto to, parse_position(values.text("to"), now_ms));
+  if (follows && values.origin("follow") != Origin::kDefault && to.kind != Kind::kOffset)
+    return Error{Code::kInvalidArgument, "--to can be used with --follow only if it is an offset"};
   return std::optional(to);
 }
 
@@ -89,6 +89,8 @@ Result<Exit> consume(Invocation& invocation) {
   const int64_t now_ms = wall_now_ms();
   ASSIGN(reading.from, parse_position(invocation.values.text("from"), now_ms));
   ASSIGN(reading.to, end_of(invocation.values, now_ms));
+  reading.waits_for_offset =
+      invocation.values.flag("follow") && invocation.values.origin("follow") != Origin::kDefault;
   if (!invocation.values.has("group")) return read_topic(invocation, reading);
   const bool follows = !reading.to;
   const bool is_reset = reading.from.kind == Kind::kStart || reading.from.kind == Kind::kEnd;
@@ -199,7 +201,8 @@ std::vector<Command> consume_commands() {
       {.name = "to",
        .unit = "POS",
        .help = "where to stop (exclusive), resolved when the command starts; without it the "
-               "command keeps waiting for new records"},
+               "command keeps waiting for new records. Of several partitions, one that ends before "
+               "offset N is read to its end; --follow waits for N"},
       follow};
   for (auto& option : reading_options()) consume_options.push_back(option);
   return {

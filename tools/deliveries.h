@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 
 #include "base/metrics.h"
 #include "strandlog/producer.h"
@@ -23,27 +24,33 @@ class Deliveries {
     std::shared_ptr<std::atomic<Clock::rep>> begun;
     void restart() { begun->store(Clock::now().time_since_epoch().count()); }
   };
-  Timed timed() {
+  Timed timed(uint64_t line = 0) {
     auto begun = std::make_shared<std::atomic<Clock::rep>>(Clock::now().time_since_epoch().count());
-    return {[this, begun](const client::Result<client::Ack>& ack) {
-              if (!ack.ok()) return fail(ack.error());
+    return {[this, begun, line](const client::Result<client::Ack>& ack) {
+              if (!ack.ok()) return fail(ack.error(), line);
               add_latency(Clock::now() - Clock::time_point(Clock::duration(begun->load())));
             },
             begun};
   }
   /// A callback that hears of failures alone; small enough that no memory is taken for it.
-  client::Callback untimed() {
-    return [this](const client::Result<client::Ack>& ack) {
-      if (!ack.ok()) fail(ack.error());
+  client::Callback untimed(uint64_t line = 0) {
+    return [this, line](const client::Result<client::Ack>& ack) {
+      if (!ack.ok()) fail(ack.error(), line);
     };
   }
-  /// A record that was refused or reported as failed; the first one is kept.
-  void fail(const client::Error& error) {
+  /// A record that was refused or reported as failed; the first one is kept. `line`: of the input.
+  void fail(const client::Error& error, uint64_t line = 0) {
     if (error.retry == client::Retry::kSafe) gave_up_.store(true);
-    if (failed_.load()) return;
     const std::lock_guard lock(mutex_);
     if (!first_failure_) first_failure_ = error;
-    failed_.store(true);
+    if (line != 0) failed_lines_.insert(line);
+    if (failed_lines_.size() > kFailedLinesKept)
+      failed_lines_.erase(std::prev(failed_lines_.end()));
+  }
+  /// The lowest few.
+  std::set<uint64_t> failed_lines() const {
+    const std::lock_guard lock(mutex_);
+    return failed_lines_;
   }
 
   /// Some record was tried until its time was over: the next one would fare no better.
@@ -69,7 +76,8 @@ class Deliveries {
   }
 
   mutable std::mutex mutex_;
-  std::atomic<bool> failed_{false};
+  static constexpr size_t kFailedLinesKept = 20;
+  std::set<uint64_t> failed_lines_;
   std::atomic<bool> gave_up_{false};
   Histogram latency_us_;
   std::optional<client::Error> first_failure_;

@@ -9,6 +9,7 @@
 #include "tools/ask.h"
 #include "tools/dev_cluster.h"
 #include "tools/dev_copies.h"
+#include "tools/dev_settings.h"
 #include "tools/interrupt.h"
 
 namespace strandlog::tools {
@@ -220,6 +221,9 @@ Result<Exit> up(Invocation& invocation) {
   ASSIGN(const auto program, program_beside("strandlogd"));
   ASSIGN(auto cluster, DevCluster::open_or_make(values.text("dir"), given(values, "brokers"),
                                                 given(values, "port-base")));
+  TRY(apply_dev_settings(cluster, values.list("set"), program));
+  if (values.has("set") && !running(cluster).empty())
+    invocation.note("brokers that are running use the new settings after their next start");
   std::vector<int> all;
   for (int broker = 1; broker <= cluster.size(); ++broker) all.push_back(broker);
   TRY(start_all(cluster, all, program));
@@ -375,20 +379,25 @@ std::vector<Command> dev_commands() {
       {.path = "dev up",
        .summary = "start a local cluster, or restart its stopped brokers, and make it the default "
                   "in the profile",
-       .options = {{.name = "brokers",
-                    .flag = 'n',
-                    .type = OptionType::kInteger,
-                    .min = 1,
-                    .max = 10,
-                    .help = "number of brokers (default 3, or that of the existing cluster)"},
-                   dir,
-                   {.name = "port-base",
-                    .type = OptionType::kInteger,
-                    .min = 1024,
-                    .max = 65000,
-                    .help =
-                        "client port of broker 1 (default 17400, or that of the existing cluster); "
-                        "broker i uses this port + 10(i-1) for clients, and 100 more for peers"}},
+       .options =
+           {{.name = "brokers",
+             .flag = 'n',
+             .type = OptionType::kInteger,
+             .min = 1,
+             .max = 10,
+             .help = "number of brokers (default 3, or that of the existing cluster)"},
+            dir,
+            {.name = "port-base",
+             .type = OptionType::kInteger,
+             .min = 1024,
+             .max = 65000,
+             .help = "client port of broker 1 (default 17400, or that of the existing cluster); "
+                     "broker i uses this port + 10(i-1) for clients, and 100 more for peers"},
+            {.name = "set",
+             .type = OptionType::kRepeated,
+             .unit = "KEY=VALUE",
+             .help =
+                 "a broker setting, saved in every broker's configuration file; may be repeated"}},
        .examples = {"strandlog dev up -n 3"},
        .json = json,
        .exits =

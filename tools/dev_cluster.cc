@@ -78,12 +78,14 @@ Result<std::string> absolute_path(const std::string& directory) {
   std::string absolute = fs::absolute(directory, failure).lexically_normal().string();
   if (failure) return Error{Code::kIo, directory + ": " + failure.message()};
   if (absolute.size() > 1 && absolute.ends_with('/')) absolute.pop_back();
-  const bool usable = absolute.find(" #") == std::string::npos && printable(absolute) == absolute &&
+  const bool usable = absolute.find(" #") == std::string::npos &&
+                      absolute.find(" ;") == std::string::npos && printable(absolute) == absolute &&
                       !absolute.ends_with(' ');
   if (usable) return absolute;
-  return Error{Code::kInvalidArgument, "\"" + printable(absolute) +
-                                           "\" cannot be used: a path must not contain \" #\" or "
-                                           "control characters, or end with a space"};
+  return Error{Code::kInvalidArgument,
+               "\"" + printable(absolute) +
+                   "\" cannot be used: a path must not contain \" #\", \" ;\" or "
+                   "control characters, or end with a space"};
 }
 
 std::string shell_word(const std::string& path) {
@@ -256,10 +258,14 @@ Result<void> DevCluster::check_ports(int broker) const {
   return {};
 }
 
+void DevCluster::clear_broker_environment() {
+  for (const char* name : kNotInherited) ::unsetenv(name);
+}
+
 Result<void> DevCluster::start(int broker, const std::string& program) {
   if (state(broker) != ProcessState::kGone) return {};
   if (!fs::exists(path(broker, ".conf"))) TRY(write_config(broker));
-  for (const char* name : kNotInherited) ::unsetenv(name);
+  clear_broker_environment();
   ASSIGN(processes_[slot(broker)],
          start_detached({program, "--config", path(broker, ".conf")}, log_path(broker)));
   return save();

@@ -38,6 +38,9 @@ class DevCluster {
   std::string config_text(int broker, const std::string& data, int clone = 0) const;
   std::string data_path(int broker) const;
   std::string log_path(int broker) const;
+  std::string config_path(int broker) const { return path(broker, ".conf"); }
+  /// Unsets the variables that would override what the brokers' files say of each.
+  static void clear_broker_environment();
   ProcessState state(int broker) const { return process_state(processes_[slot(broker)]); }
   const ProcessId& process(int broker) const { return processes_[slot(broker)]; }
 

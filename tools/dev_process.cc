@@ -115,6 +115,22 @@ Result<ProcessId> start_detached(const std::vector<std::string>& arguments,
   return identify(pid);
 }
 
+Result<Finished> run_to_end(const std::vector<std::string>& arguments) {
+  std::string command = "exec";
+  for (const std::string& argument : arguments) {
+    command += " '";
+    for (const char c : argument) command += c == '\'' ? std::string("'\\''") : std::string(1, c);
+    command += "'";
+  }
+  FILE* pipe = ::popen((command + " 2>&1 </dev/null").c_str(), "re");
+  if (pipe == nullptr) return Error{Code::kIo, "cannot start " + arguments.front()};
+  Finished finished;
+  for (int c = std::fgetc(pipe); c != EOF; c = std::fgetc(pipe))
+    finished.output += static_cast<char>(c);
+  finished.succeeded = ::pclose(pipe) == 0;
+  return finished;
+}
+
 Result<void> send_signal(const ProcessId& process, int signal) {
   if (process_state(process) == ProcessState::kGone)
     return Error{Code::kNotFound, "process " + std::to_string(process.pid) + " is gone"};

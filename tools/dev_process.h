@@ -33,6 +33,13 @@ Result<ProcessId> identify(pid_t pid);
 Result<ProcessId> start_detached(const std::vector<std::string>& arguments,
                                  const std::string& log_path);
 
+struct Finished {
+  bool succeeded = false;
+  std::string output;  ///< stdout and stderr
+};
+/// Runs a short program to its end. kIo when it cannot be started.
+Result<Finished> run_to_end(const std::vector<std::string>& arguments);
+
 /// Sends `signal` if the process is still the same one. kNotFound when it is gone.
 Result<void> send_signal(const ProcessId& process, int signal);
 

@@ -1,6 +1,7 @@
 // group: consumers that share topics, and how far they have come.
 #include <set>
 
+#include "base/printable.h"
 #include "tools/ask.h"
 
 namespace strandlog::tools {
@@ -136,8 +137,9 @@ Result<Exit> delete_group(Invocation& invocation) {
   const std::string& name = invocation.positionals[0];
   const auto deleted = lift(client.admin().delete_group(name));
   if (!deleted.ok()) return explained(invocation, deleted.error(), "group list");
-  invocation.print(
-      {.document = {{"deleted", name}}, .table = "deleted " + name + "\n", .names = {name}});
+  invocation.print({.document = {{"deleted", name}},
+                    .table = "deleted " + printable(name) + "\n",
+                    .names = {name}});
   return Exit::kDone;
 }
 

@@ -56,6 +56,13 @@ bool judge_broker(Health& health, const client::BrokerDescription& broker,
            who + " has " + std::to_string(damaged) +
                " replicas with corrupt entries: the broker repairs them if another replica has "
                "those entries; see docs/OPERATIONS.md");
+  if (const uint64_t skew_ms = counter(*status, "clock_skew_ms", 0); skew_ms > 0)
+    worsen(health, Exit::kDegraded,
+           who + " has clock skew: its clock differs from the other brokers' by " +
+               std::to_string(skew_ms / 1000) + " s");
+  if (counter(*status, "replicas_held_as_copies", 0) > 0 ||
+      counter(*status, "stopped_at_unsupported_entry", 0) > 0)
+    worsen(health, Exit::kDegraded, who + " is not ready: " + status->state);
   return judge_disk(health, who, *status);
 }
 

@@ -12,8 +12,10 @@ namespace {
 constexpr size_t kBlock = 1 << 20;
 }  // namespace
 
-LineReader::LineReader(int descriptor, size_t max_line)
-    : descriptor_(descriptor), max_line_(max_line), buffer_(kBlock, '\0') {}
+LineReader::LineReader(int descriptor, size_t max_line, bool decodes)
+    : descriptor_(descriptor), max_line_(max_line), buffer_(kBlock, '\0') {
+  if (decodes) decoder_.emplace();
+}
 
 Result<LineReader::Next> LineReader::next(int wait_ms) {
   while (true) {
@@ -56,7 +58,14 @@ Result<LineReader::Next> LineReader::fill(int wait_ms) {
     return Error{Code::kIo, std::string("reading the input failed: ") + std::strerror(errno)};
   }
   if (count == 0) at_end_ = true;
-  end_ += static_cast<size_t>(count);
+  if (!decoder_) {
+    end_ += static_cast<size_t>(count);
+    return Next::kLine;
+  }
+  const std::string undecoded = buffer_.substr(end_, static_cast<size_t>(count));
+  buffer_.resize(end_);
+  TRY(decoder_->decode(undecoded, at_end_, buffer_));
+  end_ = buffer_.size();
   return Next::kLine;
 }
 

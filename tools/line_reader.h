@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "base/text_file.h"
 
 namespace strandlog::tools {
 
@@ -14,8 +15,9 @@ namespace strandlog::tools {
 /// if it is not empty. One thread.
 class LineReader {
  public:
-  /// `max_line` bounds the memory of one line; a longer one is kTooLarge.
-  LineReader(int descriptor, size_t max_line);
+  /// `max_line` bounds the memory of one line; a longer one is kTooLarge. With `decodes`, the
+  /// bytes pass a TextDecoder first.
+  LineReader(int descriptor, size_t max_line, bool decodes = false);
 
   enum class Next { kLine, kPending, kEnd };
   /// kLine: line() is the next one, valid until the next call. kPending: nothing arrived within
@@ -28,6 +30,7 @@ class LineReader {
 
   int descriptor_;
   size_t max_line_;
+  std::optional<TextDecoder> decoder_;
   std::string buffer_;
   size_t begin_ = 0;    ///< of the bytes not yet handed out
   size_t scanned_ = 0;  ///< no '\n' in [begin_, scanned_)

@@ -10,7 +10,8 @@ Result<client::Record> LineShape::record(std::string_view line) const {
   if (json) {
     ASSIGN(auto parsed, record_from_json(line));
     if (parsed.key) made.key = std::move(parsed.key);
-    if (parsed.partition && !made.partition) made.partition = parsed.partition;
+    if (parsed.partition && !made.partition && !ignores_partition)
+      made.partition = parsed.partition;
     made.value = std::move(parsed.value);
     made.timestamp_ms = parsed.timestamp_ms;
     for (auto& header : parsed.headers) made.headers.push_back(std::move(header));

@@ -15,6 +15,7 @@ struct LineShape {
   std::optional<std::string> separator;
   bool json = false;
   bool tombstone = false;
+  bool ignores_partition = false;  ///< of a JSON line
 
   /// What a line says wins over what all records share, except for the partition. Without the
   /// separator in it a line is a value alone. kInvalidArgument for JSON that is no record.

@@ -3,10 +3,10 @@
 #include <unistd.h>
 
 #include <array>
-#include <fstream>
-#include <sstream>
+#include <clocale>
 
 #include "base/option_print.h"
+#include "base/text_file.h"
 #include "tools/command.h"
 #include "tools/interrupt.h"
 
@@ -34,10 +34,11 @@ CommandLine command_line(int argc, char** argv) {
   line.environment = strandlog_environment();
   line.profile_name = profile_path();
   if (line.profile_name.empty()) return line;
-  std::ifstream file(line.profile_name, std::ios::binary);
-  std::ostringstream text;
-  if (file) text << file.rdbuf();
-  line.profile_text = text.str();
+  auto text = read_text_file(line.profile_name, "the profile");
+  if (text.ok()) line.profile_text = std::move(*text);
+  // Under another user's HOME the profile may be out of reach; it is not that user's then.
+  const bool is_there = ::access(line.profile_name.c_str(), F_OK) == 0;
+  if (!text.ok() && is_there) print_warning(text.error().text + "; ignoring it");
   return line;
 }
 
@@ -59,6 +60,7 @@ Result<Exit> run(Invocation& invocation) {
 
 int main(int argc, char** argv) {
   hold_standard_descriptors();
+  std::setlocale(LC_CTYPE, "");  // --grep matches characters, as grep does
   watch_interrupts();
   auto invocation = parse_invocation(command_line(argc, argv));
   if (!invocation.ok()) return leave(invocation.error());

@@ -47,7 +47,8 @@ class Member {
       const auto room = static_cast<size_t>(std::min<uint64_t>(kPollRecords, most - written_));
       ASSIGN(const auto polled, poll(consumer_, room, kPollWait));
       TRY(take(polled));
-      if (invocation_.out->stopped()) break;  // what nobody got to see is read again
+      if (!polled.records.empty() && !wait_for_reader()) break;  // they are delivered again
+      invocation_.out->look();
       // Where it begins, too: else who reads on there would begin somewhere else.
       const bool begins = consumer_.assignment() != reads_;
       if (begins) reads_ = consumer_.assignment();
@@ -81,9 +82,19 @@ class Member {
                    taken.error().text + "\n  reset the offset: strandlog offsets set " +
                        membership_.group + " " + event.where.topic + " --to start|end|@TIME"};
     }
-    invocation_.out->flush();
-    invocation_.out->look();
     return {};
+  }
+  /// What is still in the pipe would be lost with its reader, so it must not be committed.
+  bool wait_for_reader() {
+    Out& out = *invocation_.out;
+    const bool is_last = !membership_.follows || written_ >= membership_.count.value_or(UINT64_MAX);
+    while (!out.wait_until_read(membership_.patience)) {
+      if (out.stopped() || interrupted()) return false;
+      if (!is_last) continue;  // as a write to a full pipe would wait
+      uncommitted_ = unread_output(membership_.patience);
+      return false;
+    }
+    return true;
   }
   void commit() {
     const auto done = lift(consumer_.commit());

@@ -1,7 +1,9 @@
 // offsets: how far a group of consumers has come, read, moved, kept and put back.
-#include <fstream>
+#include <sstream>
 
+#include "base/option_types.h"
 #include "base/printable.h"
+#include "base/text_file.h"
 #include "tools/ask.h"
 #include "tools/time_text.h"
 
@@ -89,7 +91,7 @@ Result<Offsets> read_offsets(std::istream& input) {
   Offsets offsets;
   std::string line;
   for (size_t number = 1; std::getline(input, line); ++number) {
-    if (line.empty()) continue;
+    if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
     const Json object = Json::parse(line, nullptr, false);
     const auto is_number = [&](const char* name) {
       return object.contains(name) && object[name].is_number_unsigned() &&
@@ -103,8 +105,13 @@ Result<Offsets> read_offsets(std::istream& input) {
                    "line " + std::to_string(number) + " is \"" + printable(line.substr(0, 60)) +
                        R"(", expected {"topic","partition","offset"} as in offsets export)"};
     }
-    offsets[{object["topic"].get<std::string>(), object["partition"].get<int32_t>()}] =
-        object["offset"].get<int64_t>();
+    const TopicPartition where{object["topic"].get<std::string>(),
+                               object["partition"].get<int32_t>()};
+    const int64_t offset = object["offset"].get<int64_t>();
+    if (offsets.try_emplace(where, offset).first->second != offset) {
+      return Error{Code::kInvalidArgument, "line " + std::to_string(number) + " gives " +
+                                               printable(name_of(where)) + " a second offset"};
+    }
   }
   if (offsets.empty()) return Error{Code::kInvalidArgument, "the input contains no offsets"};
   return offsets;
@@ -113,8 +120,8 @@ Result<Offsets> read_offsets(std::istream& input) {
 Result<Exit> restore(Invocation& invocation) {
   const bool has_file = invocation.positionals.size() > 1 && invocation.positionals[1] != "-";
   const std::string path = has_file ? invocation.positionals[1] : "/dev/stdin";
-  std::ifstream input(path);
-  if (!input) return Error{Code::kNotFound, "cannot read " + printable(path)};
+  ASSIGN(const std::string text, read_text_file(path, "the offsets file"));
+  std::istringstream input(text);
   ASSIGN(const auto offsets, read_offsets(input));
   ASSIGN(auto client, invocation.connect());
   ASSIGN(auto consumer, lift(client.consumer({})));

@@ -1,7 +1,10 @@
 // Output: data to stdout, as a table, JSON, JSON lines or bare names.
 #include "tools/output.h"
 
+#include <linux/sockios.h>
 #include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,6 +12,8 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <thread>
+#include <utility>
 
 #include "base/printable.h"
 #include "tools/interrupt.h"
@@ -16,7 +21,8 @@
 namespace strandlog::tools {
 
 void Out::write(std::string_view text) {
-  if (closed_ || !state_.ok()) return;
+  has_dropped_ |= stopped() && !text.empty();
+  if (stopped()) return;
   buffer_.append(text);
   if (buffer_.size() >= limit_) flush();
 }
@@ -35,6 +41,7 @@ void Out::flush() {
       state_ = Error{Code::kIo, std::string("writing the output failed: ") + std::strerror(errno)};
     }
   }
+  has_dropped_ |= !left.empty();
   buffer_.clear();
 }
 
@@ -43,9 +50,54 @@ void Out::look() {
   if (::poll(&reader, 1, 0) > 0 && (reader.revents & POLLERR) != 0) closed_ = true;
 }
 
+bool Out::wait_until_read(std::chrono::milliseconds timeout) {
+  flush();
+  if (has_dropped_) return false;
+  struct stat info {};
+  if (::fstat(descriptor_, &info) != 0) return true;
+  const bool is_socket = S_ISSOCK(info.st_mode);
+  if (!is_socket && !S_ISFIFO(info.st_mode)) return true;
+  auto deadline = std::chrono::steady_clock::now() + timeout;
+  std::chrono::microseconds pause{20};
+  for (int before = 0;;) {
+    const bool was_gone = closed_;  // then nobody reads between that look and this count
+    int unread = 0;
+    if (::ioctl(descriptor_, is_socket ? SIOCOUTQ : FIONREAD, &unread) != 0) return true;
+    look();
+    // A socket that is closed with unread data discards it, and reports an error.
+    if (unread == 0) return !(is_socket && closed_);
+    const auto now = std::chrono::steady_clock::now();
+    if (std::exchange(before, unread) != unread) deadline = now + timeout;
+    // After Ctrl-C, a reader that is still there gets a moment to take the rest.
+    if (interrupted()) deadline = std::min(deadline, now + std::chrono::milliseconds{200});
+    if (was_gone || now >= deadline) return false;
+    std::this_thread::sleep_for(pause);
+    pause = std::min(2 * pause, std::chrono::microseconds{10'000});
+  }
+}
+
+Error unread_output(std::chrono::milliseconds timeout) {
+  return {Code::kTimeout, "nothing read the output for " + std::to_string(timeout.count() / 1000) +
+                              " s: its last records are not committed and will be delivered "
+                              "again\n  for a slow reader, raise --wait-timeout"};
+}
+
+std::string stderr_text(std::string_view text) {
+  std::string lines = printable(text, "\n");
+  while (lines.ends_with('\n')) lines.pop_back();
+  for (size_t at = lines.find('\n'); at != std::string::npos; at = lines.find('\n', at + 1)) {
+    if (lines[at + 1] != ' ') lines.insert(at + 1, "  ");
+  }
+  return lines;
+}
+
+void print_warning(std::string_view text) {
+  std::fprintf(stderr, "warning: %s\n", stderr_text(text).c_str());
+}
+
 void print_error(const Error& error, const std::string& prefix) {
   std::fprintf(stderr, "error[%s]: %s%s\n", std::string(code_name(error.code)).c_str(),
-               prefix.c_str(), printable(error.text, "\n").c_str());
+               prefix.c_str(), stderr_text(error.text).c_str());
 }
 
 void Table::add(std::vector<std::string> row) {
@@ -72,13 +124,16 @@ std::string Table::text() const {
 }
 
 std::string json_line(const Json& document) {
-  return document.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  std::string line = document.dump(-1, ' ', false, Json::error_handler_t::replace);
+  // JSON allows DEL and the C1 controls unescaped, but a terminal would obey them.
+  if (printable(line) != line) line = document.dump(-1, ' ', true, Json::error_handler_t::replace);
+  return line + "\n";
 }
 
 void print_report(Out& out, OutputFormat format, const Report& report) {
   switch (format) {
     case OutputFormat::kTable:
-      out.write(report.table);
+      out.write(printable(report.table, "\n\t"));
       break;
     case OutputFormat::kJson:
       out.write(json_line(report.document));
@@ -91,7 +146,7 @@ void print_report(Out& out, OutputFormat format, const Report& report) {
       for (const auto& element : report.document) out.write(json_line(element));
       break;
     case OutputFormat::kNames:
-      for (const auto& name : report.names) out.write(name + "\n");
+      for (const auto& name : report.names) out.write(printable(name) + "\n");
       break;
   }
 }

@@ -1,6 +1,7 @@
 // Output: data to stdout, as a table, JSON, JSON lines or bare names.
 #pragma once
 
+#include <chrono>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
@@ -25,6 +26,9 @@ class Out {
   bool stopped() const { return closed_ || !state_.ok(); }
   /// Finds out whether the reader of a pipe is gone without writing to it.
   void look();
+  /// Flushes, and waits until the reader of a pipe or socket has taken everything. False if it is
+  /// gone before that, has read nothing for `timeout`, or Ctrl-C was pressed. True for a file.
+  bool wait_until_read(std::chrono::milliseconds timeout);
   /// kIo when a write failed for another reason.
   const Result<void>& state() const { return state_; }
 
@@ -33,8 +37,12 @@ class Out {
   size_t limit_;
   std::string buffer_;
   bool closed_ = false;
+  bool has_dropped_ = false;  ///< some output never reached the descriptor
   Result<void> state_;
 };
+
+/// For a command that stops because Out::wait_until_read() timed out.
+Error unread_output(std::chrono::milliseconds timeout);
 
 /// Columns padded to their widest cell; numbers are the caller's to format. Control characters are
 /// shown as printable() does.
@@ -56,7 +64,12 @@ struct Report {
 };
 void print_report(Out& out, OutputFormat format, const Report& report);
 
-/// `error[code]: prefix text` to stderr, control characters other than line ends escaped.
+/// Control characters are escaped and further lines indented, so that no user's text can pass for
+/// another message.
+std::string stderr_text(std::string_view text);
+/// `warning: text` to stderr.
+void print_warning(std::string_view text);
+/// `error[code]: prefix text` to stderr, as stderr_text().
 void print_error(const Error& error, const std::string& prefix = {});
 
 /// On one line; bytes that are not UTF-8 are replaced.

@@ -46,8 +46,12 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
   ASSIGN(const auto ends, lift(consumer_.ends(partitions)));
   ASSIGN(const auto from, offsets_inside(invocation_, client_, "--from", reading_.from, ends));
   std::map<TopicPartition, int64_t> to;
-  if (reading_.to) {  // it may lie ahead of the end: then the read waits for it
+  if (reading_.to) {
     ASSIGN(to, offsets_inside(invocation_, client_, "--to", *reading_.to, ends, true));
+    // Of one partition an offset is a place to wait for; several are rarely equally long.
+    if (reading_.to->kind == Kind::kOffset && !reading_.waits_for_offset && to.size() > 1) {
+      stop_at_ends(to, ends);
+    }
   }
   std::map<TopicPartition, Position> positions;
   for (const auto& [where, offset] : from) {
@@ -63,6 +67,18 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
     return {};
   }
   return lift(consumer_.assign(positions));
+}
+
+void Printing::stop_at_ends(std::map<TopicPartition, int64_t>& to,
+                            const std::map<TopicPartition, client::Ends>& ends) const {
+  size_t shorter = 0;
+  for (auto& [where, offset] : to) {
+    shorter += ends.at(where).end < offset ? 1 : 0;
+    offset = std::min(offset, ends.at(where).end);
+  }
+  if (shorter == 0) return;
+  invocation_.note(std::to_string(shorter) + " of " + std::to_string(to.size()) +
+                   " partitions end before --to and are read to their ends; --follow waits");
 }
 
 Result<void> Printing::read_all() {

@@ -20,6 +20,7 @@ struct Reading {
   PositionText from;
   std::optional<PositionText> to;
   std::optional<uint64_t> count;
+  bool waits_for_offset = false;  ///< `to` may be an offset that a partition has not reached yet
   std::chrono::milliseconds patience{30000};
 };
 
@@ -43,6 +44,8 @@ class Printing {
  private:
   using Clock = std::chrono::steady_clock;
   Result<void> begin(const std::vector<client::TopicPartition>& partitions);
+  void stop_at_ends(std::map<client::TopicPartition, int64_t>& to,
+                    const std::map<client::TopicPartition, client::Ends>& ends) const;
   Result<void> read_all();
   std::vector<client::ConsumerEvent> in_range(std::vector<client::ConsumerEvent> events) const;
   void look_for_partitions();

@@ -10,6 +10,7 @@
 #include "base/option_types.h"
 #include "tools/ask.h"
 #include "tools/deliveries.h"
+#include "tools/input_warnings.h"
 #include "tools/interrupt.h"
 #include "tools/line_reader.h"
 #include "tools/line_shape.h"
@@ -58,6 +59,9 @@ Result<LineShape> shape_of(const Invocation& invocation) {
   }
   shape.json = values.text("format") == "jsonl";
   shape.tombstone = values.flag("tombstone");
+  shape.ignores_partition = values.flag("ignore-partition");
+  if (values.flag("text") && values.text("format") == "raw")
+    return Error{Code::kInvalidArgument, "--text cannot be used with --format raw"};
   if (shape.json && (shape.separator || shape.tombstone)) {
     return Error{Code::kInvalidArgument,
                  "-K and --tombstone cannot be used with --format jsonl: each line has its own key "
@@ -89,9 +93,12 @@ class Feed {
       : deliveries_(deliveries), shape_(std::move(shape)), rate_(rate), begun_(Clock::now()) {}
 
   /// Until the input ends, Ctrl-C, or an error that the next record would meet again.
-  Result<void> run(client::Producer& producer, int descriptor, bool raw) {
+  Result<void> run(client::Producer& producer, int descriptor, const OptionValues& values,
+                   uint32_t partitions) {
     producer_ = &producer;
-    return raw ? run_raw(descriptor) : run_lines(descriptor);
+    if (values.text("format") == "raw") return run_raw(descriptor);
+    return run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet"),
+                     partitions);
   }
 
   uint64_t offered() const { return offered_; }
@@ -100,20 +107,26 @@ class Feed {
   double seconds() const { return std::chrono::duration<double>(Clock::now() - begun_).count(); }
 
  private:
-  Result<void> run_lines(int descriptor) {
-    LineReader reader(descriptor, kMaxLine);
+  Result<void> run_lines(int descriptor, bool is_text, bool is_quiet, uint32_t partitions) {
+    LineReader reader(descriptor, kMaxLine, is_text);
+    InputWarnings warnings(shape_, is_text, partitions);
     for (uint64_t number = 1; !interrupted() && !deliveries_.gave_up();) {
-      ASSIGN(const auto next, reader.next(kInputWaitMs));
+      const auto read = reader.next(kInputWaitMs);
+      if (!read.ok() && read.error().code == Code::kTooLarge)
+        return Error{Code::kTooLarge, "line " + std::to_string(number) + ": " + read.error().text};
+      ASSIGN(const auto next, read);
       is_read_ = next == LineReader::Next::kEnd;
       if (is_read_) return {};
       if (next == LineReader::Next::kPending) continue;
       const uint64_t line = number++;
-      if (shape_.json && reader.line().empty()) continue;
+      const std::string_view content = shape_.json ? trimmed(reader.line()) : reader.line();
+      if (shape_.json && (content.empty() || content.starts_with('#'))) continue;
       auto record = shape_.record(reader.line());
       if (!record.ok())
         return Error{record.error().code,
                      "line " + std::to_string(line) + ": " + record.error().text};
-      TRY(send(std::move(*record)));
+      if (!is_quiet) warnings.check(line, reader.line(), *record);
+      TRY(send(std::move(*record), line));
     }
     return {};
   }
@@ -138,21 +151,21 @@ class Feed {
                                           " bytes, the limit for one record"};
     }
     ASSIGN(auto record, shape_.record(all));
-    return send(std::move(record));
+    return send(std::move(record), 0);
   }
 
-  Result<void> send(client::Record record) {
+  Result<void> send(client::Record record, uint64_t line) {
     pace();
     if (interrupted()) return {};
     std::optional<Deliveries::Timed> timed;
-    if (offered_++ % kMeasuredEvery == 0) timed = deliveries_.timed();
-    const auto sent = producer_->send(std::move(record),
-                                      timed ? std::move(timed->callback) : deliveries_.untimed());
+    if (offered_++ % kMeasuredEvery == 0) timed = deliveries_.timed(line);
+    const auto sent = producer_->send(
+        std::move(record), timed ? std::move(timed->callback) : deliveries_.untimed(line));
     if (timed) timed->restart();
     if (sent.ok()) return {};
     ++refused_;
     if (sent.error().code == client::Code::kInterrupted) return {};
-    deliveries_.fail(sent.error());
+    deliveries_.fail(sent.error(), line);
     // Too large concerns this record alone; anything else meets every record.
     if (sent.error().code == client::Code::kTooLarge) return {};
     return lifted(sent.error());
@@ -209,7 +222,8 @@ void print_summary(const Invocation& invocation, const Json& summary, bool begun
   invocation.note(text);
 }
 
-Result<void> require_topic(const Invocation& invocation, client::Client& client) {
+/// Returns its number of partitions.
+Result<uint32_t> require_topic(const Invocation& invocation, client::Client& client) {
   auto admin = client.admin();
   auto topic = find_topic(invocation, admin, invocation.positionals[0]);
   if (!topic.ok() && topic.error().code == Code::kNotFound && invocation.values.flag("create")) {
@@ -222,11 +236,21 @@ Result<void> require_topic(const Invocation& invocation, client::Client& client)
     topic = find_topic(invocation, admin, invocation.positionals[0]);
   }
   if (!topic.ok()) return topic.error();
-  if (!invocation.values.has("partition")) return {};
-  if (invocation.values.integer("partition") < topic->partitions) return {};
+  if (!invocation.values.has("partition")) return topic->partitions;
+  if (invocation.values.integer("partition") < topic->partitions) return topic->partitions;
   return Error{Code::kNotFound, "topic \"" + topic->name + "\" has no partition " +
                                     invocation.values.text("partition") + ", the last is " +
                                     std::to_string(topic->partitions - 1)};
+}
+
+Error with_failed_lines(Error error, const std::set<uint64_t>& lines, uint64_t failed) {
+  if (lines.empty()) return error;
+  error.text += "\n  not acknowledged:";
+  for (const uint64_t line : lines)
+    error.text += (line == *lines.begin() ? " line " : ", line ") + std::to_string(line);
+  if (failed > lines.size())
+    error.text += " and " + std::to_string(failed - lines.size()) + " more";
+  return error;
 }
 
 /// What the command leaves with, after its errors were printed.
@@ -235,7 +259,9 @@ Exit outcome(const Deliveries& deliveries, const Json& summary, const Result<voi
   const auto failure = deliveries.first_failure();
   const uint64_t acked = summary["acked"].get<uint64_t>();
   const uint64_t failed = summary["failed"].get<uint64_t>();
-  if (failed > 0 && failure) print_error(lifted(*failure), "the first failure: ");
+  if (failed > 0 && failure)
+    print_error(with_failed_lines(lifted(*failure), deliveries.failed_lines(), failed),
+                "the first failure: ");
   const bool same = failure && !fed.ok() && failure->text == fed.error().text;
   if (!fed.ok() && !same) print_error(fed.error());
   if (acked > 0 && (failed > 0 || !fed.ok())) return Exit::kPartial;
@@ -248,12 +274,11 @@ Exit outcome(const Deliveries& deliveries, const Json& summary, const Result<voi
 /// Everything that can wait, so that whatever it waited for a summary can follow.
 Result<void> produce_lines(const Invocation& invocation, client::Client& client,
                            Deliveries& deliveries, Feed& feed, client::Producer::Totals& totals) {
-  TRY(require_topic(invocation, client));
+  ASSIGN(const uint32_t partitions, require_topic(invocation, client));
   const auto config = config_of(invocation.values);
   ASSIGN(auto producer, lift(client.producer(config)));
   if (isatty(STDIN_FILENO) != 0) invocation.note("enter one record per line; end with Ctrl-D");
-  const bool raw = invocation.values.text("format") == "raw";
-  const auto fed = feed.run(producer, STDIN_FILENO, raw);
+  const auto fed = feed.run(producer, STDIN_FILENO, invocation.values, partitions);
   // In slices, because Ctrl-C may come while it waits; close() itself waits whatever happens.
   while (!interrupted() && !deliveries.gave_up()) {
     const auto flushed = producer.flush(kFlushSlice);
@@ -295,7 +320,8 @@ std::vector<Command> produce_commands() {
                    {.name = "separator",
                     .flag = 'K',
                     .unit = "SEP",
-                    .help = "split each line into key and value at the first SEP (\\t for a tab)"},
+                    .help = "split each line into key and value at the first SEP (\\t for a tab, "
+                            "\\xNN for any byte)"},
                    {.name = "header",
                     .flag = 'H',
                     .type = OptionType::kRepeated,
@@ -325,6 +351,15 @@ std::vector<Command> produce_commands() {
                     .choices = {"lines", "raw", "jsonl"},
                     .help = "input format: lines (one record per line), raw (all input is one "
                             "record) or jsonl (one JSON object per line)"},
+                   {.name = "text",
+                    .type = OptionType::kBool,
+                    .help =
+                        "read lines as a text file: remove a byte-order mark, convert UTF-16 to "
+                        "UTF-8, and accept CRLF and CR line ends (always on for jsonl); without "
+                        "it, every byte before a newline is sent"},
+                   {.name = "ignore-partition",
+                    .type = OptionType::kBool,
+                    .help = "with jsonl, ignore each line's \"partition\" and choose by key"},
                    {.name = "rate", .unit = "N/s", .help = "maximum number of records per second"},
                    {.name = "wait-timeout",
                     .type = OptionType::kDuration,

@@ -2,6 +2,7 @@
 #include "tools/record_format.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/option_print.h"
 #include "base/option_types.h"
@@ -32,7 +33,8 @@ Result<std::optional<std::string>> text_field(const Json& object, const char* na
 Result<void> check_fields(const Json& object, const std::vector<std::string>& known) {
   for (const auto& field : object.items()) {
     if (std::find(known.begin(), known.end(), field.key()) == known.end())
-      return bad("unknown field \"" + field.key() + "\"" + did_you_mean(field.key(), known));
+      return bad("unknown field \"" + printable(field.key()) + "\"" +
+                 did_you_mean(field.key(), known));
   }
   return {};
 }
@@ -56,7 +58,10 @@ Result<void> read_timestamp(const Json& object, client::Record& record) {
   const auto time = object.find("timestamp");
   if (time == object.end() || time->is_null()) return {};
   if (time->is_number_integer()) {
-    record.timestamp_ms = time->get<int64_t>();
+    const bool overflows = time->is_number_unsigned() && time->get<uint64_t>() > INT64_MAX;
+    const auto ms = check_timestamp_ms(overflows ? INT64_MAX : time->get<int64_t>());
+    if (!ms.ok()) return bad("\"timestamp\": " + ms.error().text);
+    record.timestamp_ms = *ms;
     return {};
   }
   if (!time->is_string()) return bad("\"timestamp\" is neither milliseconds nor RFC 3339");
@@ -83,7 +88,7 @@ void append_field(std::string& out, const char* name, const char* encoding,
 Result<client::Record> record_from_json(std::string_view line) {
   const Json object = Json::parse(line, nullptr, false);
   if (object.is_discarded() || !object.is_object())
-    return bad("not a JSON object: \"" + std::string(line.substr(0, 60)) + "\"");
+    return bad("not a JSON object: \"" + printable(line.substr(0, 60)) + "\"");
   // What consume prints is read back, so where a record was is allowed and not looked at.
   TRY(check_fields(object, {"key", "key_encoding", "value", "encoding", "headers", "timestamp",
                             "partition", "topic", "offset"}));
@@ -144,12 +149,20 @@ std::string unescaped(std::string_view text) {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
     const char next = i + 1 < text.size() ? text[i + 1] : '\0';
-    const bool known = next == 't' || next == 'n' || next == '0' || next == '\\';
+    uint8_t byte = 0;
+    const std::string_view hex = text.substr(std::min(i + 2, text.size()), 2);
+    if (text[i] == '\\' && next == 'x' && hex.size() == 2 &&
+        std::from_chars(hex.data(), hex.data() + 2, byte, 16).ptr == hex.data() + 2) {
+      out += static_cast<char>(byte);
+      i += 3;
+      continue;
+    }
+    const bool known = next == 'r' || next == 't' || next == 'n' || next == '0' || next == '\\';
     if (text[i] != '\\' || !known || i + 1 == text.size()) {
       out += text[i];
       continue;
     }
-    out += next == 't' ? '\t' : next == 'n' ? '\n' : next == '0' ? '\0' : '\\';
+    out += next == 'r' ? '\r' : next == 't' ? '\t' : next == 'n' ? '\n' : next == '0' ? '\0' : '\\';
     ++i;
   }
   return out;

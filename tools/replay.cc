@@ -271,7 +271,9 @@ class Merge {
   }
   Result<void> save() {
     TRY(target_.settle());
-    if (invocation_.out->stopped()) return {};  // nobody saw the last ones
+    // What is still in the pipe would be lost with its reader.
+    const milliseconds timeout = invocation_.values.duration("wait-timeout");
+    if (!invocation_.out->wait_until_read(timeout)) return bookmark_.postpone();
     return bookmark_.save();
   }
   Result<void> queue(std::unique_ptr<Cursor> cursor) {
@@ -347,8 +349,10 @@ Result<Exit> replay(Invocation& invocation) {
   }
   const auto result = merge.run();
   const auto ended = target.end();
-  const bool is_seen = !invocation.out->stopped();
-  const auto saved = is_seen ? bookmark.save(target.refused()) : Result<void>();
+  const milliseconds timeout = values.duration("wait-timeout");
+  const bool is_seen = !values.has("name") || invocation.out->wait_until_read(timeout);
+  auto saved = is_seen ? bookmark.save(target.refused()) : Result<void>();
+  if (!is_seen && !invocation.out->stopped()) saved = unread_output(timeout);
   const std::chrono::duration<double> seconds = Clock::now() - begun;
   invocation.note(std::to_string(target.records()) + " records of " + std::to_string(from.size()) +
                   " partitions, " + fixed(seconds.count(), 1) + " s");

@@ -1,6 +1,7 @@
 // topic: create, list, describe, change, trim and delete topics.
 #include <algorithm>
 
+#include "base/option_types.h"
 #include "tools/ask.h"
 #include "tools/partition.h"
 #include "tools/time_text.h"
@@ -53,7 +54,13 @@ Result<std::map<std::string, std::string>> settings_of(const std::vector<std::st
     const auto equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
       return Error{Code::kInvalidArgument, what + " is \"" + text + "\", expected KEY=VALUE"};
-    settings[text.substr(0, equals)] = text.substr(equals + 1);
+    const std::string key = lowercase(trimmed(std::string_view(text).substr(0, equals)));
+    const std::string value(trimmed(std::string_view(text).substr(equals + 1)));
+    // Brokers store plain numbers.
+    const auto number = key.ends_with(".ms")      ? parse_duration_ms(value, "ms")
+                        : key.ends_with(".bytes") ? parse_bytes(value)
+                                                  : std::nullopt;
+    settings[key] = number ? std::to_string(*number) : value;
   }
   return settings;
 }

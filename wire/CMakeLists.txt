@@ -1,6 +1,6 @@
 # Generated code is a library of its own: no warning flags of ours, headers as SYSTEM.
-set(CAPNPC_OUTPUT_DIR ${CMAKE_BINARY_DIR}/generated)
-set(CAPNPC_SRC_PREFIX ${CMAKE_SOURCE_DIR})
+set(CAPNPC_OUTPUT_DIR ${PROJECT_BINARY_DIR}/generated)
+set(CAPNPC_SRC_PREFIX ${PROJECT_SOURCE_DIR})
 file(MAKE_DIRECTORY ${CAPNPC_OUTPUT_DIR}/wire/schema)
 capnp_generate_cpp(WIRE_SCHEMA_SOURCES WIRE_SCHEMA_HEADERS
   schema/common.capnp
@@ -25,8 +25,15 @@ strandlog_library(wire SHAREABLE
     codec_peer.cc
     codec_request.cc
     frame.cc
+    host_address.cc
+    inbound_limits.cc
     incoming_links.cc
+    name_resolver.cc
+    tcp_counters.cc
+    zmq_inbound_guard.cc
+    zmq_outgoing_link.cc
     zmq_send.cc
+    zmq_socket.cc
     zmq_transport.cc
   DEPS base
   PRIVATE_DEPS wire_schema cppzmq)

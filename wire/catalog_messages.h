@@ -22,6 +22,7 @@ struct Found {
 struct RegisterBroker {
   BrokerAddress address;
   BootEpoch boot_epoch;
+  Software software = {};
   bool operator==(const RegisterBroker&) const = default;
 };
 struct CreateTopic {
@@ -112,12 +113,18 @@ struct WriteOff {
   bool operator==(const WriteOff&) const = default;
 };
 
+/// Every broker supports `level`. The cluster's level never falls.
+struct SetFeatureLevel {
+  uint32_t level = 0;
+  bool operator==(const SetFeatureLevel&) const = default;
+};
+
 using wire::SnapshotPart;
 
 using Command =
     std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
-                 CancelMove, WriteOff, SnapshotPart>;
+                 CancelMove, WriteOff, SnapshotPart, SetFeatureLevel>;
 
 // The rows of the catalog as a StateStore keeps them. Each names what it is about, so that its key
 // follows from it.
@@ -133,6 +140,7 @@ struct TableHead {
   std::vector<StoreId> removed = {};  ///< of brokers that were forgotten
   std::vector<StoreId> written_off = {};
   uint64_t chain = 0;  ///< of the last entry applied (base/entry.h); 0: not known
+  uint32_t feature_level = kFirstFeatureLevel;
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {
@@ -140,6 +148,7 @@ struct BrokerRow {
   BootEpoch boot_epoch;
   Wanted wanted = Wanted::kActive;
   uint64_t start = 0;  ///< no two starts of brokers have the same
+  Software software = {};
   bool operator==(const BrokerRow&) const = default;
 };
 struct TopicRow {

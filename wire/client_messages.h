@@ -213,6 +213,7 @@ struct MetadataAnswer {
     bool alive = false;  ///< the answering broker hears from it (itself: true)
     Wanted wanted = Wanted::kActive;
     bool crowded = false;  ///< it has no room for more replicas
+    Software software = {};
     bool operator==(const Broker&) const = default;
   };
   std::vector<Broker> brokers;
@@ -252,6 +253,7 @@ struct MetadataAnswer {
     bool operator==(const Topic&) const = default;
   };
   std::vector<Topic> topics;
+  uint32_t feature_level = kFirstFeatureLevel;  ///< of the cluster
   bool operator==(const MetadataAnswer&) const = default;
 };
 

@@ -31,6 +31,8 @@ Bytes encode(const std::vector<RememberedStore>& stores);
 
 /// kTooLarge, kUnsupported (another wire version, an unknown kind) or kInvalidArgument otherwise.
 Result<Request> decode_request(ByteView frame);
+/// The id of a request that decode_request() refuses, for the error response; 0 if it has none.
+uint64_t request_id_of(ByteView frame);
 Result<Answer> decode_answer(ByteView frame);
 Result<PeerMessage> decode_peer_message(ByteView frame);
 Result<catalog::Command> decode_command(ByteView frame);

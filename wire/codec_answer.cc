@@ -6,8 +6,17 @@ namespace strandlog::wire {
 
 // ------------------------------------------------------------------------------------ building
 
+// A client of wire version 1 drops a whole response that has a code it does not know.
+constexpr Code kLastCodeOfWireVersion1 = Code::kUnknownProducer;
+
+/// A later code travels as a code of version 1 that makes the client do the right thing.
+static Code code_for_wire_version_1(Code code) {
+  if (code <= kLastCodeOfWireVersion1) return code;
+  return is_retriable(code) ? Code::kBusy : Code::kUnsupported;
+}
+
 static void put(const WireError& error, schema::WireError::Builder builder) {
-  builder.setCode(static_cast<uint16_t>(error.code));
+  builder.setCode(static_cast<uint16_t>(code_for_wire_version_1(error.code)));
   builder.setText(text_ptr(error.text));
   builder.setLeader(error.leader.value);
   builder.setLeaderAddress(text_ptr(error.leader_address));
@@ -26,6 +35,7 @@ static void put(const MetadataAnswer::Broker& broker,
   builder.setAlive(broker.alive);
   builder.setWanted(static_cast<schema::Wanted>(broker.wanted));
   builder.setCrowded(broker.crowded);
+  put(broker.software, builder.initSoftware());
 }
 
 static void put(const MetadataAnswer::Replica& replica,
@@ -157,6 +167,7 @@ struct PutAnswer {
     auto builder = body.initMetadata();
     put_uuid(answer.cluster, builder.getCluster());
     builder.setCatalogLeader(answer.catalog_leader.value);
+    builder.setFeatureLevel(answer.feature_level);
     builder.setCatalogIndex(answer.catalog_index);
     put_all(answer.brokers, builder.initBrokers(count_of(answer.brokers)));
     put_all(answer.topics, builder.initTopics(count_of(answer.topics)));
@@ -240,7 +251,7 @@ struct PutAnswer {
 static WireError get(schema::WireError::Reader reader, Reading& reading) {
   WireError error;
   error.code =
-      reading.choice(reader.getCode(), Code::kInternal, Code::kUnknownProducer, "error code");
+      reading.choice(reader.getCode(), Code::kInternal, kLastCodeOfWireVersion1, "error code");
   error.text = reading.text(reader.getText());
   error.leader = {reader.getLeader()};
   error.leader_address = reading.text(reader.getLeaderAddress());
@@ -258,7 +269,7 @@ static Item get_head(Reader reader, Reading& reading) {
 
 static MetadataAnswer::Broker get(schema::MetadataAnswer::Broker::Reader reader, Reading& reading) {
   return {get(reader.getAddress(), reading), reader.getAlive(), get(reader.getWanted(), reading),
-          reader.getCrowded()};
+          reader.getCrowded(), get(reader.getSoftware(), reading)};
 }
 
 static MetadataAnswer::Replica get(schema::MetadataAnswer::Replica::Reader reader, Reading&) {
@@ -301,6 +312,7 @@ static MetadataAnswer get(schema::MetadataAnswer::Reader reader, Reading& readin
   MetadataAnswer answer;
   answer.cluster = get_uuid<ClusterId>(reader.getCluster());
   answer.catalog_leader = {reader.getCatalogLeader()};
+  answer.feature_level = reader.getFeatureLevel();
   answer.catalog_index = reader.getCatalogIndex();
   answer.brokers = reading.all(reader.getBrokers());
   answer.topics = reading.all(reader.getTopics());

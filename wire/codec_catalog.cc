@@ -45,6 +45,7 @@ struct PutCatalogCommand {
     auto builder = body.initRegisterBroker();
     put(command.address, builder.initAddress());
     builder.setBootEpoch(command.boot_epoch.value);
+    put(command.software, builder.initSoftware());
   }
   void operator()(const catalog::CreateTopic& command) {
     auto builder = body.initCreateTopic();
@@ -96,6 +97,9 @@ struct PutCatalogCommand {
     builder.setBroker(command.broker.value);
     builder.setWanted(static_cast<schema::Wanted>(command.wanted));
   }
+  void operator()(const catalog::SetFeatureLevel& command) {
+    body.setSetFeatureLevel(command.level);
+  }
   void operator()(const catalog::ForgetBroker& command) {
     auto builder = body.initForgetBroker();
     builder.setBroker(command.broker.value);
@@ -144,7 +148,9 @@ static catalog::AlterTopic get(schema::AlterTopic::Reader reader, Reading& readi
 }
 
 static catalog::RegisterBroker get(schema::RegisterBroker::Reader reader, Reading& reading) {
-  return {get(reader.getAddress(), reading), {reader.getBootEpoch()}};
+  return {get(reader.getAddress(), reading),
+          {reader.getBootEpoch()},
+          get(reader.getSoftware(), reading)};
 }
 
 static catalog::ReplicaCreated get(schema::ReplicaCreated::Reader reader, Reading&) {
@@ -196,6 +202,8 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
       auto reader = body.getForgetBroker();
       return catalog::ForgetBroker{{reader.getBroker()}, get_uuid<StoreId>(reader.getStore())};
     }
+    case Which::SET_FEATURE_LEVEL:
+      return catalog::SetFeatureLevel{body.getSetFeatureLevel()};
     case Which::WRITE_OFF: {
       auto reader = body.getWriteOff();
       return catalog::WriteOff{get(reader.getWhere(), reading), reader.getCreation(),

@@ -44,6 +44,7 @@ struct PutRow {
     put_stores(row.removed, builder.initRemoved(count_of(row.removed)));
     put_stores(row.written_off, builder.initWrittenOff(count_of(row.written_off)));
     builder.setChain(row.chain);
+    builder.setFeatureLevel(row.feature_level);
   }
   void operator()(const catalog::BrokerRow& row) {
     auto builder = body.initBroker();
@@ -51,6 +52,7 @@ struct PutRow {
     builder.setBootEpoch(row.boot_epoch.value);
     builder.setWanted(static_cast<schema::Wanted>(row.wanted));
     builder.setStart(row.start);
+    put(row.software, builder.initSoftware());
   }
   void operator()(const catalog::TopicRow& row) {
     auto builder = body.initTopic();
@@ -94,6 +96,7 @@ catalog::TableHead get_row(schema::TableHead::Reader reader, Reading& reading) {
   row.removed = get_stores(reader.getRemoved(), reading);
   row.written_off = get_stores(reader.getWrittenOff(), reading);
   row.chain = reader.getChain();
+  row.feature_level = reader.getFeatureLevel();
   return row;
 }
 
@@ -101,7 +104,8 @@ catalog::BrokerRow get_row(schema::BrokerRow::Reader reader, Reading& reading) {
   return {get(reader.getAddress(), reading),
           {reader.getBootEpoch()},
           get(reader.getWanted(), reading),
-          reader.getStart()};
+          reader.getStart(),
+          get(reader.getSoftware(), reading)};
 }
 
 catalog::TopicRow get_row(schema::TopicRow::Reader reader, Reading& reading) {

@@ -61,6 +61,18 @@ bool Reading::admit(size_t count) {
 
 // ------------------------------------------------------------------------------ shared structs
 
+void put(const Software& software, schema::Software::Builder builder) {
+  builder.setVersion(text_ptr(software.version));
+  builder.setSupportedLevel(software.supported_level);
+  builder.setAllowedLevel(software.allowed_level);
+}
+Software get(schema::Software::Reader reader, Reading& reading) {
+  constexpr size_t kMaxVersion = 64;
+  if (reader.getSupportedLevel() == 0) return {};
+  return {reading.text(reader.getVersion()).substr(0, kMaxVersion), reader.getSupportedLevel(),
+          reader.getAllowedLevel()};
+}
+
 void put(const BrokerAddress& address, schema::BrokerAddress::Builder builder) {
   builder.setBroker(address.broker.value);
   put_uuid(address.store, builder.getStore());

@@ -62,6 +62,7 @@ void put(const TopicPartition& where, Builder builder) {
   builder.setPartition(where.partition);
 }
 void put(const BrokerAddress& address, schema::BrokerAddress::Builder builder);
+void put(const Software& software, schema::Software::Builder builder);
 void put(const FoundingDocument& document, schema::FoundingDocument::Builder builder);
 void put(const CatalogReplica& replica, schema::CatalogReplica::Builder builder);
 void put(const GroupMembers& members, schema::GroupMembers::Builder builder);
@@ -144,6 +145,7 @@ TopicPartition get_where(Reader reader) {
 TopicPartition get(schema::TopicPartition::Reader reader, Reading& reading);
 std::string get(capnp::Text::Reader reader, Reading& reading);
 BrokerAddress get(schema::BrokerAddress::Reader reader, Reading& reading);
+Software get(schema::Software::Reader reader, Reading& reading);
 FoundingDocument get(schema::FoundingDocument::Reader reader, Reading& reading);
 CatalogReplica get(schema::CatalogReplica::Reader reader, Reading& reading);
 GroupMembers get(schema::GroupMembers::Reader reader, Reading& reading);

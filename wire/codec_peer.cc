@@ -49,6 +49,7 @@ static void put(const ReplicaReport& report, schema::ReplicaReport::Builder buil
 static void put(const RegisterReport& report, schema::RegisterReport::Builder builder) {
   put(report.address, builder.initAddress());
   builder.setBootEpoch(report.boot_epoch.value);
+  put(report.software, builder.initSoftware());
 }
 
 static void put(const CatalogEntries& entries, schema::CatalogEntries::Builder builder) {
@@ -83,6 +84,9 @@ static void put_sender(const PeerMessage& message, schema::PeerMessage::Builder 
   root.setReleased(message.released);
   root.setTaken(message.taken);
   root.setLeadershipsLost(message.leaderships_lost);
+  root.setSupportedLevel(message.supported_level);
+  root.setOwnWallMs(message.clocks.own_ms);
+  root.setConfirmedWallMs(message.clocks.confirmed_ms);
   root.setFounding(static_cast<schema::FoundingState>(message.founding));
 }
 
@@ -130,7 +134,9 @@ static ReplicaReport get(schema::ReplicaReport::Reader reader, Reading&) {
 }
 
 static RegisterReport get(schema::RegisterReport::Reader reader, Reading& reading) {
-  return {get(reader.getAddress(), reading), {reader.getBootEpoch()}};
+  return {get(reader.getAddress(), reading),
+          {reader.getBootEpoch()},
+          get(reader.getSoftware(), reading)};
 }
 
 static CatalogEntries get(schema::CatalogEntries::Reader reader, Reading&) {
@@ -166,6 +172,8 @@ static PeerMessage get_sender(schema::PeerMessage::Reader root, Reading& reading
   message.released = root.getReleased();
   message.taken = root.getTaken();
   message.leaderships_lost = root.getLeadershipsLost();
+  message.supported_level = root.getSupportedLevel();
+  message.clocks = {root.getOwnWallMs(), root.getConfirmedWallMs()};
   message.founding = get(root.getFounding(), reading);
   return message;
 }

@@ -283,6 +283,18 @@ Bytes encode(const Request& request) {
   return frame.finish();
 }
 
+uint64_t request_id_of(ByteView frame) {
+  auto flat = open_frame(frame);
+  if (!flat.ok()) return 0;
+  try {
+    FrameReader message(*flat);
+    auto root = message.root<schema::Request>();
+    return root.getKind() == schema::RootKind::REQUEST ? root.getId() : 0;
+  } catch (const kj::Exception&) {
+    return 0;
+  }
+}
+
 Result<Request> decode_request(ByteView frame) {
   return decode_frame<schema::Request>(
       frame, schema::RootKind::REQUEST, [](schema::Request::Reader root, Reading& reading) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/version.h"
 #include "wire/topic_partition.h"
 
 namespace strandlog::wire {
@@ -21,6 +22,14 @@ struct BrokerAddress {
   std::string client_address;  ///< "HOST:PORT"
   std::string peer_address;
   bool operator==(const BrokerAddress&) const = default;
+};
+
+/// What a broker runs. The defaults describe the version that does not report it.
+struct Software {
+  std::string version = kFirstVersion;
+  uint32_t supported_level = kFirstFeatureLevel;
+  uint32_t allowed_level = kFirstFeatureLevel;  ///< at most feature.level.max
+  bool operator==(const Software&) const = default;
 };
 
 /// Made once by `cluster found`; every named broker holds the same one durably.

@@ -67,6 +67,7 @@ struct ReplicaReport {
 struct RegisterReport {
   BrokerAddress address;
   BootEpoch boot_epoch;
+  Software software = {};
   bool operator==(const RegisterReport&) const = default;
 };
 
@@ -98,6 +99,13 @@ struct DamagedEntries {
   Index first, end;  ///< the same: one there could not be read, and may be the next time
   Offset next;       ///< of the first record behind them
   auto operator<=>(const DamagedEntries&) const = default;
+};
+
+/// Milliseconds since 1970; 0: not sent.
+struct WallClocks {
+  int64_t own_ms = 0;        ///< the sender's clock
+  int64_t confirmed_ms = 0;  ///< the cluster's time, if the sender has confirmed it
+  bool operator==(const WallClocks&) const = default;
 };
 
 /// One message between brokers: who speaks, then everything this turn has for that peer.
@@ -137,6 +145,8 @@ struct PeerMessage {
   bool crowded = false;                 ///< with `faulty`: it has no room for more replicas
   /// With `faulty`: bytes that fit its `disk.budget`; none: all do. 0 arrives as 1.
   std::optional<uint64_t> longest_log = {};
+  uint32_t supported_level = kFirstFeatureLevel;  ///< by the sender
+  WallClocks clocks = {};
   bool operator==(const PeerMessage&) const = default;
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/endian.h"
+#include "wire/zmq_socket.h"
 
 namespace strandlog::wire {
 namespace {
@@ -48,10 +49,12 @@ class Sending {
   /// 0, or the errno of the first frame: nothing was sent.
   int frame(zmq::message_t frame, bool more) {
     int flags = ZMQ_DONTWAIT | (more ? ZMQ_SNDMORE : 0);
-    bool sent = zmq_msg_send(frame.handle(), socket_.handle(), flags) >= 0;
+    // A frame that a signal left out would shift the following ones to other items of the request.
+    auto send = [&] { return zmq_msg_send(frame.handle(), socket_.handle(), flags); };
+    bool sent = retry_on_signal(send) >= 0;
     if (!sent && first_ && errno == EAGAIN) {
       (void)process_commands(socket_);
-      sent = zmq_msg_send(frame.handle(), socket_.handle(), flags) >= 0;
+      sent = retry_on_signal(send) >= 0;
     }
     if (!sent && first_) return errno;
     broken_ = broken_ || !sent;
@@ -71,8 +74,8 @@ class Sending {
 bool process_commands(zmq::socket_t& socket) {
   int events = 0;
   size_t size = sizeof events;
-  // A signal may interrupt the question, and then nothing is known.
-  if (zmq_getsockopt(socket.handle(), ZMQ_EVENTS, &events, &size) != 0) return true;
+  auto ask = [&] { return zmq_getsockopt(socket.handle(), ZMQ_EVENTS, &events, &size); };
+  if (retry_on_signal(ask) != 0) return true;
   return (events & ZMQ_POLLIN) != 0;
 }
 

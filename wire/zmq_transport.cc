@@ -1,4 +1,4 @@
-// The Transport over ZeroMQ; nothing but this and zmq_send.cc uses the library.
+// The Transport over ZeroMQ; only the zmq_* files use the library.
 #include "wire/zmq_transport.h"
 
 #include <poll.h>
@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
-#include <deque>
 #include <map>
 #include <optional>
 #include <system_error>
@@ -18,95 +17,42 @@
 #include "base/log.h"
 #include "wire/incoming_links.h"
 #include "wire/messages.h"
+#include "wire/zmq_inbound_guard.h"
+#include "wire/zmq_outgoing_link.h"
 #include "wire/zmq_send.h"
+#include "wire/zmq_socket.h"
 
 namespace strandlog::wire {
 namespace {
 
 constexpr size_t kMaxMessageBytes = 16u << 20;
 constexpr size_t kMaxIncomingLinks = 65536;
-constexpr size_t kWaitingMessages = 64;
-constexpr size_t kWaitingBytes = 4u << 20;
-constexpr auto kWaitingAge = std::chrono::seconds(2);
 constexpr size_t kAsGoodAsRead = 64u << 10;
-constexpr int kLingerMs = 100;
 // Bounds of one poll().
 constexpr size_t kPollMessages = 256;
 constexpr size_t kPollBytes = 8u << 20;
 constexpr size_t kPollFrames = 8192;
 constexpr size_t kPollTurn = 8;  // messages of one socket before the next one's turn
-constexpr size_t kMonitorEvents = 16;
-
-using SteadyTime = std::chrono::steady_clock::time_point;
-
-// ------------------------------------------------------------------------------------- sockets
-
-void set_common_options(zmq::socket_t& socket, const ZmqOptions& options,
-                        const std::string& address) {
-  socket.set(zmq::sockopt::maxmsgsize, options.max_message_bytes);
-  socket.set(zmq::sockopt::sndhwm, options.send_high_water_mark);
-  socket.set(zmq::sockopt::rcvhwm, options.receive_high_water_mark);
-  socket.set(zmq::sockopt::handshake_ivl, 3000);
-  socket.set(zmq::sockopt::heartbeat_ivl, 2000);
-  socket.set(zmq::sockopt::heartbeat_timeout, 6000);
-  socket.set(zmq::sockopt::heartbeat_ttl, 6000);
-  socket.set(zmq::sockopt::reconnect_ivl, 50);
-  socket.set(zmq::sockopt::reconnect_ivl_max, 1000);
-  socket.set(zmq::sockopt::linger, kLingerMs);
-  socket.set(zmq::sockopt::tcp_keepalive, 1);
-  socket.set(zmq::sockopt::tcp_keepalive_idle, 30);
-  socket.set(zmq::sockopt::tcp_keepalive_intvl, 10);
-  socket.set(zmq::sockopt::tcp_keepalive_cnt, 3);
-  // Only for a literal: a name would resolve to one family and never try the other.
-  socket.set(zmq::sockopt::ipv6, address.starts_with('['));
-}
-
-/// A socket that is looked into only when it may have something. Its descriptor becomes readable
-/// with the first news since the last look; whatever is done with the socket may take that sign
-/// away and keep the news, so using it counts as a sign, too (ZMQ_FD in zmq_getsockopt(3)).
-struct Source {
-  zmq::socket_t socket;
-  int fd = -1;
-  bool may_have_news = true;
-
-  void open(zmq::context_t& context, zmq::socket_type type) {
-    socket = zmq::socket_t(context, type);
-    fd = socket.get(zmq::sockopt::fd);
-  }
-};
-
-/// A socket and the message it is in the middle of receiving.
-struct Inbox : Source {
-  bool incoming = false;  ///< a ROUTER: messages begin with the connection's routing id
-  ListenerKind listener = ListenerKind::kClient;
-  LinkId link;  ///< a DEALER's own; a ROUTER's current message's
-
-  enum class Next { kRoute, kControl, kBlob };
-  Next next = Next::kControl;
-  bool dropping = false;
-  size_t bytes = 0;
-  Message message;
-};
-
-struct Waiting {
-  Message message;
-  SteadyTime since;
-};
-
-/// A link made by connect().
-struct Outgoing {
-  Inbox inbox;
-  Source monitor;
-  UnsentBytes unsent = std::make_shared<UnsentCount>();
-  bool up = false;
-  std::deque<Waiting> waiting;  ///< while not up
-  size_t waiting_bytes = 0;
-};
 
 struct Listener {
+  ~Listener() { stop_monitor(inbox.socket); }
+
   Inbox inbox;
+  std::unique_ptr<InboundGuard> guard;
   uint16_t port = 0;
 };
+
+void set_listener_options(zmq::socket_t& socket, const ZmqOptions& options) {
+  set_common_options(socket, options);
+  socket.set(zmq::sockopt::router_mandatory, true);
+  // Without it, ZeroMQ keeps for ever what a second connection with a chosen routing id sends.
+  socket.set(zmq::sockopt::router_handover, true);
+  // TCP detects dead clients. A ZMTP heartbeat on a connection that was handed over would abort.
+  socket.set(zmq::sockopt::tcp_keepalive, 1);
+  socket.set(zmq::sockopt::tcp_keepalive_idle, 5);
+  socket.set(zmq::sockopt::tcp_keepalive_intvl, 2);
+  socket.set(zmq::sockopt::tcp_maxrt, 15'000);
+}
 
 }  // namespace
 
@@ -126,32 +72,33 @@ class ZmqTransport::Impl {
   void wake();
   uint16_t bound_port(ListenerKind kind) const;
   uint64_t dropped_messages() const { return dropped_; }
+  uint64_t closed_connections() const;
 
  private:
   LinkId fresh_link() { return {++last_link_}; }
   bool acceptable(const Message& message) const;
-  bool send_outgoing(Outgoing& link, Message message);
   bool send_incoming(IncomingLinks::Entry& link, Message message);
-  void read_monitor(Outgoing& link, std::vector<NetEvent>& events);
-  void came_up(Outgoing& link);
   template <typename Do>
   void for_each_source(Do&& act) {
     for (auto& [kind, listener] : listeners_) act(listener.inbox);
     for (auto& [id, link] : outgoing_) {
-      act(link->inbox);
-      act(link->monitor);
+      if (!link->has_socket()) continue;
+      act(link->inbox());
+      act(link->monitor());
     }
   }
   void look(int timeout_ms, const std::vector<int>& fds);
   void receive(std::vector<NetEvent>& events);
   bool take_frame(Inbox& inbox, std::vector<NetEvent>& events);
   void take_route(Inbox& inbox, ByteView id);
+  void report_to_guard(const Inbox& inbox, int connection);
 
   ZmqOptions options_;
   int wake_fd_;
   zmq::context_t context_;
   std::map<ListenerKind, Listener> listeners_;
-  std::map<LinkId, std::unique_ptr<Outgoing>> outgoing_;
+  std::optional<NameResolver> resolver_;
+  std::map<LinkId, std::unique_ptr<OutgoingLink>> outgoing_;
   IncomingLinks incoming_{kMaxIncomingLinks};
   std::vector<NetEvent> stillborn_;  // kDown of links that never got a socket
   std::vector<pollfd> poll_items_;
@@ -167,10 +114,12 @@ ZmqTransport::Impl::Impl(ZmqOptions options)
   if (wake_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
   context_.set(zmq::ctxopt::io_threads, 1);
   context_.set(zmq::ctxopt::max_sockets, options_.max_sockets);
+  resolver_.emplace(options_.lookup, [this] { wake(); });
 }
 
 ZmqTransport::Impl::~Impl() {
-  while (!outgoing_.empty()) close(outgoing_.begin()->first);
+  outgoing_.clear();
+  resolver_.reset();
   listeners_.clear();
   context_.close();  // waits for what lingers, and for the release of all shared bytes
   ::close(wake_fd_);
@@ -191,65 +140,72 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
   if (listeners_.contains(kind))
     return Error{Code::kConflict, "cannot listen on " + address + ": listening already on port " +
                                       std::to_string(listeners_[kind].port)};
+  ASSIGN(HostPort where, parse_host_port(address));
+  auto hosts = local_addresses_of(where.host);
+  if (!hosts.ok()) {
+    return Error{hosts.error().code, "cannot listen on " + address + ": " + hosts.error().text};
+  }
   try {
-    Listener listener;
+    Listener& listener = listeners_[kind];
     Inbox& inbox = listener.inbox;
     inbox.open(context_, zmq::socket_type::router);
     inbox.incoming = true;
     inbox.listener = kind;
     inbox.next = Inbox::Next::kRoute;
-    set_common_options(inbox.socket, options_, address);
-    inbox.socket.set(zmq::sockopt::router_mandatory, true);
-    std::string host = address;
-    if (host.starts_with("localhost:")) host.replace(0, 9, "127.0.0.1");
-    inbox.socket.bind("tcp://" + host);
-    std::string bound = inbox.socket.get(zmq::sockopt::last_endpoint);
-    listener.port = static_cast<uint16_t>(std::stoul(bound.substr(bound.rfind(':') + 1)));
-    listeners_[kind] = std::move(listener);
+    set_listener_options(inbox.socket, options_);
+    const bool is_for_clients = kind == ListenerKind::kClient;
+    listener.guard = std::make_unique<InboundGuard>(
+        open_monitor(context_, inbox.socket, ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED),
+        InboundLimits::Options{.message_bytes = kMaxMessageBytes,
+                               .connection_bytes = is_for_clients ? options_.client_backlog
+                                                                  : options_.listener_backlog,
+                               .listener_bytes = options_.listener_backlog,
+                               .memory_growth_bytes = options_.backlog_memory},
+        [limit = options_.max_connections, kind] { return limit ? limit(kind) : SIZE_MAX; });
+    for (const std::string& host : *hosts) {
+      inbox.socket.set(zmq::sockopt::ipv6, host.starts_with('['));
+      const std::string endpoint = "tcp://" + HostPort{host, where.port}.text();
+      if (retry_on_signal([&] { return zmq_bind(inbox.socket.handle(), endpoint.c_str()); }) != 0)
+        throw zmq::error_t();
+      std::string bound = inbox.socket.get(zmq::sockopt::last_endpoint);
+      where.port = static_cast<uint16_t>(std::stoul(bound.substr(bound.rfind(':') + 1)));
+    }
+    listener.port = where.port;
     return {};
   } catch (const zmq::error_t& e) {
+    listeners_.erase(kind);
     return listen_error(address, e.num());
+  } catch (const std::system_error& e) {
+    listeners_.erase(kind);
+    return listen_error(address, e.code().value());
   }
 }
 
 LinkId ZmqTransport::Impl::connect(const std::string& address) {
   LinkId id = fresh_link();
-  try {
-    auto link = std::make_unique<Outgoing>();
-    link->inbox.open(context_, zmq::socket_type::dealer);
-    zmq::socket_t& socket = link->inbox.socket;
-    link->inbox.link = id;
-    set_common_options(socket, options_, address);
-    socket.set(zmq::sockopt::immediate, true);  // no pipe, no queue, without a connection
-
-    std::string name = "inproc://link-" + std::to_string(id.value);
-    if (zmq_socket_monitor(socket.handle(), name.c_str(),
-                           ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED) != 0)
-      throw zmq::error_t();
-    link->monitor.open(context_, zmq::socket_type::pair);
-    link->monitor.socket.set(zmq::sockopt::linger, 0);
-    // A full monitor would block the library's thread; two events per reconnect stay few.
-    link->monitor.socket.set(zmq::sockopt::rcvhwm, 0);
-    link->monitor.socket.connect(name);
-    socket.connect("tcp://" + address);
-    outgoing_[id] = std::move(link);
-  } catch (const zmq::error_t& e) {
-    LOG(kWarn, "cannot connect", kv("address", address), kv("reason", zmq_strerror(e.num())));
-    NetEvent down;
-    down.kind = NetEvent::Kind::kDown;
-    down.link = id;
-    stillborn_.push_back(std::move(down));
-    wake();
+  auto target = parse_host_port(address);
+  if (target.ok()) {
+    outgoing_[id] = std::make_unique<OutgoingLink>(id, *target, context_, options_, *resolver_);
+    return id;
   }
+  LOG(kWarn, "cannot connect", kv("address", address), kv("reason", target.error().text));
+  NetEvent down;
+  down.kind = NetEvent::Kind::kDown;
+  down.link = id;
+  stillborn_.push_back(std::move(down));
+  wake();
   return id;
 }
 
 void ZmqTransport::Impl::close(LinkId link) {
   incoming_.forget(link);
-  auto known = outgoing_.find(link);
-  if (known == outgoing_.end()) return;
-  (void)zmq_socket_monitor(known->second->inbox.socket.handle(), nullptr, 0);
-  outgoing_.erase(known);
+  outgoing_.erase(link);
+}
+
+uint64_t ZmqTransport::Impl::closed_connections() const {
+  uint64_t closed = 0;
+  for (const auto& [kind, listener] : listeners_) closed += listener.guard->closed_connections();
+  return closed;
 }
 
 uint16_t ZmqTransport::Impl::bound_port(ListenerKind kind) const {
@@ -274,28 +230,9 @@ bool ZmqTransport::Impl::acceptable(const Message& message) const {
 bool ZmqTransport::Impl::send(LinkId link, Message message) {
   if (!acceptable(message)) return false;
   if (auto known = outgoing_.find(link); known != outgoing_.end())
-    return send_outgoing(*known->second, std::move(message));
+    return known->second->send(std::move(message));
   if (auto* known = incoming_.find(link)) return send_incoming(*known, std::move(message));
   return false;
-}
-
-bool ZmqTransport::Impl::send_outgoing(Outgoing& link, Message message) {
-  size_t bytes = message.byte_count();
-  if (link.up) {
-    if (link.unsent->bytes() + bytes > options_.queued_bytes_per_link) return false;
-    link.inbox.may_have_news = true;
-    return send_message(link.inbox.socket, {}, std::move(message), link.unsent) == 0;
-  }
-  auto now = std::chrono::steady_clock::now();
-  while (!link.waiting.empty() && now - link.waiting.front().since > kWaitingAge) {
-    link.waiting_bytes -= link.waiting.front().message.byte_count();
-    link.waiting.pop_front();
-  }
-  size_t limit = std::min(kWaitingBytes, options_.queued_bytes_per_link);
-  if (link.waiting.size() >= kWaitingMessages || link.waiting_bytes + bytes > limit) return false;
-  link.waiting_bytes += bytes;
-  link.waiting.push_back({std::move(message), now});
-  return true;
 }
 
 bool ZmqTransport::Impl::send_incoming(IncomingLinks::Entry& link, Message message) {
@@ -319,49 +256,19 @@ void ZmqTransport::Impl::poll(std::vector<NetEvent>& events) {
   stillborn_.clear();
   if (!looked_) look(0, {});
   looked_ = false;
-  // Before messages: a new connection is reported before what came through it. (One that breaks and
-  // is made again between wait() and here may be reported after its first message.)
-  for (auto& [id, link] : outgoing_) read_monitor(*link, events);
+  // Before messages: a new connection is reported before what came through it.
+  const auto now = std::chrono::steady_clock::now();
+  for (auto& [id, link] : outgoing_) link->advance(now, events);
   receive(events);
-}
-
-void ZmqTransport::Impl::read_monitor(Outgoing& link, std::vector<NetEvent>& events) {
-  if (!link.monitor.may_have_news) return;
-  for (size_t i = 0; i < kMonitorEvents; ++i) {
-    zmq::message_t what;
-    zmq::message_t address;
-    if (zmq_msg_recv(what.handle(), link.monitor.socket.handle(), ZMQ_DONTWAIT) < 0) {
-      link.monitor.may_have_news = errno != EAGAIN;
-      return;
-    }
-    (void)zmq_msg_recv(address.handle(), link.monitor.socket.handle(), ZMQ_DONTWAIT);
-    if (what.size() < sizeof(uint16_t)) continue;
-    bool up = load_le<uint16_t>(what.data<uint8_t>()) == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
-    if (up == link.up) continue;
-    link.up = up;
-    if (up) came_up(link);
-    NetEvent event;
-    event.kind = up ? NetEvent::Kind::kUp : NetEvent::Kind::kDown;
-    event.link = link.inbox.link;
-    events.push_back(std::move(event));
-  }
-}
-
-void ZmqTransport::Impl::came_up(Outgoing& link) {
-  (void)process_commands(link.inbox.socket);
-  link.inbox.may_have_news = true;
-  auto now = std::chrono::steady_clock::now();
-  for (Waiting& waiting : link.waiting)
-    if (now - waiting.since <= kWaitingAge)
-      (void)send_message(link.inbox.socket, {}, std::move(waiting.message), link.unsent);
-  link.waiting.clear();
-  link.waiting_bytes = 0;
+  for (auto& [kind, listener] : listeners_)
+    if (!listener.inbox.may_have_news) listener.guard->drained();
 }
 
 void ZmqTransport::Impl::receive(std::vector<NetEvent>& events) {
   turns_.clear();
   for (auto& [kind, listener] : listeners_) turns_.push_back(&listener.inbox);
-  for (auto& [id, link] : outgoing_) turns_.push_back(&link->inbox);
+  for (auto& [id, link] : outgoing_)
+    if (link->has_socket()) turns_.push_back(&link->inbox());
   if (turns_.empty()) return;
   first_turn_ = (first_turn_ + 1) % turns_.size();
   std::rotate(turns_.begin(), turns_.begin() + static_cast<ptrdiff_t>(first_turn_), turns_.end());
@@ -402,6 +309,8 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
     inbox.dropping = true;  // nothing but a routing id
   } else {
     inbox.bytes += view.size();
+    inbox.header_bytes += view.size() > 255 ? 9 : 2;
+    if (!more && inbox.incoming) report_to_guard(inbox, zmq_msg_get(frame->handle(), ZMQ_SRCFD));
     if (inbox.bytes > kMaxMessageBytes || inbox.message.blobs.size() >= kMaxBlobFrames + 1)
       inbox.dropping = true;
     if (inbox.dropping) inbox.message = {};
@@ -425,9 +334,16 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
   }
   inbox.message = {};
   inbox.bytes = 0;
+  inbox.header_bytes = 0;
   inbox.dropping = false;
   inbox.next = inbox.incoming ? Inbox::Next::kRoute : Inbox::Next::kControl;
   return true;
+}
+
+void ZmqTransport::Impl::report_to_guard(const Inbox& inbox, int connection) {
+  InboundGuard& guard = *listeners_.at(inbox.listener).guard;
+  guard.received(connection, inbox.bytes + inbox.header_bytes);
+  if (inbox.bytes > kMaxMessageBytes) guard.reject(connection, "message size");
 }
 
 /// Only ids the library made itself are known: zero and a number. A client that chose its own
@@ -445,6 +361,11 @@ void ZmqTransport::Impl::take_route(Inbox& inbox, ByteView id) {
 
 void ZmqTransport::Impl::wait(int64_t timeout_us, const std::vector<int>& fds) {
   constexpr int64_t kLongestUs = 3600'000'000;
+  const auto now = std::chrono::steady_clock::now();
+  for (const auto& [id, link] : outgoing_) {
+    const auto left = std::chrono::ceil<std::chrono::microseconds>(link->deadline() - now);
+    timeout_us = std::min<int64_t>(timeout_us, left.count());
+  }
   auto timeout_ms = static_cast<int>((std::clamp<int64_t>(timeout_us, 0, kLongestUs) + 999) / 1000);
   for_each_source([&](Source& source) {
     if (source.may_have_news) source.may_have_news = process_commands(source.socket);
@@ -493,5 +414,6 @@ void ZmqTransport::wait(int64_t timeout_us, const std::vector<int>& fds) {
 void ZmqTransport::wake() { impl_->wake(); }
 uint16_t ZmqTransport::bound_port(ListenerKind kind) const { return impl_->bound_port(kind); }
 uint64_t ZmqTransport::dropped_messages() const { return impl_->dropped_messages(); }
+uint64_t ZmqTransport::closed_connections() const { return impl_->closed_connections(); }
 
 }  // namespace strandlog::wire

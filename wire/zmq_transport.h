@@ -4,17 +4,27 @@
 #include <memory>
 
 #include "base/env.h"
+#include "wire/host_address.h"
+#include "wire/name_resolver.h"
 
 namespace strandlog::wire {
 
 struct ZmqOptions {
-  int64_t max_message_bytes = 4 << 20;  ///< one frame; a peer that sends more is dropped
-  int send_high_water_mark = 10000;     ///< messages; a backstop behind our own byte bounds
-  int receive_high_water_mark = 10000;
+  int64_t max_message_bytes = 4 << 20;        ///< one frame; a peer that sends more is dropped
+  int send_high_water_mark = 10000;           ///< messages; a backstop behind our own byte bounds
   size_t queued_bytes_per_link = 64u << 20;   ///< unsent bytes of one link; send() is false beyond
   size_t queued_bytes_incoming = 512u << 20;  ///< the same of all incoming links together; the last
                                               ///< quarter is for those with less than 64 KiB
-  int max_sockets = 4096;                     ///< a link takes two, a listener one
+  int max_sockets = 4096;                     ///< a link or a listener takes three
+
+  // Limits of a listener. A connection that exceeds one is closed; see InboundLimits.
+  uint64_t client_backlog = 128u << 20;    ///< received from one client and not yet polled
+  uint64_t listener_backlog = 256u << 20;  ///< the same of one peer, and of all connections
+  uint64_t backlog_memory = 192u << 20;    ///< growth of the process during a backlog
+  /// Asked on another thread at each new connection; unset: no limit.
+  std::function<size_t(ListenerKind)> max_connections = {};
+
+  NameResolver::Lookup lookup = resolve_host;  ///< for connect()
 };
 
 /// Everything but wake() belongs to the thread that calls wait().
@@ -23,8 +33,8 @@ struct ZmqOptions {
 /// shaken hands, kDown when that connection is gone, in turns. What is sent while it is not up
 /// waits in a small queue (64 messages, 4 MiB) and goes out right before kUp is reported, unless
 /// it is older than two seconds by then; a full queue makes send() false. What was handed to a
-/// connection that breaks is gone. kDown comes at once for an address that can never work and when
-/// sockets ran out; such a link stays down.
+/// connection that breaks is gone. kDown comes at once for an address that can never work; such a
+/// link stays down. Names are resolved in the background, and all their addresses are tried.
 ///
 /// send() is also false for a message no receiver would take (kMaxControlFrame, kMaxBlobFrames,
 /// max_message_bytes, 16 MiB in all), and for an incoming link whose other end is gone. Closing an
@@ -36,9 +46,9 @@ class ZmqTransport : public Transport {
   /// Lets what was sent leave for at most 100 ms. Every Bytes handed in is released on return.
   ~ZmqTransport() override;
 
-  /// One listener per kind. HOST is an address or interface of this machine ("localhost" is
-  /// 127.0.0.1), [v6] in brackets; port 0 takes a free one. kConflict (in use), kInvalidArgument
-  /// or kIo.
+  /// One listener per kind. HOST is an address, interface or name of this machine, [v6] in
+  /// brackets; every local address of a name is bound. Port 0 takes a free one. kConflict (in
+  /// use), kInvalidArgument or kIo.
   Result<void> listen(ListenerKind kind, const std::string& address) override;
   LinkId connect(const std::string& address) override;
   /// Lets what was sent leave for at most 100 ms, without waiting for it.
@@ -47,8 +57,8 @@ class ZmqTransport : public Transport {
   /// At most 256 messages or about 8 MiB, taken from all sockets in turns.
   void poll(std::vector<NetEvent>& events) override;
 
-  /// Blocks until something arrived, one of `fds` is readable, wake() was called, a signal came or
-  /// the time is over (counted in whole milliseconds, rounded up).
+  /// Blocks until something arrived, one of `fds` is readable, wake() was called, a signal came, a
+  /// link needs poll() or the time is over (counted in whole milliseconds, rounded up).
   void wait(int64_t timeout_us, const std::vector<int>& fds);
   /// Ends a wait() from any thread; the next one, if there is none now.
   void wake();
@@ -56,6 +66,8 @@ class ZmqTransport : public Transport {
   uint16_t bound_port(ListenerKind kind) const;
   /// Messages from the network that broke a limit and were thrown away.
   uint64_t dropped_messages() const;
+  /// Incoming connections that broke a limit and were closed.
+  uint64_t closed_connections() const;
 
  private:
   class Impl;

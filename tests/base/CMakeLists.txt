@@ -7,6 +7,8 @@ strandlog_test(base_test
     golden_batch_test.cc
     options_test.cc
     printable_test.cc
+    log_writer_test.cc
+    text_file_test.cc
     record_batch_test.cc
   DEPS base)
 target_compile_definitions(base_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

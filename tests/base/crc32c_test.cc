@@ -109,5 +109,15 @@ TEST(Crc32c, CombinesLengthsNobodyCouldReadThrough) {
   EXPECT_EQ(left, right);
 }
 
+TEST(Crc32c, TheTableGivesWhatTheInstructionGives) {
+  std::vector<uint8_t> bytes(7000);
+  for (size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<uint8_t>(i * i / 3 + i);
+  EXPECT_EQ(crc32c_by_table(view_of("123456789")), 0xe3069283u);
+  for (size_t size = 0; size < bytes.size() - 8; size += 1 + size / 16) {
+    const ByteView part = ByteView(bytes).subspan(size % 8, size);
+    ASSERT_EQ(crc32c_by_table(part, 77), crc32c(part, 77)) << size;
+  }
+}
+
 }  // namespace
 }  // namespace strandlog

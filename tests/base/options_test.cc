@@ -144,7 +144,7 @@ TEST(Options, KnowUnits) {
   EXPECT_EQ(parse_bytes("7"), 7);
   EXPECT_EQ(parse_bytes("-1"), std::nullopt);
   EXPECT_EQ(parse_bytes("9999999999GiB"), std::nullopt);
-  EXPECT_EQ(parse_bytes("1mib"), std::nullopt);
+  EXPECT_EQ(parse_bytes("1mob"), std::nullopt);
   EXPECT_EQ(parse_duration_ms("250ms", "s"), 250);
   EXPECT_EQ(parse_duration_ms("2", "s"), 2000);
   EXPECT_EQ(parse_duration_ms("7d", "ms"), 604800000);
@@ -239,6 +239,38 @@ TEST(OptionPrint, WrapsHelpAtTheWidth) {
     begin = end + 1;
   }
   EXPECT_THAT(text, HasSubstr("\n" + std::string(28, ' ') + "bbb"));
+}
+
+TEST(OptionSpellings, SizesAndDurationsAsPeopleWriteThem) {
+  EXPECT_EQ(parse_bytes("512KB"), 512'000);
+  EXPECT_EQ(parse_bytes("1 tb"), 1'000'000'000'000);
+  EXPECT_EQ(parse_bytes("1.5Gi"), 3 << 29);
+  EXPECT_EQ(parse_duration_ms("1h30m", "ms"), 5'400'000);
+  EXPECT_EQ(parse_duration_ms("7 Days", "ms"), 604'800'000);
+  EXPECT_EQ(parse_duration_ms("0.5S", "ms"), 500);
+  for (const char* ambiguous : {"1.000MB", "1,5GB", "1.5", "1 000", "0.5B"}) {
+    EXPECT_FALSE(parse_bytes(ambiguous)) << ambiguous;
+  }
+  for (const char* ambiguous : {"6M", "1h30", "1.500s", "1:30", "s"}) {
+    EXPECT_FALSE(parse_duration_ms(ambiguous, "ms")) << ambiguous;
+  }
+}
+
+TEST(OptionSpellings, CommentsQuotesAndLetterCaseInAFile) {
+  const OptionTable table = {{.name = "data.dir"},
+                             {.name = "keep", .type = OptionType::kDuration},
+                             {.name = "level", .type = OptionType::kChoice, .choices = {"info"}}};
+  for (const char* line : {"data.dir = /d\t# fast", "data.dir = /d ; fast", "Data.Dir='/d' ; fast",
+                           "[DATA]\ndir = \"/d\""}) {
+    auto values = parse_options(table, {.file_name = "f", .file_text = line});
+    ASSERT_TRUE(values.ok()) << line;
+    EXPECT_EQ(values->text("data.dir"), "/d") << line;
+  }
+  auto values = parse_options(table, {.file_name = "f", .file_text = "level = INFO\nkeep = 10080"});
+  EXPECT_EQ(values->text("level"), "info");
+  ASSERT_EQ(values->warnings().size(), 1u);
+  EXPECT_TRUE(values->warnings()[0].starts_with("f:2: keep has no unit"));
+  EXPECT_FALSE(parse_options(table, {.file_name = "f", .file_text = "data.dir = “/d”"}).ok());
 }
 
 }  // namespace

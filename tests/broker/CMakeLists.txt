@@ -7,6 +7,7 @@ strandlog_test(broker_test
     catalog_operations_test.cc
     catalog_tables_test.cc
     catalog_test.cc
+    cluster_clock_test.cc
     confirmed_reads_test.cc
     disk_budget_test.cc
     disk_patience_test.cc

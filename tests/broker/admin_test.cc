@@ -60,7 +60,8 @@ class AdminTest : public BrokerOne {
 
   store::MemoryStateStore state_;
   CatalogKeeper keeper_{context_, state_};
-  Admin admin_{context_, keeper_};
+  CopyGuard copy_guard_{BrokerId{1}, replicas_, catalog_};
+  Admin admin_{context_, keeper_, copy_guard_};
 };
 
 TEST_F(AdminTest, ATopicDoesNotExistOnceAMajorityHasSaidThatThisBrokerLeads) {

@@ -52,6 +52,7 @@ class BrokerOne : public testing::Test {
       peers_.judge(hello, cluster_, why);
     }
     spec_ = make(kShared, {1, 2, 3});
+    context_.clock.update({}, 0, 0);  // confirmed; tests set wall_ms themselves
   }
   /// Replica `uid` of a group of its own, on these brokers.
   store::ReplicaSpec make(Uid uid, const std::vector<uint64_t>& brokers,

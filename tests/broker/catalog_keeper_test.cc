@@ -297,5 +297,28 @@ TEST_F(CatalogKeeperTest, BeginsItsLogAnewBehindASnapshot) {
   EXPECT_EQ(blank.applied("catalog").value(), before.applied());
 }
 
+TEST_F(CatalogKeeperTest, StopsAtACommandThatItDoesNotKnowAndNeverSkipsIt) {
+  keeper_.advanced();
+  const Index before = catalog_.applied();
+  ASSERT_TRUE(replicas_.propose(replica(), EntryKind::kCatalog, 0, view_of("unknown"), 0).ok());
+  ASSERT_TRUE(replicas_.propose(replica(), EntryKind::kNoop, 0, {}, 0).ok());
+
+  for (int i = 0; i < 3; ++i) pass_ms(1000);
+
+  EXPECT_GT(replica().commit, before.plus(1));
+  EXPECT_EQ(catalog_.applied(), before);
+  EXPECT_EQ(broker_events_.counters().at("events_unsupported_entry_total"), 1u);
+}
+
+TEST_F(CatalogKeeperTest, StopsAtAFeatureLevelThatItDoesNotSupport) {
+  const Bytes body = wire::encode(wire::catalog::Command(wire::catalog::SetFeatureLevel{99}));
+  const auto entry = replicas_.propose(replica(), EntryKind::kCatalog, 0, body, 0);
+
+  pass_ms(1000);
+
+  EXPECT_EQ(catalog_.applied(), entry->index.previous());
+  EXPECT_NE(context_.unsupported_entry.find("feature level 99"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace strandlog::broker

@@ -177,5 +177,19 @@ TEST_F(GroupsTest, TakesNoMoreThanItsLogMayHoldBeforeItBeginsAnew) {
   EXPECT_EQ(commit(a, 0, 61), "done");
 }
 
+class UnknownGroupEntry : public GroupsTester, public testing::WithParamInterface<int> {};
+
+TEST_P(UnknownGroupEntry, StopsTheApplier) {
+  const auto kind = static_cast<EntryKind>(GetParam());
+  ASSERT_TRUE(replicas_.propose(*replicas_.find(kAlone), kind, 0, view_of("unknown"), 0).ok());
+  act();
+
+  Member member{"m"};
+  EXPECT_EQ(beat(member), "no-leader");
+  EXPECT_NE(context_.unsupported_entry.find("__groups/0"), std::string::npos);
+}
+INSTANTIATE_TEST_SUITE_P(CommandAndKind, UnknownGroupEntry,
+                         testing::Values(static_cast<int>(EntryKind::kGroups), 99));
+
 }  // namespace
 }  // namespace strandlog::broker

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/crc32c.h"
+#include "base/endian.h"
 #include "base/record_batch.h"
 #include "tests/broker/broker_one.h"
 
@@ -243,6 +245,77 @@ TEST_F(ProduceTest, OnlyARegisteredStartGivesNumbersToProducers) {
   ASSERT_EQ(given.size(), 2u);
   EXPECT_EQ(std::get<wire::ProducerIdAnswer>(given[1].body).id,
             std::get<wire::ProducerIdAnswer>(given[0].body).id + 1);
+}
+
+TEST_F(ProduceTest, AppendsNothingOfARequestWhoseFramesDoNotAddUp) {
+  const Index last = replica().group->last();
+  for (size_t frames : {1, 3}) {
+    wire::ProduceRequest produce;
+    produce.items = {{partition(0), 1, 0}, {partition(1), 1, 0}};
+    produce_.handle(client(1), produce, Time{1'000'000'000}, std::vector<Bytes>(frames, batch()));
+    EXPECT_EQ(outcome(), "invalid-argument");
+  }
+  EXPECT_EQ(replica().group->last(), last);
+}
+
+/// A batch with a right header and CRC around other records.
+Bytes batch_around(Codec codec, ByteView payload, uint32_t count) {
+  const Bytes valid = batch();
+  std::vector<uint8_t> bytes(kBatchHeaderBytes + payload.size());
+  std::copy_n(valid.data(), kBatchHeaderBytes, bytes.begin());
+  std::copy(payload.begin(), payload.end(), bytes.begin() + kBatchHeaderBytes);
+  store_be(&bytes[8], static_cast<uint32_t>(bytes.size() - 12));
+  store_be(&bytes[21], static_cast<uint16_t>(codec));
+  store_be(&bytes[23], count - 1);
+  store_be(&bytes[57], count);
+  store_be(&bytes[17], crc32c(ByteView(bytes).subspan(kBatchCrcBegin)));
+  return Bytes::take(std::move(bytes));
+}
+
+TEST_F(ProduceTest, RefusesBatchesThatNobodyCouldRead) {
+  const std::string record(batch().text().substr(kBatchHeaderBytes));
+  const std::string twice = record + record;  // both with offset delta 0
+  const Bytes garbage = batch_around(Codec::kZstd, view_of("no zstd frame"), 1);
+  uint64_t request = 0;
+  for (const Bytes& unreadable :
+       {garbage, batch_around(Codec::kNone, view_of(twice), 2),
+        batch_around(Codec::kLz4, *compress(Codec::kLz4, view_of(twice)), 2),
+        batch_around(Codec::kGzip, *compress(Codec::kGzip, view_of(record)), INT32_MAX)}) {
+    send_numbered(++request, {unreadable});
+    EXPECT_EQ(outcome(), "corrupt-batch") << request;
+  }
+  send_numbered(++request, {batch_around(Codec::kLz4, *compress(Codec::kLz4, view_of(record)), 1)});
+  EXPECT_EQ(outcome(), "0");
+  config_.validates_compressed = false;
+  send_numbered(++request, {garbage});
+  EXPECT_EQ(outcome(), "1");
+}
+
+TEST_F(ProduceTest, LimitsWhatABatchAndARequestUnpackTo) {
+  BatchBuilder builder;
+  const std::string value(10'000, 'x');
+  ASSERT_TRUE(builder.add({.value = view_of(value)}).ok());
+  const Bytes packed = Bytes::take(*builder.build(Codec::kZstd));
+  config_.max_unpacked_bytes = 10'000;
+  send_numbered(1, {packed});
+  EXPECT_EQ(outcome(), "too-large");
+  config_.max_unpacked_bytes = 11'000;
+  send_numbered(2, std::vector<Bytes>(3, packed));
+  EXPECT_EQ(outcome(), "too-large");
+  send_numbered(3, std::vector<Bytes>(2, packed));
+  EXPECT_EQ(outcome(), "0");
+}
+
+TEST_F(ProduceTest, LeavesRequestsToTheNextTurnOnceItHasUnpackedMuch) {
+  BatchBuilder builder;
+  const std::string value(8u << 20, 'x');
+  ASSERT_TRUE(builder.add({.value = view_of(value)}).ok());
+
+  send_numbered(1, {Bytes::take(*builder.build(Codec::kZstd))});
+
+  EXPECT_FALSE(produce_.has_time_left());
+  produce_.expire();
+  EXPECT_TRUE(produce_.has_time_left());
 }
 
 }  // namespace

@@ -11,6 +11,7 @@ import command_dev
 import command_ends
 import command_events
 import command_groups
+import command_inputs
 import command_line
 import command_produce
 import command_replay
@@ -19,7 +20,8 @@ import command_topics
 import command_words
 
 GROUPS = (command_produce, command_consume, command_replay, command_groups, command_ends,
-          command_servers, command_words, command_topics, command_events, command_dev)
+          command_servers, command_words, command_topics, command_events, command_inputs,
+          command_dev)
 
 
 def all_on_one_cluster():

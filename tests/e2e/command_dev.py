@@ -115,7 +115,7 @@ def an_old_disk_comes_back():
         dev("restore-backup", 2, copy)
         dev("start", 2)
         c.wait_for("every copy is there again", lambda: ask("health", code=None).code == 0)
-        holds("this store is an older copy", dev("logs", 2).out.decode())
+        holds("this data directory is stale", dev("logs", 2).out.decode())
         same(ask("cat", "t").out, b"since then\n")
 
 

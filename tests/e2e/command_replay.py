@@ -2,6 +2,7 @@
 import json
 import random
 import signal
+import subprocess
 import time
 
 import cluster as c
@@ -162,7 +163,8 @@ def two_replays_by_one_name_hear_of_it():
     """Unless both are at the same offset whenever one looks."""
     t = topic()
     timed(t, range(0, 20_000, 10))
-    both = [start("replay", t, "--speed", speed, "--name", "both") for speed in ("2x", "3x")]
+    both = [start("replay", t, "--speed", speed, "--name", "both", stdout=subprocess.DEVNULL)
+            for speed in ("2x", "3x")]
     c.wait_for("one has ended", lambda: any(replay.poll() is not None for replay in both))
     for replay in both:
         if replay.poll() is None:

@@ -8,6 +8,8 @@
 //     CALL    write, flush, allocate, rename (PATH is the new name), remove
 //     ACTION  EIO, ENOSPC, short (half of it is written), kill, kill-after, stall=MILLISECONDS,
 //             stuck (until somebody removes the file FAULT_RULE.stuck, which says that it is)
+//
+// With FAULT_NO_FALLOCATE set, the file system does not support fallocate.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -187,6 +189,7 @@ extern "C" int fsync(int fd) {
 
 extern "C" int posix_fallocate(int fd, off_t begin, off_t bytes) {
   static auto* const next = real<int(int, off_t, off_t)>("posix_fallocate");
+  if (std::getenv("FAULT_NO_FALLOCATE") != nullptr) return EOPNOTSUPP;
   return carry_out(rule.take("allocate", [&] { return path_of(fd); }),
                    [&] { return next(fd, begin, bytes); });
 }

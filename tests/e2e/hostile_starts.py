@@ -94,7 +94,7 @@ def foreign_directories():
         d = Spoiled(k)
         d.refused("not empty and not ours", 6, "wrong-identity", d.become_foreign)
         d.refused("a newer FORMAT", 1, "unsupported", lambda: replace_bytes(
-            d.path("FORMAT"), lambda data: data.replace(b"version 1", b"version 2")))
+            d.path("FORMAT"), lambda data: data.replace(b"version ", b"version 9")))
 
         def both(act):
             return lambda: [act(d.path(name)) for name in ("identity", "identity.copy")]

@@ -138,7 +138,7 @@ def one_number_is_one_broker():
             stream.flows()
             with beside(k, "--config", clone["config"]):
                 c.wait_for("the clone knows what it is",
-                           lambda: "an older copy" in state(k, clone["endpoint"]))
+                           lambda: "is stale" in state(k, clone["endpoint"]))
                 stream.flows()
             seeds = ",".join(f"127.0.0.1:{k.base + port}" for port in (100, 110, 120))
             with beside(k, "--broker.id", "2", "--data.dir", k.path("blank"), "--listen",

@@ -72,6 +72,9 @@ void check_batch(ByteView batch) {
   }
   std::vector<uint8_t> scratch;
   auto records = read_records(batch, kMaxUnpackedBytes, scratch);
+  if (accepted.ok() && batch.size() <= kMaxUnpackedBytes) {  // a leader takes what can be read
+    CHECK(validate_records(*accepted, batch, kMaxUnpackedBytes).ok() == records.ok());
+  }
   if (!records.ok()) {
     Code code = records.error().code;
     CHECK(code == Code::kCorruptBatch || code == Code::kTooLarge || code == Code::kUnsupported);

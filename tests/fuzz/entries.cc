@@ -19,7 +19,8 @@ const std::vector<Target>& targets() {
                                                {"entry", feed_entry},
                                                {"journal", feed_journal},
                                                {"segment", feed_segment},
-                                               {"options", feed_options}};
+                                               {"options", feed_options},
+                                               {"text", feed_text}};
   return kTargets;
 }
 

@@ -38,5 +38,6 @@ void feed_entry(ByteView input);    // entry.cc
 void feed_journal(ByteView input);  // journal.cc
 void feed_segment(ByteView input);  // segment.cc
 void feed_options(ByteView input);  // options.cc
+void feed_text(ByteView input);     // text.cc
 
 }  // namespace strandlog::fuzz

@@ -61,6 +61,7 @@ strandlog_test(sim_test
     logs_test.cc
     losses_test.cc
     lost_test.cc
+    machine_faults_test.cc
     machines_test.cc
     marks_test.cc
     member_test.cc

@@ -75,7 +75,9 @@ Result<void> SimBroker::compose(Process& p) {
   TRY(p.transport->listen(ListenerKind::kPeer, options_.config.listen_peer));
   ASSIGN(p.store, store::Store::open(options_.config.store, *p.disk, p.dice, store_id()));
   p.events = std::make_unique<broker::Events>(p.store->boot_id().value);
-  ASSIGN(p.shard, broker::Shard::open(options_.config, store_id(), p.clock, p.dice, *p.store,
+  broker::BrokerConfig config = options_.config;
+  config.is_unverified_copy = directory_.is_file_copy;
+  ASSIGN(p.shard, broker::Shard::open(config, store_id(), p.clock, p.dice, *p.store,
                                       directory_.state, *p.transport, *p.events));
   return {};
 }
@@ -92,6 +94,12 @@ void SimBroker::turn(uint64_t boot) {
   Process& p = *process_;
   p.next_turn = Time{INT64_MAX};
   p.shard->run_once();
+  directory_.is_file_copy &= p.shard->is_unverified_copy();
+  if (const broker::ClusterClock& time = p.shard->cluster_clock(); time.is_confirmed()) {
+    const int64_t elapsed_ms = schedule_.now().us / 1000;
+    const int64_t error_ms = std::abs(time.wall_ms() - SimClock::kWallStartMs - elapsed_ms);
+    worst_time_error_ms_ = std::max(worst_time_error_ms_, error_ms - elapsed_ms / 25);
+  }
   if (p.shard->failure()) {
     bool is_released = p.shard->failure()->code == Code::kStale;
     bool begins_anew = is_released && options_.begins_anew;

@@ -19,11 +19,12 @@ namespace strandlog::sim {
 /// with the process and never does.
 class SimClock : public Clock {
  public:
+  static constexpr int64_t kWallStartMs = 1'700'000'000'000;
   explicit SimClock(const Schedule& schedule, int64_t drift_ppm = 0)
       : schedule_(schedule), began_(schedule.now()), drift_ppm_(drift_ppm) {}
   Time now() override { return Time{1'000'000 + local(schedule_.now().us - began_.us)}; }
   int64_t wall_ms() override {
-    return 1'700'000'000'000 + local(schedule_.now().us) / 1000 + wall_offset_ms;
+    return kWallStartMs + local(schedule_.now().us) / 1000 + wall_offset_ms;
   }
   /// The moment of the schedule at which now() has reached `local`; about when it ends, of later
   /// ones.
@@ -63,6 +64,7 @@ class SimBroker {
     store::MemoryStateStore state;
     /// What its disk said it has may be another thing by now, or may never have come there.
     bool rots = false;
+    bool is_file_copy = false;  ///< its copy stamp differs
   };
   /// `ended` is called when a process has ended by itself, with nobody's order: see ended().
   SimBroker(Schedule& schedule, Network& network, Dice dice, Options options,
@@ -80,6 +82,14 @@ class SimBroker {
   void resume();
   /// Of its machine: the processes to come have it, too.
   void set_wall_offset(int64_t ms);
+  /// The largest distance of a time that its processes confirmed from the true time, beyond what
+  /// drift explains.
+  int64_t worst_time_error_ms() const { return worst_time_error_ms_; }
+  /// For the next start: as if it ran another version, with this feature.level.max.
+  void set_feature_levels(uint32_t supported, uint32_t max) {
+    options_.config.supported_feature_level = supported;
+    options_.config.max_feature_level = max;
+  }
   void stall_disk(int64_t ms);
   void end_stall();
   /// Those that a stall made wait, of all processes.
@@ -177,6 +187,7 @@ class SimBroker {
   uint64_t boot_ = 0;
   uint64_t set_aside_ = 0;
   int64_t wall_offset_ms_ = 0;
+  int64_t worst_time_error_ms_ = 0;
   bool paused_ = false;
   std::optional<Error> ended_;
   bool disk_failed_ = false;

@@ -274,6 +274,12 @@ bool SimCluster::read_to_ends(const std::vector<Place>& places) {
 }
 
 void SimCluster::judge() {
+  for (const auto& broker : brokers_) {
+    const int64_t error_ms = broker->worst_time_error_ms();
+    if (!expects_true_time_ || error_ms <= 3 * broker->config().max_clock_skew_ms) continue;
+    violated("I25: " + broker->host() + " used a time that was wrong by " +
+             std::to_string(error_ms) + " ms");
+  }
   if (was_read_) {
     for (const std::string& broken : check(history_)) violated(broken);
   }

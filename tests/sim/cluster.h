@@ -82,6 +82,8 @@ class SimCluster {
   /// I24: in a healed cluster all voters of each group are back within 60 s, on disks that are
   /// there.
   void expect_redundancy();
+  /// I25, for judge(): at most one clock is wrong, so no broker may confirm a wrong time.
+  void expect_true_time() { expects_true_time_ = true; }
   /// I18: what is acknowledged survives the loss of power of all brokers at this very moment, with
   /// a majority of those that vote. Disks that were lost held it too. And whatever a running store
   /// counts as durable is.
@@ -122,7 +124,7 @@ class SimCluster {
   void compare_replicas();
   /// For I21: notes which logs begin later than before.
   void look_at_starts();
-  /// I16, I19, I23 of the brokers that run now; some of it once they have answered.
+  /// I16, I19, I23, I26 of the brokers that run now; some of it once they have answered.
   void look_at_brokers();
   /// I16, I24: all brokers end up with all of the catalog.
   void compare_catalogs();
@@ -220,6 +222,7 @@ class SimCluster {
   std::function<void(SimBroker&)> supervisor_;
   bool was_read_ = false;  ///< whole, in the end
   bool trace_ = false;
+  bool expects_true_time_ = false;
 };
 
 }  // namespace strandlog::sim

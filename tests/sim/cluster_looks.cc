@@ -77,6 +77,7 @@ void SimCluster::check_durable(const Promise& promise) {
       start = std::max(start, replica.start);
       if (!directory.rots) continue;
       const Uid uid = replica.spec.uid;
+      if (runs && !one.store().replicas().contains(uid)) continue;  // dead, and forgotten there
       told[uid] = runs ? one.store().replicas().at(uid).durable : Index{UINT64_MAX};
     }
     if (runs) expect_as_told(one, *seen);
@@ -260,6 +261,11 @@ void SimCluster::look_at_brokers() {
   for (const auto& broker : brokers_) {
     if (!broker->is_up()) continue;
     catalogs_.saw(broker->host(), broker->state());
+    for (const auto& other : brokers_) {
+      if (broker->shard().feature_level() <= other->config().supported_feature_level) continue;
+      violated("I26: " + broker->host() + " is at a feature level that " + other->host() +
+               " does not support");
+    }
     auto note = wire::decode_remembered_stores(broker->store().note(kStoresNote));
     if (note.ok()) watch_.registry().admits(broker->process(), *note);
     ask_what_it_uses(*broker);

@@ -112,7 +112,8 @@ bool Injector::befalls(Fault fault, SimBroker& one, Dice& dice) {
     case Fault::kCleanStop:
       return stop(one, dice);
     case Fault::kClock:
-      return set_clock(one, dice.between(-3'600'000, 3'600'000));
+      if (!wrong_clock_) wrong_clock_ = &one;
+      return set_clock(*wrong_clock_, dice.between(-3'600'000, 3'600'000));
     case Fault::kCut:
     case Fault::kOneWay:
       return cut(one, fault == Fault::kOneWay, dice);

@@ -108,6 +108,7 @@ class Injector {
   const std::vector<Fault> drawn_;
   std::map<uint64_t, Unseen> unseen_;  ///< strikes, until what they did is looked for
   uint64_t strikes_ = 0;
+  SimBroker* wrong_clock_ = nullptr;  ///< the one broker whose wall clock jumps
   std::shared_ptr<bool> active_ = std::make_shared<bool>(false);
   std::map<Fault, uint64_t> counts_;
   std::map<std::pair<Fault, std::string>, Time> until_;

@@ -123,6 +123,17 @@ const std::vector<MutantRow>& all_mutants() {
       {Mutant::kStuckDiskKeepsLeading, "25", "a stuck disk keeps its leaderships", {"I24"}},
       {Mutant::kRetentionByRecordTime, "25b", "retention goes by what records say", {"I21"}},
       {Mutant::kAbsentMeansDeleted, "25c", "what the catalog does not name is deleted", {"I1"}},
+      {Mutant::kOwnClockTrusted, "26", "a broker trusts its own clock", {"I25"}, "", Fault::kClock},
+      {Mutant::kCopyVotesAtOnce,
+       "27",
+       "a copied directory votes at once",
+       {"I1", "I14", "I15"},
+       "Copies.AStaleCopyDoesNotVoteWithoutAWitness"},
+      {Mutant::kLevelIgnoresOldBroker,
+       "28",
+       "the feature level rises beside an old broker",
+       {"I26"},
+       "FeatureLevels.RiseOnlyWhenEveryBrokerSupportsAndAllowsIt"},
   };
   return all;
 }

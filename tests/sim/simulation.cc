@@ -96,6 +96,7 @@ class Life {
       if (is_due(promise.where)) cluster_.check_durable(promise);
     });
     cluster_.supervise(Dice(plan_.seed + 2), [looking = looking_] { return *looking; });
+    if (plan_.brokers >= 3) cluster_.expect_true_time();
     injector_.begin(plan_.strikes);
     schedule_look();
     // Whose wall clock jumps takes records early or late.

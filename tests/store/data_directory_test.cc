@@ -212,10 +212,10 @@ TEST_F(DataDirectoryTest, RefusesAnotherBrokersDirectoryWithBothNumbers) {
 
 TEST_F(DataDirectoryTest, RefusesADirectoryOpenToOthers) {
   formatted();
-  fs::permissions(path_, fs::perms(0750));
+  fs::permissions(path_, fs::perms(0754));
   Error error = refused_untouched();
   EXPECT_EQ(error.code, Code::kDenied);
-  EXPECT_THAT(error.text, HasSubstr("mode 0750"));
+  EXPECT_THAT(error.text, HasSubstr("mode 0754"));
   EXPECT_THAT(error.text, HasSubstr("chmod 700 " + path_));
 
   fs::permissions(path_, fs::perms(0700));
@@ -277,10 +277,10 @@ TEST_F(DataDirectoryTest, RefusesALogWithoutItsFormatFile) {
 
 TEST_F(DataDirectoryTest, RefusesANewerFormat) {
   formatted();
-  spit(path_ + "/FORMAT", "strandlog data directory\nversion 2\n");
+  spit(path_ + "/FORMAT", "strandlog data directory\nversion 99\n");
   Error error = refused_untouched();
   EXPECT_EQ(error.code, Code::kUnsupported);
-  EXPECT_THAT(error.text, HasSubstr("version 2"));
+  EXPECT_THAT(error.text, HasSubstr("version 99"));
 }
 
 TEST_F(DataDirectoryTest, CallsAMissingPartOfTheLogDamage) {
@@ -495,6 +495,40 @@ TEST(Identity, SurvivesTheRoundTripAndNoDamage) {
     EXPECT_FALSE(decode_identity(text.substr(0, i)).ok()) << "cut at " << i;
   }
   EXPECT_FALSE(decode_identity(text + "x").ok());
+}
+
+TEST(CopiedDirectory, IsNoticedUntilItIsMarkedAsOriginal) {
+  TempDirectory temp;
+  CountingRandom random;
+  const std::string original = temp.path() + "/original", copy = temp.path() + "/copy";
+  const std::string moved = temp.path() + "/moved";
+  auto open = [](const std::string& path) { return DataDirectory::open(path, BrokerId{1}); };
+  ASSERT_TRUE(DataDirectory::format(original, BrokerId{1}, random)->mark_as_original().ok());
+  fs::copy(original, copy, fs::copy_options::recursive);
+  fs::rename(original, moved);
+
+  EXPECT_FALSE(open(moved)->is_copy());
+  EXPECT_TRUE(open(copy)->is_copy());
+  EXPECT_TRUE(open(copy)->is_copy());
+
+  ASSERT_TRUE(open(moved)->mark_as_original().ok());
+  fs::copy(copy, moved, fs::copy_options::recursive | fs::copy_options::overwrite_existing);
+  EXPECT_TRUE(open(moved)->is_copy()) << "restored in place";
+  ASSERT_TRUE(open(moved)->mark_as_original().ok());
+  EXPECT_FALSE(open(moved)->is_copy());
+}
+
+TEST(FormatVersion, RisesAndStays) {
+  TempDirectory temp;
+  CountingRandom random;
+  const std::string path = temp.path() + "/data";
+  EXPECT_EQ(DataDirectory::format(path, BrokerId{1}, random)->format_version(), 1u);
+  EXPECT_FALSE(DataDirectory::open(path, BrokerId{1})->is_copy()) << "0.1.0 wrote no stamp";
+
+  ASSERT_TRUE(DataDirectory::open(path, BrokerId{1})->raise_format_version(2).ok());
+  ASSERT_TRUE(DataDirectory::open(path, BrokerId{1})->raise_format_version(1).ok());
+
+  EXPECT_EQ(DataDirectory::open(path, BrokerId{1})->format_version(), 2u);
 }
 
 }  // namespace

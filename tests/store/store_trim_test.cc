@@ -293,5 +293,39 @@ TEST_F(StoreTrim, TheEntryBelowAnOffsetIsKnownWhileItIsInMemory) {
   EXPECT_EQ(below(Offset{1}), Index{});
 }
 
+TEST_F(StoreTrim, ASegmentLimitEndsSegmentsEarlier) {
+  tested_.store().limit_segments(Uid{1}, 3000);
+  fill(60);
+
+  const std::vector<LogPiece> pieces = tested_.store().pieces(Uid{1});
+  ASSERT_GT(pieces.size(), 10u);
+  EXPECT_LT(pieces.front().bytes, 4200u);
+  restart();
+}
+
+TEST_F(StoreTrim, DeadReplicasAreForgottenWithTheirFilesOnlyWhenThatIsAllowed) {
+  for (uint64_t uid : {2, 3, 4}) tested_.make(uid);
+  fill(60);
+  ASSERT_FALSE(segments().empty());
+  for (uint64_t uid : {1, 2, 3}) tested_.store().set_life(Uid{uid}, Life::kDead);
+  round();
+  idle();
+  EXPECT_EQ(tested_.store().replicas().size(), 4u);
+
+  tested_.store().forget_dead_replicas();
+  idle();
+
+  EXPECT_EQ(tested_.store().replicas().size(), 2u) << "the live one and the highest dead one";
+  EXPECT_FALSE(disk_.list(segment_directory(Uid{1})).ok());
+  tested_.store().renew_journal();
+  idle();
+  tested_.close();
+  disk_.end_process(7);
+  ASSERT_TRUE(tested_.open(7).ok());
+  EXPECT_EQ(tested_.store().replicas().size(), 2u);
+  EXPECT_TRUE(tested_.store().may_have_died(Uid{1}));
+  EXPECT_FALSE(tested_.store().may_have_died(Uid{5}));
+}
+
 }  // namespace
 }  // namespace strandlog::store

@@ -39,7 +39,7 @@ ARROWS = {
 
 # Each library and the files that may include it; tests may include any.
 LIBRARIES = [
-    ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_transport.cc", "wire/zmq_send.*"]),
+    ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_*"]),
     ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h"]),
     ("RocksDB", r"rocksdb/.*", ["store/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",
@@ -55,7 +55,7 @@ SYSTEM_HEADERS = (
     r"(sys|linux|netinet|arpa|net)/\w+\.h|"
     r"(assert|ctype|errno|float|inttypes|limits|math|signal|std(arg|bool|def|int|io|lib)|string|time|"
     r"fcntl|unistd|poll|regex|pthread|sched|pwd|dirent|getopt|termios|spawn|glob|fenv|locale|"
-    r"cxxabi|execinfo|malloc|fnmatch|netdb|libgen|ftw|grp|syscall|\w*intrin|cpuid)\.h"
+    r"cxxabi|execinfo|malloc|fnmatch|netdb|libgen|ftw|grp|syscall|\w*intrin|cpuid|arm_acle|iconv|langinfo)\.h"
 )
 
 # What makes a run unrepeatable: real time, threads, sleep, chance.
@@ -77,9 +77,10 @@ NONDETERMINISM = [
 ]
 # The seams, and whatever stands outside a shard. A seam's own unit test may wait for it.
 MAY_BE_REAL = (
-    r"base/(system_env|mailbox)\..*|store/(posix_disk|lost_stores)\..*|wire/zmq_transport\..*|"
+    r"base/(system_env|mailbox|background_thread|log_writer)\..*|"
+    r"store/(posix_disk|open_files|lost_stores)\..*|wire/zmq_\w+\..*|"
     r"client/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
-    r"tests/\w+/(system_env|mailbox|posix_disk|zmq_transport|runtime)_test\.cc|"
+    r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )
 # Defining a fake clock's now() is not reading a real one.

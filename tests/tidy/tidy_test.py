@@ -32,7 +32,7 @@ REFUSED = [
     ("raft/group.cc", '#include "group.h"', "from the root"),
     ("raft/group.cc", '# include  "../store/journal.h"', "from the root"),
     # libraries
-    ("wire/codec.cc", "#include <zmq.hpp>", "ZeroMQ lives in wire/zmq_transport.cc"),
+    ("wire/codec.cc", "#include <zmq.hpp>", "ZeroMQ lives in wire/zmq_*"),
     ("client/thread_runtime.cc", "#include <zmq.h>", "ZeroMQ"),
     ("wire/zmq_transport.cc", "#include <capnp/message.h>", "Cap'n Proto"),
     ("wire/codec.h", "#include <capnp/message.h>", "Cap'n Proto"),

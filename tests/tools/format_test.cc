@@ -198,26 +198,11 @@ TEST(Moment, ReadsItsForms) {
 }
 
 TEST(Moment, RefusesTheRest) {
-  for (const char* text : {"",
-                           "x",
-                           "-",
-                           "--1",
-                           "+1",
-                           "1.5",
-                           "-15x",
-                           "2026-13-01",
-                           "2026-02-29",
-                           "2026-04-31",
-                           "2026-05-04T",
-                           "2026-05-04T10:11",
-                           "2026-05-04T24:00:00Z",
-                           "2026-05-04T10:60:00Z",
-                           "2026-05-04T10:11:12.Z",
-                           "2026-05-04T10:11:12Zx",
-                           "2026-05-04T10:11:12+2",
-                           "2026-05-04T10:11:12+24:00",
-                           "20260504T101112Z",
-                           "99999999999999999999"})
+  for (const char* text :
+       {"", "x", "-", "--1", "+1", "1.5", "-15x", "2026-13-01", "2026-02-29", "2026-04-31",
+        "2026-05-04T", "2026-05-04T24:00:00Z", "2026-05-04T10:60:00Z", "2026-05-04T10:11:12.Z",
+        "2026-05-04T10:11:12Zx", "2026-05-04T10:11:12+2", "2026-05-04T10:11:12+24:00",
+        "99999999999999999999"})
     EXPECT_FALSE(parse_moment(text, 0).ok()) << text;
   EXPECT_FALSE(parse_rfc3339("2026-05-04T10:11:12").ok()) << "no zone";
   EXPECT_FALSE(parse_rfc3339("1777889472").ok());
@@ -271,6 +256,41 @@ TEST(Table, PadsColumnsToTheWidestCell) {
   Table table({"A", "LONG"});
   table.add({"wide", "x"});
   EXPECT_EQ(table.text(), "A     LONG\nwide  x\n");
+}
+
+TEST(TimeSpellings, AreUnderstoodOrRefusedWithTheUnit) {
+  const int64_t local = *parse_moment("2020-01-02T03:04:00", 0);
+  for (const char* text : {"20200102030400", "202001020304", "20200102030400000", "20200102T030400",
+                           "2020-01-02 03:04", "2020/1/2 3:04", "2020.01.02 03:04:00,000"}) {
+    ASSERT_TRUE(parse_moment(text, 0).ok()) << text;
+    EXPECT_EQ(*parse_moment(text, 0), local) << text;
+  }
+  EXPECT_EQ(*parse_moment("20200102", 0), *parse_moment("2020-01-02", 0));
+  for (const char* text : {"2026-01-01T10:00Z", "2026-01-01T15:30:00+0530", "2026-01-01 12:00 +02",
+                           "2026-01-01 10:00:00 UTC", "1767261600", "1767261600000"}) {
+    ASSERT_TRUE(parse_moment(text, 0).ok()) << text;
+    EXPECT_EQ(*parse_moment(text, 0), 1'767'261'600'000) << text;
+  }
+  for (const char* text : {"2020", "2020010203", "2605041011", "1999123100", "2026050410111200",
+                           "20201345000000", "17672616000", "5767261600000"}) {
+    ASSERT_FALSE(parse_moment(text, 0).ok()) << text;
+    EXPECT_THAT(parse_moment(text, 0).error().text, HasSubstr("seconds since 1970 it is"));
+  }
+  EXPECT_FALSE(parse_moment("01/02/2026", 0).ok());
+  for (const std::string number :
+       {"1767261600", "202605041011", "17600000000000", "-1760000000", "18446744073709551615"}) {
+    EXPECT_THAT(record_from_json("{\"timestamp\":" + number + "}").error().text,
+                HasSubstr("as milliseconds"));
+  }
+}
+
+TEST(TimeSpellings, EveryMomentComesBackFromItsText) {
+  for (int64_t ms = 100'000'000'000; ms < 1'999'999'999'000; ms += 987'654'321) {
+    std::string text = rfc3339(ms);
+    ASSERT_EQ(*parse_moment(text, 0), ms);
+    std::erase_if(text, [](char c) { return c == '-' || c == ':'; });
+    ASSERT_EQ(*parse_moment(text, 0), ms) << text;
+  }
 }
 
 }  // namespace

@@ -7,6 +7,7 @@ strandlog_test(wire_test
     codec_test.cc
     frame_test.cc
     incoming_links_test.cc
+    link_limits_test.cc
     protocol_test.cc
   DEPS wire wire_samples)
 target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
@@ -15,5 +16,6 @@ target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURC
 strandlog_test(wire_transport_test
   SOURCES
     zmq_hostile_test.cc
+    zmq_recovery_test.cc
     zmq_transport_test.cc
   DEPS wire)

@@ -107,8 +107,6 @@ TEST(Codec, RefusesUnknownKindsAsUnsupported) {
   answer.error = WireError{};
   answer.error->code = static_cast<Code>(0);
   EXPECT_EQ(decode_answer(encode(answer)).error().code, Code::kUnsupported);
-  answer.error->code = static_cast<Code>(30);
-  EXPECT_EQ(decode_answer(encode(answer)).error().code, Code::kUnsupported);
 
   FoundRequest found;
   found.step = static_cast<FoundRequest::Step>(3);
@@ -235,6 +233,26 @@ TEST(CodecBroken, MutationsUnderAValidChecksumGiveAnErrorOrAValidValue) {
   }
   EXPECT_GT(accepted, 100u);  // both sides of the sentence were tried
   EXPECT_GT(refused, 100u);
+}
+
+TEST(Codec, CarriesSoftwareAndClocks) {
+  PeerMessage message;
+  message.registration = RegisterReport{{}, {3}, {"9.1.0", 5, 4}};
+  message.supported_level = 5;
+  message.clocks = {1000, 2000};
+
+  EXPECT_EQ(*decode_peer_message(encode(message)), message);
+}
+
+TEST(Codec, SendsOnlyErrorCodesThatWireVersion1Knows) {
+  Answer answer;
+  answer.error = WireError{static_cast<Code>(30), "of a later version", {}, {}};
+
+  auto back = decode_answer(encode(answer));
+
+  ASSERT_TRUE(back.ok()) << back.error().text;
+  EXPECT_EQ(back->error->code, Code::kUnsupported);
+  EXPECT_EQ(back->error->text, "of a later version");
 }
 
 }  // namespace

@@ -73,6 +73,9 @@ struct BrokerDescription {
   uint32_t leaders = 0;
   uint32_t replicas = 0;
   std::string wanted = "active";  ///< by the operator: active, draining, leaving
+  std::string version = {};       ///< of its software
+  uint32_t supported_feature_level = 1;
+  uint32_t allowed_feature_level = 1;  ///< below the supported one while feature.level.max is set
 };
 
 /// A replica as its broker's part of the work.
@@ -128,6 +131,7 @@ struct ClusterDescription {
   std::string cluster;
   int32_t catalog_leader = 0;  ///< 0: none known
   std::vector<BrokerDescription> brokers;
+  uint32_t feature_level = 1;
 };
 
 /// Consumers that share topics, and how far they have come.

@@ -1,0 +1,29 @@
+// DirectoryLabels: keeps the small files of the data directory in step with the running broker.
+#pragma once
+
+#include "broker/shard.h"
+#include "store/data_directory.h"
+
+namespace strandlog::broker {
+
+/// Writes the cluster's ID, the format version and the copy stamp. Each write blocks, but happens
+/// about once per start.
+class DirectoryLabels {
+ public:
+  explicit DirectoryLabels(store::DataDirectory& directory) : directory_(directory) {}
+
+  /// Call after every iteration of the event loop. An error must end the process.
+  Result<void> update(const Shard& shard, Time now);
+  /// Call at a clean stop.
+  void on_stop(const Shard& shard);
+
+ private:
+  Result<void> write_stamp_and_format(const Shard& shard);
+
+  store::DataDirectory& directory_;
+  bool is_stamped_ = false;
+  bool has_warned_ = false;
+  Time retry_at_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+"""A project outside the checkout takes the client by FetchContent from a git URL."""
+import glob
+import os
+import shutil
+import subprocess
+
+import cluster as c
+from installed import run
+
+PROJECT = """cmake_minimum_required(VERSION 3.25)
+project(outside CXX)
+include(FetchContent)
+FetchContent_Declare(strandlog GIT_REPOSITORY file://{repository} GIT_TAG main)
+FetchContent_MakeAvailable(strandlog)
+add_executable(produce produce.cc)
+target_link_libraries(produce PRIVATE strandlog::client)
+"""
+
+
+def commit_working_tree(repository):
+    """So that the test sees uncommitted changes, too."""
+    for name in ("base", "wire", "client", "cmake", "broker", "store", "raft", "tools"):
+        shutil.copytree(os.path.join(c.ROOT, name), os.path.join(repository, name))
+    shutil.copy(os.path.join(c.ROOT, "CMakeLists.txt"), repository)
+    for words in (("init", "-b", "main"), ("add", "."),
+                  ("-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-m", "all")):
+        run("git", *words, cwd=repository)
+
+
+def fetch_content_gives_the_client_alone():
+    with c.Cluster(brokers=1) as k:
+        source, build = k.path("outside"), k.path("outside-build")
+        commit_working_tree(k.path("repository"))
+        os.mkdir(source)
+        with open(os.path.join(source, "CMakeLists.txt"), "w") as file:
+            file.write(PROJECT.format(repository=k.path("repository")))
+        shutil.copy(os.path.join(c.ROOT, "examples/01_produce.cc"), source + "/produce.cc")
+        run("cmake", "-G", "Ninja", "-S", source, "-B", build,
+            "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON")
+        subprocess.run(["cmake", "--build", build, "-j2"], check=True, stdout=subprocess.DEVNULL)
+        built = {os.path.basename(path) for path in glob.glob(build + "/**/lib*.a", recursive=True)}
+        c.require(built == {"libbase.a", "libwire.a", "libwire_schema.a", "libclient.a"}, built)
+
+        k.on_cluster("topic", "create", "t")
+        run(os.path.join(build, "produce"), k.servers, "t")
+        c.require(b"hello 0\n" in k.on_cluster("cat", "t").stdout, "the record is not there")
+
+
+if __name__ == "__main__":
+    c.main({row.__name__: row for row in (fetch_content_gives_the_client_alone,)})

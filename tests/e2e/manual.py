@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""The manual: the README's commands work, links lead somewhere, and the reference is current."""
+import os
+import pathlib
+import re
+import subprocess
+
+import cluster as c
+
+ROOT = pathlib.Path(c.ROOT)
+SOURCE_FOLDERS = ("base", "raft", "store", "wire", "broker", "client", "tools", "examples", "tests", "docs")
+# Words that the manual replaces by the standard terms of docs/CONCEPTS.md.
+NONSTANDARD = re.compile(
+    r"\b(anew|mend(s|ed|ing)?|newcomers?|heirs?|outcasts?|older cop(y|ies)|base images?|refill\w*|"
+    r"set aside|writ(e|es|ten) off|patience|lets? go|gives? way|catalog's leader|majority's word|"
+    r"damag(e|ed|es)|rot(s|ted|ten)?|founding|founded|answer(s|ed|ing)?)\b", re.IGNORECASE)
+
+
+def pages():
+    return [*ROOT.glob("*.md"), *(page for name in SOURCE_FOLDERS for page in (ROOT / name).rglob("*.md"))]
+
+
+def without_blocks(page):
+    return re.sub(r"^ *```.*?^ *```", "", page.read_text(), flags=re.MULTILINE | re.DOTALL)
+
+
+def anchors(page):
+    titles = re.findall(r"^#+ (.*)", without_blocks(page), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
+
+
+def readme_commands_work():
+    blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "README.md").read_text(), re.MULTILINE | re.DOTALL)
+    c.require(len(blocks) >= 3, "the README has no quick start")
+    k = c.Cluster()
+    k.dir = k.path(".strandlog-dev")
+    try:
+        done = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", "".join(blocks)], cwd=k.work,
+                              env={**k.env, "PATH": c.BIN + os.pathsep + k.env["PATH"]},
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              timeout=c.DEADLINE, check=False)
+    finally:
+        k.__exit__(None, None, None)
+    c.require(done.returncode == 0, done.stdout + done.stderr)
+    c.require({"one", "four"} <= set(done.stdout.split()) and "healthy" in done.stdout, done.stdout)
+
+
+def links_are_alive():
+    dead = []
+    for page in pages():
+        for link in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"`[^`\n]*`", "", without_blocks(page))):
+            if re.match(r"[a-z]+:", link):
+                continue
+            path, _, anchor = link.partition("#")
+            target = page.parent / path if path else page
+            if not target.exists() or (anchor and anchor not in anchors(target)):
+                dead.append(f"{page.relative_to(ROOT)}: {link}")
+    c.require(not dead, "\n".join(dead))
+
+
+def reference_is_current():
+    subprocess.run([ROOT / "tools/generate-reference", "--check", c.BIN], check=True)
+
+
+def terms_are_standard():
+    """Names in backticks are contracts or identifiers. The reference stands for the help texts."""
+    found = []
+    for page in pages():
+        prose = re.sub(r"`[^`\n]*`|\]\([^)]*\)|--[\w-]+", "", without_blocks(page))
+        found += [f"{page.relative_to(ROOT)}: {match[0]}" for match in NONSTANDARD.finditer(prose)]
+    c.require(not found, "\n".join(found))
+
+
+if __name__ == "__main__":
+    c.main({row.__name__: row for row in (readme_commands_work, links_are_alive, reference_is_current,
+                                          terms_are_standard)})

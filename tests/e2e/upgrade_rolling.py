@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""A rolling upgrade, a rollback and a second upgrade under traffic; run by tools/upgrade-test.
+
+STRANDLOG_OLD_BIN names the programs of the old version. Its command is the client throughout.
+"""
+import hashlib
+import json
+import os
+import subprocess
+import threading
+import time
+
+import cluster as c
+from daemons import Daemons
+
+OLD = os.environ["STRANDLOG_OLD_BIN"]
+BROKERS = (1, 2, 3)
+KEYS = 30
+
+
+class OldClient(Daemons):
+    @property
+    def tool(self):
+        return os.path.join(OLD, "strandlog")
+
+    def levels(self):
+        """What the new command shows: (version, supported level) of each broker, and the cluster's."""
+        done = subprocess.run([os.path.join(c.BIN, "strandlog"), "-s", self.server(1), "broker", "list",
+                               "-o", "json"], env=self.env, capture_output=True, check=True)
+        brokers = json.loads(done.stdout)
+        return [b["feature_level"] for b in brokers], brokers[0]["cluster_feature_level"]
+
+
+class Traffic:
+    """One producer that writes numbered records until finish(), and one consumer that follows."""
+
+    def __init__(self, k):
+        self.k, self.sent, self.done = k, 0, threading.Event()
+        with open(k.path("followed"), "wb") as out:
+            self.consumer = k.launch("-s", k.servers, "consume", "t", "--from", "start", stdout=out)
+        self.producer = k.launch("-s", k.servers, "produce", "t", "-K", ":", "-o", "json",
+                                 stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.thread = threading.Thread(target=self.write, daemon=True)
+        self.thread.start()
+
+    def write(self):
+        while not self.done.wait(0.005):
+            for number in range(self.sent, self.sent + 20):
+                self.producer.stdin.write(b"%d:%d\n" % (number % KEYS, number))
+            self.producer.stdin.flush()
+            self.sent += 20
+
+    def followed(self):
+        with open(self.k.path("followed"), "rb") as lines:
+            return lines.read().splitlines()
+
+    def check(self, what, lines):
+        numbers = list(map(int, lines))
+        lost, doubled = self.sent - len(set(numbers)), len(numbers) - len(set(numbers))
+        print(f"   {what}: {len(numbers)} records, {lost} lost, {doubled} doubled", flush=True)
+        c.require(sorted(numbers) == list(range(self.sent)), f"{what}: other records than were sent")
+        for key in range(KEYS):
+            of_key = [number for number in numbers if number % KEYS == key]
+            c.require(of_key == sorted(of_key), f"{what}: key {key} is out of order")
+
+    def finish(self):
+        self.done.set()
+        self.thread.join()
+        summary = json.loads(self.producer.communicate(timeout=c.DEADLINE)[1].splitlines()[-1])
+        print(f"   produced: {summary['acked']} acknowledged, {summary['failed']} failed", flush=True)
+        c.require((summary["acked"], summary["failed"]) == (self.sent, 0), summary)
+        c.wait_for("the consumer has all", lambda: len(self.followed()) >= self.sent, quietly=True)
+        self.check("followed", self.followed())
+        self.check("stored", self.k.lines("t"))
+
+
+def roll(k, step, programs, *settings):
+    """Restarts one broker after the other, and uses the catalog and a consumer group in between."""
+    print(f"   {step}", flush=True)
+    for broker in BROKERS:
+        k.stop(broker)
+        k.start(broker, *settings, programs=programs)
+        k.wait_healthy()
+        k.on_cluster("topic", "create", f"{step}-{broker}", "-p", "2", "-r", "3")
+        k.on_cluster("topic", "create", "gone")
+        k.on_cluster("topic", "delete", "gone")
+        read = k.on_cluster("consume", "t", "-g", "g", "-n", "100").stdout.split()
+        c.require(k.read_by_group.isdisjoint(read), "the group read records twice")
+        k.read_by_group.update(read)
+        time.sleep(0.5)
+
+
+def digest(directory):
+    files = sorted(os.path.join(at, name) for at, _, names in os.walk(directory) for name in names)
+    state = hashlib.sha256()
+    for path in files:
+        with open(path, "rb") as file:
+            state.update(f"{path} {os.stat(path).st_mtime_ns}".encode() + file.read())
+    return state.hexdigest()
+
+
+def old_broker_refuses_an_upgraded_directory(k):
+    k.stop(3)
+    before = digest(k.data(3))
+    c.require(k.start(3, programs=OLD).wait(timeout=c.DEADLINE) != 0, "the old broker started")
+    c.require("error[unsupported]" in k.log(3).splitlines()[-1], k.log(3).splitlines()[-1])
+    c.require(digest(k.data(3)) == before, "the old broker changed the directory")
+    k.start(3)
+    k.wait_healthy()
+
+
+def upgrade_and_rollback_under_traffic():
+    with OldClient(3) as k:
+        k.read_by_group = set()
+        for broker in BROKERS:
+            k.start(broker, programs=OLD)
+        k.initialize()
+        k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
+        traffic = Traffic(k)
+        roll(k, "held-upgrade", c.BIN, "--feature.level.max", "1")
+        supported, level = k.levels()
+        c.require(min(supported) > 1 and level == 1, f"held: {supported}, {level}")
+        roll(k, "rollback", OLD)
+        c.require(k.levels() == ([1, 1, 1], 1), f"rolled back: {k.levels()}")
+        roll(k, "upgrade", c.BIN)
+        c.wait_for("the level rises", lambda: k.levels() == (supported, supported[0]))
+        for broker in BROKERS:
+            k.tells(broker, "feature-level-raised")
+        old_broker_refuses_an_upgraded_directory(k)
+        traffic.finish()
+        c.require(len(set(k.topics(1)) - {"__groups"}) == 10, k.topics(1))
+
+
+if __name__ == "__main__":
+    c.main({row.__name__: row for row in (upgrade_and_rollback_under_traffic,)})

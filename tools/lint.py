@@ -1,0 +1,129 @@
+"""Finds the files that are not exempt from linting and runs the linters; started by tools/lint."""
+import concurrent.futures
+import functools
+import hashlib
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+EXEMPT_COMMIT = "3146f38"
+CLANG_TIDY = "clang-tidy-14"
+CLANG_FLAGS = ["-xc++", "-std=c++20", "-I.", "-Iclient/include", "-isystem", "build-lint/generated",
+               '-DSTRANDLOG_SOURCE_DIR="."']
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "strandlog-lint"
+INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
+
+
+def git(*arguments: str) -> list[str]:
+    done = subprocess.run(["git", "-c", "core.quotePath=false", *arguments], check=True,
+                          stdout=subprocess.PIPE, text=True)
+    return done.stdout.splitlines()
+
+
+def exempt_files() -> set[str]:
+    """The files of EXEMPT_COMMIT, followed through each commit's moves and the staged ones."""
+    exempt = set(git("ls-tree", "-r", "--name-only", EXEMPT_COMMIT))
+    changes = ("--name-status", "--diff-filter=RD", "-M", "-l0")
+    for line in (git("log", "--reverse", "--topo-order", "--format=", *changes, f"{EXEMPT_COMMIT}..HEAD")
+                 + git("diff", *changes, "HEAD")):
+        _, *paths = line.split("\t")
+        if paths and paths[0] in exempt:
+            exempt.remove(paths[0])
+            exempt.update(paths[1:])
+    return exempt
+
+
+def new_files() -> list[str]:
+    present = git("ls-files", "--cached", "--others", "--exclude-standard")
+    return sorted(path for path in set(present) - exempt_files() if Path(path).is_file())
+
+
+def has_interpreter(path: str, pattern: bytes) -> bool:
+    with open(path, "rb") as file:
+        return re.match(rb"#!.*\b" + pattern, file.readline(200)) is not None
+
+
+@functools.cache
+def direct_includes(path: str) -> list[str]:
+    """A generated header counts as its schema."""
+    names = [name.replace(".capnp.h", ".capnp") for name in INCLUDE.findall(Path(path).read_text())]
+    candidates = [folder + name for name in names for folder in ("", "client/include/")]
+    return [candidate for candidate in candidates if Path(candidate).is_file()]
+
+
+def with_includes(path: str) -> set[str]:
+    found, waiting = {path}, [path]
+    while waiting:
+        fresh = set(direct_includes(waiting.pop())) - found
+        found |= fresh
+        waiting.extend(fresh)
+    return found
+
+
+def tidy_one(path: str, new: set[str], version: bytes) -> str:
+    """Returns the findings. A clean result is cached under a hash of everything that it depends on."""
+    inputs = sorted(with_includes(path))
+    headers = "|".join(re.escape(name) for name in inputs if name in new)
+    command = [CLANG_TIDY, "--quiet", "--warnings-as-errors=*", f"--header-filter=(^|/)({headers})$",
+               path, "--", *CLANG_FLAGS]
+    key = hashlib.sha256(version + repr(command).encode())
+    for name in [".clang-tidy", *inputs]:
+        key.update(hashlib.sha256(Path(name).read_bytes()).digest())
+    marker = CACHE / key.hexdigest()
+    if marker.exists():
+        return ""
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        return done.stdout or done.stderr or f"{path}: clang-tidy exited with {done.returncode}\n"
+    marker.touch()
+    return ""
+
+
+def clang_tidy(files: list[str]) -> bool:
+    sources = [path for path in files if path.endswith(".cc")]
+    covered = set().union(*map(with_includes, sources))
+    units = sources + [path for path in files if path not in covered]
+    generated = Path("build-lint/generated")
+    for folder in (CACHE, generated):
+        folder.mkdir(parents=True, exist_ok=True)
+    schemas = map(str, Path("wire/schema").glob("*.capnp"))
+    subprocess.run(["capnp", "compile", f"-oc++:{generated}", *schemas], check=True)
+    version = subprocess.check_output([CLANG_TIDY, "--version"]).split(b"Host CPU")[0]
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        findings = "".join(pool.map(lambda path: tidy_one(path, set(files), version), units))
+    print(findings, end="", flush=True)
+    return not findings
+
+
+def succeeds(*command: str) -> bool:
+    return subprocess.run(command, check=False).returncode == 0
+
+
+def main() -> int:
+    files = new_files()
+    if sys.argv[1:] == ["--list"]:
+        print("\n".join(files))
+        return 0
+    if sys.argv[1:]:
+        print("usage: tools/lint [--list]", file=sys.stderr)
+        return 2
+    cpp = [path for path in files if path.endswith((".cc", ".h"))]
+    python = [path for path in files if path.endswith(".py") or has_interpreter(path, b"python")]
+    typed = [path for path in python if not path.startswith("tests/")]
+    shell = [path for path in files if path.endswith(".sh") or has_interpreter(path, rb"(ba)?sh\b")]
+    results = {
+        "ruff": (python, not python or succeeds("ruff", "check", "--quiet", *python)),
+        "mypy": (typed, not typed or succeeds("mypy", "--strict", "--scripts-are-modules",
+                                              "--no-error-summary", "--cache-dir=build-lint/mypy", *typed)),
+        "shellcheck": (shell, not shell or succeeds("shellcheck", *shell)),
+        "clang-tidy": (cpp, not cpp or clang_tidy(cpp)),
+    }
+    for name, (checked, passed) in results.items():
+        print(f"tools/lint: {name}: {len(checked)} files, {'clean' if passed else 'FAILED'}")
+    return 0 if all(passed for _, passed in results.values()) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,149 @@
+#include "wire/zmq_inbound_guard.h"
+
+#include <fcntl.h>
+#include <malloc.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <chrono>
+#include <cstdlib>
+#include <cstring>
+#include <system_error>
+#include <utility>
+
+#include "base/background_thread.h"
+#include "base/log.h"
+#include "wire/tcp_counters.h"
+
+namespace strandlog::wire {
+namespace {
+
+// A check costs two system calls per connection. So the guard only samples the size of the
+// process at every tick, and checks when it has grown or the last check is old.
+constexpr int kGuardTickMs = 20;
+constexpr uint64_t kGrowthBetweenChecks = 4u << 20;
+constexpr auto kLongestBetweenChecks = std::chrono::milliseconds(500);
+
+/// Zero if `statm`, the open /proc/self/statm, cannot be read.
+uint64_t resident_bytes(int statm) {
+  std::array<char, 128> text{};
+  if (::pread(statm, text.data(), text.size() - 1, 0) <= 0) return 0;
+  const char* second = std::strchr(text.data(), ' ');
+  if (second == nullptr) return 0;
+  return std::strtoull(second, nullptr, 10) * static_cast<uint64_t>(::getpagesize());
+}
+
+/// With a reset, because a client that is blocked in a send would not notice an orderly close.
+bool reset_connection(int fd) {
+  const linger at_once{1, 0};
+  return ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once) == 0 &&
+         ::shutdown(fd, SHUT_RDWR) == 0;
+}
+
+std::optional<uint64_t> bytes_read_from(int fd) {
+  const auto counters = tcp_counters(fd);
+  return counters ? std::optional(counters->bytes_read) : std::nullopt;
+}
+
+}  // namespace
+
+InboundGuard::InboundGuard(Source monitor, InboundLimits::Options limits,
+                           std::function<size_t()> max_connections)
+    : monitor_(std::move(monitor)),
+      limits_(limits),
+      max_connections_(std::move(max_connections)),
+      stop_fd_(::eventfd(0, EFD_CLOEXEC)) {
+  if (stop_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
+  thread_ = background_thread([this] { run(); });
+}
+
+InboundGuard::~InboundGuard() {
+  (void)::eventfd_write(stop_fd_, 1);
+  thread_.join();
+  ::close(stop_fd_);
+}
+
+void InboundGuard::received(int fd, size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  received_[fd] += bytes;
+}
+
+void InboundGuard::drained() {
+  const std::lock_guard lock(mutex_);
+  ++times_drained_;
+}
+
+void InboundGuard::reject(int fd, const char* limit) { close_connection({fd, limit, 0}); }
+
+// If ZeroMQ has just closed `fd`, this call fails, or it ends the connection that got the number
+// next. That connection's client connects again.
+void InboundGuard::close_connection(const InboundLimits::Violation& violation) {
+  if (!reset_connection(violation.fd)) return;
+  ++closed_;
+  LOG(kWarn, "closed a connection that exceeded a limit", kv("limit", violation.limit),
+      kv("backlog_bytes", violation.backlog));
+}
+
+void InboundGuard::track_connections() {
+  monitor_.may_have_news = true;
+  while (const auto event = next_monitor_event(monitor_)) {
+    limits_.remove(event->fd);
+    if (event->kind != ZMQ_EVENT_ACCEPTED) continue;
+    const size_t max_connections = max_connections_();
+    if (limits_.size() < max_connections) {
+      limits_.add(event->fd);
+      is_full_ = is_full_ && limits_.size() > max_connections / 2;
+      continue;
+    }
+    (void)reset_connection(event->fd);
+    ++closed_;
+    if (!std::exchange(is_full_, true)) {
+      LOG(kWarn, "refusing connections: too few file descriptors; raise the limit (ulimit -n)",
+          kv("connections", limits_.size()));
+    }
+  }
+}
+
+void InboundGuard::run() {
+  const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  std::array<pollfd, 2> waits{{{stop_fd_, POLLIN, 0}, {monitor_.fd, POLLIN, 0}}};
+  auto checked_at = std::chrono::steady_clock::now();
+  uint64_t checked_resident = 0;
+  int ticks_to_trim = 0;
+  while (waits[0].revents == 0) {
+    // What ZeroMQ frees after a close must leave the process, or the next growth would start
+    // higher.
+    if (ticks_to_trim > 0 && --ticks_to_trim % 2 == 0) ::malloc_trim(0);
+    InboundLimits::Observation now;
+    now.resident_bytes = resident_bytes(statm);
+    const auto time = std::chrono::steady_clock::now();
+    const bool is_due = now.resident_bytes == 0 || time - checked_at >= kLongestBetweenChecks ||
+                        now.resident_bytes >= checked_resident + kGrowthBetweenChecks;
+    checked_resident = std::min(checked_resident, now.resident_bytes);
+    if (is_due) {
+      const std::lock_guard lock(mutex_);
+      now.received.swap(received_);
+      now.times_drained = times_drained_;
+    }
+    track_connections();  // after the swap, so that every connection named there is known
+    if (is_due) {
+      const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(time - checked_at);
+      now.elapsed_ms = static_cast<uint64_t>(elapsed.count());
+      now.bytes_read = bytes_read_from;
+      for (const auto& violation : limits_.check(now)) {
+        close_connection(violation);
+        ticks_to_trim = 10;
+      }
+      checked_at = time;
+      checked_resident = now.resident_bytes;
+    }
+    (void)::poll(waits.data(), waits.size(),
+                 limits_.size() > 0 || ticks_to_trim > 0 ? kGuardTickMs : -1);
+  }
+  if (statm >= 0) ::close(statm);
+}
+
+}  // namespace strandlog::wire

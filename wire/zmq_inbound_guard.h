@@ -1,0 +1,54 @@
+// InboundGuard: enforces the limits on what the connections of a listener may hold.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <mutex>
+#include <thread>
+
+#include "wire/inbound_limits.h"
+#include "wire/zmq_socket.h"
+
+namespace strandlog::wire {
+
+/// A ROUTER cannot close one connection, but its monitor names the descriptor, and shutting that
+/// down makes ZeroMQ close it. The guard has its own thread, because ZeroMQ keeps reading while the
+/// event loop is busy. The methods belong to the transport's thread.
+class InboundGuard {
+ public:
+  /// `monitor` reports ZMQ_EVENT_ACCEPTED and ZMQ_EVENT_DISCONNECTED of the listener.
+  InboundGuard(Source monitor, InboundLimits::Options limits,
+               std::function<size_t()> max_connections);
+  ~InboundGuard();
+  InboundGuard(const InboundGuard&) = delete;
+  InboundGuard& operator=(const InboundGuard&) = delete;
+
+  /// The transport has received a whole message that took `bytes` on connection `fd`.
+  void received(int fd, size_t bytes);
+  /// The transport has found no whole message left.
+  void drained();
+  /// Closes connection `fd`, whose message has broken `limit`.
+  void reject(int fd, const char* limit);
+  uint64_t closed_connections() const { return closed_.load(); }
+
+ private:
+  void run();
+  void track_connections();
+  void close_connection(const InboundLimits::Violation& violation);
+
+  // Of the guard's thread.
+  Source monitor_;
+  InboundLimits limits_;
+  const std::function<size_t()> max_connections_;
+  bool is_full_ = false;
+
+  std::mutex mutex_;
+  std::map<int, uint64_t> received_;
+  uint64_t times_drained_ = 0;
+
+  std::atomic<uint64_t> closed_{0};
+  int stop_fd_;
+  std::thread thread_;
+};
+
+}  // namespace strandlog::wire
