@@ -213,7 +213,7 @@ Result<int64_t> parse_option_text(const Option& option, std::string_view text) {
   const auto number = number_of(option, text);
   if (!number) {
     std::string message =
-        option.name + " is \"" + printable(text) + "\", wanted " + expected(option);
+        option.name + " is \"" + printable(text) + "\", expected " + expected(option);
     if (option.type == OptionType::kChoice) message += did_you_mean(text, option.choices);
     return Error{Code::kInvalidArgument, std::move(message)};
   }

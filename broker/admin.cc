@@ -249,9 +249,8 @@ std::string Admin::state() const {
            "permanently, restart this broker";
   }
   if (context_.founding == FoundingState::kBlank) {
-    return "blank: waiting to join a cluster; to initialize a new one, run: strandlog cluster init "
-           "-s " +
-           context_.self.address.client_address + ",…";
+    return "blank: waiting to join a cluster through its seeds; only for a new cluster, run "
+           "`strandlog cluster init -s` with the client address of every broker";
   }
   if (!context_.outcast.empty()) return context_.outcast;
   if (!context_.unsupported_entry.empty()) return "unsupported: " + context_.unsupported_entry;
@@ -261,7 +260,8 @@ std::string Admin::state() const {
       brokers += (brokers.empty() ? "" : ", ") + name_of(id);
     return "waiting: this data directory is a copy, and " + std::to_string(copy_guard_.held()) +
            " of its replicas do not vote until they reach " + brokers +
-           "; if that is impossible, restart this broker with --accept-copied-directory";
+           "; if that is impossible, restart this broker with --accept-copied-directory "
+           "(a stale copy can lose acknowledged records)";
   }
   if (context_.founding == FoundingState::kPrepared) {
     return "prepared: cluster initialization is in progress; if this state persists, run the same "

@@ -17,9 +17,10 @@ namespace events {
 
 // ---- what a start finds
 constexpr EventKind kStarted{"started", LogLevel::kInfo, "started"};
-constexpr EventKind kBlank{"blank", LogLevel::kInfo,
-                           "this broker is not in a cluster: waiting to join one; to initialize a "
-                           "new cluster, run: strandlog cluster init"};
+constexpr EventKind kBlank{
+    "blank", LogLevel::kInfo,
+    "this broker is not in a cluster: waiting to join one (only a new cluster "
+    "needs `strandlog cluster init`)"};
 constexpr EventKind kFounded{"founded", LogLevel::kInfo, "initialized the cluster"};
 constexpr EventKind kJoined{"joined", LogLevel::kInfo, "joined the cluster"};
 constexpr EventKind kWiped{

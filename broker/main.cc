@@ -181,7 +181,9 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
              kv("directory", store::name_of(past)), kv("boot", opened->boot_epoch()),
              kv("listen", settings.broker.listen), kv("peers", settings.broker.listen_peer)});
   if (directory.is_copy() && settings.accepts_copied_directory) {
-    LOG(kWarn, "this data directory is a copy: its replicas vote at once, as the flag asks");
+    LOG(kWarn,
+        "this data directory is a copy: its replicas vote without verification because of "
+        "--accept-copied-directory");
   }
   BrokerConfig config = settings.broker;
   config.is_unverified_copy = directory.is_copy() && !settings.accepts_copied_directory;
@@ -287,7 +289,7 @@ int main_with(const std::vector<std::string>& arguments) {
   if (values->flag("check-config")) {
     auto usable = store::DataDirectory::check(settings->data_dir, settings->broker.id);
     if (!usable.ok()) return complain(usable.error(), kBadConfig);
-    std::printf("the settings are good\n");
+    std::printf("the configuration is valid\n");
     return 0;
   }
   return run(*settings);

@@ -157,9 +157,10 @@ void Shard::compare_past(const wire::PeerMessage& message) {
   bool is_older = known && !store_.has_had(known->boot_epoch, known->boot_id, known->durable_round);
   if (is_older && context_.outcast.empty()) {
     context_.outcast = "this data directory is stale: broker " +
-                       std::to_string(message.from.value) + " has seen group commit " +
-                       std::to_string(known->durable_round.value) + " of its boot " +
-                       std::to_string(known->boot_epoch.value);
+                       std::to_string(message.from.value) +
+                       " has seen later writes from this broker (startup " +
+                       std::to_string(known->boot_epoch.value) + ", group commit " +
+                       std::to_string(known->durable_round.value) + ")";
     context_.tell(events::kOlderCopy, {kv("why", context_.outcast)});
     store_.put_note(kOutcastNote, Bytes::copy(context_.outcast));  // it stays one when it starts
     replicas_.step_down_all();

@@ -106,8 +106,9 @@ class Founder {
       if (!document) {
         reason = "already belongs to a cluster";
       } else if (!names_exactly_these(*document)) {
-        reason = "is part of the initialization of cluster " + document->cluster.text() +
-                 ", which lists other brokers or store IDs";
+        const bool is_done = one.answer.state == wire::FoundingState::kFounded;
+        reason = (is_done ? "already belongs to cluster " : "is being initialized for cluster ") +
+                 document->cluster.text() + ", which lists other brokers or store IDs";
       } else if (held && *held != *document) {
         reason = "is part of a different initialization, of cluster " + document->cluster.text();
       } else {

@@ -119,7 +119,7 @@ Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,
   if (position.kind == PositionText::Kind::kGroup)
     return offsets_of_group(invocation, client, position.group, ends);
   if (position.kind == PositionText::Kind::kTime) {
-    invocation.note(option + " is " + rfc3339(position.count));
+    invocation.note(option + " resolves to " + rfc3339(position.count));
     return offsets_at(client, position.count, ends);
   }
   Offsets offsets;

@@ -69,10 +69,6 @@ Result<Exit> describe_broker(Invocation& invocation) {
   return Exit::kDone;
 }
 
-std::string counted(size_t count, const std::string& what) {
-  return std::to_string(count) + " " + what + (count == 1 ? "" : "s");
-}
-
 /// What no other replica could lead stays where it is.
 Result<Step> look_at_drain(client::Admin& admin, int32_t number) {
   ASSIGN(const auto details, lift(admin.describe_broker(number)));

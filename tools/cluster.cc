@@ -30,7 +30,7 @@ Result<Exit> found(Invocation& invocation) {
   if (!cluster.ok()) return explained(invocation, cluster.error());
   invocation.print({.document = cluster_json(*cluster),
                     .table = "initialized cluster " + cluster->cluster + " on " +
-                             std::to_string(cluster->brokers.size()) + " brokers\n",
+                             counted(cluster->brokers.size(), "broker") + "\n",
                     .names = {cluster->cluster}});
   return Exit::kDone;
 }

@@ -178,7 +178,7 @@ std::vector<Command> consume_commands() {
   const Positional topic{.name = "TOPIC", .help = "the topic to read"};
   const std::string json =
       R"([{"topic","partition","offset","timestamp","key","value","headers":[{"key","value"}]},…],)"
-      R"( one a line with jsonl; bytes that are not UTF-8 as base64 with "encoding":"base64")";
+      R"( one per line with jsonl; bytes that are not UTF-8 as base64 with "encoding":"base64")";
   const Option follow{
       .name = "follow",
       .type = OptionType::kBool,

@@ -84,8 +84,7 @@ void judge_danger(Health& health, const InDanger& danger) {
   if (danger.partitions.size() > kMostNamed) named += " …";
   worsen(health, Exit::kDegraded,
          "without broker " + std::to_string(*danger.broker) + ", " +
-             std::to_string(danger.partitions.size()) +
-             " partitions would have no majority:" + named);
+             counted(danger.partitions.size(), "partition") + " would have no majority:" + named);
 }
 
 }  // namespace
@@ -141,9 +140,10 @@ Health judge(const HealthFindings& findings) {
   if (!findings.unlisted.empty())
     worsen(health, Exit::kUnavailable, "cannot list the topics: " + findings.unlisted);
   if (findings.cluster.catalog_leader == 0)
-    worsen(health, Exit::kUnavailable,
-           "there is no controller (the catalog has no leader): topics cannot be changed; see "
-           "strandlog restore plan");
+    worsen(
+        health, Exit::kUnavailable,
+        "there is no controller (the catalog has no leader): topics cannot be changed; "
+        "start the unreachable brokers, or see `strandlog restore plan` if their disks are lost");
   health.document = {{"state", health.state()},
                      {"cluster", findings.cluster.cluster},
                      {"brokers", findings.cluster.brokers.size()},

@@ -45,11 +45,12 @@ Result<Exit> change(Invocation& invocation, client::Admin& admin, const Offsets&
   if (!known.ok() && known.error().code != Code::kNotFound)
     return explained(invocation, known.error());
   if (dry_run && known.ok() && !known->members.empty()) {
-    return explained(invocation,
-                     Error{Code::kConflict, "group " + printable(name) + " has " +
-                                                std::to_string(known->members.size()) +
-                                                " active members: stop them first"},
-                     "group describe " + name);
+    return explained(
+        invocation,
+        Error{Code::kConflict, "group " + printable(name) + " has " +
+                                   counted(known->members.size(), "active member") +
+                                   ": stop its consumers before you change its offsets"},
+        "group describe " + name);
   }
   if (!dry_run) {
     const auto done = lift(admin.set_offsets(name, offsets));
@@ -67,6 +68,8 @@ Result<Exit> change(Invocation& invocation, client::Admin& admin, const Offsets&
   report.table = table.text();
   invocation.print(report);
   if (!dry_run) return Exit::kDone;
+  if (!known.ok())
+    invocation.note("group " + printable(name) + " does not exist; --yes creates it");
   invocation.note("dry run: nothing changed; add --yes to set the offsets");
   return Exit::kUsage;
 }
@@ -87,8 +90,17 @@ Result<Exit> set_offsets(Invocation& invocation) {
   return change(invocation, admin, *offsets);
 }
 
-Result<Offsets> read_offsets(std::istream& input) {
+struct OffsetsFile {
   Offsets offsets;
+  std::map<TopicPartition, size_t> lines;  ///< the first line that names each partition
+
+  std::string line_of(const TopicPartition& where) const {
+    return "line " + std::to_string(lines.at(where)) + ": ";
+  }
+};
+
+Result<OffsetsFile> read_offsets(std::istream& input) {
+  OffsetsFile file;
   std::string line;
   for (size_t number = 1; std::getline(input, line); ++number) {
     if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
@@ -108,13 +120,25 @@ Result<Offsets> read_offsets(std::istream& input) {
     const TopicPartition where{object["topic"].get<std::string>(),
                                object["partition"].get<int32_t>()};
     const int64_t offset = object["offset"].get<int64_t>();
-    if (offsets.try_emplace(where, offset).first->second != offset) {
+    file.lines.try_emplace(where, number);
+    if (file.offsets.try_emplace(where, offset).first->second != offset) {
       return Error{Code::kInvalidArgument, "line " + std::to_string(number) + " gives " +
                                                printable(name_of(where)) + " a second offset"};
     }
   }
-  if (offsets.empty()) return Error{Code::kInvalidArgument, "the input contains no offsets"};
-  return offsets;
+  if (file.offsets.empty()) return Error{Code::kInvalidArgument, "the input contains no offsets"};
+  return file;
+}
+
+/// Adds the line of a partition that does not exist to an error about the whole file.
+Error with_line(Error error, client::Consumer& consumer, const OffsetsFile& file) {
+  if (error.code != Code::kNotFound) return error;
+  for (const auto& [where, line] : file.lines) {
+    auto alone = lift(consumer.ends({where}));
+    if (alone.ok()) continue;
+    return Error{alone.error().code, file.line_of(where) + alone.error().text};
+  }
+  return error;
 }
 
 Result<Exit> restore(Invocation& invocation) {
@@ -122,16 +146,17 @@ Result<Exit> restore(Invocation& invocation) {
   const std::string path = has_file ? invocation.positionals[1] : "/dev/stdin";
   ASSIGN(const std::string text, read_text_file(path, "the offsets file"));
   std::istringstream input(text);
-  ASSIGN(const auto offsets, read_offsets(input));
+  ASSIGN(const auto file, read_offsets(input));
+  const Offsets& offsets = file.offsets;
   ASSIGN(auto client, invocation.connect());
   ASSIGN(auto consumer, lift(client.consumer({})));
   std::vector<TopicPartition> partitions;
   for (const auto& [where, offset] : offsets) partitions.push_back(where);
   const auto ends = lift(consumer.ends(partitions));
-  if (!ends.ok()) return explained(invocation, ends.error());
+  if (!ends.ok()) return explained(invocation, with_line(ends.error(), consumer, file));
   for (const auto& [where, offset] : offsets) {
     if (offset <= ends->at(where).end) continue;
-    return Error{Code::kOutOfRange, name_of(where) + " ends at " +
+    return Error{Code::kOutOfRange, file.line_of(where) + name_of(where) + " ends at " +
                                         std::to_string(ends->at(where).end) + ", before " +
                                         std::to_string(offset) + "; nothing changed"};
   }

@@ -23,7 +23,7 @@ std::string words_for(const client::MoveDescription& move) {
       {"queued", "queued"},
       {"broker_silent",
        "its broker is unreachable: waiting until it returns or replace.after elapses"},
-      {"no_broker", "no other broker can take it"},
+      {"no_broker", "no spare broker can hold a replacement"},
       {"no_room", "no eligible broker has space: disk full, or near disk.budget"},
       {"no_majority", "no majority is reachable"}};
   const auto found = kWords.find(move.state);

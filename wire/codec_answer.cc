@@ -456,7 +456,7 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return TrimAnswer{reading.all(body.getTrim().getItems())};
   }
   reading.fail(Code::kUnsupported,
-               "unknown answer " + std::to_string(static_cast<unsigned>(body.which())));
+               "unknown response " + std::to_string(static_cast<unsigned>(body.which())));
   return {};
 }
 
@@ -477,8 +477,9 @@ Bytes encode(const Answer& answer) {
   // No receiver would read it: an error that arrives is better than an answer that does not.
   Answer refusal{answer.id, answer.cluster, answer.throttle_ms, WireError{}, {}};
   refusal.error->code = Code::kTooLarge;
-  refusal.error->text = "the answer takes " + std::to_string(frame.size()) + " bytes, at most " +
-                        std::to_string(kMaxControlFrame) + "; ask for less at once";
+  refusal.error->text = "the response has " + std::to_string(frame.size()) +
+                        " bytes and the limit is " + std::to_string(kMaxControlFrame) +
+                        "; request less at a time";
   return encode_whole(refusal);
 }
 

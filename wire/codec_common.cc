@@ -159,11 +159,12 @@ std::map<std::string, std::string> get(capnp::List<schema::Setting>::Reader sett
 TopicPartition get(schema::TopicPartition::Reader reader, Reading&) { return get_where(reader); }
 std::string get(capnp::Text::Reader reader, Reading& reading) { return reading.text(reader); }
 FoundingState get(schema::FoundingState state, Reading& reading) {
-  return reading.choice(state, FoundingState::kBlank, FoundingState::kFounded, "founding state");
+  return reading.choice(state, FoundingState::kBlank, FoundingState::kFounded,
+                        "initialization state");
 }
 
 Wanted get(schema::Wanted wanted, Reading& reading) {
-  return reading.choice(wanted, Wanted::kActive, Wanted::kLeaving, "wanted state");
+  return reading.choice(wanted, Wanted::kActive, Wanted::kLeaving, "target state");
 }
 
 }  // namespace strandlog::wire

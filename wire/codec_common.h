@@ -188,7 +188,7 @@ auto decode_frame(ByteView frame, schema::RootKind kind, Read read)
     if (root.getKind() != kind)
       return Error{Code::kInvalidArgument,
                    "control frame: holds root " +
-                       std::to_string(static_cast<unsigned>(root.getKind())) + ", wanted " +
+                       std::to_string(static_cast<unsigned>(root.getKind())) + ", expected " +
                        std::to_string(static_cast<unsigned>(kind))};
     if (root.getVersion() != kWireVersion)
       return Error{Code::kUnsupported, "control frame: wire version " +

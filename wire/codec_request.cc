@@ -189,7 +189,8 @@ static AlterTopicRequest get(schema::AlterTopicRequest::Reader reader, Reading& 
 
 static FoundRequest get(schema::FoundRequest::Reader reader, Reading& reading) {
   FoundRequest request;
-  request.step = reading.choice(reader.getStep(), Step::kInspect, Step::kCommit, "founding step");
+  request.step =
+      reading.choice(reader.getStep(), Step::kInspect, Step::kCommit, "initialization step");
   if (reader.hasDocument()) request.document = get(reader.getDocument(), reading);
   return request;
 }

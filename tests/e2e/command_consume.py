@@ -63,7 +63,7 @@ def positions_by_time():
     same(n("--from", "@2101-01-01T00:00:00Z"), [])
     got = run("consume", t, "--from", "start", "--to", f"@{stamp}Z")
     same(sorted(map(int, got.lines())), [0] * 100 + [1] * 100)
-    holds(f"--to is {stamp}Z", got.err)
+    holds(f"--to resolves to {stamp}Z", got.err)
     same(n("--from", f"@{int(moments[1] * 1000)}", "-p", "1"), [1] * 50 + [2] * 50 + [3] * 50)
 
 

@@ -74,6 +74,8 @@ def offsets_files_are_read_as_text():
     same(values(name, "-g", name), [b"b"])
     twice = write("offsets", (line + line.replace(":1", ":2")).encode())
     holds("line 2", run("offsets", "import", name, twice, "--yes", code=2).err)
+    missing = write("missing", b'# saved\n{"topic":"absent","partition":0,"offset":0}\n')
+    holds("line 2: ", run("offsets", "import", name, missing, "--yes", code=3).err)
     holds("Is a directory", run("offsets", "import", name, k.work, code=2).err)
 
 

@@ -83,7 +83,10 @@ def few_descriptors_are_enough():
         k.on_cluster("topic", "create", "wide", "-p", "500")
         data = b"".join(b"%d:%s\n" % (i, os.urandom(500).hex().encode()) for i in range(20_000))
         k.produce("wide", data, "-K", ":")
-        crowd = [socket.create_connection(("127.0.0.1", k.port(1))) for _ in range(300)]
+        crowd = []
+        for _ in range(300):
+            with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # refused at once
+                crowd.append(socket.create_connection(("127.0.0.1", k.port(1))))
         c.wait_for("it warns", lambda: "refusing connections" in k.log(), quietly=True)
         for connection in crowd:
             connection.close()

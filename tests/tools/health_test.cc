@@ -119,7 +119,7 @@ TEST(Health, NamesWhatWouldHaveNoMajorityWithoutABroker) {
   const Health health = judge(findings);
   EXPECT_EQ(health.exit, Exit::kDegraded);
   EXPECT_THAT(health.reasons,
-              ElementsAre("without broker 2, 1 partitions would have no majority: t/0"));
+              ElementsAre("without broker 2, 1 partition would have no majority: t/0"));
   EXPECT_EQ(health.document["without_majority"], Json::array({"t/0"}));
 }
 
