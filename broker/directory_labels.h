@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/shard.h"
-#include "store/data_directory.h"
+#include "store/directory/data_directory.h"
 
 namespace strandlog::broker {
 

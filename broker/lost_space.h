@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/shard.h"
-#include "store/lost_stores.h"
+#include "store/directory/lost_stores.h"
 
 namespace strandlog::broker {
 

@@ -20,10 +20,10 @@
 #include "broker/lost_space.h"
 #include "broker/settings.h"
 #include "broker/shard.h"
-#include "store/data_directory.h"
-#include "store/memory_state_store.h"
-#include "store/posix_disk.h"
-#include "store/rocks_state_store.h"
+#include "store/directory/data_directory.h"
+#include "store/disk/posix_disk.h"
+#include "store/state/memory_state_store.h"
+#include "store/state/rocks_state_store.h"
 #include "wire/zmq_transport.h"
 
 namespace strandlog::broker {

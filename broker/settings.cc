@@ -7,8 +7,8 @@
 #include <filesystem>
 
 #include "base/option_types.h"
-#include "broker/address.h"
-#include "broker/topic_settings.h"
+#include "broker/common/address.h"
+#include "broker/common/topic_settings.h"
 #include "wire/host_address.h"
 
 namespace strandlog::broker {

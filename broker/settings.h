@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "base/options.h"
-#include "broker/config.h"
+#include "broker/common/config.h"
 
 namespace strandlog::broker {
 

@@ -1,43 +1,43 @@
 strandlog_library(client SHAREABLE
   SOURCES
-    accumulator.cc
     admin.cc
-    admin_core.cc
-    admin_groups.cc
-    admin_losses.cc
-    admin_operations.cc
-    any_broker.cc
+    admin/admin_core.cc
+    admin/admin_groups.cc
+    admin/admin_losses.cc
+    admin/admin_operations.cc
+    admin/founding.cc
+    admin/log_trim.cc
+    admin/restoration.cc
     client.cc
     consumer.cc
-    consumer_core.cc
+    consumer/consumer_core.cc
+    consumer/group_commits.cc
+    consumer/group_core.cc
+    consumer/run_reader.cc
+    consumer/topic_patterns.cc
     consumer_group.cc
-    coordinator.cc
-    core.cc
-    error.cc
-    founding.cc
-    group_commits.cc
-    group_core.cc
-    leader_plan.cc
-    log_trim.cc
+    lookup/coordinator.cc
+    lookup/leader_plan.cc
+    lookup/offset_lookup.cc
     named_settings.cc
-    offset_lookup.cc
-    partitioner.cc
-    port.cc
     producer.cc
-    producer_answers.cc
-    producer_core.cc
-    producer_numbers.cc
-    producer_split.cc
-    request_table.cc
-    restoration.cc
-    router.cc
-    run_reader.cc
-    runtime.cc
-    settings.cc
-    thread_runtime.cc
-    topic_patterns.cc
+    producer/accumulator.cc
+    producer/partitioner.cc
+    producer/producer_answers.cc
+    producer/producer_core.cc
+    producer/producer_numbers.cc
+    producer/producer_split.cc
+    rpc/any_broker.cc
+    rpc/error.cc
+    rpc/port.cc
+    rpc/request_table.cc
+    rpc/router.cc
+    rpc/settings.cc
+    runtime/core.cc
+    runtime/runtime.cc
+    runtime/thread_runtime.cc
   DEPS wire base)
-set_source_files_properties(thread_runtime.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # as wire/zmq_transport.cc
+set_source_files_properties(runtime/thread_runtime.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # as wire/zmq_transport.cc
 target_include_directories(client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
 # What programs outside use: strandlog::client, here as well as installed.

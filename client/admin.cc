@@ -3,11 +3,11 @@
 
 #include <algorithm>
 
-#include "client/admin_core.h"
-#include "client/error.h"
-#include "client/founding.h"
-#include "client/log_trim.h"
-#include "client/runtime.h"
+#include "client/admin/admin_core.h"
+#include "client/admin/founding.h"
+#include "client/admin/log_trim.h"
+#include "client/rpc/error.h"
+#include "client/runtime/runtime.h"
 
 namespace strandlog::client {
 namespace {

@@ -3,10 +3,10 @@
 
 #include <exception>
 
-#include "client/error.h"
-#include "client/port.h"
-#include "client/settings.h"
-#include "client/thread_runtime.h"
+#include "client/rpc/error.h"
+#include "client/rpc/port.h"
+#include "client/rpc/settings.h"
+#include "client/runtime/thread_runtime.h"
 #include "strandlog/admin.h"
 
 namespace strandlog::client {

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "client/consumer_impl.h"
-#include "client/error.h"
-#include "client/offset_lookup.h"
-#include "client/settings.h"
+#include "client/lookup/offset_lookup.h"
+#include "client/rpc/error.h"
+#include "client/rpc/settings.h"
 
 namespace strandlog::client {
 namespace {

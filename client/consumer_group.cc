@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "client/consumer_impl.h"
-#include "client/coordinator.h"
-#include "client/error.h"
+#include "client/lookup/coordinator.h"
+#include "client/rpc/error.h"
 
 namespace strandlog::client {
 namespace {

@@ -10,12 +10,12 @@
 #include <type_traits>
 #include <vector>
 
-#include "client/consumer_core.h"
-#include "client/group_core.h"
-#include "client/offset_lookup.h"
+#include "client/consumer/consumer_core.h"
+#include "client/consumer/group_core.h"
+#include "client/lookup/offset_lookup.h"
 #include "client/one_owner.h"
 #include "client/ready_fd.h"
-#include "client/runtime.h"
+#include "client/runtime/runtime.h"
 #include "strandlog/consumer.h"
 
 namespace strandlog::client {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/option_types.h"
-#include "client/error.h"
+#include "client/rpc/error.h"
 #include "strandlog/consumer.h"
 #include "strandlog/producer.h"
 

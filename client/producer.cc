@@ -4,10 +4,10 @@
 #include <algorithm>
 
 #include "base/record_batch.h"
-#include "client/error.h"
-#include "client/producer_core.h"
-#include "client/runtime.h"
-#include "client/settings.h"
+#include "client/producer/producer_core.h"
+#include "client/rpc/error.h"
+#include "client/rpc/settings.h"
+#include "client/runtime/runtime.h"
 
 namespace strandlog::client {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/context.h"
+#include "broker/view/context.h"
 #include "tests/broker/sent_transport.h"
 #include "tests/dice.h"
 #include "tests/store/fake_disk.h"

@@ -7,7 +7,7 @@
 #include <set>
 #include <vector>
 
-#include "broker/catalog.h"
+#include "broker/catalog/catalog.h"
 
 namespace strandlog::broker {
 

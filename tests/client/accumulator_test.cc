@@ -1,5 +1,5 @@
 // Accumulator: partitioning, batch limits and bounds.
-#include "client/accumulator.h"
+#include "client/producer/accumulator.h"
 
 #include <gtest/gtest.h>
 

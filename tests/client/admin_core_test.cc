@@ -1,9 +1,9 @@
 // AdminCore and the offset lookup: sequences of requests.
-#include "client/admin_core.h"
+#include "client/admin/admin_core.h"
 
 #include <gtest/gtest.h>
 
-#include "client/offset_lookup.h"
+#include "client/lookup/offset_lookup.h"
 #include "tests/client/fake_port.h"
 #include "tests/client/fake_world.h"
 

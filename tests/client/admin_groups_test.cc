@@ -1,7 +1,7 @@
 // AdminCore: what it refuses before a group's offsets are moved.
 #include <gtest/gtest.h>
 
-#include "client/admin_core.h"
+#include "client/admin/admin_core.h"
 #include "tests/client/fake_port.h"
 #include "tests/client/fake_world.h"
 

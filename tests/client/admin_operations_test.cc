@@ -1,8 +1,8 @@
 // What an operator is told of moves and brokers, and whom the library asks for them.
 #include <gtest/gtest.h>
 
-#include "client/admin_core.h"
-#include "client/restoration.h"
+#include "client/admin/admin_core.h"
+#include "client/admin/restoration.h"
 #include "tests/client/fake_port.h"
 #include "tests/client/fake_world.h"
 

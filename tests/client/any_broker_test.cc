@@ -1,5 +1,5 @@
 // AnyBroker: which broker is asked next, and when it ends.
-#include "client/any_broker.h"
+#include "client/rpc/any_broker.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "base/system_env.h"
-#include "client/thread_runtime.h"
+#include "client/runtime/thread_runtime.h"
 #include "strandlog/consumer.h"
 #include "strandlog/producer.h"
 #include "tests/client/tiny_broker.h"

@@ -1,5 +1,5 @@
 // ConsumerCore: what is fetched from whom, how far ahead, and what errors do.
-#include "client/consumer_core.h"
+#include "client/consumer/consumer_core.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // ask_coordinator: from no groups at all to the broker that coordinates one.
-#include "client/coordinator.h"
+#include "client/lookup/coordinator.h"
 
 #include <gtest/gtest.h>
 

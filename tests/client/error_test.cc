@@ -1,5 +1,5 @@
 // Error conversion.
-#include "client/error.h"
+#include "client/rpc/error.h"
 
 #include <gtest/gtest.h>
 

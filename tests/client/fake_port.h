@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "client/error.h"
-#include "client/port.h"
+#include "client/rpc/error.h"
+#include "client/rpc/port.h"
 
 namespace strandlog::client {
 

@@ -10,7 +10,7 @@
 
 #include "base/entry.h"
 #include "base/record_batch.h"
-#include "client/core.h"
+#include "client/runtime/core.h"
 #include "wire/codec.h"
 
 namespace strandlog::client {

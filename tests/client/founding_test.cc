@@ -1,5 +1,5 @@
 // Founding: two phases, resumed or refused.
-#include "client/founding.h"
+#include "client/admin/founding.h"
 
 #include <gtest/gtest.h>
 

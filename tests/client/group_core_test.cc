@@ -1,5 +1,5 @@
 // GroupCore: what a member says and hears, and when it takes itself to be out.
-#include "client/group_core.h"
+#include "client/consumer/group_core.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Trims of logs, from the ends that a majority knows to the starts that leaders tell.
-#include "client/log_trim.h"
+#include "client/admin/log_trim.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Ends of more topics and partitions than one request may name.
-#include "client/offset_lookup.h"
+#include "client/lookup/offset_lookup.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // ProducerCore: batching, order, retries, completion.
-#include "client/producer_core.h"
+#include "client/producer/producer_core.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "client/producer_core.h"
+#include "client/producer/producer_core.h"
 #include "tests/client/fake_world.h"
 
 namespace strandlog::client {

@@ -1,5 +1,5 @@
 // RequestTable: what becomes of a request whose answer does not come.
-#include "client/request_table.h"
+#include "client/rpc/request_table.h"
 
 #include <gtest/gtest.h>
 

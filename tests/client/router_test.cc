@@ -1,5 +1,5 @@
 // Router: finding leaders, and which topics there are.
-#include "client/router.h"
+#include "client/rpc/router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

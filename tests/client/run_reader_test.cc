@@ -1,5 +1,5 @@
 // RunReader: what becomes a record, a gap, or nothing.
-#include "client/run_reader.h"
+#include "client/consumer/run_reader.h"
 
 #include <gtest/gtest.h>
 

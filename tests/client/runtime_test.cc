@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "base/system_env.h"
-#include "client/thread_runtime.h"
+#include "client/runtime/thread_runtime.h"
 #include "strandlog/admin.h"
 #include "strandlog/consumer.h"
 #include "strandlog/producer.h"

@@ -50,7 +50,7 @@ def every_event_is_documented():
         with open(os.path.join(c.ROOT, path)) as text:
             return sorted(re.findall(pattern, text.read(), re.M))
 
-    kinds = names_in("broker/event_kinds.h", r'"([a-z-]+)",\s+LogLevel::k(\w+)')
+    kinds = names_in("broker/common/event_kinds.h", r'"([a-z-]+)",\s+LogLevel::k(\w+)')
     c.require(kinds, "no kinds were found")
     same(names_in("docs/EVENTS.md", r"^\| `([a-z-]+)` \| (\w+) "),
          [(name, level.lower()) for name, level in kinds])

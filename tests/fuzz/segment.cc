@@ -1,5 +1,5 @@
 // Segments that were damaged: read through a store, and alone with a range that may lie.
-#include "store/segment.h"
+#include "store/segment/segment.h"
 
 #include "tests/fuzz/damage.h"
 #include "tests/fuzz/entries.h"

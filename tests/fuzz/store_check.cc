@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "store/inspect.h"
+#include "store/engine/inspect.h"
 
 namespace strandlog::fuzz {
 namespace {

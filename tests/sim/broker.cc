@@ -1,8 +1,8 @@
 // Starting, turning and ending a simulated broker's process.
 #include "tests/sim/broker.h"
 
-#include "store/journal_scan.h"
-#include "store/segment_format.h"
+#include "store/format/segment_format.h"
+#include "store/journal/journal_scan.h"
 
 namespace strandlog::sim {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "broker/shard.h"
-#include "store/data_directory.h"
-#include "store/memory_state_store.h"
+#include "store/directory/data_directory.h"
+#include "store/state/memory_state_store.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/network.h"
 

@@ -1,7 +1,7 @@
 // Turning the client core, and telling the history what it says.
 #include "tests/sim/client.h"
 
-#include "client/run_reader.h"
+#include "client/consumer/run_reader.h"
 
 namespace strandlog::sim {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "client/core.h"
-#include "client/port.h"
+#include "client/rpc/port.h"
+#include "client/runtime/core.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/history.h"
 

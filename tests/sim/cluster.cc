@@ -5,8 +5,8 @@
 #include <cstdio>
 
 #include "base/log.h"
-#include "client/founding.h"
-#include "client/offset_lookup.h"
+#include "client/admin/founding.h"
+#include "client/lookup/offset_lookup.h"
 #include "tests/sim/violations.h"
 
 namespace strandlog::sim {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin_core.h"
+#include "client/admin/admin_core.h"
 #include "tests/sim/client.h"
 #include "tests/sim/logs.h"
 #include "tests/sim/machines.h"

@@ -1,8 +1,8 @@
 // Clients: what those that lived through faults must still do once all is well.
 #include <algorithm>
 
-#include "client/coordinator.h"
-#include "client/offset_lookup.h"
+#include "client/lookup/coordinator.h"
+#include "client/lookup/offset_lookup.h"
 #include "tests/sim/cluster.h"
 
 namespace strandlog::sim {

@@ -1,7 +1,7 @@
 // Topics that come and go, and who must not have them any more.
 #include <algorithm>
 
-#include "store/segment_format.h"
+#include "store/format/segment_format.h"
 #include "tests/sim/cluster.h"
 
 namespace strandlog::sim {

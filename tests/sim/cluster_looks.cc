@@ -1,7 +1,7 @@
 // What a simulated cluster's disks must hold.
 #include <algorithm>
 
-#include "store/inspect.h"
+#include "store/engine/inspect.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/logs.h"
 #include "tests/sim/resources.h"

@@ -1,5 +1,5 @@
 // What coordinators of groups say while they do not know their log, and what outlives them.
-#include "client/coordinator.h"
+#include "client/lookup/coordinator.h"
 
 #include <gtest/gtest.h>
 

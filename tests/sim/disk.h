@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "store/forwarding_disk.h"
+#include "store/disk/forwarding_disk.h"
 #include "tests/sim/schedule.h"
 #include "tests/store/fake_disk.h"
 

@@ -1,7 +1,7 @@
 // Full disks: who starts on one serves what it has, and goes on by itself once there is space.
 #include <gtest/gtest.h>
 
-#include "client/log_trim.h"
+#include "client/admin/log_trim.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "store/journal_scan.h"
+#include "store/journal/journal_scan.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {

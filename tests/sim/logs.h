@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "store/inspect.h"
+#include "store/engine/inspect.h"
 
 namespace strandlog::sim {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "store/state_store.h"
+#include "store/state/state_store.h"
 
 namespace strandlog::sim {
 

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "store/memory_state_store.h"
+#include "store/state/memory_state_store.h"
 
 namespace strandlog::sim {
 namespace {

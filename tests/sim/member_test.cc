@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "client/log_trim.h"
+#include "client/admin/log_trim.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {

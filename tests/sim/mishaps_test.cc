@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "client/log_trim.h"
+#include "client/admin/log_trim.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {

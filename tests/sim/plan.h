@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/config.h"
+#include "broker/common/config.h"
 #include "tests/sim/disk.h"
 
 namespace strandlog::sim {

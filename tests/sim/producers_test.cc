@@ -1,7 +1,7 @@
 // What is sent again, whatever happened meanwhile: it is there once, and has its first offset.
 #include <gtest/gtest.h>
 
-#include "client/log_trim.h"
+#include "client/admin/log_trim.h"
 #include "tests/sim/story.h"
 #include "wire/codec.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "client/runtime.h"
+#include "client/runtime/runtime.h"
 #include "tests/sim/client.h"
 #include "tests/sim/program.h"
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "store/segment_format.h"
+#include "store/format/segment_format.h"
 #include "tests/sim/mutants.h"
 
 namespace strandlog::sim {

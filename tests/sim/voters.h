@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "store/inspect.h"
+#include "store/engine/inspect.h"
 
 namespace strandlog::sim {
 

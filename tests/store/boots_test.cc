@@ -1,5 +1,5 @@
 // Boots: what a copy of a directory lacks is noticed, what the original has is not.
-#include "store/boots.h"
+#include "store/format/boots.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // CountingDisk: what each lane was given and has not answered, and what it has answered.
-#include "store/counting_disk.h"
+#include "store/disk/counting_disk.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Whose directory it is: formatting, locking, refusing without touching.
-#include "store/data_directory.h"
+#include "store/directory/data_directory.h"
 
 #include <gmock/gmock.h>
 #include <sys/stat.h>
@@ -10,8 +10,8 @@
 #include <map>
 #include <sstream>
 
-#include "store/journal_format.h"
-#include "store/lost_stores.h"
+#include "store/directory/lost_stores.h"
+#include "store/format/journal_format.h"
 #include "tests/store/temp_directory.h"
 
 namespace strandlog::store {

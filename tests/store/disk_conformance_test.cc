@@ -6,8 +6,8 @@
 #include <functional>
 #include <memory>
 
+#include "store/disk/posix_disk.h"
 #include "store/pages.h"
-#include "store/posix_disk.h"
 #include "tests/store/aligned_bytes.h"
 #include "tests/store/fake_disk.h"
 #include "tests/store/temp_directory.h"

@@ -1,9 +1,9 @@
 // The index that a segment ends with.
-#include "store/index_pages.h"
+#include "store/segment/index_pages.h"
 
 #include <gtest/gtest.h>
 
-#include "store/segment_reads.h"
+#include "store/segment/segment_reads.h"
 #include "tests/store/segment_builder.h"
 
 namespace strandlog::store {

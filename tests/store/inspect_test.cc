@@ -1,14 +1,14 @@
 // Looking at a stopped store: every entry once, every damage named, nothing changed.
-#include "store/inspect.h"
+#include "store/engine/inspect.h"
 
 #include <gmock/gmock.h>
 #include <poll.h>
 
-#include "store/base_image.h"
-#include "store/data_directory.h"
-#include "store/journal.h"
-#include "store/journal_scan.h"
-#include "store/posix_disk.h"
+#include "store/directory/data_directory.h"
+#include "store/disk/posix_disk.h"
+#include "store/journal/journal.h"
+#include "store/journal/journal_scan.h"
+#include "store/memory/base_image.h"
 #include "tests/store/segment_builder.h"
 #include "tests/store/store_model.h"
 #include "tests/store/temp_directory.h"

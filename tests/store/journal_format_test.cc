@@ -1,6 +1,6 @@
 // Journal bytes: what is encoded is decoded again, and golden files keep the format from drifting.
 // STRANDLOG_REWRITE=1 writes the golden files anew.
-#include "store/journal_format.h"
+#include "store/format/journal_format.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 
 #include "base/crc32c.h"
 #include "base/record_batch.h"
-#include "store/base_image.h"
+#include "store/memory/base_image.h"
 #include "tests/store/store_model.h"
 
 namespace strandlog::store {

@@ -1,5 +1,5 @@
 // What only the real disk can show: errors of the system, modes, draining at the end.
-#include "store/posix_disk.h"
+#include "store/disk/posix_disk.h"
 
 #include <gmock/gmock.h>
 #include <poll.h>

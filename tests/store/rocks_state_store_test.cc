@@ -1,5 +1,5 @@
 // RocksStateStore on its directory: copies, damage of every file, modes.
-#include "store/rocks_state_store.h"
+#include "store/state/rocks_state_store.h"
 
 #include <gmock/gmock.h>
 #include <sys/stat.h>

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "store/journal_scan.h"
+#include "store/journal/journal_scan.h"
 #include "tests/store/store_model.h"
 
 namespace strandlog::store {

@@ -6,7 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/entry.h"
-#include "store/segment_writer.h"
+#include "store/segment/segment_writer.h"
 #include "tests/store/fake_disk.h"
 
 namespace strandlog::store {

@@ -1,5 +1,5 @@
 // Names and header pages of segments.
-#include "store/segment_format.h"
+#include "store/format/segment_format.h"
 
 #include <gmock/gmock.h>
 

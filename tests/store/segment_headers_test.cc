@@ -1,7 +1,7 @@
 // Headers of segments, which no reader looks at, are checked and written anew.
 #include <gtest/gtest.h>
 
-#include "store/segment_format.h"
+#include "store/format/segment_format.h"
 #include "tests/store/filled_store.h"
 
 namespace strandlog::store {

@@ -1,5 +1,5 @@
 // Mending segments: the file is as it was, or nothing but what was damaged has changed.
-#include "store/segment_mend.h"
+#include "store/segment/segment_mend.h"
 
 #include <gmock/gmock.h>
 

@@ -1,5 +1,5 @@
 // Reading segments: what is served is whole, and no damage goes unseen.
-#include "store/segment.h"
+#include "store/segment/segment.h"
 
 #include <gmock/gmock.h>
 

@@ -1,10 +1,10 @@
 // Writing segments: pieces, padding, rollover, full disks, power cuts.
-#include "store/segment_writer.h"
+#include "store/segment/segment_writer.h"
 
 #include <gmock/gmock.h>
 #include <poll.h>
 
-#include "store/posix_disk.h"
+#include "store/disk/posix_disk.h"
 #include "tests/store/segment_builder.h"
 #include "tests/store/temp_directory.h"
 

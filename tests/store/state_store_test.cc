@@ -1,5 +1,5 @@
 // What every StateStore must do: the same tests on the one in memory and on RocksDB.
-#include "store/state_store.h"
+#include "store/state/state_store.h"
 
 #include <gmock/gmock.h>
 
@@ -7,8 +7,8 @@
 #include <map>
 #include <memory>
 
-#include "store/memory_state_store.h"
-#include "store/rocks_state_store.h"
+#include "store/state/memory_state_store.h"
+#include "store/state/rocks_state_store.h"
 #include "tests/store/store_model.h"
 #include "tests/store/temp_directory.h"
 

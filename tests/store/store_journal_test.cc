@@ -1,7 +1,7 @@
 // What happens to the files of the journal under a running store.
 #include <gtest/gtest.h>
 
-#include "store/journal_format.h"
+#include "store/format/journal_format.h"
 #include "tests/store/filled_store.h"
 
 namespace strandlog::store {

@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "store/redo.h"
-#include "store/segment_format.h"
+#include "store/engine/redo.h"
+#include "store/format/segment_format.h"
 #include "tests/store/filled_store.h"
 
 namespace strandlog::store {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "store/segment_format.h"
+#include "store/format/segment_format.h"
 #include "tests/store/store_model.h"
 
 namespace strandlog::store {

@@ -30,7 +30,7 @@ ARROWS = {
     "client/": {"wire", "base", "strandlog"},
     "client/include/strandlog/": {"strandlog"},
     "tools/": {"client", "base", "strandlog"},
-    "tools/log": {"client", "base", "strandlog", "store"},
+    "tools/cli/records/log": {"client", "base", "strandlog", "store"},
     "tools/sim": {"client", "base", "strandlog", "broker", "tests/sim"},
     "examples/": {"client", "base", "strandlog"},
     "examples/embed": {"client", "base", "strandlog", "broker"},
@@ -41,7 +41,7 @@ ARROWS = {
 LIBRARIES = [
     ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_*"]),
     ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h"]),
-    ("RocksDB", r"rocksdb/.*", ["store/rocks_state_store.cc"]),
+    ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",
      ["base/compression.cc"]),
     ("fmt or spdlog", r"fmt/.*|spdlog/.*", ["base/log.cc"]),
@@ -78,8 +78,8 @@ NONDETERMINISM = [
 # The seams, and whatever stands outside a shard. A seam's own unit test may wait for it.
 MAY_BE_REAL = (
     r"base/(system_env|mailbox|background_thread|log_writer)\..*|"
-    r"store/(posix_disk|open_files|lost_stores)\..*|wire/zmq_\w+\..*|"
-    r"client/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"store/(disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
+    r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )
@@ -279,10 +279,10 @@ def own_functions(text):
 
 def check_own_names(texts):
     """Eight files are compiled as one: another's overload that fits better would be called without
-    a word. So the name of such a function stands in one file of its folder; tests need no rule."""
+    a word. So the name of such a function stands in one file of its library; tests need no rule."""
     first = {}
     for path, text in texts.items():
-        folder = os.path.dirname(path)
+        folder = "tools/sim" if path.startswith("tools/sim/") else path.split("/")[0]
         if not path.endswith(".cc") or folder.startswith(("tests", "examples")):
             continue
         for number, name in own_functions(text):

@@ -14,44 +14,44 @@ FIRST = "// What this file is for.\n"
 # (path, line that must be refused, a word of the reason)
 REFUSED = [
     # layers
-    ("raft/group.cc", '#include "store/journal.h"', "may not include store"),
+    ("raft/group.cc", '#include "store/journal/journal.h"', "may not include store"),
     ("raft/group.cc", '#include "wire/codec.h"', "may not include wire"),
-    ("store/journal.cc", '#include "raft/group.h"', "may not include raft"),
+    ("store/journal/journal.cc", '#include "raft/group.h"', "may not include raft"),
     ("base/log.cc", '#include "raft/group.h"', "may not include raft"),
     ("wire/codec.cc", '#include "broker/shard.h"', "may not include broker"),
-    ("broker/shard.cc", '#include "client/core.h"', "may not include client"),
+    ("broker/shard.cc", '#include "client/runtime/core.h"', "may not include client"),
     ("broker/shard.cc", '#include "tests/sim/cluster.h"', "may not include tests/sim"),
-    ("client/core.cc", '#include "store/journal.h"', "may not include store"),
-    ("tools/topic.cc", '#include "wire/codec.h"', "may not include wire"),
-    ("tools/topic.cc", '#include "store/journal.h"', "may not include store"),
-    ("tools/log_verify.cc", '#include "broker/shard.h"', "may not include broker"),
+    ("client/runtime/core.cc", '#include "store/journal/journal.h"', "may not include store"),
+    ("tools/cli/admin/topic.cc", '#include "wire/codec.h"', "may not include wire"),
+    ("tools/cli/admin/topic.cc", '#include "store/journal/journal.h"', "may not include store"),
+    ("tools/cli/records/log_verify.cc", '#include "broker/shard.h"', "may not include broker"),
     ("tools/sim/main.cc", '#include "tests/e2e/cluster.h"', "may not include tests"),
     ("examples/hello.cc", '#include "broker/shard.h"', "may not include broker"),
     ("client/include/strandlog/producer.h", '#include "base/result.h"', "may not include base"),
     ("client/include/strandlog/producer.h", "#include <unistd.h>", "not known"),
     ("raft/group.cc", '#include "group.h"', "from the root"),
-    ("raft/group.cc", '# include  "../store/journal.h"', "from the root"),
+    ("raft/group.cc", '# include  "../store/journal/journal.h"', "from the root"),
     # libraries
     ("wire/codec.cc", "#include <zmq.hpp>", "ZeroMQ lives in wire/zmq_*"),
-    ("client/thread_runtime.cc", "#include <zmq.h>", "ZeroMQ"),
+    ("client/runtime/thread_runtime.cc", "#include <zmq.h>", "ZeroMQ"),
     ("wire/zmq_transport.cc", "#include <capnp/message.h>", "Cap'n Proto"),
     ("wire/codec.h", "#include <capnp/message.h>", "Cap'n Proto"),
     ("broker/shard.cc", '#include "wire/schema/produce.capnp.h"', "Cap'n Proto"),
-    ("store/journal.cc", "#include <rocksdb/db.h>", "RocksDB"),
-    ("store/segment.cc", "#include <zstd.h>", "compression"),
-    ("store/segment.cc", "#include <lz4frame.h>", "compression"),
+    ("store/journal/journal.cc", "#include <rocksdb/db.h>", "RocksDB"),
+    ("store/segment/segment.cc", "#include <zstd.h>", "compression"),
+    ("store/segment/segment.cc", "#include <lz4frame.h>", "compression"),
     ("base/result.h", "#include <fmt/format.h>", "fmt"),
     ("broker/main.cc", "#include <spdlog/spdlog.h>", "spdlog"),
-    ("tools/main.cc", "#include <boost/program_options.hpp>", "Program_options"),
-    ("broker/admin.cc", "#include <nlohmann/json.hpp>", "nlohmann"),
+    ("tools/cli/main.cc", "#include <boost/program_options.hpp>", "Program_options"),
+    ("broker/api/admin.cc", "#include <nlohmann/json.hpp>", "nlohmann"),
     ("base/check.cc", "#include <gtest/gtest.h>", "GoogleTest"),
-    ("broker/admin.cc", "#include <boost/asio.hpp>", "not known"),
+    ("broker/api/admin.cc", "#include <boost/asio.hpp>", "not known"),
     # what makes a run unrepeatable
     ("broker/shard.cc", "std::this_thread::yield();", "this_thread"),
     ("broker/shard.cc", "  std::jthread t(run);", "thread"),
-    ("store/journal.cc", "std::thread t(run);", "thread"),
-    ("client/core.cc", "sleep_for(10ms);", "sleep"),
-    ("client/core.cc", "usleep(10);", "sleep"),
+    ("store/journal/journal.cc", "std::thread t(run);", "thread"),
+    ("client/runtime/core.cc", "sleep_for(10ms);", "sleep"),
+    ("client/runtime/core.cc", "usleep(10);", "sleep"),
     ("raft/group.cc", "std::random_device device;", "random_device"),
     ("raft/group.cc", "int n = rand();", "rand"),
     ("raft/group.cc", "auto t = Clock::now();", "clock"),
@@ -62,7 +62,7 @@ REFUSED = [
     ("tests/raft/group_test.cc", "clock_gettime(CLOCK_REALTIME, &ts);", "clock_gettime"),
     ("tests/raft/group_test.cc", "std::thread t(run);", "thread"),
     # order
-    ("broker/catalog.cc", "std::unordered_map<int, int> topics_;", "order never escapes"),
+    ("broker/catalog/catalog.cc", "std::unordered_map<int, int> topics_;", "order never escapes"),
     ("raft/host.h", "std::unordered_set<int> awake_;  // fast", "order never escapes"),
     # markers
     ("base/log.cc", "// TO" "DO: later", "marker"),
@@ -73,21 +73,21 @@ PASSED = [
     ("raft/group.cc", '#include "raft/log_view.h"'),
     ("raft/group.cc", '#include "base/ids.h"'),
     ("broker/shard.cc", '#include "raft/host.h"'),
-    ("client/core.cc", '#include "strandlog/producer.h"'),
+    ("client/runtime/core.cc", '#include "strandlog/producer.h"'),
     ("client/include/strandlog/producer.h", '#include "strandlog/result.h"'),
     ("client/include/strandlog/producer.h", "#include <string>"),
-    ("tools/log_verify.cc", '#include "store/journal.h"'),
+    ("tools/cli/records/log_verify.cc", '#include "store/journal/journal.h"'),
     ("tools/sim/main.cc", '#include "tests/sim/cluster.h"'),
-    ("tools/topic.cc", "#include <nlohmann/json.hpp>"),
-    ("tools/topic.cc", "#include <strandlog/admin.h>"),
+    ("tools/cli/admin/topic.cc", "#include <nlohmann/json.hpp>"),
+    ("tools/cli/admin/topic.cc", "#include <strandlog/admin.h>"),
     ("wire/zmq_transport.cc", "#include <zmq.hpp>"),
     ("wire/codec.cc", "#include <capnp/message.h>"),
     ("wire/codec_common.h", "#include <capnp/message.h>"),
     ("wire/codec_raft.cc", '#include "wire/schema/raft.capnp.h"'),
-    ("store/rocks_state_store.cc", "#include <rocksdb/db.h>"),
+    ("store/state/rocks_state_store.cc", "#include <rocksdb/db.h>"),
     ("base/options.cc", "#include <boost/program_options.hpp>"),
-    ("store/posix_disk.cc", "#include <sys/stat.h>"),
-    ("store/posix_disk.cc", "std::thread thread_;"),
+    ("store/disk/posix_disk.cc", "#include <sys/stat.h>"),
+    ("store/disk/posix_disk.cc", "std::thread thread_;"),
     ("tests/sim/fakes.cc", '#include "broker/shard.h"'),
     ("tests/wire/codec_test.cc", "#include <zmq.hpp>"),
     ("tests/sim/fakes.cc", "Time FakeClock::now() { return now_; }"),
@@ -168,11 +168,12 @@ class Tidy(unittest.TestCase):
             "raft/b.cc": ("namespace {\nconstexpr int kMost = max(1);\nint A::size_of(int x) {\n"
                           "long size_of(long x) {\n}  // namespace\nint outside(int x) {\n"),
             "store/a.cc": "namespace {\nint size_of(int x) {\n}  // namespace\n",
+            "store/disk/b.cc": "namespace {\nint size_of(int x) {\n}  // namespace\n",
             "tests/raft/a.cc": "namespace {\nint size_of(int x) {\n}  // namespace\n",
             "tests/raft/b.cc": "namespace {\nint size_of(int x) {\n}  // namespace\n",
         }
         self.assertEqual([(o.path, o.line) for o in tidy.check_own_names(texts)],
-                         [("raft/b.cc", 4)])
+                         [("raft/b.cc", 4), ("store/disk/b.cc", 2)])
 
     def test_measures_functions(self):
         body = "  if (x) {\n    call([] { return 1; });\n  }\n" * 20
@@ -190,7 +191,7 @@ class Tidy(unittest.TestCase):
             os.makedirs(os.path.join(root, "build-x", "raft"))
             for path in ("raft/a.cc", "build-x/raft/b.cc"):
                 with open(os.path.join(root, path), "w", encoding="utf-8") as file:
-                    file.write(FIRST + '#include "store/journal.h"\n')
+                    file.write(FIRST + '#include "store/journal/journal.h"\n')
             paths, found, _ = tidy.check_tree(root)
             self.assertEqual(paths, ["raft/a.cc"])
             self.assertEqual(sorted((o.path, o.line) for o in found),

@@ -1,12 +1,12 @@
 // The command table is complete, and its parser says what is wrong.
-#include "tools/command.h"
+#include "tools/cli/frame/command.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <set>
 
-#include "tools/ask.h"
+#include "tools/cli/frame/ask.h"
 
 namespace strandlog::tools {
 namespace {

@@ -10,8 +10,8 @@
 #include <csignal>
 #include <filesystem>
 
-#include "tools/dev_cluster.h"
-#include "tools/dev_process.h"
+#include "tools/cli/dev/dev_cluster.h"
+#include "tools/cli/dev/dev_process.h"
 
 namespace strandlog::tools {
 namespace {

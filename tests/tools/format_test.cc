@@ -9,11 +9,11 @@
 #include <csignal>
 
 #include "base/printable.h"
-#include "tools/line_reader.h"
-#include "tools/output.h"
-#include "tools/position.h"
-#include "tools/record_format.h"
-#include "tools/time_text.h"
+#include "tools/cli/frame/output.h"
+#include "tools/cli/frame/position.h"
+#include "tools/cli/frame/time_text.h"
+#include "tools/cli/records/line_reader.h"
+#include "tools/cli/records/record_format.h"
 
 namespace strandlog::tools {
 namespace {

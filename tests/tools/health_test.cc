@@ -1,5 +1,5 @@
 // The verdict on a cluster, from what it says about itself.
-#include "tools/health.h"
+#include "tools/cli/admin/health.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

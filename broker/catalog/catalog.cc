@@ -1,0 +1,480 @@
+// The catalog's transitions; see catalog.h.
+#include "broker/catalog/catalog.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+namespace {
+
+CatalogPartition begun(const wire::catalog::CreateTopic::Partition& planned) {
+  CatalogPartition partition;
+  partition.group = planned.group;
+  partition.creation = planned.creation;
+  partition.replicas = planned.replicas;
+  const auto begins_with = static_cast<uint32_t>(planned.replicas.size());
+  partition.copies = planned.copies == 0 ? begins_with : planned.copies;
+  return partition;
+}
+
+}  // namespace
+
+const wire::CatalogReplica* CatalogPartition::find(Uid uid) const {
+  if (move && move->to.uid == uid) return &move->to;
+  auto found = std::find_if(replicas.begin(), replicas.end(),
+                            [&](const auto& replica) { return replica.uid == uid; });
+  return found == replicas.end() ? nullptr : &*found;
+}
+
+std::vector<wire::CatalogReplica> CatalogPartition::copies_made() const {
+  std::vector<wire::CatalogReplica> all = replicas;
+  if (move && made.contains(move->to.uid)) all.push_back(move->to);
+  return all;
+}
+
+Result<Catalog> Catalog::from(CatalogState state) {
+  Catalog catalog;
+  for (const auto& [id, topic] : state.topics) {
+    if (!catalog.by_name_.emplace(topic.name, id).second) {
+      return Error{Code::kCorruption, "two topics are named \"" + topic.name + "\""};
+    }
+  }
+  catalog.applied_ = state.applied;
+  catalog.founding_ = std::move(state.founding);
+  catalog.brokers_ = std::move(state.brokers);
+  catalog.topics_ = std::move(state.topics);
+  catalog.own_ = std::move(state.own);
+  catalog.tombstones_ = std::move(state.tombstones);
+  catalog.removed_ = std::move(state.removed);
+  catalog.written_off_ = std::move(state.written_off);
+  catalog.next_uid_ = state.next_uid;
+  catalog.next_creation_ = state.next_creation;
+  catalog.chain_ = state.chain;
+  catalog.feature_level_ = state.feature_level;
+  catalog.note_move(kCatalogPartition, catalog.own_);
+  for (const auto& [id, topic] : catalog.topics_) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      catalog.note_move({id, number}, topic.partitions[number]);
+    }
+  }
+  catalog.forget_changes();  // all of it is kept
+  return catalog;
+}
+
+void Catalog::apply(Index index, const wire::catalog::Command& command) {
+  CHECK(index > applied_);
+  applied_ = index;
+  std::visit([this](const auto& one) { apply_one(one); }, command);
+}
+
+CatalogChanges Catalog::everything() const {
+  CatalogChanges all;
+  for (const auto& [id, broker] : brokers_) all.brokers.insert(id);
+  if (own_.created) all.partitions.insert(kCatalogPartition);
+  for (const auto& [id, topic] : topics_) {
+    all.topics.insert(id);
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      all.partitions.insert({id, number});
+    }
+  }
+  for (const auto& [topic, tombstone] : tombstones_) {
+    for (const auto& replica : tombstone.waiting) all.tombstones.insert({topic, replica});
+  }
+  return all;
+}
+
+void Catalog::lose(Index index) {
+  constexpr uint64_t kMany = 1'000'000;
+  applied_ = index;
+  next_uid_ = next_uid_.plus(kMany);
+  next_creation_ += kMany;
+}
+
+void Catalog::apply_one(const wire::catalog::Found& command) {
+  if (founding_) return;
+  founding_ = command.document;
+  for (const auto& founder : command.document.founders) {
+    brokers_[founder.address.broker] = {founder.address, BootEpoch{}};
+    changes_.brokers.insert(founder.address.broker);
+    next_uid_ = std::max(next_uid_, founder.catalog_uid.plus(1));
+    own_.replicas.push_back({founder.catalog_uid, founder.address.broker, founder.address.store});
+    own_.made.insert(founder.catalog_uid);
+  }
+  own_.group = command.document.catalog_group;
+  own_.created = true;
+  changes_.partitions.insert(kCatalogPartition);
+}
+
+void Catalog::apply_one(const wire::catalog::RegisterBroker& command) {
+  if (is_barred(command.address.store)) return;
+  CatalogBroker& broker = brokers_[command.address.broker];
+  bool same_store = broker.address.store == command.address.store;
+  if (same_store && command.boot_epoch < broker.boot_epoch) return;
+  // Entries count, and a catalog that has lost some of them skips many uids.
+  bool is_new = !same_store || command.boot_epoch != broker.boot_epoch;
+  uint64_t start = is_new ? applied_.value + next_uid_.value : broker.start;
+  broker = {command.address, command.boot_epoch, broker.wanted, start, command.software};
+  changes_.brokers.insert(command.address.broker);
+  if (same_store) return;
+  forget_lost_in_tombstones();
+  cancel_lost_moves();
+}
+
+void Catalog::apply_one(const wire::catalog::SetFeatureLevel& command) {
+  feature_level_ = std::max(feature_level_, command.level);
+}
+
+// The store that a newcomer was to come to is gone.
+void Catalog::cancel_lost_moves() {
+  for (const wire::TopicPartition& where : std::set<wire::TopicPartition>(moving_)) {
+    CatalogPartition& partition = *find(where);
+    const wire::CatalogReplica& to = partition.move->to;
+    if (to.uid != Uid{} && is_lost(to)) cancel(where, partition);
+  }
+}
+
+// Proposed from an older state of the catalog, its numbers may be taken by now.
+bool Catalog::has_fresh_numbers(const wire::catalog::CreateTopic::Partition& partition) const {
+  return partition.creation >= next_creation_ &&
+         std::all_of(partition.replicas.begin(), partition.replicas.end(),
+                     [this](const auto& replica) { return replica.uid >= next_uid_; });
+}
+
+bool Catalog::have_fresh_numbers(
+    const std::vector<wire::catalog::CreateTopic::Partition>& all) const {
+  return std::all_of(all.begin(), all.end(),
+                     [this](const auto& partition) { return has_fresh_numbers(partition); });
+}
+
+void Catalog::take_numbers(const wire::catalog::CreateTopic::Partition& partition) {
+  next_creation_ = std::max(next_creation_, partition.creation + 1);
+  for (const auto& replica : partition.replicas) {
+    next_uid_ = std::max(next_uid_, replica.uid.plus(1));
+  }
+}
+
+void Catalog::apply_one(const wire::catalog::CreateTopic& command) {
+  if (by_name_.contains(command.name) || topics_.contains(command.topic)) return;
+  if (!have_fresh_numbers(command.partitions)) return;  // the proposer plans again
+  CatalogTopic topic{command.topic, command.name, command.settings, {}, command.created_ms};
+  changes_.topics.insert(command.topic);
+  add_partitions(topic, command.partitions);
+  by_name_[command.name] = command.topic;
+  topics_.emplace(command.topic, std::move(topic));
+}
+
+void Catalog::add_partitions(CatalogTopic& topic,
+                             const std::vector<wire::catalog::CreateTopic::Partition>& added) {
+  for (const auto& partition : added) {
+    auto number = static_cast<uint32_t>(topic.partitions.size());
+    changes_.partitions.insert({topic.id, number});
+    topic.partitions.push_back(begun(partition));
+    take_numbers(partition);
+  }
+}
+
+// All of it or nothing: who asked is told once.
+void Catalog::apply_one(const wire::catalog::AlterTopic& command) {
+  auto found = topics_.find(command.topic);
+  if (found == topics_.end()) return;
+  CatalogTopic& topic = found->second;
+  bool is_next = command.partitions.empty() || command.first == topic.partitions.size();
+  if (!is_next || !have_fresh_numbers(command.partitions)) return;  // the proposer plans again
+  for (const std::string& name : command.unset) topic.settings.erase(name);
+  for (const auto& [name, value] : command.set) topic.settings[name] = value;
+  add_partitions(topic, command.partitions);
+  changes_.topics.insert(command.topic);
+}
+
+// What was made under the old numbers never voted or acknowledged; its stores drop it.
+void Catalog::apply_one(const wire::catalog::RestartCreation& command) {
+  auto topic = topics_.find(command.topic);
+  if (topic == topics_.end() || command.partition >= topic->second.partitions.size()) return;
+  CatalogPartition& partition = topic->second.partitions[command.partition];
+  if (partition.created || partition.creation != command.creation) return;
+  if (!has_fresh_numbers(command.next)) return;
+  partition = begun(command.next);
+  take_numbers(command.next);
+  changes_.partitions.insert({command.topic, command.partition});
+}
+
+void Catalog::apply_one(const wire::catalog::ReplicaCreated& command) {
+  auto made = [&](const wire::TopicPartition& where, CatalogPartition& partition) {
+    if (partition.creation != command.creation) return false;
+    const wire::CatalogReplica* replica = partition.find(command.uid);
+    if (!replica || replica->store != command.store) return false;
+    changes_.partitions.insert(where);
+    partition.made.insert(command.uid);
+    partition.created = partition.created || partition.made.size() == partition.replicas.size();
+    return true;
+  };
+  if (made(kCatalogPartition, own_)) return;
+  for (auto& [id, topic] : topics_) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      if (made({id, number}, topic.partitions[number])) return;
+    }
+  }
+}
+
+// One at a time for a partition.
+void Catalog::apply_one(const wire::catalog::MoveReplica& command) {
+  CatalogPartition* partition = find(command.where);
+  if (!partition || partition->creation != command.creation || !partition->created) return;
+  if (partition->move) return;
+  bool comes = command.to.uid != Uid{};
+  if (comes && (command.to.uid < next_uid_ || is_lost(command.to))) return;
+  if (!comes && partition->replicas.size() < 2) return;
+  bool goes = comes && command.from == Uid{};
+  for (const auto& replica : partition->replicas) {
+    if (replica.uid == command.from) {
+      goes = true;
+    } else if (replica.store == command.to.store) {
+      return;  // one replica a store
+    }
+  }
+  if (!goes) return;
+  partition->move = {command.to, command.from};
+  if (comes) next_uid_ = command.to.uid.plus(1);
+  note_move(command.where, *partition);
+}
+
+void Catalog::apply_one(const wire::catalog::CancelMove& command) {
+  CatalogPartition* partition = find(command.where);
+  if (!partition || partition->creation != command.creation) return;
+  if (!partition->move || partition->move->to.uid != command.to) return;
+  cancel(command.where, *partition);
+}
+
+// Who was never made cannot be in the group. Others may vote already, needed for a majority even
+// when they are lost: of those the group has to say it.
+void Catalog::cancel(const wire::TopicPartition& where, CatalogPartition& partition) {
+  if (!partition.made.contains(partition.move->to.uid)) return drop_move(where, partition);
+  partition.move->cancelled = true;
+  changes_.partitions.insert(where);
+}
+
+void Catalog::drop_move(const wire::TopicPartition& where, CatalogPartition& partition) {
+  const wire::CatalogReplica newcomer = partition.move->to;
+  partition.move.reset();
+  partition.made.erase(newcomer.uid);
+  doom(where.topic, newcomer);
+  note_move(where, partition);
+}
+
+// The group has the last word on who votes in it; the catalog repeats it, in order.
+void Catalog::apply_one(const wire::GroupMembers& command) {
+  CatalogPartition* partition = find(command.where);
+  if (!partition || partition->creation != command.creation || command.voters.empty()) return;
+  if (command.configuration < partition->configuration) return;
+  if (command.configuration > partition->configuration) take_voters(command, *partition);
+  const auto& move = partition->move;
+  if (move && move->cancelled && move->to.uid == command.without) {
+    drop_move(command.where, *partition);
+  }
+}
+
+void Catalog::take_voters(const wire::GroupMembers& command, CatalogPartition& partition) {
+  partition.configuration = command.configuration;
+  std::vector<wire::CatalogReplica> before = std::exchange(partition.replicas, command.voters);
+  for (const auto& replica : before) {
+    if (partition.find(replica.uid) == nullptr) doom(command.where.topic, replica);
+  }
+  end_move(command.where.topic, partition);
+  std::erase_if(partition.made, [&](Uid uid) { return partition.find(uid) == nullptr; });
+  std::erase_if(partition.written_off, [&](Uid uid) {
+    const auto& all = partition.replicas;
+    return std::none_of(all.begin(), all.end(), [uid](const auto& one) { return one.uid == uid; });
+  });
+  note_move(command.where, partition);
+}
+
+void Catalog::apply_one(const wire::catalog::WantBroker& command) {
+  auto found = brokers_.find(command.broker);
+  if (found == brokers_.end()) return;
+  found->second.wanted = command.wanted;
+  changes_.brokers.insert(command.broker);
+}
+
+void Catalog::apply_one(const wire::catalog::ForgetBroker& command) {
+  auto found = brokers_.find(command.broker);
+  if (found == brokers_.end() || found->second.wanted != wire::Wanted::kLeaving) return;
+  if (found->second.address.store != command.store || names(command.broker)) return;
+  brokers_.erase(found);
+  removed_.insert(command.store);
+  changes_.brokers.insert(command.broker);
+  forget_lost_in_tombstones();
+}
+
+// Their stores are barred as a whole: with some of them back, those that forgot nothing and those
+// that went on without them could both have a majority.
+void Catalog::apply_one(const wire::catalog::WriteOff& command) {
+  CatalogPartition* partition = find(command.where);
+  if (!partition || partition->creation != command.creation) return;
+  for (const wire::CatalogReplica& lost : command.lost) {
+    written_off_.insert(lost.store);
+    if (partition->find(lost.uid) != nullptr) partition->written_off.insert(lost.uid);
+  }
+  partition->configuration = Index{};  // those that are left may have a shorter log
+  changes_.partitions.insert(command.where);
+  forget_lost_in_tombstones();
+  cancel_lost_moves();
+}
+
+void Catalog::apply_one(const wire::catalog::DeleteTopic& command) {
+  auto found = topics_.find(command.topic);
+  if (found == topics_.end()) return;
+  changes_.topics.insert(command.topic);
+  for (uint32_t number = 0; number < found->second.partitions.size(); ++number) {
+    CatalogPartition& partition = found->second.partitions[number];
+    for (const auto& replica : partition.replicas) doom(command.topic, replica);
+    if (partition.move) doom(command.topic, partition.move->to);
+    partition.move.reset();
+    note_move({command.topic, number}, partition);
+  }
+  by_name_.erase(found->second.name);
+  topics_.erase(found);
+}
+
+void Catalog::apply_one(const wire::catalog::ReplicaDestroyed& command) {
+  for (auto it = tombstones_.begin(); it != tombstones_.end(); ++it) {
+    auto& waiting = it->second.waiting;
+    auto replica = waiting.lower_bound({command.uid, {}, {}});
+    while (replica != waiting.end() && replica->uid == command.uid &&
+           replica->store != command.store) {
+      ++replica;
+    }
+    if (replica == waiting.end() || replica->uid != command.uid) continue;
+    changes_.tombstones.insert({it->first, *replica});
+    waiting.erase(replica);
+    if (waiting.empty()) tombstones_.erase(it);
+    return;
+  }
+}
+
+// A store that is gone can confirm nothing: a tombstone does not wait for it.
+void Catalog::forget_lost_in_tombstones() {
+  for (auto it = tombstones_.begin(); it != tombstones_.end();) {
+    std::erase_if(it->second.waiting, [&](const auto& replica) {
+      if (!is_lost(replica)) return false;
+      changes_.tombstones.insert({it->first, replica});
+      return true;
+    });
+    it = it->second.waiting.empty() ? tombstones_.erase(it) : std::next(it);
+  }
+}
+
+const CatalogTopic* Catalog::topic_named(const std::string& name) const {
+  auto found = by_name_.find(name);
+  return found == by_name_.end() ? nullptr : topic(found->second);
+}
+
+const CatalogTopic* Catalog::topic(const TopicId& id) const {
+  auto found = topics_.find(id);
+  return found == topics_.end() ? nullptr : &found->second;
+}
+
+const CatalogPartition* Catalog::partition(const wire::TopicPartition& where) const {
+  if (where == kCatalogPartition) return own_.created ? &own_ : nullptr;
+  const CatalogTopic* found = topic(where.topic);
+  if (!found || where.partition >= found->partitions.size()) return nullptr;
+  return &found->partitions[where.partition];
+}
+
+// Done, or void: who was to go has gone in favour of another, or there are enough without the new
+// one.
+void Catalog::end_move(const TopicId& topic, CatalogPartition& partition) {
+  if (!partition.move) return;
+  const CatalogMove move = *partition.move;
+  auto votes = [&](Uid uid) {
+    return std::any_of(partition.replicas.begin(), partition.replicas.end(),
+                       [&](const auto& replica) { return replica.uid == uid; });
+  };
+  bool done = votes(move.to.uid);
+  bool is_one_more = move.from == Uid{};
+  bool are_enough = partition.copies > 0 && partition.replicas.size() >= partition.copies;
+  if (votes(move.from) || (!done && is_one_more && !are_enough)) return;
+  partition.move.reset();
+  if (!done) doom(topic, move.to);
+}
+
+wire::Wanted Catalog::wanted(BrokerId broker) const {
+  auto found = brokers_.find(broker);
+  return found == brokers_.end() ? wire::Wanted::kActive : found->second.wanted;
+}
+
+bool Catalog::names(BrokerId broker) const {
+  auto is_named = [broker](const CatalogPartition& partition) {
+    const auto& all = partition.replicas;
+    return (partition.move && partition.move->to.broker == broker) ||
+           std::any_of(all.begin(), all.end(),
+                       [broker](const auto& replica) { return replica.broker == broker; });
+  };
+  return is_named(own_) || std::any_of(topics_.begin(), topics_.end(), [&](const auto& topic) {
+           const auto& partitions = topic.second.partitions;
+           return std::any_of(partitions.begin(), partitions.end(), is_named);
+         });
+}
+
+CatalogPartition* Catalog::find(const wire::TopicPartition& where) {
+  if (where == kCatalogPartition) return &own_;
+  auto found = topics_.find(where.topic);
+  if (found == topics_.end() || where.partition >= found->second.partitions.size()) return nullptr;
+  return &found->second.partitions[where.partition];
+}
+
+void Catalog::note_move(const wire::TopicPartition& where, const CatalogPartition& partition) {
+  changes_.partitions.insert(where);
+  if (partition.move) {
+    moving_.insert(where);
+  } else {
+    moving_.erase(where);
+  }
+}
+
+void Catalog::doom(const TopicId& topic, const wire::CatalogReplica& replica) {
+  if (is_lost(replica)) return;  // nobody is left to confirm it
+  tombstones_[topic].waiting.insert(replica);
+  changes_.tombstones.insert({topic, replica});
+}
+
+bool Catalog::is_doomed(const TopicId& topic, Uid uid) const {
+  auto has_it = [uid](const auto& tombstone) {
+    auto replica = tombstone.second.waiting.lower_bound({uid, {}, {}});
+    return replica != tombstone.second.waiting.end() && replica->uid == uid;
+  };
+  if (topic.is_nil()) return std::any_of(tombstones_.begin(), tombstones_.end(), has_it);
+  auto tombstone = tombstones_.find(topic);
+  return tombstone != tombstones_.end() && has_it(*tombstone);
+}
+
+bool Catalog::is_lost(const wire::CatalogReplica& replica) const {
+  auto found = brokers_.find(replica.broker);
+  return found == brokers_.end() || found->second.address.store != replica.store ||
+         written_off_.contains(replica.store);
+}
+
+std::string name_of(BrokerId broker) { return "broker " + std::to_string(broker.value); }
+
+std::string name_of(const Catalog& catalog, const wire::TopicPartition& where) {
+  const CatalogTopic* topic = catalog.topic(where.topic);
+  return (topic ? topic->name : kCatalogName) + "/" + std::to_string(where.partition);
+}
+
+Result<void> check_topic_name(const std::string& name) {
+  if (name.empty() || name.size() > kMaxTopicName) {
+    return Error{
+        Code::kInvalidArgument,
+        "a topic name must have 1 to 249 characters; this one has " + std::to_string(name.size())};
+  }
+  bool legal = std::all_of(name.begin(), name.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+           c == '_' || c == '-';
+  });
+  if (!legal || name == "." || name == ".." || name.starts_with("__")) {
+    return Error{Code::kInvalidArgument,
+                 "a topic name can contain only letters, digits, '.', '_' and '-'; it cannot be "
+                 "'.' or '..', or begin with '__'"};
+  }
+  return {};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,127 @@
+// Steps of moves, by what the group's leader and the catalog know; see group_changes.h.
+#include "broker/cluster/group_changes.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "broker/replication/raft_wire.h"
+
+namespace strandlog::broker {
+namespace {
+
+raft::Member member_of(const wire::CatalogReplica& replica) {
+  return {replica.uid, replica.broker, replica.store};
+}
+
+bool has(const std::vector<raft::Member>& members, Uid uid) {
+  return std::any_of(members.begin(), members.end(),
+                     [&](const raft::Member& member) { return member.uid == uid; });
+}
+
+std::vector<raft::Member> without(std::vector<raft::Member> members, Uid uid) {
+  std::erase_if(members, [uid](const raft::Member& member) { return member.uid == uid; });
+  return members;
+}
+
+/// Whether it leads, knows what is committed, and has no change under way.
+bool is_at_rest(const Replica& replica) {
+  if (is_mutant(Mutant::kChangesOverlap)) return replica.leads();
+  if (!replica.leads() || !replica.group->committed_in_term()) return false;
+  const raft::Membership& now = replica.group->membership();
+  return now.outgoing.empty() && now.index <= replica.group->commit();
+}
+
+bool is_known(const CatalogPartition& partition, const raft::Membership& now) {
+  return partition.replicas.size() == now.voters.size() &&
+         std::all_of(partition.replicas.begin(), partition.replicas.end(),
+                     [&](const auto& replica) { return has(now.voters, replica.uid); });
+}
+
+}  // namespace
+
+std::vector<wire::GroupMembers> GroupChanges::step() {
+  std::vector<wire::GroupMembers> news;
+  for (const wire::TopicPartition& where : context_.catalog.moving()) {
+    const CatalogPartition& partition = *context_.catalog.partition(where);
+    Replica* replica = context_.replicas.find(partition.group);
+    if (!replica || !replica->leads()) continue;
+    const raft::Membership& now = replica->group->membership();
+    if (!is_known(partition, now)) {
+      if (!is_at_rest(*replica)) continue;
+      news.push_back({where, partition.creation, now.index, to_wire(now).voters});
+    } else if (!partition.move->cancelled) {
+      advance(*replica, partition);
+    } else if (!now.learners.empty()) {
+      change(*replica, now.voters, {});
+    } else if (Uid newcomer = partition.move->to.uid; has(now.voters, newcomer)) {
+      // After a loss it counted with the others.
+      change(*replica, without(now.voters, newcomer), {});
+    } else if (is_at_rest(*replica)) {
+      news.push_back({where, partition.creation, now.index, to_wire(now).voters, newcomer});
+    }
+  }
+  return news;
+}
+
+void GroupChanges::advance(Replica& replica, const CatalogPartition& partition) {
+  const CatalogMove& move = *partition.move;
+  const raft::Membership& now = replica.group->membership();
+  std::vector<raft::Member> voters = without(now.voters, move.from);
+  if (move.to.uid != Uid{}) {
+    if (!partition.made.contains(move.to.uid)) return;
+    bool votes = has(now.voters, move.to.uid);  // after a loss it counted with the others
+    if (!votes && !has(now.learners, move.to.uid)) {
+      return change(replica, now.voters, {member_of(move.to)});
+    }
+    if (!votes) voters.push_back(member_of(move.to));
+  }
+  change(replica, std::move(voters), {});
+}
+
+// A member that this catalog has not minted yet: the group has long gone on, and this broker's
+// catalog is older than that.
+bool GroupChanges::knows_more(const Replica& replica) const {
+  if (!replica.group) return false;
+  const std::vector<raft::Member> all = replica.group->membership().all();
+  return std::any_of(all.begin(), all.end(), [this](const raft::Member& member) {
+    return member.uid >= context_.catalog.next_uid();
+  });
+}
+
+std::vector<wire::GroupMembers> GroupChanges::tidy() {
+  std::vector<wire::GroupMembers> news;
+  for (const auto& [uid, replica] : context_.replicas.all()) {
+    wire::TopicPartition where{replica.spec.topic, replica.spec.partition};
+    const auto* partition = context_.catalog.partition(where);
+    if (partition && !partition->written_off.empty() && partition->find(uid) &&
+        !knows_more(replica)) {
+      std::vector<wire::CatalogReplica> left = partition->copies_made();
+      std::erase_if(left,
+                    [&](const auto& one) { return partition->written_off.contains(one.uid); });
+      context_.replicas.go_on_with(uid, left);
+    }
+    if (!is_at_rest(replica)) continue;
+    if (!partition || partition->group != replica.spec.group || !partition->created) continue;
+    const raft::Membership& now = replica.group->membership();
+    if (!is_known(*partition, now)) {
+      news.push_back({where, partition->creation, now.index, to_wire(now).voters});
+    } else if (!partition->move && !now.learners.empty()) {
+      change(*context_.replicas.find(uid), now.voters, {});
+    }
+  }
+  return news;
+}
+
+// What is refused now is tried again: a newcomer that lags, a transfer under way.
+void GroupChanges::change(Replica& replica, std::vector<raft::Member> voters,
+                          std::vector<raft::Member> learners) {
+  Index seen = replica.group->membership().index;
+  auto changed = context_.replicas.change_membership(
+      replica, {.seen = seen, .voters = std::move(voters), .learners = std::move(learners)});
+  if (!changed.ok()) return;
+  LOG(kInfo, "changing Raft membership", kv("topic", replica.spec.topic_name),
+      kv("partition", replica.spec.partition), kv("configuration", *changed));
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,224 @@
+// What an operator asks of brokers and replicas, on the catalog's leader; see catalog_keeper.h.
+#include <algorithm>
+
+#include "broker/cluster/catalog_keeper.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kMostOperations = 1000;  // that wait for their commands
+constexpr size_t kMostNamed = 5;          // partitions, in one text
+
+const wire::CatalogReplica* on(const CatalogPartition& partition, BrokerId broker) {
+  const auto& all = partition.replicas;
+  auto found = std::find_if(all.begin(), all.end(),
+                            [broker](const auto& replica) { return replica.broker == broker; });
+  return found == all.end() ? nullptr : &*found;
+}
+
+std::string brokers_of(const CatalogPartition& partition) {
+  std::string out;
+  for (const auto& replica : partition.replicas) {
+    out += (out.empty() ? "" : ", ") + std::to_string(replica.broker.value);
+  }
+  return out;
+}
+
+Error not_there(const Catalog& catalog, const wire::TopicPartition& where) {
+  return Error{Code::kNotFound, "partition " + name_of(catalog, where) + " does not exist"};
+}
+
+Error too_few(BrokerId broker, const CatalogTopic& topic, size_t replicas, size_t others) {
+  return Error{Code::kConflict, "topic \"" + topic.name + "\" has " + std::to_string(replicas) +
+                                    " replicas of each partition, but without " + name_of(broker) +
+                                    " only " + std::to_string(others) +
+                                    " brokers can accept replicas: start another broker first"};
+}
+
+Error no_room_without(BrokerId broker) {
+  return Error{Code::kDiskFull, "no broker has space for the replicas of " + name_of(broker) +
+                                    ": disks are full, or logs use 90% of " +
+                                    "disk.budget; free space, or start another broker first"};
+}
+
+Error has_last_copies(BrokerId broker, const std::vector<std::string>& partitions) {
+  std::string named;
+  for (size_t i = 0; i < partitions.size() && i < kMostNamed; ++i) named += " " + partitions[i];
+  if (partitions.size() > kMostNamed) named += " …";
+  return Error{Code::kConflict,
+               std::to_string(partitions.size()) +
+                   " partitions have no majority to rebuild from, and still need " +
+                   name_of(broker) + ":" + named};
+}
+
+}  // namespace
+
+void CatalogKeeper::handle(const ReplyTo& to, const wire::WantBrokerRequest& request,
+                           uint32_t deadline_ms) {
+  operate(to, deadline_ms, [this, request] { return plan_for(request); });
+}
+
+void CatalogKeeper::handle(const ReplyTo& to, const wire::MoveReplicaRequest& request,
+                           uint32_t deadline_ms) {
+  operate(to, deadline_ms, [this, request] { return plan_for(request); });
+}
+
+void CatalogKeeper::handle(const ReplyTo& to, const wire::CancelMoveRequest& request,
+                           uint32_t deadline_ms) {
+  operate(to, deadline_ms, [this, request] { return plan_for(request); });
+}
+
+// Judged by a catalog that holds all that was committed before it was asked.
+void CatalogKeeper::operate(const ReplyTo& to, uint32_t deadline_ms,
+                            std::function<Planned()> plan) {
+  if (!leads()) return context_.fail(to, context_.not_leader(group(), "the catalog"));
+  Time deadline = context_.now.plus_ms(deadline_ms);
+  when_current(to, deadline_ms, [this, to, deadline, plan = std::move(plan)] {
+    if (!leads()) return context_.fail(to, context_.not_leader(group(), "the catalog"));
+    if (operations_.size() >= kMostOperations) {
+      return context_.fail(to, Code::kBusy, "too many operations are pending (limit 1000): retry");
+    }
+    Planned planned = plan();
+    if (!planned.ok()) return context_.fail(to, planned.error().code, planned.error().text);
+    if (!*planned) {
+      return context_.answer(to, wire::DoneAnswer{context_.catalog.applied().value});
+    }
+    auto proposed = propose(**planned);
+    if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
+    operations_[*proposed] = {to, deadline};
+  });
+}
+
+// One entry is one command: while this broker leads, nobody else's stands at its index.
+void CatalogKeeper::settle_operation(const wire::catalog::Command& command) {
+  auto found = operations_.find(context_.catalog.applied());
+  if (found == operations_.end()) return;
+  ReplyTo to = found->second.to;
+  operations_.erase(found);
+  if (const auto* move = std::get_if<wire::catalog::MoveReplica>(&command)) {
+    const auto* partition = context_.catalog.partition(move->where);
+    if (!partition || !partition->find(move->to.uid)) {
+      return context_.fail(to, Code::kBusy,
+                           "a concurrent change took the replica ID for this move: retry");
+    }
+  }
+  const auto* want = std::get_if<wire::catalog::WantBroker>(&command);
+  if (want && !context_.catalog.brokers().contains(want->broker)) {
+    return context_.fail(to, Code::kNotFound, name_of(want->broker) + " has just left the cluster");
+  }
+  context_.answer(to, wire::DoneAnswer{context_.catalog.applied().value});
+}
+
+void CatalogKeeper::expire_operations() {
+  std::erase_if(operations_, [this](const auto& entry) {
+    const Operation& operation = entry.second;
+    if (operation.deadline > context_.now) return false;
+    context_.fail(
+        operation.to, Code::kTimeout,
+        "the operation was not committed in time, but may still be: check its result, then retry");
+    return true;
+  });
+}
+
+CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::WantBrokerRequest& request) const {
+  const auto& brokers = context_.catalog.brokers();
+  if (!brokers.contains(request.broker)) {
+    return Error{Code::kNotFound, "the cluster has no " + name_of(request.broker)};
+  }
+  if (context_.catalog.wanted(request.broker) == request.wanted) return {std::nullopt};
+  if (request.wanted == wire::Wanted::kLeaving) TRY(may_leave(request.broker));
+  return {wire::catalog::WantBroker{request.broker, request.wanted}};
+}
+
+// Refused at once rather than begun and never ended.
+Result<void> CatalogKeeper::may_leave(BrokerId broker) const {
+  const auto& brokers = context_.catalog.brokers();
+  auto others = static_cast<size_t>(std::count_if(brokers.begin(), brokers.end(), [&](auto& one) {
+    return one.first != broker && one.second.wanted == wire::Wanted::kActive;
+  }));
+  if (others == 0) {
+    return Error{Code::kConflict, "without " + name_of(broker) + " no broker can accept " +
+                                      "replicas: start another broker first"};
+  }
+  const bool has_room = std::any_of(brokers.begin(), brokers.end(), [&](auto& one) {
+    return one.first != broker && one.second.wanted == wire::Wanted::kActive &&
+           !context_.crowded_brokers.contains(one.first);
+  });
+  std::vector<std::string> last_copies;
+  for (const auto& [id, topic] : context_.catalog.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      const CatalogPartition& partition = topic.partitions[number];
+      if (!on(partition, broker)) continue;
+      const auto& all = partition.replicas;
+      if (all.size() > others) return too_few(broker, topic, all.size(), others);
+      if (!has_room && !is_short(context_.catalog, {id, number})) return no_room_without(broker);
+      auto whole = static_cast<size_t>(std::count_if(all.begin(), all.end(), [&](auto& replica) {
+        return is_here(replica.broker) && !context_.catalog.is_lost(replica) &&
+               !context_.is_faulty(replica);
+      }));
+      if (whole < all.size() / 2 + 1)
+        last_copies.push_back(name_of(context_.catalog, {id, number}));
+    }
+  }
+  if (last_copies.empty()) return {};
+  return has_last_copies(broker, last_copies);
+}
+
+CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::MoveReplicaRequest& request) const {
+  const CatalogPartition* partition = context_.catalog.partition(request.where);
+  if (!partition) return not_there(context_.catalog, request.where);
+  const std::string name = name_of(context_.catalog, request.where);
+  const auto* from = on(*partition, request.from);
+  const auto& move = partition->move;
+  if (move && !move->cancelled && from && move->from == from->uid &&
+      move->to.broker == request.to) {
+    return {std::nullopt};  // it is on its way
+  }
+  if (!partition->created || move) {
+    return Error{Code::kConflict,
+                 name + " is already being created or moved; wait for that to finish: " +
+                     "strandlog restore status"};
+  }
+  if (!from) {
+    return Error{Code::kNotFound, name + " has no replica on " + name_of(request.from) +
+                                      "; its replicas are on brokers " + brokers_of(*partition)};
+  }
+  auto to = context_.catalog.brokers().find(request.to);
+  if (to == context_.catalog.brokers().end()) {
+    return Error{Code::kNotFound, "the cluster has no " + name_of(request.to)};
+  }
+  if (on(*partition, request.to)) {
+    return Error{Code::kConflict, name + " already has a replica on " + name_of(request.to)};
+  }
+  if (to->second.wanted != wire::Wanted::kActive || !is_here(request.to)) {
+    return Error{Code::kConflict, name_of(request.to) +
+                                      (is_here(request.to) ? " is drained" : " is unreachable") +
+                                      ": it cannot accept a replica now"};
+  }
+  const auto& crowded =
+      is_short(context_.catalog, request.where) ? context_.full_brokers : context_.crowded_brokers;
+  if (crowded.contains(request.to)) {
+    return Error{Code::kDiskFull,
+                 name_of(request.to) +
+                     " has no space for the replica: its disk is full, or its logs use " +
+                     "90% of disk.budget"};
+  }
+  if (request.dry_run) return {std::nullopt};
+  return {wire::catalog::MoveReplica{
+      request.where,
+      partition->creation,
+      from->uid,
+      {context_.catalog.next_uid(), request.to, to->second.address.store}}};
+}
+
+CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::CancelMoveRequest& request) const {
+  const CatalogPartition* partition = context_.catalog.partition(request.where);
+  if (!partition) return not_there(context_.catalog, request.where);
+  if (!partition->move) {
+    return Error{Code::kNotFound,
+                 "no replica move is in progress for " + name_of(context_.catalog, request.where)};
+  }
+  return {wire::catalog::CancelMove{request.where, partition->creation, partition->move->to.uid}};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,309 @@
+// One look at all partitions; nothing is remembered between two.
+#include "broker/controller/reconciler.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace strandlog::broker {
+namespace {
+
+struct Wish {
+  size_t spare = 0;  ///< copies beyond a majority that are left
+  wire::catalog::MoveReplica move;
+};
+
+size_t catalog_voters_wanted(size_t brokers) { return brokers >= 5 ? 5 : brokers >= 3 ? 3 : 1; }
+
+/// Its disk is lost, or it was given up, and destroyed, before a leader that had not heard of it
+/// took it in.
+bool is_gone(const Catalog& catalog, const wire::CatalogReplica& replica,
+             const CatalogPartition& partition) {
+  return catalog.is_lost(replica) || !partition.made.contains(replica.uid);
+}
+
+class Planner {
+ public:
+  Planner(const Catalog& catalog, const View& view) : catalog_(catalog), view_(view) {}
+
+  /// One that moves already.
+  void count(const CatalogPartition& partition) {
+    const wire::CatalogReplica& to = partition.move->to;
+    if (!partition.move->cancelled && alive(to.broker) && can_change(partition)) {
+      ++under_way_[to.broker];
+    }
+  }
+
+  /// There is a majority to agree on other members.
+  bool can_change(const CatalogPartition& partition) const {
+    return healthy(partition) >= majority(partition);
+  }
+
+  void look_at(const wire::TopicPartition& where, const CatalogPartition& partition) {
+    if (!partition.created || partition.move) return;
+    if (!can_change(partition)) return;
+    size_t spare = healthy(partition) - majority(partition);
+    // The first that somebody can take: one that nobody can take holds up no other.
+    bool is_whole = true;
+    for (const auto* goes : {first_lost(partition), first_faulty(partition),
+                             first_damaged(partition), first_leaving(partition)}) {
+      if (!goes) continue;
+      is_whole = false;
+      if (replace(spare, where, partition, *goes)) return;
+    }
+    if (!is_whole) return;
+    if (where == kCatalogPartition) {
+      grow(spare, partition);
+    } else if (partition.replicas.size() < partition.copies) {
+      wish_elsewhere(spare, where, partition, Uid{});
+    }
+  }
+
+  bool is_well_without(const StoreId& store, const CatalogPartition& partition) const {
+    const auto& all = partition.replicas;
+    bool is_there = std::any_of(all.begin(), all.end(),
+                                [&](const auto& replica) { return replica.store == store; });
+    // It may vote already, and the catalog not know it.
+    const auto& move = partition.move;
+    if (move && move->to.store == store && partition.made.contains(move->to.uid)) return false;
+    auto whole = std::count_if(all.begin(), all.end(), [&](const auto& replica) {
+      return is_healthy(replica, partition) && !view_.is_damaged(replica);
+    });
+    return !is_there || static_cast<size_t>(whole) >= majority(partition);
+  }
+
+  std::vector<wire::catalog::MoveReplica> take(size_t most) {
+    std::stable_sort(wishes_.begin(), wishes_.end(),
+                     [](const Wish& a, const Wish& b) { return a.spare < b.spare; });
+    std::vector<wire::catalog::MoveReplica> moves;
+    Uid uid = catalog_.next_uid();
+    for (Wish& wish : wishes_) {
+      if (wish.move.to.broker != BrokerId{}) {
+        size_t& coming = under_way_[wish.move.to.broker];
+        if (coming >= most) continue;
+        ++coming;
+        wish.move.to.uid = uid;
+        uid = uid.plus(1);
+      }
+      moves.push_back(std::move(wish.move));
+    }
+    return moves;
+  }
+
+ private:
+  bool alive(BrokerId broker) const { return view_.presence(broker) == Presence::kAlive; }
+  /// Its broker is not coming back, or is to have nothing.
+  bool has_to_leave(const wire::CatalogReplica& replica) const {
+    return view_.presence(replica.broker) == Presence::kGone || leaves(replica.broker);
+  }
+  bool leaves(BrokerId broker) const { return catalog_.wanted(broker) == wire::Wanted::kLeaving; }
+
+  /// False when nobody can take its place.
+  bool replace(size_t spare, const wire::TopicPartition& where, const CatalogPartition& partition,
+               const wire::CatalogReplica& goes) {
+    if (where == kCatalogPartition && is_too_many(goes, partition)) {
+      // Nobody takes its place: those that stay need a majority among themselves.
+      size_t stay = partition.replicas.size() - 1;
+      if (healthy(partition) - (is_healthy(goes, partition) ? 1 : 0) < stay / 2 + 1) return false;
+      wishes_.push_back({spare, {where, partition.creation, goes.uid, {}}});
+      return true;
+    }
+    if (has_to_leave(goes)) return wish_elsewhere(spare, where, partition, goes.uid);
+    bool has_room = view_.has_room(goes.broker) && !view_.gave_up(goes.broker);
+    if (is_there(goes, partition) && !has_room) return false;  // both copies would be on its disk
+    return wish(spare, where, partition, goes.uid, goes.broker);
+  }
+
+  /// Of several, one that is of no use already.
+  const wire::CatalogReplica* first_leaving(const CatalogPartition& partition) const {
+    const wire::CatalogReplica* leaves = nullptr;
+    for (const auto& replica : partition.replicas) {
+      if (!has_to_leave(replica)) continue;
+      if (!leaves || (is_healthy(*leaves, partition) && !is_healthy(replica, partition))) {
+        leaves = &replica;
+      }
+    }
+    return leaves;
+  }
+
+  bool is_there(const wire::CatalogReplica& replica, const CatalogPartition& partition) const {
+    return !is_gone(catalog_, replica, partition);
+  }
+  bool is_healthy(const wire::CatalogReplica& replica, const CatalogPartition& partition) const {
+    return is_there(replica, partition) && alive(replica.broker) && !view_.is_faulty(replica);
+  }
+
+  /// Of several that are not there, one whose broker can take another.
+  const wire::CatalogReplica* first_lost(const CatalogPartition& partition) const {
+    const wire::CatalogReplica* lost = nullptr;
+    for (const auto& replica : partition.replicas) {
+      if (!is_there(replica, partition) && (!lost || !alive(lost->broker))) lost = &replica;
+    }
+    return lost;
+  }
+
+  const wire::CatalogReplica* first_faulty(const CatalogPartition& partition) const {
+    const auto& all = partition.replicas;
+    auto faulty = std::find_if(all.begin(), all.end(), [this](const auto& replica) {
+      return alive(replica.broker) && view_.is_faulty(replica);
+    });
+    return faulty == all.end() ? nullptr : &*faulty;
+  }
+
+  /// It votes and serves: only its copy is not whole. Not one whose successor would lack the same.
+  const wire::CatalogReplica* first_damaged(const CatalogPartition& partition) const {
+    const auto& all = partition.replicas;
+    auto damaged = std::find_if(all.begin(), all.end(), [&](const auto& replica) {
+      return alive(replica.broker) && view_.is_damaged(replica) &&
+             view_.is_mendable(replica, partition);
+    });
+    return damaged == all.end() || all.size() == 1 ? nullptr : &*damaged;
+  }
+
+  size_t healthy(const CatalogPartition& partition) const {
+    const auto& all = partition.replicas;
+    return static_cast<size_t>(std::count_if(all.begin(), all.end(), [&](const auto& replica) {
+      return is_healthy(replica, partition);
+    }));
+  }
+
+  static size_t majority(const CatalogPartition& partition) {
+    return partition.replicas.size() / 2 + 1;
+  }
+
+  /// False when that broker cannot take it.
+  bool wish(size_t spare, const wire::TopicPartition& where, const CatalogPartition& partition,
+            Uid from, BrokerId to) {
+    auto broker = catalog_.brokers().find(to);
+    if (broker == catalog_.brokers().end() || !alive(to)) return false;
+    wishes_.push_back(
+        {spare, {where, partition.creation, from, {Uid{}, to, broker->second.address.store}}});
+    return true;
+  }
+
+  /// Live brokers that take replicas, have room, and none of it.
+  std::vector<BrokerId> free_for(const wire::TopicPartition& where,
+                                 const CatalogPartition& partition, Uid from) const {
+    std::vector<BrokerId> free;
+    for (const auto& [id, broker] : catalog_.brokers()) {
+      const auto& all = partition.replicas;
+      bool has_one = std::any_of(all.begin(), all.end(),
+                                 [id = id](const auto& replica) { return replica.broker == id; });
+      bool takes_some = alive(id) && broker.wanted == wire::Wanted::kActive && view_.has_room(id);
+      // A copy that there never was is not refused for what the others have.
+      bool takes_more = is_short(catalog_, where) ||
+                        (!view_.gave_up(id) && (from == Uid{} || !view_.is_crowded(id)));
+      if (!has_one && takes_some && takes_more) free.push_back(id);
+    }
+    return free;
+  }
+
+  bool wish_elsewhere(size_t spare, const wire::TopicPartition& where,
+                      const CatalogPartition& partition, Uid from) {
+    std::vector<BrokerId> free = free_for(where, partition, from);
+    if (free.empty()) return false;
+    if (load_.empty()) count_replicas();
+    BrokerId to = *std::min_element(free.begin(), free.end(),
+                                    [this](BrokerId a, BrokerId b) { return load_[a] < load_[b]; });
+    if (where != kCatalogPartition) ++load_[to];
+    return wish(spare, where, partition, from, to);
+  }
+
+  void count_replicas() {
+    for (const auto& [id, topic] : catalog_.topics()) {
+      for (const CatalogPartition& partition : topic.partitions) {
+        for (const auto& replica : partition.replicas) ++load_[replica.broker];
+        if (partition.move) ++load_[partition.move->to.broker];
+      }
+    }
+  }
+
+  size_t brokers_that_stay() const {
+    const auto& all = catalog_.brokers();
+    return static_cast<size_t>(std::count_if(
+        all.begin(), all.end(), [this](const auto& broker) { return !leaves(broker.first); }));
+  }
+
+  /// The catalog's group votes on every broker: it gets smaller with the cluster.
+  bool is_too_many(const wire::CatalogReplica& voter, const CatalogPartition& own) const {
+    return leaves(voter.broker) && own.replicas.size() > brokers_that_stay();
+  }
+
+  void grow(size_t spare, const CatalogPartition& own) {
+    if (own.replicas.size() >= catalog_voters_wanted(brokers_that_stay())) return;
+    std::vector<BrokerId> free = free_for(kCatalogPartition, own, Uid{});
+    // An even number of voters endures no more losses than one less: not for long.
+    size_t needed = own.replicas.size() % 2 == 1 ? 2 : 1;
+    if (free.size() >= needed) wish(spare, kCatalogPartition, own, Uid{}, free.front());
+  }
+
+  const Catalog& catalog_;
+  const View& view_;
+  std::map<BrokerId, size_t> load_;       ///< topics' replicas of each; counted when needed
+  std::map<BrokerId, size_t> under_way_;  ///< to each, that can end
+  std::vector<Wish> wishes_;
+};
+
+using Look = std::function<void(const wire::TopicPartition&, const CatalogPartition&)>;
+void look_at_all(const Catalog& catalog, const Look& look) {
+  if (const auto* own = catalog.partition(kCatalogPartition)) look(kCatalogPartition, *own);
+  for (const auto& [id, topic] : catalog.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      look({id, number}, topic.partitions[number]);
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
+                                                   size_t most) {
+  Planner planner(catalog, view);
+  for (const auto& where : catalog.moving()) planner.count(*catalog.partition(where));
+  look_at_all(catalog,
+              [&](const auto& where, const auto& partition) { planner.look_at(where, partition); });
+  return planner.take(most);
+}
+
+bool is_short(const Catalog& catalog, const wire::TopicPartition& where) {
+  const CatalogTopic* topic = catalog.topic(where.topic);
+  return where == kCatalogPartition || (topic && topic->name == wire::kGroupsTopic);
+}
+
+std::vector<wire::catalog::CancelMove> plan_retreats(const Catalog& catalog, const View& view) {
+  std::map<BrokerId, wire::catalog::CancelMove> latest;
+  std::set<BrokerId> waits;  // for one that is going already
+  const Planner planner(catalog, view);
+  for (const auto& where : catalog.moving()) {
+    const CatalogPartition& partition = *catalog.partition(where);
+    const auto& [to, from, cancelled] = *partition.move;
+    const wire::CatalogReplica* goes = partition.find(from);
+    bool is_beside = goes && goes->broker == to.broker;
+    bool takes_a_lost_place = is_beside && is_gone(catalog, *goes, partition);
+    bool needs_little = is_beside || !goes || is_short(catalog, where);
+    bool fits = needs_little ? view.has_room(to.broker) : !view.is_crowded(to.broker);
+    if (to.uid == Uid{} || takes_a_lost_place || fits) continue;
+    if (cancelled) {
+      if (planner.can_change(partition)) waits.insert(to.broker);
+      continue;
+    }
+    wire::catalog::CancelMove& last = latest[to.broker];
+    if (last.to < to.uid) last = {where, partition.creation, to.uid};
+  }
+  std::vector<wire::catalog::CancelMove> retreats;
+  for (const auto& [broker, move] : latest) {
+    if (!waits.contains(broker)) retreats.push_back(move);
+  }
+  return retreats;
+}
+
+bool can_spare(const Catalog& catalog, const View& view, const StoreId& store) {
+  Planner planner(catalog, view);
+  bool all = true;
+  look_at_all(catalog, [&](const auto&, const auto& partition) {
+    all &= planner.is_well_without(store, partition);
+  });
+  return all;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,61 @@
+// Reconciler: which replicas should move, as the catalog leader sees the cluster.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "broker/catalog/catalog.h"
+
+namespace strandlog::broker {
+
+enum class Presence {
+  kAlive,
+  kAway,  ///< silent; its disk is taken to be there
+  kGone,  ///< away for replace.after
+};
+/// What the catalog does not know.
+struct View {
+  std::function<Presence(BrokerId)> presence;
+  /// Out of service, as its own broker says.
+  std::function<bool(const wire::CatalogReplica&)> is_faulty;
+  /// In service, but without some entries, as its own broker says.
+  std::function<bool(const wire::CatalogReplica&)> is_damaged = [](const auto&) { return false; };
+  /// Another replica of the partition may have some of that.
+  std::function<bool(const wire::CatalogReplica&, const CatalogPartition&)> is_mendable =
+      [](const auto&, const auto&) { return true; };
+  /// Its disk takes records.
+  std::function<bool(BrokerId)> has_room = [](BrokerId) { return true; };
+  /// Its disk is full, or near its budget.
+  std::function<bool(BrokerId)> is_crowded = [](BrokerId) { return false; };
+  /// A newcomer there was given up lately, for want of room.
+  std::function<bool(BrokerId)> gave_up = [](BrokerId) { return false; };
+};
+
+/// Moves to propose now, most endangered partitions first, under uids from catalog.next_uid() on:
+/// for a replica whose store is gone a new one on what its broker has in its place; for one that is
+/// out of service, or cannot read all it has, a new one beside it, which it goes for; for one whose
+/// broker is gone, or is wanted to leave, a new one on the live broker with room that has the
+/// fewest, none of this partition, and is neither drained nor to leave; one more for a partition
+/// that went on with fewer than it should have; and for the catalog's group a voter more while it
+/// has fewer than the cluster's size asks for (1, 3 from three brokers on, 5 from five), and one
+/// less when it leaves and every other broker has one. None for a partition without a live
+/// majority: nobody could take it in. To each broker come at most `most` moves at a time, not
+/// counting those that cannot end now.
+std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
+                                                   size_t most);
+
+/// Whether its log begins anew after a while, as those of the cluster do: who takes records at all
+/// has room for it.
+bool is_short(const Catalog& catalog, const wire::TopicPartition& where);
+
+/// Of the newcomers on each broker that has no room for them, the latest: it is to be given up, or
+/// what others have there would go for it. The rest may fit then. Not those that take the place of
+/// one whose disk was lost, or bring a copy that there never was; and one that is to mend another
+/// on the same broker only where the disk takes no records.
+std::vector<wire::catalog::CancelMove> plan_retreats(const Catalog& catalog, const View& view);
+
+/// Whether every partition with a replica on this store, which nobody speaks for, has a majority
+/// that is well without it.
+bool can_spare(const Catalog& catalog, const View& view, const StoreId& store);
+
+}  // namespace strandlog::broker

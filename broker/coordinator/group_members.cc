@@ -1,0 +1,209 @@
+// Who is a member of a group, and what each of them is to read.
+#include <algorithm>
+
+#include "base/log.h"
+#include "broker/coordinator/groups.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kMostMembers = 1'000;  // of a group
+constexpr size_t kMostGiven = 1'800;    // partitions at a time: a command has 1 MiB at most
+
+// Of somebody who was a member. Two with one instance must not take each other's place for ever.
+wire::WireError why_out(const ConsumerGroup* group, const wire::GroupMember& member) {
+  const bool is_followed =
+      group && !member.instance.empty() &&
+      std::any_of(group->members.begin(), group->members.end(),
+                  [&](const auto& one) { return one.second.instance == member.instance; });
+  if (is_followed) {
+    return {Code::kConflict,
+            "another consumer has taken group.instance.id \"" + member.instance + "\"",
+            {},
+            {}};
+  }
+  return {Code::kFenced,
+          "member " + member.id + " sent no heartbeat within its session timeout",
+          {},
+          {}};
+}
+
+}  // namespace
+
+void Groups::heartbeat(const ReplyTo& to, const Led& led,
+                       const wire::GroupHeartbeatRequest& request, Time deadline) {
+  Partition& partition = *led.partition;
+  const std::string& id = request.member.id;
+  const ConsumerGroup* group = partition.log.table().find(request.group);
+  const bool is_member = group && group->members.contains(id);
+  Live& live = partition.live[request.group];
+  if (request.leaves) {
+    if (is_member || live.proposed > partition.log.applied()) {  // it may be joining
+      auto proposed = propose(*led.replica, wire::groups::Leave{request.group, id});
+      if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
+      live.proposed = *proposed;
+      live.sessions.erase(id);
+      partition.pending[*proposed] = to;
+      return;
+    }
+    live.sessions.erase(id);
+    return context_.answer(to, wire::GroupHeartbeatAnswer{group ? group->generation : 0, {}});
+  }
+  if (!is_member && request.generation != 0) {
+    return context_.fail(to, why_out(group, request.member));
+  }
+  if (!is_member && live.sessions.size() >= kMostMembers) {
+    return context_.fail(to, Code::kBusy,
+                         "the consumer group has reached its limit of 1000 members");
+  }
+  if (!is_member) drop_predecessors(live, request.member);
+  Session& session = live.sessions[id];
+  session.heard = context_.now;
+  session.has_joined |= is_member;  // put out meanwhile, it is told
+  session.holds = {request.owned.begin(), request.owned.end()};
+  if (session.waiting) {  // its member has more to say, and waits for this one
+    context_.fail(session.waiting->to, Code::kStale, "a later heartbeat superseded this one");
+  }
+  session.waiting = Waiting{to, deadline};
+  session.wants = request.member;
+  const bool is_settled =
+      is_member && live.settled == settled_by(*group) && *group->member(id) == request.member;
+  if (is_settled) {  // nobody else is concerned
+    return answer_waiting(group, live, id, session, group->owned_by(id));
+  }
+  look(*led.replica, partition, request.group);
+}
+
+// An earlier start of the same instance that has not joined yet must not do so after this one.
+void Groups::drop_predecessors(Live& live, const wire::GroupMember& member) {
+  if (member.instance.empty()) return;
+  std::erase_if(live.sessions, [&](const auto& one) {
+    const auto& [id, session] = one;
+    const bool is_one = id != member.id && !session.has_joined && session.wants &&
+                        session.wants->instance == member.instance;
+    if (is_one && session.waiting) {
+      context_.fail(session.waiting->to, Code::kConflict,
+                    "another consumer has taken this group.instance.id");
+    }
+    return is_one;
+  });
+}
+
+PartitionsOf Groups::partitions_of(const ConsumerGroup& group) const {
+  PartitionsOf partitions;
+  for (const auto& [id, member] : group.members) {
+    for (const std::string& name : member.topics) {
+      const CatalogTopic* topic = context_.catalog.topic_named(name);
+      if (!topic || partitions.contains(name)) continue;
+      auto& all = partitions[name];
+      for (uint32_t number = 0; number < topic->partitions.size(); ++number) {
+        all.push_back({topic->id, number});
+      }
+    }
+  }
+  return partitions;
+}
+
+void Groups::join(Replica& replica, const std::string& name, const ConsumerGroup* group,
+                  Live& live) {
+  for (auto next = live.sessions.begin(); next != live.sessions.end();) {
+    auto at = next++;
+    Session& session = at->second;
+    const wire::GroupMember* known = group ? group->member(at->first) : nullptr;
+    if (known) session.has_joined = true;
+    if (!session.wants || (known && *known == *session.wants)) continue;
+    if (!known && session.has_joined) {
+      if (session.waiting) context_.fail(session.waiting->to, why_out(group, *session.wants));
+      live.sessions.erase(at);
+      continue;
+    }
+    auto proposed = propose(replica, wire::groups::Join{name, *session.wants});
+    if (proposed.ok()) live.proposed = *proposed;
+  }
+}
+
+// One step at a time: what is on its way changes what comes next.
+void Groups::look(Replica& replica, Partition& partition, const std::string& name) {
+  Live& live = partition.live[name];
+  const Index applied = partition.log.applied();
+  const ConsumerGroup* group = partition.log.table().find(name);
+  if (live.proposed > applied) return;
+  join(replica, name, group, live);
+  if (!group || live.proposed > applied) return;
+  for (const auto& [id, member] : group->members) {
+    live.sessions.try_emplace(id, Session{context_.now, {}, {}, {}});
+  }
+  plan(replica, name, *group, live);
+  answer_waiting(partition, name);
+}
+
+// What everybody should have follows from members and catalog: while these stay, so does it.
+void Groups::plan(Replica& replica, const std::string& name, const ConsumerGroup& group,
+                  Live& live) {
+  const std::pair now = settled_by(group);
+  if (live.settled == now) return;
+  live.leaving.clear();
+  wire::groups::Give give{name, {}};
+  for (auto& item : plan_group(group, partitions_of(group))) {
+    const Session* owner = item.from.empty() ? nullptr : &live.sessions.at(item.from);
+    const bool is_read = owner && (!owner->holds || owner->holds->contains(item.where));
+    live.leaving.insert(item.where);
+    if (!is_read && give.items.size() < kMostGiven) give.items.push_back(std::move(item));
+  }
+  if (live.leaving.empty()) live.settled = now;
+  if (give.items.empty()) return;
+  auto proposed = propose(replica, give);
+  if (proposed.ok()) live.proposed = *proposed;
+}
+
+void Groups::answer_waiting(Partition& partition, const std::string& name) {
+  const ConsumerGroup* group = partition.log.table().find(name);
+  Live& live = partition.live[name];
+  auto waits = [](const auto& one) { return one.second.waiting.has_value(); };
+  if (std::none_of(live.sessions.begin(), live.sessions.end(), waits)) return;
+  auto owned = group ? group->owned() : std::map<std::string, Assigned>();
+  for (auto& [id, session] : live.sessions) {
+    if (session.waiting) answer_waiting(group, live, id, session, std::move(owned[id]));
+  }
+}
+
+void Groups::answer_waiting(const ConsumerGroup* group, const Live& live, const std::string& id,
+                            Session& session, Assigned assigned) {
+  const bool is_late = session.waiting->deadline <= context_.now;
+  if (!group || !group->members.contains(id)) {
+    if (!is_late) return;
+    context_.fail(session.waiting->to, Code::kTimeout,
+                  "the member did not join the group in time: retry");
+    session.waiting.reset();
+    return;
+  }
+  for (const auto& where : live.leaving) assigned.erase(where);
+  if (assigned == session.holds && !is_late) return;
+  context_.answer(session.waiting->to, wire::GroupHeartbeatAnswer{
+                                           group->generation, {assigned.begin(), assigned.end()}});
+  session.waiting.reset();
+  session.holds->merge(assigned);
+}
+
+void Groups::expire_sessions(Replica& replica, Partition& partition) {
+  for (auto& [name, live] : partition.live) {
+    const ConsumerGroup* group = partition.log.table().find(name);
+    for (auto next = live.sessions.begin(); next != live.sessions.end();) {
+      auto session = next++;
+      const wire::GroupMember* member = group ? group->member(session->first) : nullptr;
+      const auto& wants = session->second.wants;
+      const uint32_t patience = member ? member->session_ms : wants ? wants->session_ms : 0;
+      if (session->second.heard.plus_ms(patience) > context_.now) continue;
+      if (member) {
+        auto proposed = propose(replica, wire::groups::Leave{name, session->first});
+        if (!proposed.ok()) continue;
+        LOG(kInfo, "removing a consumer group member: its session timed out", kv("group", name),
+            kv("member", session->first));
+        live.proposed = *proposed;
+      }
+      live.sessions.erase(session);
+    }
+  }
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,124 @@
+// Sticky and even; see group_plan.h.
+#include "broker/coordinator/group_plan.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+namespace {
+
+using wire::TopicPartition;
+
+struct Member {
+  std::string id;
+  size_t count = 0;  ///< of partitions that it is to have
+};
+/// Who wants a topic, by id.
+using Wanting = std::vector<Member*>;
+
+class Plan {
+ public:
+  Plan(const ConsumerGroup& group, const PartitionsOf& topics) : group_(group) {
+    for (const auto& [id, member] : group.members) {
+      Member& self = members_[id] = {id};
+      for (const std::string& name : member.topics) {
+        Wanting& wanting = wanting_[name];
+        if (wanting.empty() || wanting.back() != &self) wanting.push_back(&self);
+      }
+    }
+    for (const auto& [name, partitions] : topics) {
+      const auto wanting = wanting_.find(name);
+      if (wanting == wanting_.end()) continue;
+      for (const TopicPartition& where : partitions) places_[where].wanting = &wanting->second;
+    }
+  }
+
+  std::vector<wire::groups::Give::Item> make() {
+    for (auto& [where, place] : places_) {
+      Member* owner = find(owner_of(where));
+      if (owner && wants(*place.wanting, *owner)) place.give_to(*owner);
+    }
+    for (auto& [where, place] : places_) {
+      if (!place.member) place.give_to(fewest(*place.wanting));
+    }
+    if (places_.empty()) return changes();
+    // First from those who have too many to those who have too few: that moves least.
+    const size_t share = places_.size() / members_.size();
+    take_from(share + 1, share);
+    take_from(share, share);
+    even_out();
+    return changes();
+  }
+
+ private:
+  struct Place {
+    const Wanting* wanting = nullptr;
+    Member* member = nullptr;
+    void give_to(Member& to) {
+      if (member) --member->count;
+      ++to.count;
+      member = &to;
+    }
+  };
+
+  std::string owner_of(const TopicPartition& where) const {
+    auto owner = group_.owners.find(where);
+    return owner == group_.owners.end() ? "" : owner->second.member;
+  }
+  Member* find(const std::string& id) {
+    auto member = members_.find(id);
+    return member == members_.end() ? nullptr : &member->second;
+  }
+  static bool wants(const Wanting& wanting, const Member& member) {
+    auto at = std::lower_bound(wanting.begin(), wanting.end(), member.id,
+                               [](const Member* one, const auto& id) { return one->id < id; });
+    return at != wanting.end() && *at == &member;
+  }
+  static Member& fewest(const Wanting& wanting) {
+    return **std::min_element(wanting.begin(), wanting.end(),
+                              [](const auto* a, const auto* b) { return a->count < b->count; });
+  }
+  void take_from(size_t who_has_more_than, size_t for_who_has_less_than) {
+    for (auto& [where, place] : places_) {
+      if (place.member->count <= who_has_more_than) continue;
+      Member& to = fewest(*place.wanting);
+      if (to.count < for_who_has_less_than) place.give_to(to);
+    }
+  }
+  // Each move makes the two that it concerns more equal: it ends.
+  void even_out() {
+    for (bool moved = true; moved;) {
+      moved = false;
+      for (auto& [where, place] : places_) {
+        Member& to = fewest(*place.wanting);
+        if (to.count + 1 >= place.member->count) continue;
+        place.give_to(to);
+        moved = true;
+      }
+    }
+  }
+  std::vector<wire::groups::Give::Item> changes() const {
+    std::vector<wire::groups::Give::Item> items;
+    for (const auto& [where, owner] : group_.owners) {
+      if (!places_.contains(where)) items.push_back({where, owner.member, ""});
+    }
+    for (const auto& [where, place] : places_) {
+      const std::string now = owner_of(where);
+      if (now != place.member->id) items.push_back({where, now, place.member->id});
+    }
+    return items;
+  }
+
+  const ConsumerGroup& group_;
+  std::map<std::string, Member> members_;
+  std::map<std::string, Wanting> wanting_;
+  std::map<TopicPartition, Place> places_;
+};
+
+}  // namespace
+
+std::vector<wire::groups::Give::Item> plan_group(const ConsumerGroup& group,
+                                                 const PartitionsOf& topics) {
+  return Plan(group, topics).make();
+}
+
+}  // namespace strandlog::broker

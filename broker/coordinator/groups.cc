@@ -1,0 +1,352 @@
+// Requests about groups, and what their log says of them; members are in group_members.cc.
+#include "broker/coordinator/groups.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/mutant.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kGroupsLookMs = 100;
+constexpr size_t kMaxName = 255;
+constexpr size_t kMaxMetadata = 4096;
+constexpr size_t kMaxCommand = 1u << 20;
+constexpr size_t kMaxTopics = 1'000;  // of a member
+constexpr size_t kMostItems = 10'000;
+constexpr size_t kMostGroupsDescribed = 1'000;
+constexpr size_t kMostQuestions = 1'000;  // for a majority's word
+constexpr uint32_t kLeastSessionMs = 1'000, kMostSessionMs = 3'600'000;
+
+Result<void> check(const std::string& group) {
+  if (!group.empty() && group.size() <= kMaxName) return {};
+  return Error{Code::kInvalidArgument, "a group name must have 1 to 255 bytes; this one has " +
+                                           std::to_string(group.size())};
+}
+
+Result<void> check(const wire::GroupHeartbeatRequest& request) {
+  const wire::GroupMember& member = request.member;
+  if (member.id.empty() || member.id.size() > kMaxName || member.instance.size() > kMaxName) {
+    return Error{Code::kInvalidArgument,
+                 "a member ID must have 1 to 255 bytes, and an instance ID at most 255"};
+  }
+  if (member.topics.size() > kMaxTopics) {
+    return Error{Code::kTooLarge, "a member can subscribe to at most 1000 topics, not " +
+                                      std::to_string(member.topics.size())};
+  }
+  for (const std::string& topic : member.topics) {
+    if (topic.size() <= kMaxName) continue;
+    return Error{Code::kInvalidArgument, "a topic name can have at most 255 bytes; this one has " +
+                                             std::to_string(topic.size())};
+  }
+  if (member.session_ms < kLeastSessionMs || member.session_ms > kMostSessionMs) {
+    return Error{Code::kInvalidArgument, "session.timeout.ms must be 1000 to 3600000, not " +
+                                             std::to_string(member.session_ms)};
+  }
+  return {};
+}
+
+Result<void> check(const wire::groups::Commit& commit) {
+  if (commit.items.size() > kMostItems) {
+    return Error{Code::kTooLarge,
+                 "an offset commit can have at most 10000 partitions; this one has " +
+                     std::to_string(commit.items.size())};
+  }
+  for (const wire::CommittedOffset& item : commit.items) {
+    // Negative ones of foreign clients, too; -1 would take back what is committed.
+    if (item.offset.value > INT64_MAX) {
+      return Error{Code::kInvalidArgument, "an offset must be 0 to 9223372036854775807, not " +
+                                               std::to_string(item.offset.value)};
+    }
+    if (item.metadata.size() > kMaxMetadata) {
+      return Error{Code::kTooLarge, "offset metadata can have at most 4096 bytes"};
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+// ------------------------------------------------------------------------------------ where
+
+Groups::Led Groups::locate(const ReplyTo& to, const std::string& group) {
+  const CatalogTopic* topic = context_.catalog.topic_named(wire::kGroupsTopic);
+  if (auto fits = check(group); !fits.ok()) {
+    context_.fail(to, fits.error().code, fits.error().text);
+    return {};
+  }
+  auto count = topic ? static_cast<uint32_t>(topic->partitions.size()) : 1;
+  return locate(to, wire::partition_of_group(group, count));
+}
+
+Groups::Led Groups::locate(const ReplyTo& to, uint32_t number) {
+  const CatalogTopic* topic = context_.catalog.topic_named(wire::kGroupsTopic);
+  if (!topic) {
+    context_.fail(to, Code::kStale,
+                  "this broker does not know the consumer groups topic yet: retry");
+    return {};
+  }
+  auto located = context_.leading({topic->id, number});
+  if (!located.replica) {
+    context_.fail(to, located.error);
+    return {};
+  }
+  Partition* partition = partition_of(*located.replica);
+  partition->log.advance(applied_in(*partition));
+  const bool knows_all = located.replica->group->committed_in_term() &&
+                         partition->log.knows_all_to(located.replica->commit);
+  if (!knows_all && !is_mutant(Mutant::kCoordinatorReadsLater)) {
+    context_.fail(to, Code::kNoLeader, "the group coordinator is still loading its log: retry");
+    return {};
+  }
+  return {located.replica, partition};
+}
+
+Groups::Partition* Groups::partition_of(const Replica& replica) {
+  auto& partition = partitions_[replica.spec.uid];
+  if (!partition) partition = std::make_unique<Partition>(context_, replica.spec.uid);
+  return partition.get();
+}
+
+Result<Index> Groups::propose(Replica& replica, const wire::groups::Command& command) {
+  const Bytes body = wire::encode(command);
+  if (body.size() > kMaxCommand) {
+    return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
+                                      " bytes; the limit is " + std::to_string(kMaxCommand)};
+  }
+  if (waits_for_snapshot(context_, replica)) {
+    return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
+  }
+  TRY(context_.store.room_for(body.size() + kEntryHeaderBytes));
+  TRY(context_.majority_has_room(replica));
+  TRY(context_.replicas.room_for_more(replica));
+  ASSIGN(EntryHeader header,
+         context_.replicas.propose(replica, EntryKind::kGroups, 0, body, context_.wall_ms));
+  return header.index;
+}
+
+// ----------------------------------------------------------------------------------- requests
+
+void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request,
+                    uint32_t deadline_ms) {
+  if (auto fits = check(request); !fits.ok()) {
+    return context_.fail(to, fits.error().code, fits.error().text);
+  }
+  const Led led = locate(to, request.group);
+  if (!led.partition) return;
+  heartbeat(to, led, request, context_.now.plus_ms(std::min(deadline_ms, request.wait_ms)));
+}
+
+void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request) {
+  if (auto fits = check(request.commit); !fits.ok()) {
+    return context_.fail(to, fits.error().code, fits.error().text);
+  }
+  const Led led = locate(to, request.commit.group);
+  if (!led.partition) return;
+  auto proposed = propose(*led.replica, request.commit);
+  if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
+  led.partition->pending[*proposed] = to;
+}
+
+void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) {
+  const Led led = locate(to, request.group);
+  if (!led.partition) return;
+  const auto group = led.partition->log.table().describe(request.group);
+  if (!group) {
+    return context_.fail(to, Code::kNotFound, "there is no group \"" + request.group + "\"");
+  }
+  if (!group->members.empty()) {
+    return context_.fail(to, Code::kConflict,
+                         "group \"" + request.group + "\" has " +
+                             std::to_string(group->members.size()) + " members: stop them first");
+  }
+  auto proposed = propose(*led.replica, wire::groups::Forget{request.group, -1});
+  if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
+  led.partition->pending[*proposed] = to;
+}
+
+// A coordinator that was deposed would tell offsets that others have moved on since.
+void Groups::handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request,
+                    uint32_t deadline_ms) {
+  if (request.names.size() > kMostGroupsDescribed) {
+    return context_.fail(
+        to, Code::kTooLarge,
+        "a request can describe at most 1000 groups, not " + std::to_string(request.names.size()));
+  }
+  const Led led =
+      request.names.empty() ? locate(to, request.partition) : locate(to, request.names.front());
+  if (!led.partition) return;
+  if (questions_.size() >= kMostQuestions) {
+    return context_.fail(
+        to, Code::kBusy,
+        "too many requests are waiting for quorum confirmation (limit 1000): retry");
+  }
+  const uint64_t token = kGroupTickets | ++next_token_;
+  questions_[token] = {
+      to, context_.now.plus_ms(deadline_ms), led.replica->spec.uid, request.names, {}};
+  if (is_mutant(Mutant::kCoordinatorReadsLater)) return on_read_index({token, Index{}});
+  context_.replicas.read_index(*led.replica, token);
+}
+
+void Groups::on_read_index(const raft::ReadReady& ready) {
+  auto found = questions_.find(ready.token);
+  if (found == questions_.end()) return;
+  found->second.confirmed = ready.index;
+  if (ready.index) return answer_questions();
+  context_.fail(found->second.to, Code::kNoLeader, "the group coordinator changed: retry");
+  questions_.erase(found);
+}
+
+void Groups::answer_questions() {
+  std::erase_if(questions_, [this](const auto& entry) {
+    const Question& question = entry.second;
+    auto partition = partitions_.find(question.uid);
+    if (partition == partitions_.end() || question.deadline <= context_.now) {
+      context_.fail(question.to, Code::kTimeout,
+                    "the group coordinator did not get quorum confirmation in time: retry");
+      return true;
+    }
+    const GroupLog& log = partition->second->log;
+    if (!question.confirmed || !log.knows_all_to(*question.confirmed)) return false;
+    wire::DescribeGroupsAnswer answer;
+    const std::set<std::string> names(question.names.begin(), question.names.end());
+    for (const std::string& name : names) {
+      if (auto group = log.table().describe(name)) answer.groups.push_back(std::move(*group));
+    }
+    if (question.names.empty()) {
+      for (const auto& [name, group] : log.table().groups()) {
+        answer.groups.push_back(state_of(name, group));
+        answer.groups.back().offsets.clear();
+      }
+    }
+    context_.answer(question.to, std::move(answer));
+    return true;
+  });
+}
+
+// ------------------------------------------------------------------------------------ the log
+
+// The next one of this name counts its generations anew.
+void Groups::note_end(Partition& partition, const std::string& group) {
+  auto live = partition.live.find(group);
+  const bool is_there = partition.log.table().find(group) != nullptr;
+  if (live != partition.live.end() && !is_there) live->second.settled.reset();
+}
+
+GroupLog::Applied Groups::applied_in(Partition& partition) {
+  return [this, &partition](Index index, const wire::groups::Command& command,
+                            std::vector<wire::TopicPartition> refused) {
+    const auto* forget = std::get_if<wire::groups::Forget>(&command);
+    const auto* commit = std::get_if<wire::groups::Commit>(&command);
+    if (forget || commit) note_end(partition, forget ? forget->group : commit->group);
+    auto pending = partition.pending.find(index);
+    // Who was deposed may find another leader's entry there; lost_leadership() is about to follow.
+    const Replica* replica = context_.replicas.find(partition.log.uid());
+    if (pending == partition.pending.end() || !replica || !replica->leads()) return;
+    const ReplyTo to = pending->second;
+    partition.pending.erase(pending);
+    answer_applied(partition, to, command, std::move(refused));
+  };
+}
+
+void Groups::answer_applied(Partition& partition, const ReplyTo& to,
+                            const wire::groups::Command& command,
+                            std::vector<wire::TopicPartition> refused) {
+  if (std::holds_alternative<wire::groups::Commit>(command)) {
+    return context_.answer(to, wire::CommitOffsetsAnswer{std::move(refused)});
+  }
+  if (std::holds_alternative<wire::groups::Leave>(command)) {
+    return context_.answer(to, wire::GroupHeartbeatAnswer{});
+  }
+  const auto* forget = std::get_if<wire::groups::Forget>(&command);
+  if (forget && partition.log.table().find(forget->group)) {
+    return context_.fail(to, Code::kConflict,
+                         "group \"" + forget->group + "\" was not deleted: a new member joined");
+  }
+  context_.answer(to, wire::DoneAnswer{});
+}
+
+void Groups::advanced(const Replica& replica) {
+  if (replica.spec.topic_name != wire::kGroupsTopic) return;
+  Partition& partition = *partition_of(replica);
+  partition.log.advance(applied_in(partition));
+  answer_questions();
+  Replica* leader = context_.replicas.find(replica.spec.uid);
+  if (!leader || !leader->leads() || !partition.log.knows_all_to(leader->commit)) return;
+  std::vector<std::string> names;
+  for (const auto& [name, live] : partition.live) {
+    if (live.proposed != Index{} && live.proposed <= partition.log.applied()) names.push_back(name);
+  }
+  for (const std::string& name : names) {
+    partition.live[name].proposed = {};
+    look(*leader, partition, name);
+  }
+}
+
+void Groups::on_read(const store::ReadDone& event) {
+  auto found = partitions_.find(Uid{event.ticket & ~kGroupTickets});
+  if (found == partitions_.end()) return;
+  if (!found->second->log.on_read(event, applied_in(*found->second))) return;
+  if (const Replica* replica = context_.replicas.find(found->first)) advanced(*replica);
+}
+
+void Groups::lost_leadership(Uid uid) {
+  auto found = partitions_.find(uid);
+  if (found == partitions_.end()) return;
+  Partition& partition = *found->second;
+  for (const auto& [index, to] : std::exchange(partition.pending, {})) {
+    context_.fail(to, Code::kStale,
+                  "the group coordinator changed: the request may or may not have been committed");
+  }
+  for (const auto& [name, live] : std::exchange(partition.live, {})) {
+    for (const auto& [id, session] : live.sessions) {
+      if (!session.waiting) continue;
+      context_.fail(session.waiting->to, Code::kNoLeader, "the group coordinator changed: retry");
+    }
+  }
+}
+
+void Groups::tick() {
+  if (context_.now < next_look_) return;
+  next_look_ = context_.now.plus_ms(kGroupsLookMs);
+  answer_questions();
+  const bool is_news = seen_catalog_ != context_.catalog.applied();
+  seen_catalog_ = context_.catalog.applied();
+  std::erase_if(partitions_,
+                [this](const auto& one) { return !context_.replicas.find(one.first); });
+  for (auto& [uid, partition] : partitions_) {
+    Replica* replica = context_.replicas.find(uid);
+    partition->log.advance(applied_in(*partition));
+    if (!replica->leads() || !replica->group->committed_in_term()) continue;
+    if (!partition->log.knows_all_to(replica->commit)) continue;
+    expire_sessions(*replica, *partition);
+    for (const auto& [name, group] : partition->log.table().groups()) {
+      if (!group.members.empty()) partition->live.try_emplace(name);
+    }
+    std::vector<std::string> names;
+    for (const auto& [name, live] : partition->live) names.push_back(name);
+    for (const std::string& name : names) {
+      const ConsumerGroup* group = partition->log.table().find(name);
+      const Live& live = partition->live[name];
+      const bool is_new = !group || live.sessions.size() != group->members.size();
+      if (is_news || is_new) look(*replica, *partition, name);
+      answer_waiting(*partition, name);
+      if (!group && live.sessions.empty()) partition->live.erase(name);
+    }
+    forget_unused(*replica, *partition);
+    partition->log.shorten(*replica);
+  }
+}
+
+void Groups::forget_unused(Replica& replica, Partition& partition) {
+  if (!context_.clock.is_confirmed()) return;
+  for (const auto& [name, group] : partition.log.table().groups()) {
+    const bool is_old = group.used_ms + context_.config.offsets_retention_ms < context_.wall_ms;
+    if (!group.members.empty() || !is_old || partition.live[name].proposed != Index{}) continue;
+    auto proposed = propose(replica, wire::groups::Forget{name, group.used_ms});
+    if (proposed.ok()) partition.live[name].proposed = *proposed;
+  }
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,114 @@
+// Groups: coordinates the groups of consumers whose partition of __groups is led here.
+//
+// What must not be forgotten is in that partition's log (group_table.h): members, who owns which
+// partition, committed offsets. Who was heard from when, and who still reads what it is to give
+// away, is known here alone; a new coordinator gives every member its full time.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "broker/coordinator/group_log.h"
+#include "broker/coordinator/group_plan.h"
+
+namespace strandlog::broker {
+
+/// Used by the shard's thread. A heartbeat is answered when its member is to read something else
+/// than it does, so that a partition changes hands within some round trips, however rarely members
+/// speak otherwise.
+class Groups {
+ public:
+  explicit Groups(Context& context) : context_(context) {}
+
+  void handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request, uint32_t deadline_ms);
+  void handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request);
+  void handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request, uint32_t deadline_ms);
+  void handle(const ReplyTo& to, const wire::DeleteGroupRequest& request);
+
+  /// A replica's commit index moved.
+  void advanced(const Replica& replica);
+  /// A read whose ticket began here.
+  void on_read(const store::ReadDone& event);
+  void on_read_index(const raft::ReadReady& ready);
+  void lost_leadership(Uid uid);
+  void tick();
+
+ private:
+  struct Waiting {
+    ReplyTo to;
+    Time deadline;
+  };
+  struct Session {
+    Time heard;
+    /// What it may still read; none: everything it owns, since it has not said anything yet.
+    std::optional<std::set<wire::TopicPartition>> holds;
+    std::optional<Waiting> waiting;
+    std::optional<wire::GroupMember> wants;  ///< as it last said
+    bool has_joined = false;
+  };
+  struct Live {
+    std::map<std::string, Session> sessions;
+    std::set<wire::TopicPartition> leaving;  ///< their owners are to let go of them
+    Index proposed;  ///< last change of members or owners: nothing is planned before it is applied
+    /// The generation, and the catalog, with which everybody had what it should.
+    std::optional<std::pair<uint64_t, Index>> settled;
+  };
+  struct Partition {
+    explicit Partition(Context& context, Uid uid) : log(context, uid) {}
+    GroupLog log;
+    std::map<std::string, Live> live;  ///< while this replica leads
+    std::map<Index, ReplyTo> pending;  ///< commits and deletions, by their entries
+  };
+  struct Question {
+    ReplyTo to;
+    Time deadline;
+    Uid uid;
+    std::vector<std::string> names;
+    std::optional<Index> confirmed;
+  };
+  struct Led {
+    Replica* replica = nullptr;
+    Partition* partition = nullptr;
+  };
+
+  /// The partition of this group if it is led and known to its end here; else `to` is told why not.
+  Led locate(const ReplyTo& to, const std::string& group);
+  Led locate(const ReplyTo& to, uint32_t number);
+  Partition* partition_of(const Replica& replica);
+  GroupLog::Applied applied_in(Partition& partition);
+  static void note_end(Partition& partition, const std::string& group);
+  void answer_applied(Partition& partition, const ReplyTo& to, const wire::groups::Command& command,
+                      std::vector<wire::TopicPartition> refused);
+  Result<Index> propose(Replica& replica, const wire::groups::Command& command);
+  void heartbeat(const ReplyTo& to, const Led& led, const wire::GroupHeartbeatRequest& request,
+                 Time deadline);
+  void drop_predecessors(Live& live, const wire::GroupMember& member);
+  void look(Replica& replica, Partition& partition, const std::string& name);
+  /// Makes members of those who want to be, and lets go of those who are none any more.
+  void join(Replica& replica, const std::string& name, const ConsumerGroup* group, Live& live);
+  void plan(Replica& replica, const std::string& name, const ConsumerGroup& group, Live& live);
+  /// With what everybody has what it should, as long as it stays.
+  std::pair<uint64_t, Index> settled_by(const ConsumerGroup& group) const {
+    return {group.generation, context_.catalog.applied()};
+  }
+  using Assigned = std::set<wire::TopicPartition>;
+  void answer_waiting(Partition& partition, const std::string& name);
+  void answer_waiting(const ConsumerGroup* group, const Live& live, const std::string& id,
+                      Session& session, Assigned assigned);
+  void expire_sessions(Replica& replica, Partition& partition);
+  void forget_unused(Replica& replica, Partition& partition);
+  void answer_questions();
+  PartitionsOf partitions_of(const ConsumerGroup& group) const;
+
+  Context& context_;
+  std::map<Uid, std::unique_ptr<Partition>> partitions_;
+  std::map<uint64_t, Question> questions_;
+  uint64_t next_token_ = 0;
+  Time next_look_;
+  Index seen_catalog_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,371 @@
+// Looking, parking, reading, answering; see fetch.h.
+#include "broker/partition/fetch.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+
+namespace strandlog::broker {
+namespace {
+// Of one answer, whatever was asked: a message carries 16 MiB. Each item that is read from the disk
+// may go beyond what was left for it by one entry: the last ones wait for the next fetch then.
+constexpr uint32_t kMaxFetchBytes = 12u << 20;
+constexpr uint64_t kMaxAnswerBytes = 15u << 20;
+constexpr size_t kMaxJoinedBytes = 1u << 20;  // so that a joined piece fits into a frame
+constexpr size_t kMaxItems = 4096;
+
+wire::WireError above_end(Offset asked, Offset end) {
+  return {Code::kOutOfRange,
+          "offset " + std::to_string(asked.value) + " is after the log end offset " +
+              std::to_string(end.value),
+          {},
+          {}};
+}
+}  // namespace
+
+void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms) {
+  ++context_.metrics.counters["fetch_requests_total"];
+  if (request.items.size() > kMaxItems) {
+    context_.fail(to, Code::kTooLarge,
+                  "a fetch can name at most 4096 partitions; this one names " +
+                      std::to_string(request.items.size()));
+    return;
+  }
+  if (fetches_.size() >= context_.config.max_pending_fetches && !release_one()) {
+    context_.fail(to, Code::kBusy,
+                  std::to_string(fetches_.size()) +
+                      " fetches are already waiting, which is the limit: retry");
+    return;
+  }
+  uint64_t id = ++next_id_;
+  PendingFetch& pending = fetches_[id];
+  pending.to = to;
+  pending.request = request;
+  pending.arrived = context_.now;
+  pending.latest = context_.now.plus_ms(deadline_ms);
+  for (const auto& item : request.items) pending.items.emplace_back().asked = item;
+  set_deadline(id);
+  attempt(id);
+}
+
+// Whoever does not wait for records hears all the same that there are none so far up.
+void Fetch::set_deadline(uint64_t id) {
+  PendingFetch& pending = fetches_.at(id);
+  const bool asks = std::any_of(pending.items.begin(), pending.items.end(),
+                                [](const Item& item) { return item.confirming; });
+  deadlines_.erase({pending.deadline, id});
+  pending.deadline = pending.latest;
+  if (!asks) {
+    pending.deadline =
+        std::min(pending.latest, pending.arrived.plus_ms(pending.request.max_wait_ms));
+  }
+  if (pending.open_reads == 0) deadlines_.insert({pending.deadline, id});
+}
+
+// The fetch that would be answered next is told to retry, later and later, and makes room: a few
+// that wait would starve all others.
+bool Fetch::release_one() {
+  if (deadlines_.empty()) return false;
+  context_.fail(take(deadlines_.begin()->second).to, Code::kBusy,
+                std::to_string(context_.config.max_pending_fetches) +
+                    " fetches are already waiting, which is the limit: retry");
+  return true;
+}
+
+void Fetch::attempt(uint64_t id) {
+  auto found = fetches_.find(id);
+  if (found == fetches_.end() || found->second.open_reads > 0) return;
+  PendingFetch& pending = found->second;
+  bool anything = pending.items.empty();
+  for (size_t i = 0; i < pending.items.size(); ++i) anything |= look(id, i);
+  if (pending.open_reads > 0) return;  // their end comes back here through finish()
+  if (pending.deadline <= context_.now || (anything && is_worth_an_answer(pending))) {
+    finish(id);
+  } else {
+    for (Item& item : pending.items) let_go(item);  // read again when there is more
+    park(id);
+  }
+}
+
+bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
+  if (pending.items.empty()) return true;
+  uint64_t bytes = 0;
+  for (const Item& item : pending.items) {
+    if (item.error) return true;
+    bytes += item.found.bytes;
+  }
+  return bytes >=
+         std::min(pending.request.min_bytes, std::min(pending.request.max_bytes, kMaxFetchBytes));
+}
+
+void Fetch::keep(Item& item, store::ReadResult result) {
+  held_bytes_ += result.bytes;
+  item.found = std::move(result);
+}
+
+void Fetch::let_go(Item& item) {
+  held_bytes_ -= item.found.bytes;
+  item.found = {};
+}
+
+bool Fetch::look(uint64_t id, size_t index) {
+  Item& item = fetches_.at(id).items[index];
+  if (item.error || item.found.bytes > 0 || item.reading > 0) return true;
+  auto located = locate(fetches_.at(id).request, item);
+  if (!located.replica) {
+    item.error = located.error;
+    return true;
+  }
+  Replica& replica = *located.replica;
+  item.uid = replica.spec.uid;
+  const store::ReplicaState& state = context_.store.replicas().at(item.uid);
+  Offset start = context_.replicas.log_start(replica);
+  if (item.asked.from < start) {
+    item.error =
+        wire::WireError{Code::kExpired,
+                        "offset " + std::to_string(item.asked.from.value) +
+                            " is before the log start offset " + std::to_string(start.value),
+                        {},
+                        {}};
+    return true;
+  }
+  if (fetches_.at(id).request.of_copy) return look_at_copy(id, index, replica);
+  if (item.asked.from < replica.high_watermark) return start_read(id, index, replica);
+  if (item.asked.from > replica.high_watermark) {
+    // What was committed is in a confirmed leader's log, whether it knows that yet or not.
+    if (item.end_confirmed && item.asked.from > state.next_offset) {
+      item.error = above_end(item.asked.from, state.next_offset);
+      return true;
+    }
+    if (!item.end_confirmed && !item.confirming) confirm_end(id, index, replica);
+  }
+  return false;
+}
+
+bool Fetch::look_at_copy(uint64_t id, size_t index, Replica& replica) {
+  Item& item = fetches_.at(id).items[index];
+  const store::ReplicaState& state = context_.store.replicas().at(item.uid);
+  if (!replica.group) {
+    item.error = wire::WireError{
+        Code::kFaulty, "this broker's replica is out of service: " + replica.fault, {}, {}};
+  } else if (item.asked.from > state.next_offset) {
+    item.error = above_end(item.asked.from, state.next_offset);
+  } else {
+    return item.asked.from < end_of_copy(replica) && start_read(id, index, replica);
+  }
+  return true;
+}
+
+// Without a leader nobody knows what was committed, and nothing of it is cut.
+Offset Fetch::end_of_copy(const Replica& replica) const {
+  const bool is_led = replica.group && replica.group->leader() != Uid{};
+  return is_led ? replica.high_watermark
+                : context_.store.replicas().at(replica.spec.uid).next_offset;
+}
+
+// A new leader does not know yet what was committed before it.
+bool Fetch::is_end(const Replica& replica, const Item& item, bool of_copy) const {
+  if (!replica.group || (replica.leads() && !replica.group->committed_in_term())) return false;
+  const Offset next =
+      item.found.bytes == 0
+          ? item.asked.from
+          : context_.store.next_offset_at(item.uid, item.found.last).value_or(Offset{});
+  return next == (of_copy ? end_of_copy(replica) : replica.high_watermark);
+}
+
+Context::Located Fetch::locate(const wire::FetchRequest& request, const Item& item) const {
+  return request.of_copy ? context_.holding(item.asked.where) : context_.leading(item.asked.where);
+}
+
+bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
+  PendingFetch& pending = fetches_.at(id);
+  Item& item = pending.items[index];
+  uint64_t most = std::min(pending.request.max_bytes, kMaxFetchBytes);
+  uint64_t taken = 0;
+  for (const Item& other : pending.items) taken += other.found.bytes + other.reading;
+  if (taken > 0 && taken >= most) return true;
+  uint64_t bytes = std::min<uint64_t>(item.asked.max_bytes, most - std::min(taken, most));
+  // Not asked of the sum: a fetch longer than the bound would be told to retry for ever.
+  if (held_bytes_ >= context_.config.max_fetch_bytes) {
+    item.error = wire::WireError{Code::kBusy,
+                                 std::to_string(held_bytes_) +
+                                     " bytes are already waiting for disk reads; the limit is " +
+                                     std::to_string(context_.config.max_fetch_bytes) + ": retry",
+                                 {},
+                                 {}};
+    return true;
+  }
+  const bool takes_all = (pending.request.of_copy && replica.group->leader() == Uid{}) ||
+                         is_mutant(Mutant::kHighWatermarkOnAppend);
+  Index upto = takes_all ? context_.store.replicas().at(item.uid).last : replica.commit;
+  store::ReadRequest request{item.uid, item.asked.from, upto, bytes};
+  uint64_t ticket = kFetchTickets | ++next_ticket_;
+  store::ReadResult result;
+  auto ready = context_.store.read(request, ticket, result);
+  if (!ready.ok()) {
+    item.error = wire::WireError{ready.error().code, ready.error().text, {}, {}};
+    return true;
+  }
+  if (*ready) {
+    keep(item, std::move(result));
+    return true;
+  }
+  item.reading = bytes;
+  held_bytes_ += bytes;
+  ++pending.open_reads;
+  deadlines_.erase({pending.deadline, id});  // its answer follows the read, however late
+  reads_[ticket] = {id, index};
+  return true;
+}
+
+// Only a quorum-confirmed end may call an offset out of range: a leader that was just elected, or
+// was deposed without knowing, may simply not know of the records yet.
+void Fetch::confirm_end(uint64_t id, size_t index, Replica& replica) {
+  uint64_t token = kFetchTickets | ++next_token_;
+  confirmations_[token] = {id, index};
+  fetches_.at(id).items[index].confirming = true;
+  set_deadline(id);
+  context_.replicas.read_index(replica, token);
+}
+
+void Fetch::on_read(const store::ReadDone& event) {
+  auto found = reads_.find(event.ticket);
+  if (found == reads_.end()) return;
+  ReadOwner owner = found->second;
+  reads_.erase(found);
+  auto fetch = fetches_.find(owner.fetch);
+  if (fetch == fetches_.end()) return;
+  Item& item = fetch->second.items[owner.item];
+  held_bytes_ -= std::exchange(item.reading, 0);
+  --fetch->second.open_reads;
+  if (event.result.ok()) {
+    keep(item, *event.result);
+  } else {
+    tell_unreadable(item, event, fetch->second.request.of_copy);
+  }
+  if (fetch->second.open_reads == 0) finish(owner.fetch);
+}
+
+// Another replica may have what is damaged here, and is going to lead; else readers go on behind
+// it.
+void Fetch::tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const {
+  const Error& why = event.result.error();
+  item.error = wire::WireError{Code::kFaulty, why.text, {}, {}};
+  const Replica* replica = context_.replicas.find(item.uid);
+  if (!replica || !replica->group || !event.damaged) return;
+  std::optional<Offset> next = event.damaged->next;  // nobody else is asked about a copy
+  if (!of_copy) next = context_.behind_lost(*replica, event.damaged->first);
+  if (!next || *next <= item.asked.from) return;
+  const char* who =
+      of_copy ? "this replica does not have the records: " : "no replica has the records: ";
+  item.error = wire::WireError{Code::kLost, who + why.text, {}, {}};
+  item.lost_until = next;
+}
+
+void Fetch::on_read_index(const raft::ReadReady& ready) {
+  auto found = confirmations_.find(ready.token);
+  if (found == confirmations_.end()) return;
+  ReadOwner owner = found->second;
+  confirmations_.erase(found);
+  auto fetch = fetches_.find(owner.fetch);
+  if (fetch == fetches_.end()) return;
+  Item& item = fetch->second.items[owner.item];
+  item.confirming = false;
+  item.end_confirmed = ready.index.has_value();
+  set_deadline(owner.fetch);
+  attempt(owner.fetch);
+}
+
+void Fetch::advanced(Uid uid) {
+  auto found = parked_.find(uid);
+  if (found == parked_.end()) return;
+  for (uint64_t id : std::exchange(found->second, {})) attempt(id);
+}
+
+void Fetch::park(uint64_t id) {
+  for (const Item& item : fetches_.at(id).items) parked_[item.uid].insert(id);
+}
+
+// A message carries a bounded number of frames; joined small ones leave room for every item.
+void Fetch::share_frames(std::vector<Item>& items) {
+  size_t pieces = 0, filled = 0;
+  for (const Item& item : items) {
+    pieces += item.found.pieces.size();
+    filled += item.found.pieces.empty() ? 0 : 1;
+  }
+  if (pieces <= wire::kMaxBlobFrames) return;
+  size_t share = std::max<size_t>(1, wire::kMaxBlobFrames / filled);
+  for (Item& item : items) {
+    size_t least = item.found.bytes / kMaxJoinedBytes + 1;
+    join_pieces(item.found.pieces, std::max(share, least));
+  }
+}
+
+// Out of all lists.
+Fetch::PendingFetch Fetch::take(uint64_t id) {
+  auto found = fetches_.find(id);
+  PendingFetch pending = std::move(found->second);
+  fetches_.erase(found);
+  deadlines_.erase({pending.deadline, id});
+  for (const Item& item : pending.items) {
+    held_bytes_ -= item.found.bytes;
+    auto parked = parked_.find(item.uid);
+    if (parked == parked_.end()) continue;
+    parked->second.erase(id);
+    if (parked->second.empty()) parked_.erase(parked);
+  }
+  return pending;
+}
+
+void Fetch::finish(uint64_t id) {
+  if (!fetches_.contains(id)) return;
+  PendingFetch pending = take(id);
+  share_frames(pending.items);
+  wire::FetchAnswer answer;
+  std::vector<Bytes> frames;
+  uint64_t bytes = 0;
+  for (Item& item : pending.items) {
+    wire::FetchAnswer::Item out;
+    out.where = item.asked.where;
+    out.error = item.error;
+    if (Replica* replica = context_.replicas.find(item.uid)) {
+      out.high_watermark = out.stable_end = replica->high_watermark;
+      out.log_start = item.lost_until.value_or(context_.replicas.log_start(*replica));
+    } else if (!out.error || item.uid != Uid{}) {  // gone while others of this fetch were read
+      auto located = locate(pending.request, item);
+      out.error = located.replica
+                      ? wire::WireError{Code::kStale,
+                                        "the replica was removed during the fetch: retry",
+                                        {},
+                                        {}}
+                      : located.error;
+    }
+    bool has_room = frames.size() + item.found.pieces.size() <= wire::kMaxBlobFrames &&
+                    bytes + item.found.bytes <= kMaxAnswerBytes;
+    if (!out.error && has_room) {
+      const Replica* replica = context_.replicas.find(item.uid);
+      out.is_end = replica && is_end(*replica, item, pending.request.of_copy);
+      bytes += item.found.bytes;
+      out.frames = static_cast<uint32_t>(item.found.pieces.size());
+      for (Bytes& piece : item.found.pieces) frames.push_back(std::move(piece));
+      context_.metrics.counters["fetch_bytes_total"] += item.found.bytes;
+    }
+    answer.items.push_back(std::move(out));
+  }
+  context_.metrics.histograms["fetch_us"].add(
+      static_cast<uint64_t>(context_.now.us - pending.arrived.us));
+  context_.answer(pending.to, std::move(answer), std::move(frames));
+}
+
+void Fetch::expire() {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= context_.now) {
+    attempt(deadlines_.begin()->second);  // what there is, be it less than was asked for
+  }
+  told_pending_ = fetches_.size();
+}
+
+Time Fetch::next_deadline() const {
+  return deadlines_.empty() ? Time{INT64_MAX} : deadlines_.begin()->first;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,89 @@
+// Fetch: committed entries from an offset, long poll.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "broker/view/context.h"
+
+namespace strandlog::broker {
+
+class Fetch {
+ public:
+  explicit Fetch(Context& context)
+      : context_(context),
+        told_pending_(context.metrics.counters["pending_fetches"]),
+        held_bytes_(context.metrics.counters["fetch_held_bytes"]) {}
+
+  void handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms);
+
+  /// A replica's high watermark moved or its leadership changed: looks again.
+  void advanced(Uid uid);
+  void on_read(const store::ReadDone& event);
+  void on_read_index(const raft::ReadReady& ready);
+  void expire();
+  Time next_deadline() const;
+
+ private:
+  struct Item {
+    wire::FetchRequest::Item asked;
+    std::optional<wire::WireError> error;
+    Uid uid;
+    bool confirming = false;     ///< a quorum is asked whether this replica still leads
+    bool end_confirmed = false;  ///< it said so: what the log does not have, nobody committed
+    uint64_t reading = 0;        ///< bytes a disk read under way may bring
+    store::ReadResult found;
+    std::optional<Offset> lost_until;  ///< nobody has what was asked for: this comes next
+  };
+  struct PendingFetch {
+    ReplyTo to;
+    wire::FetchRequest request;
+    Time arrived;
+    Time deadline;  ///< answered by then, with whatever is there
+    Time latest;    ///< the same while a majority is asked about an end
+    std::vector<Item> items;
+    size_t open_reads = 0;
+  };
+  struct ReadOwner {
+    uint64_t fetch;
+    size_t item;
+  };
+
+  bool release_one();
+  PendingFetch take(uint64_t id);
+  void attempt(uint64_t id);
+  /// Decides what can be read for one item now. True when it has something to answer with.
+  bool look(uint64_t id, size_t index);
+  /// The same, of what this broker has, whoever leads.
+  bool look_at_copy(uint64_t id, size_t index, Replica& replica);
+  Offset end_of_copy(const Replica& replica) const;
+  /// Nothing is behind what was found.
+  bool is_end(const Replica& replica, const Item& item, bool of_copy) const;
+  Context::Located locate(const wire::FetchRequest& request, const Item& item) const;
+  bool start_read(uint64_t id, size_t index, Replica& replica);
+  void keep(Item& item, store::ReadResult result);
+  void tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const;
+  void let_go(Item& item);
+  static void share_frames(std::vector<Item>& items);
+  bool is_worth_an_answer(const PendingFetch& pending) const;
+  void confirm_end(uint64_t id, size_t index, Replica& replica);
+  void set_deadline(uint64_t id);
+  void finish(uint64_t id);
+  void park(uint64_t id);
+
+  Context& context_;
+  uint64_t& told_pending_;  ///< as of the last turn
+  uint64_t& held_bytes_;    ///< found for fetches not answered yet
+  uint64_t next_id_ = 0;
+  uint64_t next_ticket_ = 0;
+  uint64_t next_token_ = 0;
+  std::map<uint64_t, PendingFetch> fetches_;
+  std::map<Uid, std::set<uint64_t>> parked_;
+  std::map<uint64_t, ReadOwner> reads_;            ///< by store ticket
+  std::map<uint64_t, ReadOwner> confirmations_;    ///< by read-index token
+  std::set<std::pair<Time, uint64_t>> deadlines_;  ///< of fetches without a read under way
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,432 @@
+// From a request's frames to journal entries and back to answers; see produce.h.
+#include "broker/partition/produce.h"
+
+#include <algorithm>
+
+#include "base/endian.h"
+#include "base/mutant.h"
+#include "base/record_batch.h"
+#include "broker/common/topic_settings.h"
+
+namespace strandlog::broker {
+namespace {
+
+bool frames_add_up(const wire::ProduceRequest& request, size_t frames) {
+  uint64_t declared = 0;
+  for (const auto& item : request.items) declared += item.frames;
+  return declared == frames;
+}
+
+// The latest of its records is from then, as its producer says.
+int64_t claimed_ms(ByteView batch) {
+  return static_cast<int64_t>(load_be<uint64_t>(batch.data() + 35));
+}
+
+Error out_of_step(const store::ProducerBatch& batch, Code code, const std::string& what) {
+  return Error{code, "batch " + std::to_string(batch.first) + " of epoch " +
+                         std::to_string(batch.epoch) + " of producer " +
+                         std::to_string(batch.producer) + " " + what};
+}
+
+bool is_out_of_step(Code code) {
+  return code == Code::kOutOfSequence || code == Code::kFenced || code == Code::kUnknownProducer;
+}
+
+}  // namespace
+
+// Unpacking runs on the event loop, so one request may ask for only so much of it.
+Result<void> Produce::check_records(const BatchHeader& header, ByteView batch) {
+  const uint64_t batch_limit = context_.config.max_unpacked_bytes;
+  if ((header.attributes & BatchHeader::kCodecMask) == 0) {
+    TRY(validate_records(header, batch, batch_limit));
+    return {};
+  }
+  if (!context_.config.validates_compressed) return {};
+  if (unpacked_ >= batch_limit) {
+    return Error{unpacked_before_item_ > 0 ? Code::kBusy : Code::kTooLarge,
+                 "the request's earlier batches have unpacked to max.unpacked.bytes = " +
+                     std::to_string(batch_limit) + ": send the rest in another request"};
+  }
+  const auto size = validate_records(header, batch, batch_limit);
+  const uint64_t cost = size.ok() ? *size : batch_limit;
+  unpacked_ += cost;
+  unpacked_in_turn_ += cost;
+  if (size.ok()) return {};
+  if (size.error().code != Code::kTooLarge) return size.error();
+  return Error{Code::kTooLarge,
+               "a batch unpacks to more than max.unpacked.bytes = " + std::to_string(batch_limit)};
+}
+
+// A frame is one or more whole batches, back to back.
+Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>& out) {
+  if (frame.empty()) return Error{Code::kCorruptBatch, "an empty frame contains no batch"};
+  while (!frame.empty()) {
+    if (frame.size() < kBatchHeaderBytes) {
+      return Error{
+          Code::kCorruptBatch,
+          std::to_string(frame.size()) + " bytes are too few for a batch: the header alone has 61"};
+    }
+    // Base offset and length, 8 and 4 bytes, come first and are not counted in the length.
+    size_t whole = size_t{load_be<uint32_t>(frame.data() + 8)} + 12;
+    if (whole > max_bytes) {
+      return Error{Code::kTooLarge,
+                   "a batch of " + std::to_string(whole) +
+                       " bytes exceeds max.message.bytes = " + std::to_string(max_bytes)};
+    }
+    if (whole > frame.size()) {
+      return Error{Code::kCorruptBatch, "a batch declares " + std::to_string(whole) +
+                                            " bytes, but only " + std::to_string(frame.size()) +
+                                            " are present"};
+    }
+    ASSIGN(BatchHeader valid, validate_batch(frame.first(whole), max_bytes));
+    TRY(check_records(valid, frame.first(whole)));
+    Batch batch{frame.first(whole), static_cast<uint32_t>(valid.record_count),
+                store::producer_batch_of(frame)};
+    bool is_next = out.empty() || out.back().producer.has_value() == batch.producer.has_value();
+    if (is_next && batch.producer && !out.empty()) {
+      is_next = out.back().producer->is_followed_by(*batch.producer);
+    }
+    if (!is_next) {
+      return Error{Code::kCorruptBatch,
+                   "the item's batches are not consecutive batches of one producer"};
+    }
+    out.push_back(batch);
+    frame = frame.subspan(whole);
+  }
+  return {};
+}
+
+Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
+                                                        const std::vector<Bytes>& frames,
+                                                        size_t first, size_t count) {
+  unpacked_before_item_ = unpacked_;
+  std::vector<Batch> batches;
+  const CatalogTopic* topic = context_.catalog.topic(replica.spec.topic);
+  uint32_t most_bytes = context_.config.max_message_bytes;
+  if (topic) most_bytes = max_message_bytes_of(topic->settings).value_or(most_bytes);
+  for (size_t i = first; i < first + count; ++i) TRY(split(frames[i], most_bytes, batches));
+  if (batches.empty()) return Error{Code::kCorruptBatch, "the item contains no batch"};
+  return batches;
+}
+
+// True when the log has the batch already: its first attempt was written. An error when what comes
+// before it is missing.
+Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
+                                 Accepted& accepted) const {
+  using Verdict = store::ProducerTable::Verdict;
+  if (!batch.producer) return false;
+  const store::ReplicaState& log = context_.store.replicas().at(replica.spec.uid);
+  auto judged = log.producers.judge(*batch.producer);
+  if (is_mutant(Mutant::kProducersOnLeaderOnly) && judged.written &&
+      judged.written->index < log.terms.back().first) {
+    return false;
+  }
+  switch (judged.verdict) {
+    case Verdict::kFirst:
+    case Verdict::kNext:
+      return false;
+    case Verdict::kWritten:
+      break;
+    case Verdict::kGap:
+      if (is_mutant(Mutant::kGapAccepted)) return false;
+      return out_of_step(*batch.producer, Code::kOutOfSequence,
+                         "is out of sequence: earlier batches are missing");
+    case Verdict::kFenced:
+      return out_of_step(*batch.producer, Code::kFenced,
+                         "is fenced: the producer has since written with a newer epoch");
+    case Verdict::kAnother:
+      return out_of_step(
+          *batch.producer, Code::kFenced,
+          "differs from the stored batch: another producer is using the same producer ID");
+    case Verdict::kUnknown:
+      return out_of_step(*batch.producer, Code::kUnknownProducer,
+                         "follows batches that this partition no longer tracks");
+  }
+  ++context_.metrics.counters["produce_batches_repeated_total"];
+  accepted.offsets.push_back(judged.written->offset);
+  accepted.last = std::max(accepted.last, judged.written->index);
+  return true;
+}
+
+Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& accepted) {
+  Replica& replica = *accepted.replica;
+  size_t written = 0;  // they follow one another: behind the first new one all are
+  for (; written < batches.size(); ++written) {
+    ASSIGN(bool is_there, is_written(replica, batches[written], accepted));
+    if (!is_there) break;
+  }
+  uint64_t bytes = 0;
+  for (size_t i = written; i < batches.size(); ++i) {
+    bytes += batches[i].bytes.size() + kEntryHeaderBytes;
+  }
+  if (bytes > 0) {
+    if (context_.clock.is_worth_waiting_for()) {
+      return Error{Code::kBusy,
+                   "this broker is comparing its clock with the other brokers': retry"};
+    }
+    TRY(context_.store.room_for(bytes));
+    TRY(context_.majority_has_room(replica));
+    TRY(context_.replicas.room_for_more(replica));
+  }
+  bool is_begun = false;
+  for (size_t i = written; i < batches.size(); ++i) {
+    const Batch& batch = batches[i];
+    bool is_believed = is_mutant(Mutant::kRetentionByRecordTime);
+    auto header =
+        context_.replicas.propose(replica, EntryKind::kData, batch.records, batch.bytes,
+                                  is_believed ? claimed_ms(batch.bytes) : context_.wall_ms);
+    if (!header.ok() && !is_begun) return header.error();
+    if (!header.ok()) {  // damage was found just now; the batches before may have left already
+      return Error{Code::kStale,
+                   "the replica went out of service during the append: the records may or may not "
+                   "be stored"};
+    }
+    is_begun = true;
+    accepted.offsets.push_back(header->base_offset);
+    accepted.last = header->index;
+    accepted.append_time_ms = header->append_time_ms;
+    context_.metrics.counters["produce_records_total"] += batch.records;
+  }
+  for (size_t i = 1; i < batches.size(); ++i) {
+    accepted.are_adjacent &=
+        accepted.offsets[i] == accepted.offsets[i - 1].plus(batches[i - 1].records);
+  }
+  context_.metrics.counters["produce_batches_total"] += batches.size();
+  context_.metrics.counters["produce_bytes_total"] += bytes;
+  return {};
+}
+
+// Nobody sends again what nobody answers: such a producer is not fenced.
+Sender Produce::sender_of(const wire::ProduceRequest& request,
+                          const wire::ProduceRequest::Item& item, const std::vector<Bytes>& frames,
+                          size_t first) {
+  if (request.acks == 0 || item.frames == 0) return {};
+  return {producer_of(frames[first]), item.attempt};
+}
+
+// Finds the leader's replica and appends the item, or says why not; a refusal closes the fence,
+// unless it is a single batch's own fault: its producer goes on without it. Of one that is too long
+// the halves come yet.
+std::variant<Produce::Accepted, wire::WireError> Produce::accept(
+    const wire::ProduceRequest::Item& item, const Sender& sender, const std::vector<Bytes>& frames,
+    size_t first) {
+  if (!fence_.admits(item.where, sender, context_.now)) {
+    std::string text =
+        "attempt " + std::to_string(sender.attempt) +
+        " of this producer has ended: the producer must resend from its first unacknowledged batch";
+    return wire::WireError{Code::kBusy, std::move(text), {}, {}};
+  }
+  auto located = context_.leading(item.where);
+  if (!located.replica) {
+    fence_.close(item.where, sender, context_.now);
+    return located.error;
+  }
+  if (located.replica->spec.topic_name == wire::kGroupsTopic) {
+    return wire::WireError{Code::kDenied, "only brokers can write to this topic", {}, {}};
+  }
+  Accepted accepted;
+  accepted.replica = located.replica;
+  accepted.sender = sender;
+  auto batches = batches_of(*located.replica, frames, first, item.frames);
+  auto appended = batches.ok() ? append_item(*batches, accepted) : Result<void>(batches.error());
+  if (!appended.ok()) {
+    const Code code = appended.error().code;
+    bool own_fault = !is_retriable(code) && code != Code::kTooLarge && item.frames == 1;
+    if (!own_fault) fence_.close(item.where, sender, context_.now);
+    return wire::WireError{appended.error().code, appended.error().text, {}, {}};
+  }
+  return accepted;
+}
+
+void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
+                     const std::vector<Bytes>& frames) {
+  ++context_.metrics.counters["produce_requests_total"];
+  auto pending = std::make_shared<Pending>();
+  pending->to = to;
+  pending->arrived = context_.now;
+  pending->deadline = deadline;
+  pending->open = request.items.size();
+  pending->answered = request.acks == 0;  // nobody waits for it
+  // With a frame missing or added, batches would be taken for those of a neighbouring item.
+  const bool is_consistent = frames_add_up(request, frames.size());
+  unpacked_ = 0;
+  size_t frame = 0;
+  for (const auto& item : request.items) {
+    size_t index = pending->answer.items.size();
+    pending->answer.items.push_back({item.where, std::nullopt, {}, 0});
+    pending->decided.push_back(false);
+    size_t first = frame;
+    if (!is_consistent) {
+      std::string text = "the items' frame counts do not add up to the request's " +
+                         std::to_string(frames.size()) + " blob frames; nothing was appended";
+      decide(*pending, index, wire::WireError{Code::kInvalidArgument, std::move(text), {}, {}});
+      continue;
+    }
+    frame += item.frames;
+    auto outcome = accept(item, sender_of(request, item, frames, first), frames, first);
+    if (auto* error = std::get_if<wire::WireError>(&outcome)) {
+      refuse(pending, index, std::move(*error));
+      continue;
+    }
+    const Accepted& accepted = std::get<Accepted>(outcome);
+    pending->answer.items[index].base_offset = accepted.offsets.front();
+    pending->answer.items[index].append_time_ms = accepted.append_time_ms;
+    if (!accepted.are_adjacent) pending->answer.items[index].offsets = accepted.offsets;
+    if (request.acks == 0) continue;
+    Waiters& waiters = waiters_[accepted.replica->spec.uid];
+    waiters.term = accepted.replica->group->term();
+    if (request.acks == 1)
+      waiters.uncommitted.push_back({accepted.last, item.where, accepted.sender});
+    auto& queue = request.acks == 1 ? waiters.durable : waiters.committed;
+    wait_for(queue, {accepted.last, pending, index, accepted.sender, item.where});
+    if (accepted.last <= accepted.replica->commit) release(queue, accepted.last);
+  }
+  if (pending->answered) return;
+  if (pending->open == 0) {
+    decide(*pending, 0, std::nullopt);  // a request without items
+  } else {
+    by_deadline_.emplace(pending->deadline, pending);
+  }
+}
+
+// In the order of the log: what was written before comes first.
+void Produce::wait_for(std::deque<Waiter>& waiters, Waiter waiter) {
+  auto behind = std::upper_bound(waiters.begin(), waiters.end(), waiter.index,
+                                 [](Index i, const Waiter& other) { return i < other.index; });
+  waiters.insert(behind, std::move(waiter));
+}
+
+// That a batch is missing means something only of a log that has all that is committed: a leader
+// that was deposed, or is not sure of its log yet, would make its producer send again what is
+// written.
+void Produce::refuse(const std::shared_ptr<Pending>& pending, size_t item, wire::WireError error) {
+  auto located = context_.leading(pending->answer.items[item].where);
+  if (pending->answered || !is_out_of_step(error.code) || !located.replica) {
+    return decide(*pending, item, std::move(error));
+  }
+  const uint64_t token = kProduceTickets | ++next_token_;
+  doubted_[token] = {pending, item, std::move(error)};
+  context_.replicas.read_index(*located.replica, token);
+}
+
+void Produce::on_read_index(const raft::ReadReady& ready) {
+  auto found = doubted_.find(ready.token);
+  if (found == doubted_.end()) return;
+  Doubted doubted = std::move(found->second);
+  doubted_.erase(found);
+  if (doubted.pending->answered || doubted.pending->decided[doubted.item]) return;
+  if (!ready.index) {
+    doubted.error = {
+        Code::kStale, "leadership moved before a majority confirmed it: retry", {}, {}};
+  }
+  decide(*doubted.pending, doubted.item, std::move(doubted.error));
+}
+
+void Produce::handle(const ReplyTo& to, const wire::ProducerIdRequest&) {
+  constexpr int kBits = 32;
+  const wire::BrokerAddress& self = context_.self.address;
+  auto known = context_.catalog.brokers().find(self.broker);
+  bool is_registered = known != context_.catalog.brokers().end() &&
+                       known->second.address.store == self.store &&
+                       known->second.boot_epoch == context_.self.boot_epoch;
+  if (!is_registered || producers_ >> kBits != 0) {
+    return context_.fail(to, Code::kStale,
+                         "cannot allocate a producer ID: this broker is not registered yet, or has "
+                         "used up its IDs; try another broker");
+  }
+  wire::ProducerIdAnswer answer;
+  answer.id = static_cast<int64_t>(known->second.start << kBits | producers_++);
+  context_.answer(to, answer);
+}
+
+void Produce::refuse(const ReplyTo& to, const wire::ProduceRequest& request,
+                     const std::vector<Bytes>& frames, wire::WireError error) {
+  size_t frame = 0;
+  for (const auto& item : request.items) {
+    if (item.frames == 0 || frame + item.frames > frames.size()) break;
+    fence_.close(item.where, sender_of(request, item, frames, frame), context_.now);
+    frame += item.frames;
+  }
+  if (request.acks != 0) context_.fail(to, std::move(error));
+}
+
+void Produce::decide(Pending& pending, size_t item, std::optional<wire::WireError> error) {
+  if (pending.answered) return;
+  if (item < pending.answer.items.size()) {
+    pending.answer.items[item].error = std::move(error);
+    pending.decided[item] = true;
+  }
+  if (pending.open > 0) --pending.open;
+  if (pending.open > 0) return;
+  pending.answered = true;
+  context_.metrics.histograms["produce_us"].add(
+      static_cast<uint64_t>(context_.now.us - pending.arrived.us));
+  context_.answer(pending.to, std::move(pending.answer));
+}
+
+void Produce::release(std::deque<Waiter>& waiters, Index up_to) {
+  while (!waiters.empty() && waiters.front().index <= up_to) {
+    Waiter waiter = std::move(waiters.front());
+    waiters.pop_front();
+    decide(*waiter.pending, waiter.item, std::nullopt);
+  }
+}
+
+void Produce::advanced(const Replica& replica) {
+  auto found = waiters_.find(replica.spec.uid);
+  if (found == waiters_.end()) return;
+  // A message of a later term may truncate, append and commit in one step: what is committed at
+  // these indexes then is somebody else's.
+  if (!replica.leads() || replica.group->term() != found->second.term) {
+    lost_leadership(replica.spec.uid);
+    return;
+  }
+  auto& uncommitted = found->second.uncommitted;
+  while (!uncommitted.empty() && uncommitted.front().index <= replica.commit)
+    uncommitted.pop_front();
+  release(found->second.committed, replica.commit);
+  if (replica.group) release(found->second.durable, replica.group->durable());
+}
+
+void Produce::fail_all(std::deque<Waiter>& waiters, const wire::WireError& error) {
+  for (Waiter& waiter : std::exchange(waiters, {})) {
+    fence_.close(waiter.where, waiter.sender, context_.now);
+    decide(*waiter.pending, waiter.item, error);
+  }
+}
+
+void Produce::lost_leadership(Uid uid) {
+  auto found = waiters_.find(uid);
+  if (found == waiters_.end()) return;
+  wire::WireError error{Code::kStale,
+                        "leadership moved after the append: the records may or may not be stored",
+                        {},
+                        {}};
+  fail_all(found->second.committed, error);
+  fail_all(found->second.durable, error);
+  for (const Uncommitted& one : found->second.uncommitted)
+    fence_.close(one.where, one.sender, context_.now);
+  waiters_.erase(found);
+}
+
+void Produce::expire() {
+  unpacked_in_turn_ = 0;
+  while (!by_deadline_.empty()) {
+    auto first = by_deadline_.begin();
+    auto pending = first->second.lock();
+    if (pending && !pending->answered && first->first > context_.now) return;
+    by_deadline_.erase(first);
+    if (!pending || pending->answered) continue;
+    for (size_t i = 0; i < pending->decided.size(); ++i) {
+      if (pending->decided[i]) continue;
+      std::string text = "no majority acknowledged the records in time; they may still be stored";
+      decide(*pending, i, wire::WireError{Code::kTimeout, std::move(text), {}, {}});
+    }
+  }
+}
+
+Time Produce::next_deadline() const {
+  return by_deadline_.empty() ? Time{INT64_MAX} : by_deadline_.begin()->first;
+}
+
+}  // namespace strandlog::broker

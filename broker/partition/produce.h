@@ -1,0 +1,122 @@
+// Produce: validates batches, proposes them, and answers when they are as durable as was asked.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <variant>
+#include <vector>
+
+#include "base/record_batch.h"
+#include "broker/partition/fence.h"
+#include "broker/view/context.h"
+#include "store/producers.h"
+
+namespace strandlog::broker {
+
+class Produce {
+ public:
+  explicit Produce(Context& context) : context_(context) {}
+
+  /// Each item succeeds or fails as a whole; a batch that is refused changes nothing.
+  void handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
+              const std::vector<Bytes>& frames);
+  /// Refuses the whole request; what follows it in its producer's pipeline is refused as well.
+  void refuse(const ReplyTo& to, const wire::ProduceRequest& request,
+              const std::vector<Bytes>& frames, wire::WireError error);
+  /// Commit or durable index of a replica moved: answers whoever waited for it.
+  void advanced(const Replica& replica);
+  /// Whether a leader that missed a batch was one.
+  void on_read_index(const raft::ReadReady& ready);
+  /// A number that no other producer has or had.
+  void handle(const ReplyTo& to, const wire::ProducerIdRequest& request);
+  /// What was appended and not committed may or may not survive: tells the producers so.
+  void lost_leadership(Uid uid);
+  /// False once this turn has unpacked so much that further requests must wait for the next one:
+  /// Raft's heartbeats leave only at the end of a turn.
+  bool has_time_left() const { return unpacked_in_turn_ < (8u << 20); }
+  /// Ends a turn.
+  void expire();
+  Time next_deadline() const;
+  size_t waiting() const { return by_deadline_.size(); }
+
+ private:
+  struct Pending {
+    ReplyTo to;
+    wire::ProduceAnswer answer;
+    std::vector<bool> decided;  ///< by item
+    size_t open = 0;            ///< items not decided yet
+    Time arrived, deadline;
+    bool answered = false;
+  };
+  struct Waiter {
+    Index index;
+    std::shared_ptr<Pending> pending;
+    size_t item;
+    Sender sender;
+    wire::TopicPartition where;  ///< of the item: the answer may have left at its deadline
+  };
+  /// An item that was asked to be durable here only, and is not committed yet. It may be lost with
+  /// the leadership, its answer on the way: then nothing behind it may be accepted.
+  struct Uncommitted {
+    Index index;
+    wire::TopicPartition where;
+    Sender sender;
+  };
+  struct Waiters {
+    Term term;  ///< they were appended in
+    std::deque<Waiter> committed, durable;
+    std::deque<Uncommitted> uncommitted;
+  };
+
+  struct Accepted {
+    Replica* replica = nullptr;
+    Index last;  ///< of its batches
+    int64_t append_time_ms = 0;
+    std::vector<Offset> offsets;  ///< of the first records of its batches
+    bool are_adjacent = true;
+    Sender sender;
+  };
+  struct Batch {
+    ByteView bytes;
+    uint32_t records = 0;
+    std::optional<store::ProducerBatch> producer;
+  };
+  /// An item whose batch does not fit what this leader has.
+  struct Doubted {
+    std::shared_ptr<Pending> pending;
+    size_t item;
+    wire::WireError error;
+  };
+
+  static Sender sender_of(const wire::ProduceRequest& request,
+                          const wire::ProduceRequest::Item& item, const std::vector<Bytes>& frames,
+                          size_t first);
+  std::variant<Accepted, wire::WireError> accept(const wire::ProduceRequest::Item& item,
+                                                 const Sender& sender,
+                                                 const std::vector<Bytes>& frames, size_t first);
+  Result<void> split(ByteView frame, size_t max_bytes, std::vector<Batch>& out);
+  Result<void> check_records(const BatchHeader& header, ByteView batch);
+  Result<std::vector<Batch>> batches_of(const Replica& replica, const std::vector<Bytes>& frames,
+                                        size_t first, size_t count);
+  Result<bool> is_written(const Replica& replica, const Batch& batch, Accepted& accepted) const;
+  Result<void> append_item(const std::vector<Batch>& batches, Accepted& accepted);
+  void wait_for(std::deque<Waiter>& waiters, Waiter waiter);
+  void refuse(const std::shared_ptr<Pending>& pending, size_t item, wire::WireError error);
+  void decide(Pending& pending, size_t item, std::optional<wire::WireError> error);
+  void release(std::deque<Waiter>& waiters, Index up_to);
+  void fail_all(std::deque<Waiter>& waiters, const wire::WireError& error);
+
+  Context& context_;
+  Fence fence_;
+  std::map<Uid, Waiters> waiters_;
+  std::map<uint64_t, Doubted> doubted_;  ///< by the token of a read that confirms the leadership
+  uint64_t next_token_ = 0;
+  /// Bytes unpacked for the request being handled, and for its items before the present one.
+  uint64_t unpacked_ = 0, unpacked_before_item_ = 0;
+  uint64_t unpacked_in_turn_ = 0;
+  uint64_t producers_ = 0;  ///< that got a number from this process
+  std::multimap<Time, std::weak_ptr<Pending>> by_deadline_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,214 @@
+// Retention; see retention.h.
+#include "broker/partition/retention.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+
+#include "base/log.h"
+#include "base/mark.h"
+#include "broker/common/topic_settings.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr size_t kMostTrimmed = 4096;  // partitions in one request
+}  // namespace
+
+std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
+                                           const store::ReplicaState& state,
+                                           const std::vector<store::LogPiece>& pieces,
+                                           Index committed, int64_t now_ms) {
+  uint64_t kept = 0;
+  for (const store::LogPiece& piece : pieces) kept += piece.bytes;
+  const store::LogPoint* end = nullptr;
+  for (const store::LogPiece& piece : pieces) {
+    if (piece.end.index > committed) break;
+    kept -= piece.bytes;
+    bool is_old = rule.ms >= 0 && piece.end.append_time_ms < now_ms - rule.ms;
+    bool is_last = &piece == &pieces.back();
+    bool is_much = rule.bytes >= 0 && !is_last && kept >= static_cast<uint64_t>(rule.bytes);
+    bool is_asked = piece.end.next_offset <= rule.before;
+    bool is_over = rule.most && !is_last && kept + piece.bytes > *rule.most;
+    if (!is_old && !is_much && !is_asked && !is_over) break;
+    end = &piece.end;
+  }
+  // An end without records is what trims and elections leave: it would never be done with.
+  if (end == nullptr || end->next_offset <= state.start.offset) return std::nullopt;
+  // Who is offered this start needs the configuration that is in force there.
+  bool is_known = std::any_of(
+      state.configurations.begin(), state.configurations.end(), [&](const auto& configuration) {
+        return configuration.index <= end->index && configuration.index >= state.forgotten;
+      });
+  if (!is_known) return std::nullopt;
+  return store::LogStart{end->index, end->term, end->next_offset, end->chain};
+}
+
+uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths) {
+  std::sort(lengths.begin(), lengths.end(), std::greater<>());
+  uint64_t sum = 0;
+  for (size_t i = 0; i < lengths.size(); ++i) {
+    sum += lengths[i];
+    uint64_t next = i + 1 < lengths.size() ? lengths[i + 1] : 0;
+    if (sum >= to_go && (sum - to_go) / (i + 1) >= next) return (sum - to_go) / (i + 1);
+  }
+  return 0;
+}
+
+// The same for all logs here, whoever leads them: each leader lets go of what is beyond it, and
+// comes to about the same however far the others are with theirs.
+std::optional<uint64_t> Retention::longest_in_budget() {
+  uint64_t budget = context_.config.disk_budget;
+  if (budget == 0) return std::nullopt;
+  uint64_t coming = 0;
+  std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
+  for (const auto& [uid, replica] : context_.replicas.all()) {
+    uint64_t bytes = context_.store.replicas().at(uid).bytes;
+    if (is_newcomer(replica)) {
+      coming += bytes;
+      continue;
+    }
+    uint64_t& length = logs[replica.spec.group];
+    length = std::max(length, bytes);
+  }
+  uint64_t used = 0;
+  std::vector<uint64_t> lengths;
+  for (const auto& [group, length] : logs) {
+    lengths.push_back(length);
+    used += length;
+  }
+  is_near_budget_ = used + coming >= budget / 10 * 9;
+  if (used <= budget) return std::nullopt;
+  return longest_without(used - budget, lengths);
+}
+
+// Who only follows cannot let go of anything by itself.
+std::optional<uint64_t> Retention::longest_for_voters(const Replica& replica) const {
+  std::optional<uint64_t> least;
+  for (const raft::Member& voter : replica.group->membership().voters) {
+    const auto said = context_.longest_logs.find(voter.broker);
+    if (said == context_.longest_logs.end() || !said->second) continue;
+    if (!least || said->second < least) least = said->second;
+  }
+  return least;
+}
+
+// Right after a start the catalog may not have its move yet; its own log knows.
+bool Retention::is_newcomer(const Replica& replica) const {
+  if (replica.group && !replica.group->membership().is_voter(replica.spec.uid)) return true;
+  const auto* partition = context_.catalog.partition({replica.spec.topic, replica.spec.partition});
+  return partition && partition->move && partition->move->to.uid == replica.spec.uid;
+}
+
+// Retention deletes whole segments and never the newest, so a log must have several within its
+// limit. Every replica ends its own segments, whoever leads.
+void Retention::limit_segments() {
+  constexpr int64_t kSmallestSegment = 256 << 10;
+  segments_limited_at_ = context_.catalog.applied();
+  for (const auto& [uid, replica] : context_.replicas.all()) {
+    const CatalogTopic* topic = context_.catalog.topic(replica.spec.topic);
+    if (topic == nullptr) continue;
+    int64_t bytes = setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX);
+    const int64_t kept = rule_of(replica.spec).bytes;
+    if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
+    context_.store.limit_segments(uid, static_cast<uint64_t>(bytes));
+  }
+}
+
+void Retention::tick() {
+  if (segments_limited_at_ != context_.catalog.applied()) limit_segments();
+  if (context_.now < next_look_) return;
+  next_look_ = context_.now.plus_ms(context_.config.retention_check_ms);
+  // Who is away may come back with another budget, or disk, when the logs are much longer.
+  std::erase_if(context_.longest_logs,
+                [this](const auto& said) { return !context_.replicas.alive(said.first); });
+  context_.longest_logs[context_.self.address.broker] = longest_in_budget();
+  for (const auto& [uid, known] : context_.replicas.all()) {
+    if (!known.leads() || context_.catalog.topic(known.spec.topic) == nullptr) continue;
+    if (known.spec.topic_name == wire::kGroupsTopic) continue;  // it begins behind snapshots
+    Replica& replica = *context_.replicas.find(uid);
+    RetentionRule rule = rule_of(known.spec);
+    rule.most = longest_for_voters(replica);
+    if (!context_.clock.is_confirmed()) rule.ms = -1;
+    if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
+  }
+}
+
+RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
+  const auto& settings = context_.catalog.topic(spec.topic)->settings;
+  RetentionRule rule{context_.config.retention_ms, context_.config.retention_bytes};
+  rule.ms = setting_of(settings, kRetentionMs).value_or(rule.ms);
+  rule.bytes = setting_of(settings, kRetentionBytes).value_or(rule.bytes);
+  return rule;
+}
+
+std::optional<store::LogStart> Retention::decide(const Replica& replica,
+                                                 const RetentionRule& rule) const {
+  Uid uid = replica.spec.uid;
+  std::vector<store::LogPiece> pieces = context_.store.pieces(uid);
+  // Who asks for an offset means it: what is in memory can be cut anywhere.
+  if (auto point = context_.store.point_below(uid, rule.before, replica.commit)) {
+    auto cut = std::find_if(pieces.begin(), pieces.end(),
+                            [&](const auto& piece) { return piece.end.index >= point->index; });
+    pieces.insert(cut, {*point, 0});
+  }
+  return decide_trim(rule, context_.store.replicas().at(uid), pieces, replica.commit,
+                     context_.wall_ms);
+}
+
+void Retention::trim(Replica& replica, const store::LogStart& start, const char* why) {
+  const store::ReplicaState& state = context_.store.replicas().at(replica.spec.uid);
+  if (!state.trims.empty() || !replica.group->committed_in_term()) return;  // one at a time
+  Offset from = state.start.offset;
+  auto proposed =
+      context_.replicas.propose(replica, EntryKind::kTrim, 0, store::encode_log_start(start), 0);
+  if (!proposed.ok()) return;  // a transfer is under way: the next leader looks as well
+  mark<"broker: retention trims a log">();
+  ++context_.metrics.counters["trims_total"];
+  LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
+      kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
+      kv("from", from), kv("to", start.offset));
+}
+
+void Retention::handle(const ReplyTo& to, const wire::TrimRequest& request) {
+  if (request.items.size() > kMostTrimmed) {
+    context_.fail(to, Code::kTooLarge,
+                  "a trim request can name at most " + std::to_string(kMostTrimmed) +
+                      " partitions; this one names " + std::to_string(request.items.size()));
+    return;
+  }
+  wire::TrimAnswer answer;
+  for (const auto& asked : request.items) {
+    answer.items.push_back(look_at(asked, request.only_plan));
+  }
+  context_.answer(to, std::move(answer));
+}
+
+wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, bool only_plan) {
+  auto located = context_.leading(asked.where);
+  if (!located.replica) return {asked.where, located.error, {}, {}};
+  if (located.replica->spec.topic_name == wire::kGroupsTopic) {
+    return {asked.where,
+            wire::WireError{Code::kDenied, "only brokers can trim this topic", {}, {}},
+            {},
+            {}};
+  }
+  if (!located.replica->group->committed_in_term()) {
+    return {asked.where,
+            wire::WireError{Code::kNoLeader,
+                            "the partition's new leader does not know the end offset yet: retry",
+                            {},
+                            {}},
+            {},
+            {}};
+  }
+  auto wanted = decide(*located.replica, {.before = asked.before});
+  if (wanted && !only_plan) trim(*located.replica, *wanted, "asked for");
+  Offset start = context_.replicas.log_start(*located.replica);
+  Offset next = std::max(start, wanted ? wanted->offset : start);
+  for (const auto& trim : context_.store.replicas().at(located.replica->spec.uid).trims) {
+    next = std::max(next, trim.start.offset);  // on its way
+  }
+  return {asked.where, {}, start, next};
+}
+
+}  // namespace strandlog::broker

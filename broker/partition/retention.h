@@ -1,0 +1,68 @@
+// Retention: what of a log is old enough, or too much, to be kept.
+//
+// Whole segments go, the oldest first, as with Kafka; a log whose records are all too old goes as a
+// whole. Who operates a cluster may ask for more to go. Only the leader decides, and only by an
+// entry of the log (EntryKind::kTrim), so that all replicas begin at the same record.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/view/context.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+struct RetentionRule {
+  int64_t ms = -1;     ///< after their append records may go; -1: never for their age
+  int64_t bytes = -1;  ///< the kept log is as long as this before anything goes; -1: no bound
+  Offset before = {};  ///< records below it may go in any case
+  std::optional<uint64_t> most = {};  ///< pieces go until the kept log is no longer than this
+};
+
+/// Where a log may begin: behind pieces whose newest record is older than the rule says, behind
+/// pieces that the rest is long enough without, behind those that end below `before`, and behind as
+/// many as make it longer than `most`, but the newest. Nothing that is not committed goes, nor what
+/// holds no record alone, nor anything when the configuration at the new start is not known any
+/// more. None: it stays as it is. Pure.
+std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
+                                           const store::ReplicaState& state,
+                                           const std::vector<store::LogPiece>& pieces,
+                                           Index committed, int64_t now_ms);
+
+/// How long the longest of some logs may be for `to_go` bytes of them to go: the longest give
+/// first. Pure.
+uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths);
+
+/// The leader's part: looks at every partition this broker leads from time to time. A shard's
+/// thread.
+class Retention {
+ public:
+  explicit Retention(Context& context) : context_(context) {}
+  void tick();
+  /// Whether the logs here had nine tenths of `disk.budget` at the last look: nothing else is to
+  /// come, or what others have here would go for it.
+  bool is_near_budget() const { return is_near_budget_; }
+  /// Lets go of what may go, and answers at once: whoever asks, asks until the log begins there.
+  void handle(const ReplyTo& to, const wire::TrimRequest& request);
+
+ private:
+  RetentionRule rule_of(const store::ReplicaSpec& spec) const;
+  void limit_segments();
+  /// How long a log may be for all that are here to fit `disk.budget`; none: they do. One that is
+  /// still to get its vote counts for nothing: it may be given up.
+  std::optional<uint64_t> longest_in_budget();
+  /// The same for every broker with a voter of this group.
+  std::optional<uint64_t> longest_for_voters(const Replica& replica) const;
+  bool is_newcomer(const Replica& replica) const;
+  std::optional<store::LogStart> decide(const Replica& replica, const RetentionRule& rule) const;
+  wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);
+  void trim(Replica& replica, const store::LogStart& start, const char* why);
+
+  Context& context_;
+  Time next_look_;
+  Index segments_limited_at_;  ///< the catalog's index then
+  bool is_near_budget_ = false;
+};
+
+}  // namespace strandlog::broker

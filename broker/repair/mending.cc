@@ -1,0 +1,163 @@
+// Sending what others cannot read or lack, and writing anew what cannot be read here.
+#include "broker/repair/mending.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/mark.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kFirstWaitMs = 2000, kLongestWaitMs = 600'000;
+constexpr uint64_t kMostMended = 4u << 20;  // what is longer is copied with its replica
+constexpr size_t kMostMendReads = 16;
+constexpr int64_t kLongestCutWaitMs = 8000;  // others may have it once they have mended themselves
+constexpr size_t kMostAtOnce = 64;           // looked for in one turn
+constexpr size_t kMostTooLong = 10'000;
+
+}  // namespace
+
+Mending::Mending(Context& context, Peers& peers) : context_(context), peers_(peers) {}
+
+void Mending::tick() {
+  looked_for_ = 0;
+  copies_.clear();
+  std::map<wire::DamagedEntries, Sending> sent;
+  for (const auto& [broker, damaged] : context_.damaged_elsewhere) {
+    for (const wire::DamagedEntries& one : damaged) {
+      if (one.first < one.end) send_in_turns({broker, one, {}, false}, sent);
+    }
+  }
+  for (const auto& [broker, lacking] : context_.lacking_elsewhere) {
+    for (const wire::DamagedEntries& one : lacking) send_in_turns({broker, one, {}, true}, sent);
+  }
+  sent_ = std::move(sent);
+}
+
+void Mending::send_in_turns(const Wanted& wanted, std::map<wire::DamagedEntries, Sending>& sent) {
+  auto known = sent_.find(wanted.damage);
+  Sending& sending = sent[wanted.damage] = known == sent_.end() ? Sending{} : known->second;
+  const bool is_due = context_.now >= sending.next && context_.replicas.alive(wanted.broker);
+  if (!is_due || reads_.size() >= kMostMendReads || looked_for_ >= kMostAtOnce) return;
+  ++looked_for_;
+  const bool may_soon = wanted.is_cut && !too_long_.contains(wanted.damage);
+  const int64_t longest_ms = may_soon ? kLongestCutWaitMs : kLongestWaitMs;
+  sending.wait_ms = std::clamp(2 * sending.wait_ms, kFirstWaitMs, longest_ms);
+  sending.next = context_.now.plus_ms(sending.wait_ms);
+  begin(wanted);
+}
+
+// The members that a cut log names may be others than those it has.
+const Replica* Mending::copy_for(Uid damaged) {
+  if (copies_.empty()) {
+    for (const auto& [uid, replica] : context_.replicas.all()) {
+      if (!replica.group) continue;
+      const auto* known = context_.catalog.partition({replica.spec.topic, replica.spec.partition});
+      if (known) {
+        for (const wire::CatalogReplica& one : known->replicas) copies_[one.uid] = uid;
+      }
+      for (const raft::Member& one : replica.group->membership().all()) copies_[one.uid] = uid;
+    }
+  }
+  const auto copy = copies_.find(damaged);
+  if (copy == copies_.end()) return nullptr;
+  // One that takes its place here may have less.
+  const Replica* most = context_.replicas.fullest(context_.replicas.find(copy->second)->spec.group);
+  return most && most->group ? most : nullptr;
+}
+
+void Mending::begin(const Wanted& wanted) {
+  const Replica* copy = copy_for(wanted.damage.uid);
+  const Index last = wanted.damage.end.previous();
+  if (!copy || copy->spec.uid == wanted.damage.uid) return;
+  Wanted mine = wanted;
+  mine.copy = copy->spec.uid;
+  // Who lacks the end of a log knows what stood there, committed or not.
+  if (!wanted.is_cut && copy->commit < last) return;
+  if (copy->group->last() < last) return send_remnant(mine);
+  store::ReadRequest request{mine.copy, mine.damage.first, last, kMostMended};
+  request.is_for_one = true;
+  const uint64_t ticket = kMendTickets | ++next_ticket_;
+  store::ReadResult result;
+  auto ready = context_.store.read(request, ticket, result);
+  if (!ready.ok()) return;
+  if (*ready) return send(mine, std::move(result));
+  reads_[ticket] = mine;
+}
+
+void Mending::on_read(const store::ReadDone& event) {
+  auto found = reads_.find(event.ticket);
+  if (found == reads_.end()) return;
+  const Wanted wanted = found->second;
+  reads_.erase(found);
+  if (event.result.ok()) send(wanted, *event.result);
+}
+
+void Mending::send(const Wanted& wanted, store::ReadResult result) {
+  const auto copy = context_.replicas.all().find(wanted.copy);
+  if (copy == context_.replicas.all().end()) return;
+  if (result.first != wanted.damage.first || result.last.plus(1) != wanted.damage.end) {
+    if (too_long_.size() >= kMostTooLong) too_long_.clear();
+    too_long_.insert(wanted.damage);
+    return;
+  }
+  wire::RaftMessage message;
+  message.kind = wire::RaftMessage::Kind::kEntries;
+  message.group = copy->second.spec.group;
+  message.from = wanted.copy;
+  message.to = wanted.damage.uid;
+  message.prev = result.first.previous();
+  message.last = result.last;
+  peers_.append(wanted.broker, message, std::move(result.pieces));
+}
+
+// This log was cut, too, and before that place.
+void Mending::send_remnant(const Wanted& wanted) {
+  const Bytes remnant = context_.store.remnant(wanted.copy, wanted.damage.first, kMostMended);
+  store::ReadResult found;
+  size_t bytes = 0;
+  while (bytes < remnant.size() && found.last.plus(1) != wanted.damage.end) {
+    const ByteView rest = remnant.view().subspan(bytes);
+    const GroupId& group = context_.replicas.all().at(wanted.copy).spec.group;
+    const EntryHeader header = decode_entry_header(rest, group).value();
+    if (bytes == 0) found.first = header.index;
+    found.last = header.index;
+    bytes += kEntryHeaderBytes + header.body_bytes;
+  }
+  if (found.last.plus(1) != wanted.damage.end) return;  // once its own gap is filled, perhaps
+  found.pieces = {remnant.slice(0, bytes)};
+  send(wanted, std::move(found));
+}
+
+void Mending::on_entries(BrokerId from, const wire::RaftMessage& message,
+                         const std::vector<Bytes>& frames) {
+  Replica* replica = context_.replicas.find(message.to);
+  if (!replica || !replica->group || replica->spec.group != message.group) return;
+  const Index first = message.prev.plus(1);
+  const raft::Member* sender = replica->group->membership().find(message.from);
+  if (!sender || sender->broker != from) return;
+  // Another one may have been faster.
+  if (!context_.replicas.is_damaged(message.to, first, message.last)) return;
+  if (left_.contains({message.to, first})) return;
+  std::vector<Bytes> run = frames;
+  join_pieces(run, 1);
+  if (run.size() != 1 || run[0].empty()) return;
+  auto verified = store::verify_run(run[0], message.group, first);
+  if (!verified.ok() || verified->last != message.last) return;
+  if (auto mended = context_.store.mend(message.to, run[0]); !mended.ok()) {
+    if (mended.error().code == Code::kNotFound) return;  // in no segment yet
+    leave(message.to, first);
+    context_.tell_of(
+        message.to, events::kMendingFailed,
+        {kv("first", first), kv("last", message.last), kv("why", mended.error().text)});
+    return;
+  }
+  mark<"broker: damaged entries are written anew">();
+  ++context_.metrics.counters["mends_total"];
+  context_.replicas.forget_damage(message.to, first, message.last);
+  context_.tell_of(message.to, events::kEntriesMended,
+                   {kv("first", first), kv("last", message.last), kv("from", from)});
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,47 @@
+// Scrub: reads what lies on this disk again and again, so that damage is found while others are
+// whole.
+#pragma once
+
+#include <optional>
+
+#include "broker/view/context.h"
+
+namespace strandlog::broker {
+
+/// Goes once through all logs in `scrub.interval`, a mebibyte at a time, on the readers' lane, and
+/// beyond a second's first mebibyte only in its first tenth. What it finds is the store's to tell
+/// (store::EntriesDamaged, store::HeaderDamaged). The journal it has renewed as often, hourly at
+/// most, and at once when a file of it is gone. Used by the shard's thread.
+class Scrub {
+ public:
+  explicit Scrub(Context& context) : context_(context) {}
+  void tick();
+  /// Of the journal; tick() does it each second.
+  void look_for_deleted_files();
+  /// A read whose ticket began here.
+  void on_read(const store::ReadDone& event);
+
+ private:
+  void renew_journal();
+  void choose_beginning();
+  uint64_t all_bytes() const;
+  bool may_read() const;
+  void read_on();
+  bool is_left(const store::ReplicaState& state);
+  void go_on_behind(Index damaged_end);
+  void next_replica();
+
+  Context& context_;
+  Time next_look_;
+  Time renewed_at_;          ///< the journal
+  int64_t share_ = 0;        ///< bytes to read in one look
+  int64_t due_bytes_ = 0;    ///< to read by now; below 0 after a long read
+  int64_t floor_bytes_ = 0;  ///< until no more than these are due, it reads however long that takes
+  Time rests_at_;            ///< else until then
+  Uid uid_;                  ///< whose log is read now …
+  Index next_{1};            ///< … from where on …
+  std::optional<Index> until_;  ///< … and how far it went then: it may grow faster than it is read
+  bool is_reading_ = false;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,260 @@
+// Replicas: the local replicas; here raft's decisions become journal rounds and messages.
+//
+// raft decides, store keeps, peers carry: this is the only place that knows all three. An Output is
+// carried out in field order before anything else happens to its group.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/env.h"
+#include "broker/common/config.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/restore_pace.h"
+#include "raft/host.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+constexpr int64_t kGivesWayAgainMs = 3000;
+
+struct Replica {
+  store::ReplicaSpec spec;
+  raft::Group* group = nullptr;  ///< owned by the host; null while faulty
+  Index commit;
+  Offset high_watermark;  ///< after the last committed record, as far as known here
+  uint64_t uncommitted_bytes = 0;
+  struct Uncommitted {
+    Index index;
+    uint64_t bytes = 0;
+    Offset end;  ///< after its last record
+  };
+  std::deque<Uncommitted> uncommitted;  ///< a leader's own appends
+  std::string fault;
+  bool is_held = false;
+  std::set<Index> lost;     ///< committed, and no voter can read them
+  uint64_t hurried_at = 0;  ///< in ticks: its store, by a leader's word without entries
+  Time gives_way_again;     ///< as a leader that cannot read what somebody needs
+  RoundNumber trimmed_in;
+  /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
+  std::optional<std::pair<Uid, BrokerId>> stranger;
+
+  bool leads() const { return group && group->role() == raft::Role::kLeader; }
+};
+
+/// Something a turn did to a replica that others act on; a closed list.
+struct ReplicaEvent {
+  enum class Kind {
+    kCommitted,  ///< commit or high watermark moved
+    kDurable,    ///< more entries of it are durable here
+    kLeads,      ///< won an election
+    kLostLeadership,
+    kLeaderChanged,  ///< the known leader of its group is another one now
+    kReadReady       ///< a read_index() token came back
+  };
+  Kind kind;
+  Uid uid;
+  raft::ReadReady read;  ///< kReadReady
+};
+
+class Replicas {
+ public:
+  Replicas(const BrokerConfig& config, store::Store& store, Peers& peers, Random& random);
+
+  /// Starts the raft group of a replica that the store holds. `active`: it may vote and ack.
+  void open(Uid uid, bool active);
+  void activate(Uid uid);
+  /// While held, the replica neither votes nor acknowledges, whether it is active or not.
+  void set_held(Uid uid, bool is_held);
+  /// Stops the group; the store's part is the caller's.
+  void close(Uid uid);
+  Replica* find(Uid uid);
+  /// Of a group that has two here for a while (one takes the other's place): the one that leads,
+  /// else the newest.
+  Replica* find(const GroupId& group);
+  /// The one that has more of the log; what is out of service comes last.
+  Replica* fullest(const GroupId& group);
+  const std::map<Uid, Replica>& all() const { return replicas_; }
+
+  /// kBusy while as much as the bounds allow waits for a majority. What is begun below them may go
+  /// beyond: an item is taken as a whole, however long it is.
+  Result<void> room_for_more(const Replica& replica) const;
+  /// Appends as leader. kNotLeader, kBusy (transfer), kFaulty.
+  Result<EntryHeader> propose(Replica& replica, EntryKind kind, uint32_t records, ByteView body,
+                              int64_t wall_ms);
+  /// As raft::Group::change_membership(); kFaulty.
+  Result<Index> change_membership(Replica& replica, const raft::MembershipChange& change);
+  /// A Raft message from `from`'s present session, with the frames of its entries.
+  void receive(BrokerId from, const wire::RaftMessage& message, const std::vector<Bytes>& frames);
+  /// Whether a majority has these entries already: they are written once, to their segment.
+  bool is_settled(const wire::RaftMessage& append, const std::vector<Bytes>& frames) const;
+  /// Of an append that has to wait for room: its leader lives, and is answered for what is durable.
+  void hear(BrokerId from, const wire::RaftMessage& append);
+  /// Entries that damage took from a log, while nobody leads; as raft::Group::regain(). False when
+  /// they do not continue it, there is no room for them now, or somebody leads.
+  bool regain(Replica& replica, const Bytes& run);
+  void read_index(Replica& replica, uint64_t token);
+  /// As raft::Group::go_on_with().
+  void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left);
+
+  void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost);
+  bool is_late(BrokerId broker, BootId boot, uint64_t leaderships_lost) const {
+    return host_.is_late(broker, boot, leaderships_lost);
+  }
+  void disconnected(BrokerId broker);
+  bool alive(BrokerId broker) const { return host_.alive(broker); }
+  uint64_t leaderships_lost() const { return host_.leaderships_lost(); }
+
+  /// A store event of the round kind; read results whose ticket began here.
+  void on_durable(const store::RoundDurable& event);
+  bool on_read(const store::ReadDone& event);
+  void on_fault(Uid uid, const std::string& what);
+  /// Of a replica that serves on, without some of its entries. True: that place is news.
+  bool on_damage(const store::EntriesDamaged& event);
+  void tick();
+  /// The disk does not answer: give up this leadership, or every one.
+  void step_down(Uid uid);
+  void step_down_all();
+  /// Starts handing a leadership to another voter; as raft::Group::transfer_to().
+  Result<void> transfer(Replica& replica, Uid target);
+  /// Starts handing every leadership to a voter on a live broker that may lead, and has all that is
+  /// committed.
+  void hand_over(const std::function<bool(const raft::Member&)>& may_lead);
+  /// The same of one leader; false when there is nobody.
+  bool hand_over(Replica& replica, const std::function<bool(const raft::Member&)>& may_lead);
+  /// Carries out what groups decided since the last call; returns what happened.
+  std::vector<ReplicaEvent> settle(Time now);
+  /// When settle() has something to send that waits for its time; none without.
+  std::optional<Time> next_send() const;
+  uint64_t uncommitted_bytes() const { return uncommitted_bytes_; }
+  /// Where the log begins for readers: what is committed to go is gone, also while its trim waits.
+  Offset log_start(const Replica& replica) const;
+  /// Out of service here; told to the other brokers.
+  const std::set<Uid>& faulty() const { return faulty_; }
+  /// Entries that replicas in service here cannot read, the last few found of each; told to the
+  /// other brokers.
+  const std::set<wire::DamagedEntries>& damaged() const { return damaged_; }
+  /// Whether exactly these are told as damaged.
+  bool is_damaged(Uid uid, Index first, Index last) const;
+  /// They can be read again, or nobody will.
+  void forget_damage(Uid uid, Index first, Index last);
+  /// Appends of leaders that this disk had no room for, ever.
+  uint64_t appends_refused() const { return appends_refused_; }
+  /// Sent to replicas in the making, ever.
+  uint64_t copied_bytes() const { return copied_bytes_; }
+
+ private:
+  struct Received {
+    Index first;
+    const std::vector<Bytes>* frames;
+    std::optional<store::LogStart> start;  ///< of an offer …
+    store::ProducerTable producers = {};   ///< … and what is known as of it
+    bool is_settled = false;               ///< a majority has all of it already
+    bool is_rotten = false;                ///< one entry that all have lost
+  };
+  /// Until its follower answers for it; then raft knows, and here it expires.
+  struct PendingOffer {
+    Uid uid, to;
+    Term term;
+    uint32_t ticks = 0;
+  };
+  struct PendingSend {
+    Uid uid;
+    raft::Send send;
+  };
+  /// Of what is said again before it is durable the last counts: a round may wait for hours.
+  struct HeldKey {
+    RoundNumber round;
+    Uid from, to;
+    size_t kind;
+    auto operator<=>(const HeldKey&) const = default;
+  };
+
+  bool in_service(Replica& replica);
+  void forget_damage(Uid uid);
+  Result<void> catch_up_with_group(Replica& replica);
+  void give_up(Replica& replica);
+  void gave_up_leadership(Replica& replica);
+  void carry_out(Replica& replica, const raft::Output& output, const Received* received);
+  void take_one(Replica& replica, const Received* received = nullptr);
+  /// An entry that the group itself decided on, as leader.
+  void append_own(Replica& replica, EntryKind kind, Index index, ByteView body);
+  void append_received(Replica& replica, const Received& received, Index first);
+  /// To a replica in the making, which takes its time.
+  bool is_paced(const Replica& replica, const raft::Send& send) const;
+  void begin_send(Replica& replica, const raft::Send& send);
+  void send_paced();
+  void read_to_send(Replica& replica, const raft::Send& send);
+  void finish_send(Replica& replica, const raft::Send& send, store::ReadResult result);
+  void offer_start(Replica& replica, const raft::SnapshotSend& wanted);
+  void expire_offers();
+  bool goes_on(Replica& replica, const raft::Append& append,
+               const std::vector<Bytes>& frames) const;
+  bool has_room_at_last(size_t bytes);
+  bool has_room_for(const std::vector<Bytes>& frames, const GroupId& group);
+  bool take_offer(const wire::RaftMessage& message, const std::vector<Bytes>& frames,
+                  raft::Message& step, Received& received) const;
+  void keep_offer(BrokerId from, const wire::RaftMessage& message,
+                  const std::vector<Bytes>& frames);
+  void take_kept_offers();
+  void trim_committed();
+  void dispatch(const Replica& replica, const raft::Message& message);
+  void hold_or_dispatch(const Replica& replica, const raft::Message& message);
+  void moved(Replica& replica);
+  void note_leader(Replica& replica);
+  /// The replica that may take this message now.
+  Replica* recipient(BrokerId from, const wire::RaftMessage& message);
+  std::optional<BrokerId> broker_of(const Replica& replica, Uid member) const;
+
+  const BrokerConfig& config_;
+  store::Store& store_;
+  Peers& peers_;
+  Random& random_;
+  raft::Host host_;
+  std::map<Uid, Replica> replicas_;
+  std::map<GroupId, std::set<Uid>> by_group_;
+  std::map<Uid, std::pair<Uid, Term>> known_leaders_;
+  std::map<uint64_t, PendingSend> pending_sends_;
+  std::vector<PendingOffer> offers_;
+  struct KeptOffer {
+    BrokerId from;
+    wire::RaftMessage message;
+    std::vector<Bytes> frames;
+  };
+  std::map<Uid, KeptOffer> kept_offers_;  ///< the newest to each, until logs may be trimmed
+  std::set<Uid> to_trim_;  ///< a trim entry of theirs is committed and not carried out
+  std::map<HeldKey, raft::Message> held_;  ///< until their rounds are durable
+  std::vector<ReplicaEvent> events_;
+  std::set<Uid> faulty_;
+  std::set<wire::DamagedEntries> damaged_;
+  uint64_t next_ticket_ = 0;
+  uint64_t uncommitted_bytes_ = 0;
+  uint64_t appends_refused_ = 0;
+  uint64_t copied_bytes_ = 0;
+  uint64_t ticks_ = 0;
+  struct {
+    uint64_t since = 0, last = 0;  ///< ticks_
+  } short_of_room_;
+  Time now_;  ///< as settle() was told
+  RestorePace pace_{config_};
+  std::vector<PendingSend> paced_sends_;  ///< wait for pace_
+  uint64_t paced_read_ = 0;               ///< its ticket, while one is read for them
+};
+
+/// Tickets of store reads carry their owner in the top byte.
+constexpr uint64_t kSendTickets = 1ull << 56;
+constexpr uint64_t kFetchTickets = 2ull << 56;
+constexpr uint64_t kCatalogTickets = 3ull << 56;
+constexpr uint64_t kScrubTickets = 4ull << 56;
+constexpr uint64_t kProduceTickets = 5ull << 56;  // of read_index() alone
+constexpr uint64_t kGroupTickets = 6ull << 56;
+constexpr uint64_t kMendTickets = 7ull << 56;
+constexpr uint64_t kListTickets = 8ull << 56;
+constexpr uint64_t ticket_owner(uint64_t ticket) { return ticket & (0xffull << 56); }
+
+}  // namespace strandlog::broker

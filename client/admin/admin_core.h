@@ -1,0 +1,86 @@
+// AdminCore: topics and cluster, as sequences of requests.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/rpc/port.h"
+#include "strandlog/admin.h"
+
+namespace strandlog::client {
+
+/// As the public headers have it.
+inline int32_t number_of(BrokerId broker) { return static_cast<int32_t>(broker.value); }
+
+/// What Admin promises; see strandlog/admin.h.
+class AdminCore {
+ public:
+  struct Timeouts {
+    int64_t request_ms = 5000;
+    int64_t connect_ms = 5000;
+  };
+  AdminCore(Port& port, Timeouts timeouts) : port_(port), timeouts_(timeouts) {}
+
+  Result<TopicDescription> create_topic(const TopicSpec& spec);
+  Result<TopicDescription> alter_topic(const TopicChange& change);
+  Result<void> delete_topic(const std::string& name);
+  Result<std::vector<TopicSummary>> list_topics();
+  Result<TopicSummary> find_topic(const std::string& name);
+  Result<TopicDescription> describe_topic(const std::string& name);
+  Result<ClusterDescription> describe_cluster();
+  Result<BrokerDetails> describe_broker(int32_t broker);
+  Result<void> want_broker(int32_t broker, wire::Wanted wanted);
+  Result<std::vector<MoveDescription>> list_moves();
+  Result<void> move_replica(const std::string& topic, int32_t partition, int32_t from, int32_t to,
+                            bool dry_run);
+  Result<void> cancel_move(const std::string& topic, int32_t partition);
+  Result<void> transfer_leader(const std::string& topic, int32_t partition, int32_t to);
+  Result<std::vector<StrandedPartition>> list_stranded();
+  Result<void> write_off(const std::string& topic, int32_t partition);
+  Result<std::vector<GroupDescription>> list_groups();
+  Result<GroupDescription> describe_group(const std::string& name);
+  Result<void> delete_group(const std::string& name);
+  Result<void> set_offsets(const std::string& group,
+                           const std::map<TopicPartition, int64_t>& offsets);
+  Result<BrokerStatus> broker_status(const std::string& address);
+  Result<BrokerEvents> broker_events(const std::string& address, EventCursor after);
+
+ private:
+  Result<wire::MetadataAnswer> metadata(wire::MetadataRequest request);
+  /// What descriptions of groups need beside the groups.
+  struct Topics {
+    std::map<TopicId, std::string> names;
+    std::vector<BrokerId> coordinators;  ///< by partition of the groups' topic
+  };
+  Result<Topics> all_topics();
+  static GroupDescription described(const wire::GroupState& group, const Topics& topics);
+  Result<wire::MetadataAnswer::Topic> await_leaders(const std::string& name);
+  /// A partition with the address of its leader, empty when none is known.
+  struct Place {
+    wire::TopicPartition where;
+    std::string leader;
+  };
+  Result<Place> find_partition(const std::string& topic, int32_t partition);
+  /// What these brokers say of these partitions, which they should lead; who does not answer is
+  /// left out.
+  std::vector<wire::DescribePartitionsAnswer::Item> ask_brokers(
+      const wire::MetadataAnswer& metadata,
+      const std::vector<std::pair<BrokerId, wire::TopicPartition>>& of_each);
+  Result<wire::MetadataAnswer> what_is_known();
+  std::vector<StrandedPartition> only_the_catalog();
+  void judge_catalog(const wire::MetadataAnswer& metadata, StrandedPartition& stranded);
+  bool lacks_newcomer(const wire::MetadataAnswer& metadata, const wire::TopicPartition& where,
+                      const wire::MetadataAnswer::Partition& partition);
+  std::set<std::string> all_addresses(const wire::MetadataAnswer& metadata);
+  Result<void> write_off_catalog(const wire::MetadataAnswer& metadata, bool dry_run);
+  /// Sends what the catalog's leader carries out; an attempt more does no harm.
+  Result<void> operate(wire::RequestBody request);
+
+  Port& port_;
+  Timeouts timeouts_;
+};
+
+ClusterDescription cluster_of(const wire::MetadataAnswer& metadata);
+
+}  // namespace strandlog::client

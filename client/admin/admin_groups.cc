@@ -1,0 +1,131 @@
+// AdminCore: groups of consumers.
+#include <algorithm>
+
+#include "client/admin/admin_core.h"
+#include "client/lookup/coordinator.h"
+#include "client/rpc/error.h"
+
+namespace strandlog::client {
+
+Result<AdminCore::Topics> AdminCore::all_topics() {
+  wire::MetadataRequest request;
+  request.all = request.complete = true;  // else offsets of the rest would be left out
+  auto answer = metadata(std::move(request));
+  if (!answer.ok()) return answer.error();
+  Topics out;
+  for (const auto& topic : answer->topics) {
+    out.names[topic.id] = topic.name;
+    if (topic.name != wire::kGroupsTopic) continue;
+    for (const auto& one : topic.partitions) out.coordinators.push_back(one.leader);
+  }
+  return out;
+}
+
+// What belongs to a topic that is gone says nothing to anybody.
+GroupDescription AdminCore::described(const wire::GroupState& group, const Topics& topics) {
+  const auto& [names, coordinators] = topics;
+  GroupDescription out;
+  out.name = group.name;
+  out.generation = group.generation;
+  if (!coordinators.empty()) {
+    const auto count = static_cast<uint32_t>(coordinators.size());
+    const BrokerId leader = coordinators[wire::partition_of_group(group.name, count)];
+    if (leader.value != 0) out.coordinator = static_cast<int32_t>(leader.value);
+  }
+  std::map<std::string, size_t> places;
+  for (const wire::GroupMember& member : group.members) {
+    places[member.id] = out.members.size();
+    out.members.push_back({member.id, member.instance, member.topics, {}});
+  }
+  for (const wire::OwnedPartition& owned : group.owners) {
+    auto name = names.find(owned.where.topic);
+    auto member = places.find(owned.member);
+    if (name == names.end() || member == places.end()) continue;
+    out.members[member->second].partitions.push_back(
+        {name->second, static_cast<int32_t>(owned.where.partition)});
+  }
+  for (const wire::CommittedOffset& one : group.offsets) {
+    auto name = names.find(one.where.topic);
+    if (name == names.end()) continue;
+    out.offsets[{name->second, static_cast<int32_t>(one.where.partition)}] =
+        static_cast<int64_t>(one.offset.value);
+  }
+  return out;
+}
+
+Result<std::vector<GroupDescription>> AdminCore::list_groups() {
+  auto topics = all_topics();
+  if (!topics.ok()) return topics.error();
+  auto answers = ask_all_coordinators(port_, timeouts_.request_ms);
+  if (!answers.ok()) return answers.error();
+  std::vector<GroupDescription> out;
+  for (const auto& answer : *answers) {
+    for (const wire::GroupState& group : answer.groups) out.push_back(described(group, *topics));
+  }
+  std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  return out;
+}
+
+Result<GroupDescription> AdminCore::describe_group(const std::string& name) {
+  auto topics = all_topics();
+  if (!topics.ok()) return topics.error();
+  auto answer = ask_coordinator(port_, name, wire::DescribeGroupsRequest{0, {name}},
+                                timeouts_.request_ms, false);
+  const bool has_none = !answer.ok() && answer.error().code == Code::kNotFound;
+  if (!answer.ok() && !has_none) return answer.error();
+  const auto* groups = answer.ok() ? std::get_if<wire::DescribeGroupsAnswer>(&*answer) : nullptr;
+  if (!groups || groups->groups.empty()) {
+    return public_error(strandlog::Code::kNotFound, "there is no group \"" + name + "\"");
+  }
+  const wire::GroupState& group = groups->groups[0];
+  if (group.members.empty() && group.offsets.empty() && !group.expired.empty()) {
+    return public_error(
+        strandlog::Code::kNotFound,
+        "group \"" + name + "\" expired: it was unused for longer than offsets.retention");
+  }
+  return described(group, *topics);
+}
+
+Result<void> AdminCore::delete_group(const std::string& name) {
+  auto answer =
+      ask_coordinator(port_, name, wire::DeleteGroupRequest{name}, timeouts_.request_ms, false);
+  if (answer.ok()) return {};
+  const Error& error = answer.error();
+  if (error.code == Code::kNotFound && error.written == Written::kMaybe) return {};  // by now
+  return error;
+}
+
+Result<void> AdminCore::set_offsets(const std::string& group,
+                                    const std::map<TopicPartition, int64_t>& offsets) {
+  wire::MetadataRequest all;
+  all.all = all.complete = true;  // what it does not name is not there
+  auto known = metadata(std::move(all));
+  if (!known.ok()) return known.error();
+  wire::CommitOffsetsRequest request;
+  request.commit.group = group;
+  for (const auto& [where, offset] : offsets) {
+    auto topic = std::find_if(known->topics.begin(), known->topics.end(),
+                              [&](const auto& one) { return one.name == where.topic; });
+    if (topic == known->topics.end()) return no_topic(where.topic);
+    const size_t partitions = topic->partitions.size();
+    if (where.partition < 0 || static_cast<size_t>(where.partition) >= partitions) {
+      return no_partition(where.topic, partitions, where.partition);
+    }
+    if (offset < 0) {
+      return public_error(strandlog::Code::kInvalidArgument,
+                          "offset " + std::to_string(offset) + " of " + where.topic + "/" +
+                              std::to_string(where.partition) + " is negative");
+    }
+    request.commit.items.push_back({{topic->id, static_cast<uint32_t>(where.partition)},
+                                    Offset{static_cast<uint64_t>(offset)}});
+  }
+  auto answer = ask_coordinator(port_, group, request, timeouts_.request_ms, true);
+  if (!answer.ok()) return answer.error();
+  const auto* committed = std::get_if<wire::CommitOffsetsAnswer>(&*answer);
+  if (committed && committed->refused.empty()) return {};
+  return public_error(
+      strandlog::Code::kConflict,
+      "group \"" + group + "\" has members: stop its consumers before you change its offsets");
+}
+
+}  // namespace strandlog::client

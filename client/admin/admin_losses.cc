@@ -1,0 +1,186 @@
+// AdminCore: partitions that lost a majority of their disks.
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "client/admin/admin_core.h"
+#include "client/admin/restoration.h"
+#include "client/rpc/error.h"
+
+namespace strandlog::client {
+namespace {
+
+using Answered = wire::MetadataAnswer;
+constexpr int64_t kPatienceMs = 1000;  // with each broker
+
+/// What metadata alone tells of a partition that cannot elect a leader.
+StrandedPartition stranded_outline(const Answered& metadata, const std::string& topic,
+                                   const Answered::Partition& partition) {
+  StrandedPartition out;
+  out.topic = topic;
+  out.partition = static_cast<int32_t>(partition.partition);
+  for (const auto& replica : partition.replicas) {
+    const int32_t broker = number_of(replica.broker);
+    if (replica.lost) {
+      out.lost.push_back(broker);
+    } else if (is_whole(metadata, replica)) {
+      out.left.push_back({broker, 0, 0});
+    } else {
+      out.silent.push_back(broker);
+    }
+  }
+  const size_t replicas = partition.replicas.size();
+  const auto& all = partition.replicas;
+  const bool is_damaged = !out.silent.empty() && !out.left.empty() &&
+                          std::all_of(all.begin(), all.end(), [&](const auto& replica) {
+                            return replica.lost || is_alive(metadata, replica.broker);
+                          });
+  if (metadata.catalog_leader == BrokerId{}) {
+    out.state = "catalog_first";
+  } else if (is_damaged) {
+    out.state = "damaged";
+  } else if (!out.silent.empty() || replicas - out.lost.size() >= replicas / 2 + 1) {
+    out.state = "broker_silent";
+  } else {
+    out.state = out.left.empty() ? "no_copy" : "ready";
+  }
+  return out;
+}
+
+/// A broker that does not lead a partition speaks for its own copy alone.
+void add_copy(const wire::DescribePartitionsAnswer::Item& item, StrandedPartition& out) {
+  if (item.replicas.size() != 1) return;
+  for (SurvivingCopy& copy : out.left) {
+    if (copy.broker != number_of(item.replicas[0].broker)) continue;
+    copy.end = static_cast<int64_t>(item.end.value);
+    copy.bytes = item.bytes;
+  }
+}
+
+}  // namespace
+
+// While the catalog has no leader any broker that knows it may tell; one that has just joined with
+// an empty disk does not.
+Result<Answered> AdminCore::what_is_known() {
+  port_.require_catalog(1);
+  auto answer = metadata(about_everything(false));
+  bool is_led = answer.ok() && answer->catalog_leader != BrokerId{};
+  return is_led ? metadata(about_everything(true)) : answer;  // that tells of all there are
+}
+
+Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
+  auto answer = what_is_known();
+  if (!answer.ok() && answer.error().code == Code::kStale) return only_the_catalog();
+  if (!answer.ok()) return answer.error();
+  std::map<wire::TopicPartition, StrandedPartition> found;
+  std::vector<std::pair<BrokerId, wire::TopicPartition>> copies;
+  for (const auto& topic : answer->topics) {
+    for (const auto& partition : topic.partitions) {
+      if (!partition.created || partition.leader != BrokerId{}) continue;
+      const wire::TopicPartition where{topic.id, partition.partition};
+      const bool seems_whole = has_majority(*answer, partition);
+      if (seems_whole && !lacks_newcomer(*answer, where, partition)) continue;  // it will elect one
+      for (const auto& replica : partition.replicas) copies.push_back({replica.broker, where});
+      found[where] = stranded_outline(*answer, topic.name, partition);
+      if (seems_whole) {
+        found[where].lost.push_back(number_of(partition.move->to));
+        found[where].state = "ready";
+      }
+      if (topic.name == kCatalogTopic) judge_catalog(*answer, found[where]);
+    }
+  }
+  for (const auto& item : ask_brokers(*answer, copies)) {
+    auto place = found.find(item.where);
+    if (place != found.end()) add_copy(item, place->second);
+  }
+  std::vector<StrandedPartition> out;
+  for (auto& [where, stranded] : found) out.push_back(std::move(stranded));
+  return out;
+}
+
+// Its disk was lost when the group may have given it a vote: the catalog knows both.
+bool AdminCore::lacks_newcomer(const Answered& metadata, const wire::TopicPartition& where,
+                               const Answered::Partition& partition) {
+  if (!partition.move) return false;
+  if (where == wire::TopicPartition{}) return write_off_catalog(metadata, true).ok();
+  return metadata.catalog_leader != BrokerId{} && partition.move->made &&
+         operate(wire::WriteOffRequest{where, true}).ok();
+}
+
+// Its tables were lost as well: what else there is will be known once it has a leader.
+std::vector<StrandedPartition> AdminCore::only_the_catalog() {
+  StrandedPartition catalog;
+  catalog.topic = kCatalogTopic;
+  catalog.state = operate(wire::WriteOffRequest{{}, true}).ok() ? "ready" : "broker_silent";
+  return {catalog};
+}
+
+// Nobody could tell the catalog that a disk is gone: who has a copy of its log knows who speaks for
+// the others' brokers now.
+void AdminCore::judge_catalog(const Answered& metadata, StrandedPartition& stranded) {
+  stranded.state = write_off_catalog(metadata, true).ok() ? "ready" : "broker_silent";
+  if (stranded.state != "ready") return;
+  stranded.lost.insert(stranded.lost.end(), stranded.silent.begin(), stranded.silent.end());
+  stranded.silent.clear();
+}
+
+// Every broker that any of them knows.
+std::set<std::string> AdminCore::all_addresses(const Answered& metadata) {
+  std::set<std::string> known;
+  std::vector<Answered> answers = {metadata};
+  while (!answers.empty()) {
+    const Answered answer = std::move(answers.back());
+    answers.pop_back();
+    for (const auto& broker : answer.brokers) {
+      const std::string& address = broker.address.client_address;
+      if (!known.insert(address).second) continue;
+      auto told =
+          body_of<Answered>(port_.call(address, wire::MetadataRequest{}, kPatienceMs), address);
+      if (told.ok()) answers.push_back(std::move(*told));
+    }
+  }
+  return known;
+}
+
+// A copy may be one that the group replaced while its broker was away. So all are asked first: one
+// that objects, or does not answer, is enough. Only those with the newest configuration are told.
+Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run) {
+  std::map<std::string, Index> configurations;
+  auto ask = [&](const std::string& address, bool only_asks) {
+    return body_of<wire::DoneAnswer>(
+        port_.call(address, wire::WriteOffRequest{{}, only_asks}, kPatienceMs), address);
+  };
+  for (const std::string& address : all_addresses(metadata)) {
+    auto answer = ask(address, true);
+    if (answer.ok()) configurations[address] = answer->configuration;
+    bool has_none = !answer.ok() &&
+                    (answer.error().code == Code::kStale || answer.error().code == Code::kBlank);
+    if (!answer.ok() && !has_none) return answer.error();
+  }
+  if (configurations.empty()) {
+    return public_error(strandlog::Code::kUnreachable,
+                        "no reachable broker has a replica of the catalog");
+  }
+  Index newest;
+  for (const auto& [address, index] : configurations) newest = std::max(newest, index);
+  for (const auto& [address, index] : configurations) {
+    if (dry_run || index < newest) continue;
+    if (auto told = ask(address, false); !told.ok()) return told.error();
+  }
+  return {};
+}
+
+Result<void> AdminCore::write_off(const std::string& topic, int32_t partition) {
+  if (topic == kCatalogTopic) {
+    auto answer = what_is_known();
+    if (answer.ok() && answer->catalog_leader == BrokerId{}) {
+      return write_off_catalog(*answer, false);
+    }
+    return operate(wire::WriteOffRequest{{}, false});
+  }
+  auto place = find_partition(topic, partition);
+  if (!place.ok()) return place.error();
+  return operate(wire::WriteOffRequest{place->where, false});
+}
+
+}  // namespace strandlog::client

@@ -1,0 +1,347 @@
+// ConsumerCore: what to fetch from whom, and what the answers say.
+#include "client/consumer/consumer_core.h"
+
+#include <algorithm>
+
+#include "client/lookup/offset_lookup.h"
+#include "client/rpc/error.h"
+#include "client/rpc/settings.h"
+
+namespace strandlog::client {
+namespace {
+constexpr size_t kMaxItems = 1024;
+constexpr uint64_t kLeastAsked = 16u << 10;  // a longer batch comes all the same
+constexpr int64_t kIdlePauseMs = 5;          // where a broker is not to wait for records
+}  // namespace
+
+ConsumerCore::ConsumerCore(RequestTable& requests, Router& router, FetchSink& sink,
+                           const ConsumerConfig& config, int64_t request_timeout_ms)
+    : requests_(requests),
+      router_(router),
+      sink_(sink),
+      config_(config),
+      request_timeout_ms_(request_timeout_ms) {}
+
+ConsumerCore::~ConsumerCore() {
+  for (const auto& [address, fetch] : fetches_) requests_.cancel(fetch.request);
+}
+
+void ConsumerCore::assign(const std::map<TopicPartition, StartAt>& positions) {
+  for (const auto& [address, fetch] : fetches_) requests_.cancel(fetch.request);
+  fetches_.clear();
+  partitions_.clear();
+  for (const auto& [where, start] : positions) begin(where, start);
+}
+
+void ConsumerCore::begin(const TopicPartition& where, const StartAt& start) {
+  Partition& partition = partitions_[where] = Partition{};
+  partition.next = start.offset;
+  partition.generation = start.generation;
+  partition.topic = start.topic;
+}
+
+void ConsumerCore::change(const std::set<TopicPartition>& out,
+                          const std::map<TopicPartition, StartAt>& in) {
+  for (const TopicPartition& where : out) {
+    interrupt(where);
+    partitions_.erase(where);
+  }
+  for (const auto& [where, start] : in) begin(where, start);
+}
+
+void ConsumerCore::seek(const TopicPartition& where, StartAt position) {
+  interrupt(where);
+  begin(where, position);
+}
+
+// A long poll that asks for the old position would hold up the new one.
+void ConsumerCore::interrupt(const TopicPartition& where) {
+  std::erase_if(fetches_, [&](const auto& entry) {
+    const auto& asked = entry.second.asked;
+    bool named = std::any_of(asked.begin(), asked.end(),
+                             [&](const Asked& one) { return one.where == where; });
+    if (named) requests_.cancel(entry.second.request);
+    return named;
+  });
+}
+
+void ConsumerCore::release(const TopicPartition& where, uint64_t generation, uint64_t bytes) {
+  auto found = partitions_.find(where);
+  if (found == partitions_.end() || found->second.generation != generation) return;
+  found->second.buffered -= std::min(found->second.buffered, bytes);
+}
+
+std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time now) {
+  std::map<std::string, std::vector<TopicPartition>> leaders;
+  for (auto& [where, partition] : partitions_) {
+    if (partition.paused || now < partition.retry_at) continue;
+    // Reading on at the same offset of another log would skip its first records; at 0, none.
+    if (auto replaced = router_.why_replaced(where.topic, partition.topic);
+        replaced && partition.next > 0) {
+      stop({where, {}, {}, partition.generation, partition.next}, partition, std::move(*replaced));
+      continue;
+    }
+    std::string address = address_for(where);
+    if (!address.empty()) requests_.want(now, address);
+    if (!address.empty() && requests_.is_up(address)) {
+      partition.refresh_backoff.reset();
+      partition.refresh_at = {};
+      leaders[address].push_back(where);
+      continue;
+    }
+    if (auto gone = router_.why_gone(where)) {
+      Asked asked{where, {}, {}, partition.generation, partition.next};
+      stop(asked, partition, std::move(*gone));
+      continue;
+    }
+    unanswered(where, partition);
+    bool first = partition.refresh_at == Time{};
+    if (!first && now < partition.refresh_at) continue;
+    if (!first || address.empty()) router_.want(where.topic);
+    partition.refresh_at = now.plus_ms(partition.refresh_backoff.next_ms());
+  }
+  return leaders;
+}
+
+std::string ConsumerCore::address_for(const TopicPartition& where) const {
+  const auto number = static_cast<uint32_t>(where.partition);
+  if (config_.copy_at.empty()) return router_.leader_of(where.topic, number);
+  const TopicRoute* route = router_.topic(where.topic);
+  return route && number < route->partitions.size() ? config_.copy_at : std::string();
+}
+
+void ConsumerCore::doubt_silent(Time now) {
+  for (const auto& [address, fetch] : fetches_) {
+    if (!requests_.is_silent(now, address)) continue;
+    for (const Asked& asked : fetch.asked) {
+      const auto& [topic, partition] = asked.where;
+      bool leads = router_.leader_of(topic, static_cast<uint32_t>(partition)) == address;
+      if (leads) router_.doubt(topic);
+    }
+  }
+}
+
+void ConsumerCore::turn(Time now) {
+  now_ = now;
+  doubt_silent(now);
+  auto leaders = by_leader(now);
+  std::erase_if(rotation_, [&](const auto& one) { return !leaders.contains(one.first); });
+  for (auto& [address, partitions] : leaders) {
+    auto waiting = fetches_.find(address);
+    if (waiting != fetches_.end()) {
+      // A long poll must not hold up a partition that came (back) to this leader meanwhile.
+      if (config_.fetch_max_wait.count() == 0) continue;
+      if (partitions.size() <= waiting->second.asked.size()) continue;
+      if (waiting->second.asked.size() >= kMaxItems) continue;
+      requests_.cancel(waiting->second.request);
+      fetches_.erase(waiting);
+    }
+    // What is buffered and what may come stay within two answers' worth over all leaders.
+    uint64_t share = config_.fetch_max_bytes / leaders.size();
+    if (auto slow = slow_.find(address); slow != slow_.end()) share = std::min(share, slow->second);
+    uint64_t buffered = 0;
+    for (const TopicPartition& where : partitions) buffered += partitions_[where].buffered;
+    if (buffered > share) continue;
+    fetch(now, address, partitions, std::max<uint64_t>(share, 1));
+  }
+}
+
+void ConsumerCore::fetch(Time now, const std::string& address,
+                         const std::vector<TopicPartition>& partitions, uint64_t share) {
+  wire::FetchRequest request;
+  request.max_wait_ms = static_cast<uint32_t>(config_.fetch_max_wait.count());
+  request.min_bytes = config_.fetch_min_bytes;
+  request.max_bytes = static_cast<uint32_t>(share);
+  request.of_copy = !config_.copy_at.empty();
+  Fetch& fetch = fetches_[address];
+  fetch.bytes = share;
+  TopicPartition& last = rotation_[address];
+  auto begin = std::upper_bound(partitions.begin(), partitions.end(), last);
+  std::vector<TopicPartition> order(begin, partitions.end());
+  order.insert(order.end(), partitions.begin(), begin);
+  if (order.size() > kMaxItems) order.resize(kMaxItems);
+  for (const TopicPartition& where : order) {
+    const Partition& partition = partitions_[where];
+    const TopicRoute* route = router_.topic(where.topic);
+    wire::TopicPartition wire_where{route->id, static_cast<uint32_t>(where.partition)};
+    GroupId group = route->partitions[wire_where.partition].group;
+    request.items.push_back({wire_where, Offset{static_cast<uint64_t>(partition.next)},
+                             config_.max_partition_fetch_bytes});
+    fetch.asked.push_back({where, wire_where, group, partition.generation, partition.next});
+  }
+  last = order.size() < partitions.size() ? order.back() : order.front();
+  Outgoing outgoing;
+  outgoing.address = address;
+  outgoing.body = std::move(request);
+  outgoing.wait_ms = config_.fetch_max_wait.count();
+  outgoing.deadline = now.plus_ms(outgoing.wait_ms + request_timeout_ms_);
+  fetch.request = requests_.send(now, std::move(outgoing), [this, address](Reply reply) {
+    on_reply(address, std::move(reply));
+  });
+}
+
+// The partition as it was when asked for; nullptr when it has been sought, unassigned, or given up
+// with its trouble since, or another leader's answer has taken it further.
+ConsumerCore::Partition* ConsumerCore::current(const Asked& asked) {
+  auto found = partitions_.find(asked.where);
+  if (found == partitions_.end()) return nullptr;
+  Partition& partition = found->second;
+  bool same = partition.generation == asked.generation && partition.next == asked.from;
+  return same && !partition.paused ? &partition : nullptr;
+}
+
+// Over a slow link a long answer comes too late, and so would the same one again.
+void ConsumerCore::learn_pace(const std::string& address, uint64_t asked_for, const Reply& reply) {
+  if (reply.failure && reply.failure->code == Code::kTimeout) {
+    slow_[address] = std::max(asked_for / 2, kLeastAsked);
+  } else if (auto slow = slow_.find(address); slow != slow_.end() && !reply.failure) {
+    slow->second *= 2;
+    if (slow->second >= config_.fetch_max_bytes) slow_.erase(slow);
+  }
+}
+
+void ConsumerCore::on_reply(const std::string& address, Reply reply) {
+  Fetch fetch = std::move(fetches_[address]);
+  fetches_.erase(address);
+  learn_pace(address, fetch.bytes, reply);
+  const auto* answer = std::get_if<wire::FetchAnswer>(&reply.answer.body);
+  if (reply.failure || reply.answer.error || answer == nullptr) {
+    wire::WireError error{strandlog::Code::kTimeout, "no response", {}, {}};
+    if (!reply.failure && reply.answer.error) error = *reply.answer.error;
+    for (const Asked& asked : fetch.asked) on_error(asked, error, address);
+    return;
+  }
+  size_t frame = 0;
+  for (const auto& item : answer->items) {
+    if (item.frames > reply.blobs.size() - frame) return;
+    auto begin = reply.blobs.begin() + static_cast<ptrdiff_t>(frame);
+    std::vector<Bytes> frames(begin, begin + item.frames);
+    frame += item.frames;
+    auto asked = std::find_if(fetch.asked.begin(), fetch.asked.end(),
+                              [&](const Asked& one) { return one.wire_where == item.where; });
+    if (asked != fetch.asked.end()) on_item(*asked, item, std::move(frames), address);
+  }
+}
+
+void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& item,
+                           std::vector<Bytes> frames, const std::string& address) {
+  Partition* partition = current(asked);
+  if (partition == nullptr) return;
+  auto start = static_cast<int64_t>(item.log_start.value);
+  bool is_gone = item.error && (item.error->code == strandlog::Code::kExpired ||
+                                item.error->code == strandlog::Code::kLost);
+  if (is_gone || !item.error) partition->topic = asked.wire_where.topic;
+  if (is_gone && start > asked.from) {
+    partition->answered();
+    partition->next = start;
+    sink_.deliver({asked.where,
+                   asked.generation,
+                   asked.wire_where.topic,
+                   asked.group,
+                   {},
+                   0,
+                   Missing{start, public_error(*item.error, address)}});
+    return;
+  }
+  if (item.error) return on_error(asked, *item.error, address);
+  uint64_t bytes = 0;
+  for (const Bytes& frame : frames) bytes += frame.size();
+  if (bytes == 0) {
+    partition->answered();
+    if (config_.fetch_max_wait.count() == 0) partition->retry_at = now_.plus_ms(kIdlePauseMs);
+    return tell_end(asked, *partition, item);
+  }
+  int64_t next = offset_after(frames, asked.group, asked.from);
+  if (next == asked.from) {
+    // Damaged on the way, or entries of another group: worth another attempt, and a word.
+    Error why = public_error(strandlog::Code::kCorruption,
+                             address + " sent " + std::to_string(bytes) +
+                                 " bytes that are not valid entries of this partition; retrying");
+    why.retry = Retry::kSafe;
+    sink_.trouble({asked.where, asked.generation, asked.from, std::move(why)});
+    return retry(*partition, asked.where.topic, false);
+  }
+  partition->answered();
+  partition->next = next;
+  partition->buffered += bytes;
+  sink_.deliver({asked.where, asked.generation, asked.wire_where.topic, asked.group,
+                 std::move(frames), bytes});
+  tell_end(asked, *partition, item);
+}
+
+void ConsumerCore::tell_end(const Asked& asked, Partition& partition,
+                            const wire::FetchAnswer::Item& item) {
+  const bool is_told = partition.end_told == partition.next;
+  if (!config_.enable_partition_eof || !item.is_end || is_told) return;
+  partition.end_told = partition.next;
+  sink_.trouble({asked.where, asked.generation, partition.next, {}, true});
+}
+
+void ConsumerCore::on_error(const Asked& asked, const wire::WireError& error,
+                            const std::string& address) {
+  Partition* partition = current(asked);
+  if (partition == nullptr) return;
+  auto number = static_cast<uint32_t>(asked.where.partition);
+  if (!config_.copy_at.empty()) {  // nobody else is asked
+    const bool has_none =
+        error.code == strandlog::Code::kNotLeader || error.code == strandlog::Code::kNoLeader;
+    if (has_none) return stop(asked, *partition, no_copy(asked.where, address));
+    if (error.code == strandlog::Code::kFaulty)
+      return stop(asked, *partition, public_error(error, address));
+  }
+  if (error.code == strandlog::Code::kNotLeader) {
+    unanswered(asked.where, *partition);
+    router_.learn(asked.where.topic, number, error);
+    std::string next = router_.leader_of(asked.where.topic, number);
+    retry(*partition, asked.where.topic, !next.empty() && next != address);
+    return;
+  }
+  // A broker that lags behind the catalog says not-found too; metadata decides. A faulty replica
+  // gives its leadership away. Where a broker was, one of another cluster may be by now.
+  bool passes = is_retriable(error.code) || error.code == strandlog::Code::kNotFound ||
+                error.code == strandlog::Code::kFaulty ||
+                error.code == strandlog::Code::kWrongIdentity;
+  if (passes) {
+    unanswered(asked.where, *partition);
+    retry(*partition, asked.where.topic, false);
+  } else {
+    stop(asked, *partition, public_error(error, address));
+  }
+}
+
+// It is asked for all the same; whoever waits hears once why nothing comes.
+void ConsumerCore::unanswered(const TopicPartition& where, Partition& partition) {
+  if (partition.unanswered_since == Time{}) partition.unanswered_since = now_;
+  const bool is_long = now_ >= partition.unanswered_since.plus_ms(kLongSilenceMs);
+  if (partition.has_told || !is_long) return;
+  partition.has_told = true;
+  sink_.trouble(
+      {where, partition.generation, partition.next,
+       public_error(strandlog::Code::kUnreachable,
+                    "no response from " +
+                        (config_.copy_at.empty() ? "the partition's leader" : config_.copy_at) +
+                        " for " + std::to_string(kLongSilenceMs / 1000) +
+                        " s; the consumer keeps retrying")});
+}
+
+void ConsumerCore::retry(Partition& partition, const std::string& topic, bool at_once) {
+  if (!at_once) router_.want(topic);
+  partition.retry_at = now_.plus_ms(partition.backoff.next_ms(at_once));
+}
+
+void ConsumerCore::stop(const Asked& asked, Partition& partition, Error error) {
+  partition.paused = true;
+  sink_.trouble({asked.where, asked.generation, asked.from, std::move(error)});
+}
+
+Time ConsumerCore::next_deadline() const {
+  Time next = kNoDeadline;
+  for (const auto& [where, partition] : partitions_) {
+    if (partition.paused) continue;
+    if (partition.retry_at > now_) next = std::min(next, partition.retry_at);
+    if (partition.refresh_at > now_) next = std::min(next, partition.refresh_at);
+  }
+  return next;
+}
+
+}  // namespace strandlog::client

@@ -1,0 +1,125 @@
+// Metadata, its leader, the request, again; see coordinator.h.
+#include "client/lookup/coordinator.h"
+
+#include <algorithm>
+
+#include "client/rpc/backoff.h"
+#include "client/rpc/error.h"
+
+namespace strandlog::client {
+namespace {
+
+constexpr int64_t kAttemptMs = 2000;
+
+class Coordinators {
+ public:
+  Coordinators(Port& port, int64_t timeout_ms, bool may_create)
+      : port_(port), deadline_(port.now().plus_ms(timeout_ms)), may_create_(may_create) {}
+
+  /// How many partitions of groups there are.
+  Result<uint32_t> count() {
+    while (true) {
+      auto topic = look();
+      if (!topic.ok()) return topic.error();
+      if (!topic->error) return static_cast<uint32_t>(topic->partitions.size());
+      const bool is_missing = topic->error->code == strandlog::Code::kNotFound;
+      if (!is_missing || !may_create_) return public_error(*topic->error, "");
+      auto made = body_of<wire::CreateTopicAnswer>(
+          port_.ask_any(wire::CreateTopicRequest{wire::kGroupsTopic, 1, 0, {}}, left_ms(), 0));
+      if (!made.ok() && made.error().code != Code::kConflict) return made.error();
+      if (made.ok()) port_.require_catalog(made->catalog_index);
+      if (!pause()) return last_error_;
+    }
+  }
+
+  Result<wire::AnswerBody> ask(uint32_t number, const wire::RequestBody& request) {
+    do {
+      const std::string address = leader_of(number);
+      if (last_error_.code == Code::kInterrupted) {
+        if (may_count_) last_error_.written = Written::kMaybe;
+        return last_error_;
+      }
+      if (address.empty()) continue;
+      Reply reply = port_.call(address, request, std::clamp<int64_t>(left_ms(), 1, kAttemptMs));
+      if (!reply.failure && !reply.answer.error) return std::move(reply.answer.body);
+      last_error_ =
+          reply.failure ? std::move(*reply.failure) : public_error(*reply.answer.error, address);
+      bool is_damaged = reply.answer.error && reply.answer.error->code == strandlog::Code::kFaulty;
+      // One attempt may have counted, whatever the next one is told.
+      if (may_count_) last_error_.written = Written::kMaybe;
+      may_count_ = may_count_ || !certainly_not_written(base_code(last_error_.code));
+      if (!may_be_asked_again(last_error_) && !is_damaged) return last_error_;
+    } while (pause());
+    return last_error_;
+  }
+
+ private:
+  int64_t left_ms() const { return std::max<int64_t>((deadline_.us - port_.now().us) / 1000, 1); }
+  bool pause() {
+    if (port_.now() >= deadline_) return false;
+    port_.pause(std::min(backoff_.next_ms(), left_ms()));
+    return true;
+  }
+  // Complete: a broker that does not lead the catalog cannot say that there are no groups yet.
+  Result<wire::MetadataAnswer::Topic> look() {
+    auto known = body_of<wire::MetadataAnswer>(
+        port_.ask_any(wire::MetadataRequest{{wire::kGroupsTopic}, false, true}, left_ms(), 0));
+    if (!known.ok()) return known.error();
+    if (known->topics.empty()) {
+      return public_error(strandlog::Code::kInternal,
+                          "the metadata response lacks the requested topic");
+    }
+    for (const auto& broker : known->brokers) {
+      addresses_[broker.address.broker] = broker.address.client_address;
+    }
+    return known->topics.front();
+  }
+  std::string leader_of(uint32_t number) {
+    auto topic = look();
+    last_error_ = topic.ok() ? public_error(strandlog::Code::kNoLeader,
+                                            "the group has no coordinator now: retry")
+                             : topic.error();
+    if (!topic.ok() || number >= topic->partitions.size()) return {};
+    auto leader = addresses_.find(topic->partitions[number].leader);
+    return leader == addresses_.end() ? std::string() : leader->second;
+  }
+
+  Port& port_;
+  Time deadline_;
+  bool may_create_;
+  bool may_count_ = false;
+  Backoff backoff_;
+  std::map<BrokerId, std::string> addresses_;
+  Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo,
+                    "timed out waiting for the group coordinator"};
+};
+
+}  // namespace
+
+Result<wire::AnswerBody> ask_coordinator(Port& port, const std::string& group,
+                                         const wire::RequestBody& request, int64_t timeout_ms,
+                                         bool may_create) {
+  Coordinators coordinators(port, timeout_ms, may_create);
+  auto count = coordinators.count();
+  if (!count.ok()) return count.error();
+  return coordinators.ask(wire::partition_of_group(group, *count), request);
+}
+
+Result<std::vector<wire::DescribeGroupsAnswer>> ask_all_coordinators(Port& port,
+                                                                     int64_t timeout_ms) {
+  Coordinators coordinators(port, timeout_ms, false);
+  std::vector<wire::DescribeGroupsAnswer> all;
+  auto count = coordinators.count();
+  if (!count.ok() && count.error().code == Code::kNotFound) return all;  // no group ever
+  if (!count.ok()) return count.error();
+  for (uint32_t number = 0; number < *count; ++number) {
+    auto answer = coordinators.ask(number, wire::DescribeGroupsRequest{number, {}});
+    if (!answer.ok()) return answer.error();
+    if (auto* groups = std::get_if<wire::DescribeGroupsAnswer>(&*answer)) {
+      all.push_back(std::move(*groups));
+    }
+  }
+  return all;
+}
+
+}  // namespace strandlog::client

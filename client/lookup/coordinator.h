@@ -1,0 +1,20 @@
+// Coordinator: questions to the broker that coordinates a group.
+#pragma once
+
+#include <string>
+
+#include "client/rpc/port.h"
+
+namespace strandlog::client {
+
+/// Asked until it answers with something that cannot pass by itself, or time is up. The topic that
+/// holds the groups is made when the cluster has none yet, or, without `may_create`, is kNotFound.
+Result<wire::AnswerBody> ask_coordinator(Port& port, const std::string& group,
+                                         const wire::RequestBody& request, int64_t timeout_ms,
+                                         bool may_create);
+
+/// The same of every broker that coordinates some: one answer for each partition of groups.
+Result<std::vector<wire::DescribeGroupsAnswer>> ask_all_coordinators(Port& port,
+                                                                     int64_t timeout_ms);
+
+}  // namespace strandlog::client

@@ -1,0 +1,42 @@
+// Offset lookup: start and end of partitions, from their leaders.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "client/rpc/port.h"
+#include "strandlog/consumer.h"
+
+namespace strandlog::client {
+
+struct FoundEnds {
+  std::map<TopicPartition, Ends> ends;
+  std::map<TopicPartition, TopicId> topics;  ///< whose ends they are
+  std::optional<Error> missing = {};         ///< why not all are there
+};
+
+/// As look_up_ends(), but with what is known when `timeout_ms` is over.
+FoundEnds find_ends(Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms);
+
+/// Asks each partition's leader, again after elections, until all have answered. kNotFound for an
+/// unknown topic or partition; else the last error when `timeout_ms` is over.
+Result<std::map<TopicPartition, Ends>> look_up_ends(Port& port,
+                                                    const std::vector<TopicPartition>& partitions,
+                                                    int64_t timeout_ms);
+
+/// For each partition the offset of the first batch that was appended then (ms since 1970) or
+/// later, or its confirmed end. Errors as look_up_ends().
+Result<std::map<TopicPartition, int64_t>> look_up_times(
+    Port& port, const std::map<TopicPartition, int64_t>& times, int64_t timeout_ms);
+
+/// Of the copies that the broker at `address` has, whoever leads: `end` is behind its last record,
+/// which may not be committed. kNotFound where it has none.
+Result<std::map<TopicPartition, Ends>> look_up_copies(
+    Port& port, const std::string& address, const std::map<TopicPartition, TopicId>& partitions,
+    int64_t timeout_ms);
+
+/// Why a broker gives nothing of the partition.
+Error no_copy(const TopicPartition& where, const std::string& address);
+
+}  // namespace strandlog::client

@@ -1,0 +1,140 @@
+// Runtime: what drives the core on a thread of its own, and how other threads wait for it.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+
+#include "client/rpc/port.h"
+#include "client/runtime/core.h"
+#include "strandlog/client.h"
+
+namespace strandlog::client {
+
+/// Where threads take turns, as in a simulation, who waits lets the others run.
+class Turns {
+ public:
+  virtual ~Turns() = default;
+  /// Until `ready`, or the time is over (then false).
+  virtual bool wait_ms(int64_t ms, const std::function<bool()>& ready) = 0;
+};
+
+/// A lock and its condition.
+class Gate {
+ public:
+  /// `turns`: as Runtime::turns().
+  explicit Gate(Turns* turns = nullptr);
+  ~Gate();
+  Gate(const Gate&) = delete;
+  Gate& operator=(const Gate&) = delete;
+
+  /// Runs `body` under the lock.
+  template <class Body>
+  auto with(Body&& body) {
+    Locked locked(*this);
+    return body();
+  }
+  /// Waits until `ready`, asked under the lock, or until the time is over (then false).
+  bool wait_ms(int64_t ms, const std::function<bool()>& ready);
+  void wait(const std::function<bool()>& ready);
+  void notify();
+
+ private:
+  struct Locked {
+    explicit Locked(Gate& held) : gate(held) { gate.lock(); }
+    ~Locked() { gate.unlock(); }
+    Locked(const Locked&) = delete;
+    Locked& operator=(const Locked&) = delete;
+    Gate& gate;
+  };
+  void lock();
+  void unlock();
+
+  struct Parts;
+  std::unique_ptr<Parts> parts_;
+  Turns* turns_;
+};
+
+/// Any thread may call it; commands run on its own thread, in order. Calls that wait for an answer
+/// fail with kInterrupted after interrupt(), and with kInvalidArgument on its own thread, which is
+/// the one that would bring the answer.
+class Runtime : public Port {
+ public:
+  explicit Runtime(Turns* turns = nullptr) : turns_(turns), calls_(turns) {}
+  /// What a program uses; the runtime lives as long as anything of it.
+  static Client client_on(std::unique_ptr<Runtime> runtime, ClientConfig config);
+
+  using Command = std::function<void(Core&, Time)>;
+  virtual void post(Command command) = 0;
+  /// Posts and waits until it has run.
+  void run(Command command);
+  /// Lets the core look at its sources soon. Cheap when it is about to anyway.
+  virtual void nudge() = 0;
+  virtual bool on_own_thread() const = 0;
+  /// Of a part whose end waits for the library's thread. Where the last copy goes on that very
+  /// thread, in a callback, another one ends the part.
+  template <class Part>
+  std::shared_ptr<Part> handle_to(std::shared_ptr<Part> part) {
+    Part* shown = part.get();
+    return {shown, [this, part = std::move(part)](Part*) mutable { end(std::move(part)); }};
+  }
+
+  /// From now on nobody waits in here, and whoever waits at a watched gate is told to look again.
+  void interrupt();
+  bool interrupted() const { return interrupted_.load(); }
+  void watch(Gate& gate);
+  void unwatch(Gate& gate);
+  /// For the gates of whoever uses it; null where threads run by themselves.
+  Turns* turns() const { return turns_; }
+
+  void pause(int64_t ms) override;
+  Reply call(const std::string& address, wire::RequestBody body, int64_t timeout_ms) override;
+  std::vector<Reply> call_all(std::vector<Ask> asks, int64_t timeout_ms) override;
+  AnyReply ask_any(wire::RequestBody body, int64_t timeout_ms, int64_t attempt_ms) override;
+  void require_catalog(uint64_t index) override;
+
+  /// A topic's partitions as known `since`, else, or when so many are not known, asked for.
+  Result<TopicRoute> lookup(const std::string& topic, size_t partitions, int64_t timeout_ms,
+                            Time since = {});
+  /// The same for one partition: kNotFound unless the topic has it.
+  Result<TopicRoute> lookup(const TopicPartition& where, int64_t timeout_ms, Time since = {});
+
+ private:
+  template <class T>
+  class Slip;
+  std::optional<Error> why_not_wait() const;
+  /// On its own thread alone.
+  virtual Core& core() = 0;
+  /// Lets go of it, on another thread if this is its own.
+  virtual void end(std::shared_ptr<void> part) const = 0;
+
+  Turns* turns_;
+  Gate calls_;  ///< of everybody who waits for an answer
+  std::atomic<bool> interrupted_{false};
+  std::mutex mutex_;
+  std::set<Gate*> watched_;  ///< under mutex_
+};
+
+Error interrupted_error(Written written);
+
+/// For what is inside of a class that the shared library shows.
+#define STRANDLOG_HIDDEN __attribute__((visibility("hidden")))
+
+/// What a Client is made of.
+class STRANDLOG_HIDDEN Client::Impl {
+ public:
+  Impl(ClientConfig given, std::unique_ptr<Runtime> on)
+      : config(std::move(given)), owned_(std::move(on)), runtime(*owned_) {}
+  ClientConfig config;
+
+ private:
+  std::unique_ptr<Runtime> owned_;
+
+ public:
+  Runtime& runtime;
+};
+
+}  // namespace strandlog::client

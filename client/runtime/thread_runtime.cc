@@ -1,0 +1,105 @@
+// ThreadRuntime: the only file of the client with a thread and the real clock.
+#include "client/runtime/thread_runtime.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "base/background_thread.h"
+#include "base/system_env.h"
+#include "wire/zmq_transport.h"
+
+namespace strandlog::client {
+namespace {
+
+// SystemRandom buffers; several threads may found or make producers at once.
+class LockedRandom : public Random {
+ public:
+  uint64_t next() override {
+    std::lock_guard lock(mutex_);
+    return random_.next();
+  }
+
+ private:
+  std::mutex mutex_;
+  SystemRandom random_;
+};
+
+// The library wakes at least this often, whatever the core says.
+constexpr int64_t kLongestWaitUs = 1'000'000;
+}  // namespace
+
+struct ThreadRuntime::Loop {
+  explicit Loop(const ClientConfig& config)
+      : core(transport, {config.servers, config.client_id, config.connect_timeout.count()}) {}
+
+  void work() {
+    std::vector<Command> taken;
+    std::vector<NetEvent> events;
+    while (!stopping.load()) {
+      Time next = core.next_deadline();
+      int64_t wait_us = std::clamp<int64_t>(next.us - clock.now().us, 0, kLongestWaitUs);
+      transport.wait(wait_us, {});
+      // Before looking: whoever adds something after this wakes the next wait.
+      nudged.store(false);
+      {
+        std::lock_guard lock(mutex);
+        taken.swap(commands);
+      }
+      Time now = clock.now();
+      for (Command& command : taken) command(core, now);
+      taken.clear();
+      transport.poll(events);
+      for (NetEvent& event : events) core.handle(now, std::move(event));
+      events.clear();
+      core.turn(now);
+    }
+  }
+
+  SystemClock clock;
+  LockedRandom random;
+  wire::ZmqTransport transport;
+  Core core;
+  std::mutex mutex;
+  std::vector<Command> commands;
+  std::atomic<bool> nudged{false};
+  std::atomic<bool> stopping{false};
+  std::thread thread;
+};
+
+ThreadRuntime::ThreadRuntime(const ClientConfig& config) : loop_(std::make_unique<Loop>(config)) {
+  loop_->thread = background_thread([loop = loop_.get()] { loop->work(); });
+}
+
+ThreadRuntime::~ThreadRuntime() {
+  loop_->stopping.store(true);
+  loop_->transport.wake();
+  loop_->thread.join();
+}
+
+bool ThreadRuntime::on_own_thread() const {
+  return std::this_thread::get_id() == loop_->thread.get_id();
+}
+
+void ThreadRuntime::end(std::shared_ptr<void> part) const {
+  if (!on_own_thread()) return;  // with `part`
+  background_thread([part = std::move(part)]() mutable { part.reset(); }).detach();
+}
+
+void ThreadRuntime::nudge() {
+  if (!loop_->nudged.exchange(true)) loop_->transport.wake();
+}
+
+void ThreadRuntime::post(Command command) {
+  {
+    std::lock_guard lock(loop_->mutex);
+    loop_->commands.push_back(std::move(command));
+  }
+  nudge();
+}
+
+Core& ThreadRuntime::core() { return loop_->core; }
+Time ThreadRuntime::now() { return loop_->clock.now(); }
+int64_t ThreadRuntime::wall_ms() { return loop_->clock.wall_ms(); }
+Random& ThreadRuntime::random() { return loop_->random; }
+
+}  // namespace strandlog::client

@@ -1,0 +1,71 @@
+// LostStores: a store is there as long as its identity is, which goes last.
+#include "store/directory/lost_stores.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "store/directory/small_files.h"
+
+namespace strandlog::store {
+namespace {
+
+namespace fs = std::filesystem;
+constexpr const char* kIdentity = "identity";
+constexpr std::chrono::milliseconds kPause{10};
+
+Error cannot(const std::string& what, const std::error_code& why) {
+  return {Code::kIo, what + ": " + why.message()};
+}
+
+}  // namespace
+
+std::vector<Identity> LostStores::all() const {
+  std::vector<std::pair<fs::file_time_type, Identity>> found;
+  std::error_code failed;
+  for (fs::directory_iterator next(path_, failed), end; next != end; next.increment(failed)) {
+    std::error_code ignored;
+    if (!fs::is_directory(next->symlink_status(ignored))) continue;
+    const fs::path file = next->path() / kIdentity;
+    auto text = read_small(file);
+    if (!text.ok() || !*text) continue;
+    const auto identity = decode_identity(**text);
+    if (!identity.ok() || identity->store.text() != next->path().filename()) continue;
+    found.emplace_back(fs::last_write_time(file, ignored), *identity);
+  }
+  std::stable_sort(found.begin(), found.end(),
+                   [](const auto& one, const auto& other) { return one.first < other.first; });
+  std::vector<Identity> stores;
+  for (const auto& [since, identity] : found) stores.push_back(identity);
+  return stores;
+}
+
+Result<void> LostStores::remove(const StoreId& store, const std::stop_token& stop) const {
+  const fs::path root = fs::path(path_) / store.text();
+  std::vector<fs::path> files;
+  std::error_code failed;
+  if (!fs::is_directory(fs::symlink_status(root, failed))) {  // it was moved, and a link left
+    return Error{Code::kNotFound, root.string() + " is not a directory"};
+  }
+  for (fs::recursive_directory_iterator next(root, failed), end; next != end;
+       next.increment(failed)) {
+    std::error_code unknown;  // then it is not deleted as a file
+    const bool is_directory = fs::is_directory(next->symlink_status(unknown));
+    if (!unknown && !is_directory && next->path() != root / kIdentity)
+      files.push_back(next->path());
+  }
+  if (failed) return cannot("read " + root.string(), failed);
+  for (const fs::path& file : files) {
+    if (stop.stop_requested()) return {};
+    fs::remove(file, failed);
+    if (failed) return cannot("delete " + file.string(), failed);
+    std::this_thread::sleep_for(kPause);
+  }
+  fs::remove_all(root, failed);
+  return failed ? cannot("delete " + root.string(), failed) : Result<void>();
+}
+
+}  // namespace strandlog::store

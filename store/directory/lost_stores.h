@@ -1,0 +1,27 @@
+// LostStores: what was set aside under lost/ of a data directory, and its end.
+#pragma once
+
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "store/directory/data_directory.h"
+
+namespace strandlog::store {
+
+/// Works on the real file system; blocks. Any thread.
+class LostStores {
+ public:
+  explicit LostStores(const std::string& data_directory) : path_(data_directory + "/lost") {}
+  /// The one that was set aside first comes first. Directories whose identity is not what they are
+  /// called are somebody else's, and so is whatever lies elsewhere.
+  std::vector<Identity> all() const;
+  /// Deletes it, with a pause behind each file: others need the disk. Asked to stop, or after an
+  /// error, the rest stays and is named by all().
+  Result<void> remove(const StoreId& store, const std::stop_token& stop) const;
+
+ private:
+  std::string path_;
+};
+
+}  // namespace strandlog::store

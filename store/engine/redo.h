@@ -1,0 +1,51 @@
+// Redo: applies the items of journalled rounds to a replica table, in order.
+#pragma once
+
+#include <vector>
+
+#include "base/env.h"
+#include "store/format/journal_format.h"
+#include "store/memory/replica_table.h"
+
+namespace strandlog::store {
+
+class Redo {
+ public:
+  Redo(ReplicaTable& table, Disk& disk) : table_(table), disk_(disk) {}
+
+  /// Applies one round, whole in `bytes`. A damaged item costs its replica what others have, or
+  /// puts it out of service; an error means that the store cannot go on: an item of the whole store
+  /// is damaged or unknown.
+  Result<void> apply(const RoundHead& head, ByteView bytes);
+  /// The round's lists are lost; `items` is what the round after it says of them.
+  Result<void> apply_lost(RoundNumber number, const std::vector<RepeatedItem>& items);
+  /// After the last round. A log with a gap ends before it, and knows how far it went: the others
+  /// have the rest. Where no damage explains the gap its replica is out of service.
+  void finish();
+  /// Something of a round was damaged or lost.
+  bool found_damage() const { return found_damage_; }
+
+ private:
+  Result<void> apply_item(const Item& item, ByteView payload);
+  Result<void> apply_made(const Item& item, ByteView payload);
+  void apply_entries(ReplicaLog& log, const Item& item, ByteView run);
+  void apply_damaged(ReplicaLog& log, Item item, ByteView run);
+  void mark_damaged(ReplicaLog& log, ProducerTable producers);
+  /// What is whole of a run behind damage.
+  void keep_remnants(ReplicaLog& log, ByteView run);
+  /// The entries from `first` on are gone, and with them what followed up to `end`.
+  void lose(ReplicaLog& log, Index first, LogEnd end);
+  void lose_vote(ReplicaState& state, const RepeatedItem& item);
+  void apply_installed(ReplicaLog& log, const Item& item, ByteView payload);
+  void apply_truncation(ReplicaLog& log, const Item& item);
+  void apply_trim(ReplicaLog& log, const Item& item, ByteView payload);
+  void apply_producers(ReplicaLog& log, const Item& item, ByteView payload);
+  void apply_life(ReplicaLog& log, const Item& item);
+
+  ReplicaTable& table_;
+  Disk& disk_;
+  std::vector<EntryHeader> headers_;
+  bool found_damage_ = false;
+};
+
+}  // namespace strandlog::store

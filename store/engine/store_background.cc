@@ -1,0 +1,317 @@
+// ShardStore: what goes on behind the rounds: segments, checkpoints, memory, files of the dead.
+#include <algorithm>
+
+#include "base/log.h"
+#include "store/engine/shard_store.h"
+
+namespace strandlog::store {
+namespace {
+
+constexpr uint64_t kRemoveTicket = uint64_t{1} << 59;
+constexpr size_t kMostRemovals = 64;
+constexpr uint64_t kFlushRemovalsTicket = kRemoveTicket + 1;
+constexpr size_t kBurialsPerPoll = 256;
+constexpr uint64_t kForgottenWorthACheckpoint = 1000;  // a start would read them all again
+constexpr uint64_t kLookEveryPolls = 16;
+constexpr uint64_t kMeasureEveryBytes = 8u << 20;  // handed to the disk
+constexpr uint64_t kMeasureEveryPolls = 64;        // others write to it, too
+constexpr uint64_t kMostToRedo = 256u << 20;       // a start keeps all of it in memory
+constexpr uint64_t kShortOfSpace = 32u << 20;      // this close to a refusal: measure at every poll
+
+}  // namespace
+
+bool ShardStore::passes(const Error& error) {
+  return error.code == Code::kDiskFull || error.code == Code::kBusy;
+}
+
+// Damage of one replica was dealt with where it was found; what passes is asked again at a later
+// poll; what is left stops the store.
+void ShardStore::check(Result<void> result) {
+  if (!result.ok() && !passes(result.error())) fail(result.error());
+}
+
+// ------------------------------------------------------------------------------------------ space
+
+void ShardStore::measure_free_space() {
+  if (auto bytes = disk_.free_bytes(); bytes.ok()) measured_.free = *bytes;
+  measured_.filed = filer_.filed_bytes();
+  measured_.unwritten = filer_.unwritten_bytes();
+  measured_.journal = journal_.bytes_made();
+}
+
+// Without what has gone to the disk since, and what had not arrived there yet.
+uint64_t ShardStore::available_bytes() const {
+  uint64_t gone = filer_.filed_bytes() - measured_.filed + measured_.unwritten + journal_.bytes() -
+                  measured_.journal;
+  return measured_.free > gone ? measured_.free - gone : 0;
+}
+
+bool ShardStore::space_is_short() const {
+  return available_bytes() < options_.reserve_bytes + unsegmented_bytes() + kShortOfSpace;
+}
+
+// A checkpoint begins a new file; votes and truncations must find one when the disk is full.
+void ShardStore::keep_spare_files() {
+  if (failed_ || journal_.is_making() || journal_.missing_spare_bytes(kKeptFiles) == 0) return;
+  uint64_t promised = options_.reserve_bytes + unsegmented_bytes();
+  if (available_bytes() < promised + journal_.capacity_of_file() + kJournalHeaderBytes) return;
+  check(journal_.begin_spare());
+}
+
+// ------------------------------------------------------------------------------------- segments
+
+void ShardStore::on_disk_done(const DiskDone& done) {
+  if ((done.ticket & SegmentFiler::kTicket) != 0) {
+    auto uid = filer_.on_done(done);
+    if (!uid.ok()) {
+      fail(uid.error());
+    } else if (*uid) {
+      checkpoint_.on_filed(**uid, filer_);
+    }
+  } else if ((done.ticket & SegmentReads::kTicket) != 0) {
+    auto finished = reads_.on_done(done);
+    if (!finished) return;
+    if (const auto& damaged = finished->done.damaged) {
+      events_.push_back(EntriesDamaged{finished->uid, *damaged, finished->done.result.error().text,
+                                       finished->is_unreadable});
+    }
+    events_.push_back(std::move(finished->done));
+  } else if ((done.ticket & SegmentHeaders::kTicket) != 0) {
+    if (auto mended = segment_headers_.on_done(done)) events_.push_back(std::move(*mended));
+  } else if ((done.ticket & Journal::kTicket) != 0) {
+    auto added = journal_.on_done(done);
+    check(added);
+    if (added.ok()) keep_spare_files();
+  } else if (done.ticket == kFlushRemovalsTicket) {
+    // After a failure they stay in the table, and the next start removes their files again.
+    for (Uid uid : std::exchange(being_flushed_, {})) {
+      const auto left = disk_.list(segment_directory(uid));
+      const bool is_gone = !left.ok() && left.error().code == Code::kNotFound;
+      if (done.result.ok() && is_gone) buried_.push_back(uid);
+    }
+  } else if (done.ticket == kRemoveTicket) {
+    --removing_;
+    if (!done.result.ok()) {
+      LOG(kWarn, "segment not removed", kv("reason", done.result.error().text));
+    }
+  }
+}
+
+void ShardStore::background() {
+  ++polls_;
+  uint64_t grown = filer_.filed_bytes() - measured_.filed + journal_.bytes() - measured_.journal;
+  if (grown >= kMeasureEveryBytes || polls_ % kMeasureEveryPolls == 0 || space_is_short()) {
+    measure_free_space();
+  }
+  if (polls_ % kRetryPolls == 0) keep_spare_files();
+  if (unplaced_ && polls_ % kRetryPolls == 0) {
+    auto write = journal_.place(*unplaced_);
+    if (write.ok() || !passes(write.error())) give_place(std::move(write));
+  }
+  if (filer_.must_retry() && polls_ % kRetryPolls == 0) filer_.retry();
+  // The checkpoint comes first: what waits for it must not go past the end that it froze.
+  if (durable_ >= checkpoint_.shows()) check(checkpoint_.advance(table_, filer_));
+  file_settled();
+  file_ready();
+  evict();
+  bury();
+  if (polls_ % kLookEveryPolls == 0) look_for_dropped();
+  remove_dropped();
+  remove_files();
+  forget_buried();
+  if (dirty() || writing() || failed_) return;
+  if (image_is_due()) {
+    send({}, true);  // it protects the round before it as a seal would
+  } else if (checkpoint_due()) {
+    begin_checkpoint();
+  }
+}
+
+// Entries that fill a piece go to their segment as soon as they are durable.
+void ShardStore::file_ready() {
+  for (auto next = ready_.begin(); next != ready_.end();) {
+    Uid uid = *next++;
+    if (checkpoint_.files(uid)) continue;
+    ReplicaLog& log = *table_.find(uid);
+    auto filed = filer_.file(log, log.state().durable);
+    if (!filed.ok()) return check(filed.error());
+    if (!*filed) return;
+    ready_.erase(uid);
+  }
+}
+
+// Memory is let go by whole chunks, oldest first, once every entry in them can be read elsewhere.
+bool ShardStore::may_drop_oldest() {
+  bool may = true;
+  for (Uid uid : table_.buffer.users_of_oldest()) {
+    if (table_.find(uid) == nullptr) continue;  // dead and forgotten
+    ReplicaLog& log = *table_.find(uid);
+    auto last = log.last_in_chunk(table_.buffer.oldest());
+    if (!log.in_service() || !last || filer_.written_to(log) >= *last) continue;
+    may = false;
+    if (log.filed_to() < log.state().durable) ready_.insert(uid);
+  }
+  return may;
+}
+
+void ShardStore::evict() {
+  while (table_.buffer.bytes() > options_.tail_cache_bytes && table_.buffer.chunk_count() > 1) {
+    if (!may_drop_oldest()) return;
+    for (Uid uid : table_.buffer.users_of_oldest()) {
+      if (ReplicaLog* log = table_.find(uid)) log->forget_chunk(table_.buffer.oldest());
+    }
+    table_.buffer.drop_oldest();
+  }
+}
+
+// Removes the segments of dead replicas, unless some are still being written.
+void ShardStore::bury() {
+  for (size_t left = std::min(dead_.size(), kBurialsPerPoll); left > 0; --left) {
+    const Dead dead = dead_.front();
+    dead_.pop_front();
+    if (dead.round <= durable_) filer_.give_up(dead.uid);  // what the disk had no room for
+    if (dead.round <= durable_ && filer_.idle(dead.uid)) {
+      bury_one(dead.uid);
+    } else {
+      dead_.push_back(dead);
+    }
+  }
+}
+
+void ShardStore::bury_one(Uid uid) {
+  filer_.forget(uid);
+  being_removed_.push_back(uid);
+  auto names = disk_.list(segment_directory(uid));
+  if (!names.ok()) return;  // it never had any
+  for (const std::string& name : *names) remove_file(segment_directory(uid) + "/" + name);
+  remove_file(segment_directory(uid));
+}
+
+// A forgotten replica's files would stay for ever if a crash brought them back: the removal of its
+// directory is made durable first.
+void ShardStore::forget_buried() {
+  if (!forgets_dead_) return;
+  if (!being_removed_.empty() && being_flushed_.empty() && to_remove_.empty()) {
+    being_flushed_.swap(being_removed_);
+    DiskOp op;
+    op.kind = DiskOp::Kind::kFlushDirectory;
+    op.lane = DiskOp::Lane::kBackground;  // after the removals
+    op.ticket = kFlushRemovalsTicket;
+    op.path = kSegmentsDirectory;
+    disk_.submit(std::move(op));
+  }
+  std::erase_if(buried_, [this](Uid uid) {
+    if (uid == highest_dead_) return false;
+    table_.logs.erase(uid);
+    table_.states.erase(uid);
+    ++forgotten_since_checkpoint_;
+    return true;
+  });
+}
+
+// A log may have many thousand: all at once they would fill the disk's queue, and whoever comes
+// next would wait for them.
+void ShardStore::remove_files() {
+  for (; removing_ < kMostRemovals && !to_remove_.empty(); ++removing_) {
+    DiskOp op;
+    op.kind = DiskOp::Kind::kRemove;
+    op.lane = DiskOp::Lane::kBackground;
+    op.ticket = kRemoveTicket;
+    op.path = std::move(to_remove_.front());
+    to_remove_.pop_front();
+    disk_.submit(std::move(op));
+  }
+}
+
+// On a full disk an image waits for a file; rounds go on in what is left of the last one.
+bool ShardStore::image_is_due() const {
+  return checkpoint_.phase() == Checkpoint::Phase::kReady && polls_ >= image_waits_until_ &&
+         image_is_told() && journal_.has_file_for(0, available_bytes());
+}
+
+// Due when redo would take long, or when the journal has no files left to give.
+bool ShardStore::checkpoint_due() const {
+  if (checkpoint_.phase() != Checkpoint::Phase::kIdle || dirty() || failed_) return false;
+  uint64_t enough = std::min(options_.journal_max_bytes / 8, kMostToRedo);
+  const bool is_long = bytes_since_checkpoint_ >= std::max(options_.journal_file_bytes, enough) ||
+                       (forgotten_since_checkpoint_ >= kForgottenWorthACheckpoint && dead_.empty());
+  // The first image after damage leaves the next start without remnants.
+  const bool may_wait = newest_image_ < damaged_until_ && bytes_since_checkpoint_ < kMostToRedo;
+  if (is_long && !(may_wait && has_remnants())) return true;
+  if (images_are_wanted()) return true;
+  bool low = journal_.free_files() <= kKeptFiles + 1;
+  return low && (bytes_since_checkpoint_ > 0 || journal_.would_release(newest_image_) > 1);
+}
+
+// The next start finds them in rounds alone, which an image makes room of.
+bool ShardStore::has_remnants() const {
+  return std::any_of(table_.logs.begin(), table_.logs.end(),
+                     [](const auto& entry) { return !entry.second.remnants.empty(); });
+}
+
+// What a trim dropped stays on the disk until two images know of it, and so do damaged rounds. But
+// while a replica lacks something for them, whatever else they hold of it may be its last copy.
+bool ShardStore::images_are_wanted() const {
+  // Those of a busy store come by themselves; only where space is short there is a hurry.
+  bool may_wait = !sealed_ && !space_is_short();
+  if (!may_wait && !dropped_.empty() && dropped_.front().round > older_image_) return true;
+  if (lacks_journal()) return true;
+  const bool is_suspect = suspect_until_ > older_image_ && !space_is_short();
+  if (damaged_until_ <= older_image_ && !is_suspect) return false;
+  return std::none_of(table_.states.begin(), table_.states.end(), [](const auto& entry) {
+    const ReplicaState& state = entry.second;
+    return state.life != Life::kDead && (state.fault || state.is_short());
+  });
+}
+
+std::vector<std::string> ShardStore::find_deleted_journal_files() {
+  const Journal::Deleted deleted = journal_.find_deleted();
+  if (deleted.held_rounds) deleted_until_ = suspect_until_ = last_round();
+  if (!deleted.paths.empty()) measure_free_space();
+  return deleted.paths;
+}
+
+// What all logs remember of their producers goes into one image, and that into one round.
+void ShardStore::bound_producers() {
+  auto bytes = [this] {
+    size_t sum = 0;
+    for (const auto& [uid, log] : table_.logs) sum += log.state().producers.bytes();
+    return sum;
+  };
+  if (bytes() <= options_.producer_bytes) return;
+  LOG(kWarn,
+      "producer state exceeds its limit and is partly dropped: retried batches may be written "
+      "twice",
+      kv("bytes", bytes()), kv("limit", options_.producer_bytes));
+  for (size_t part = 1; bytes() > options_.producer_bytes; part *= 2) {
+    for (auto& [uid, log] : table_.logs) {
+      ProducerTable& producers = log.state().producers;
+      producers.forget_oldest(producers.size() / part, 0);
+    }
+  }
+}
+
+void ShardStore::begin_checkpoint() {
+  bytes_since_checkpoint_ = 0;
+  forgotten_since_checkpoint_ = 0;
+  bound_producers();
+  for (auto& [uid, settled] : settled_) settled.is_awaited = true;
+  checkpoint_.begin(last_round(), table_, filer_);
+}
+
+RoundContent ShardStore::with_image(RoundContent content) const {
+  Checkpoint::Image image = checkpoint_.image();
+  uint64_t begin = 0;
+  for (const Bytes& piece : content.payload) begin += piece.size();
+  for (Item& item : image.items) {
+    item.position += static_cast<uint32_t>(begin);
+    content.items.push_back(item);
+  }
+  content.has_image = content.begins_file = true;
+  if (image.bytes == 0) return content;
+  content.payload.push_back(std::move(image.payload));
+  content.payload_bytes = begin + image.bytes;
+  return content;
+}
+
+}  // namespace strandlog::store

@@ -1,0 +1,222 @@
+// Reading segments without blocking.
+#include "store/segment/segment_reads.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "store/segment/index_pages.h"
+
+namespace strandlog::store {
+
+DamagedEntries all_of(const SegmentRange& range) {
+  return {range.first, range.end.index.plus(1), range.end.next_offset};
+}
+
+DamagedEntries none_of(const SegmentRange& range) {
+  return {range.first, range.first, range.base_offset};
+}
+
+SegmentReads::~SegmentReads() {
+  for (const auto& [ticket, read] : reads_) disk_.close(read->handle);
+}
+
+Result<void> SegmentReads::start(const Wanted& wanted) {
+  if (reads_.size() >= kMaxReads) {
+    return Error{Code::kBusy, std::to_string(reads_.size()) +
+                                  " reads are in progress, which is the limit; retry"};
+  }
+  auto read = std::make_unique<Read>();
+  const OpenMode mode = wanted.is_direct ? OpenMode::kReadDirect : OpenMode::kRead;
+  auto handle = disk_.open(wanted.file.path, mode);
+  if (!handle.ok()) return handle.error();
+  read->file = wanted.file;
+  read->wish = wanted.wish;
+  read->ticket = wanted.ticket;
+  read->handle = *handle;
+  if (wanted.index && !wanted.index->points().empty()) {
+    read->reader.emplace(wanted.file, *wanted.index, wanted.wish);
+    const ByteRange range = *read->reader->wanted();
+    ask(std::move(read), range);
+    return {};
+  }
+  ByteRange range = index_pages(wanted.file.range);
+  read->reads_index = range.bytes <= kSegmentReadBytes;
+  if (!read->reads_index) {
+    begin_scan(*read);
+    range = *read->scan->wanted();
+  }
+  ask(std::move(read), range);
+  return {};
+}
+
+// New memory is dear: what is as long as most is used again.
+std::shared_ptr<Pages> SegmentReads::memory_for(uint64_t bytes) {
+  const bool is_usual = bytes <= pool_->chunk_bytes() && bytes > pool_->chunk_bytes() / 2;
+  return is_usual ? pool_->take(bytes) : std::make_shared<Pages>(bytes);
+}
+
+void SegmentReads::ask(std::unique_ptr<Read> read, const ByteRange& range) {
+  uint64_t ticket = kTicket | next_ticket_++;
+  read->window = memory_for(range.bytes);
+  DiskOp op;
+  op.kind = DiskOp::Kind::kRead;
+  op.lane = DiskOp::Lane::kRead;
+  op.ticket = ticket;
+  op.file = read->handle;
+  op.position = range.position;
+  op.into = read->window->view().first(range.bytes);
+  reads_[ticket] = std::move(read);
+  ++disk_reads_;
+  disk_.submit(std::move(op));
+}
+
+// Hands over a window; what to read next, none when finished.
+Result<std::optional<ByteRange>> SegmentReads::take(Read& read, uint64_t bytes) {
+  const std::shared_ptr<Pages> memory = std::exchange(read.window, nullptr);
+  const Bytes window(memory, memory->view().first(bytes));
+  if (read.scan) return take_scanned(read, window);
+  auto taken = read.reader->take(window);
+  if (!taken.ok()) return end_at_damage(read, taken.error());
+  return read.reader->wanted();
+}
+
+void SegmentReads::begin_scan(Read& read) {
+  read.is_scanned = true;
+  read.reader.reset();
+  read.scan.emplace(read.file, SegmentScan::OnDamage::kPass);
+}
+
+Result<std::optional<ByteRange>> SegmentReads::take_scanned(Read& read, ByteView window) {
+  const SegmentRange& range = read.file.range;
+  read.damaged = all_of(range);
+  TRY(read.scan->take(window));
+  if (auto more = read.scan->wanted()) return more;
+  begin_reading(read, read.scan->index());
+  read.scan.reset();
+  return read.reader->wanted();
+}
+
+// Without them, or when they are damaged, all of the segment tells.
+void SegmentReads::take_index(Read& read, const Result<uint64_t>& got) {
+  read.reads_index = false;
+  if (got.ok()) {
+    auto index =
+        decode_index_pages(read.file.uid, read.file.range, read.window->view().first(*got));
+    if (index.ok()) return begin_reading(read, *index);
+  }
+  begin_scan(read);
+}
+
+void SegmentReads::begin_reading(Read& read, const SegmentIndex& index) {
+  indexes_.insert_or_assign(name_of(read.file.uid, read.file.range), Remembered{index, ++uses_});
+  if (indexes_.size() > kKeptIndexes) {
+    indexes_.erase(std::min_element(indexes_.begin(), indexes_.end(), [](auto& a, auto& b) {
+      return a.second.used < b.second.used;
+    }));
+  }
+  read.reader.emplace(read.file, index, read.wish);
+}
+
+// How far the damage of a header goes, a scan finds out.
+Result<std::optional<ByteRange>> SegmentReads::end_at_damage(Read& read, const Error& why) {
+  const Index at = read.reader->ended_at();
+  read.damaged = {at, at, {}};
+  if (const auto& body = read.reader->damaged_body()) {
+    read.damaged = *body;
+    return why;
+  }
+  const SegmentIndex* index = index_of(read.file.uid, read.file.range);
+  if (const DamagedEntries* gap = index ? index->gap_at(at) : nullptr) {
+    read.damaged = *gap;
+    return why;
+  }
+  if (read.is_scanned) return why;  // it was there a moment ago
+  begin_scan(read);
+  return read.scan->wanted();
+}
+
+// One bad sector fails the read of a whole window. None when there are no more pages.
+std::optional<ByteRange> SegmentReads::next_page(Read& read, const Result<uint64_t>& got) {
+  const ByteRange all = *wanted(read);
+  if (!read.salvage) {
+    read.salvage = Salvage{};
+    read.salvage->memory = std::make_shared<Pages>(all.bytes);
+    return ByteRange{all.position, kPageBytes};
+  }
+  Salvage& salvage = *read.salvage;
+  const uint64_t bytes = got.ok() ? *got : kPageBytes;
+  uint8_t* place = salvage.memory->data() + salvage.bytes;
+  if (got.ok()) {
+    std::memcpy(place, read.window->data(), bytes);
+  } else {
+    std::memset(place, 0, bytes);
+  }
+  salvage.bytes += bytes;
+  salvage.found_any |= got.ok();
+  if (salvage.bytes >= all.bytes || bytes < kPageBytes) return std::nullopt;
+  return ByteRange{all.position + salvage.bytes, kPageBytes};
+}
+
+SegmentReads::Finished SegmentReads::finish(std::unique_ptr<Read> read, Result<ReadResult> result) {
+  disk_.close(read->handle);
+  std::optional<DamagedEntries> damaged;
+  if (!result.ok()) damaged = read->damaged;
+  return {read->file.uid, {read->ticket, std::move(result), damaged}, read->is_unreadable};
+}
+
+std::optional<SegmentReads::Finished> SegmentReads::on_done(const DiskDone& done) {
+  auto found = reads_.find(done.ticket);
+  if (found == reads_.end()) return std::nullopt;
+  std::unique_ptr<Read> read = std::move(found->second);
+  reads_.erase(found);
+  Result<uint64_t> got = done.result;
+  if (read->reads_index) {
+    take_index(*read, got);
+    const ByteRange range = *wanted(*read);
+    ask(std::move(read), range);
+    return std::nullopt;
+  }
+  if (read->salvage || !got.ok()) {
+    read->is_unreadable = true;
+    if (auto page = next_page(*read, got)) {
+      ask(std::move(read), *page);
+      return std::nullopt;
+    }
+    Salvage salvage = *std::exchange(read->salvage, std::nullopt);
+    if (!salvage.found_any) return finish_unread(std::move(read), done.result.error());
+    read->window = std::move(salvage.memory);
+    got = salvage.bytes;
+  }
+  auto more = take(*read, *got);
+  if (!more.ok()) {
+    Error error{Code::kCorruption, more.error().text};
+    return finish(std::move(read), error);
+  }
+  if (*more) {
+    ask(std::move(read), **more);
+    return std::nullopt;
+  }
+  ReadResult result = std::move(*read->reader).result();
+  return finish(std::move(read), std::move(result));
+}
+
+// The disk gives nothing at all: that says nothing about the entries.
+SegmentReads::Finished SegmentReads::finish_unread(std::unique_ptr<Read> read, const Error& why) {
+  read->damaged = none_of(read->file.range);
+  if (read->reader) {
+    const Index at = read->reader->ended_at();
+    read->damaged = {at, at, {}};
+    ReadResult before = std::move(*read->reader).result();
+    if (before.bytes > 0) return finish(std::move(read), std::move(before));
+  }
+  return finish(std::move(read), Error{Code::kCorruption, why.text});
+}
+
+const SegmentIndex* SegmentReads::index_of(Uid uid, const SegmentRange& range) {
+  auto found = indexes_.find(name_of(uid, range));
+  if (found == indexes_.end()) return nullptr;
+  found->second.used = ++uses_;
+  return &found->second.index;
+}
+
+}  // namespace strandlog::store

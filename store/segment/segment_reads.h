@@ -1,0 +1,120 @@
+// SegmentReads: read requests that memory cannot answer, under way against segment files.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/env.h"
+#include "store/memory/round_buffer.h"
+#include "store/segment/segment.h"
+#include "store/store.h"
+
+namespace strandlog::store {
+
+DamagedEntries all_of(const SegmentRange& range);
+/// Nothing is known for certain.
+DamagedEntries none_of(const SegmentRange& range);
+
+/// One thread. What is returned passed header, chain and body checks.
+class SegmentReads {
+ public:
+  static constexpr uint64_t kTicket = uint64_t{1} << 60;  ///< bit of all its disk tickets
+
+  explicit SegmentReads(Disk& disk)
+      : disk_(disk), pool_(std::make_shared<ChunkPool>(kSegmentReadBytes, kSpareWindows)) {}
+
+  /// The disk reads into memory that ends here: waits for what is under way.
+  ~SegmentReads();
+  SegmentReads(const SegmentReads&) = delete;
+  SegmentReads& operator=(const SegmentReads&) = delete;
+
+  /// Tickets of this start differ from those of any earlier one on the same Disk.
+  void set_boot_epoch(BootEpoch epoch) { next_ticket_ = (epoch.value & 0xffffff) << 32 | 1; }
+  struct Wanted {
+    SegmentFile file;
+    const SegmentIndex* index = nullptr;  ///< null: not known; read from the file, or made anew
+    SegmentReader::Wish wish;
+    uint64_t ticket = 0;     ///< the asker's
+    bool is_direct = false;  ///< from the medium
+  };
+  /// Starts it. kBusy when too many are under way, kNotFound when the file is gone; anything else
+  /// when it cannot be opened.
+  Result<void> start(const Wanted& wanted);
+
+  struct Finished {
+    Uid uid;
+    ReadDone done;               ///< of any error: kCorruption, and what is damaged
+    bool is_unreadable = false;  ///< the disk refused to read some of it
+  };
+  /// None while the read goes on. `done` carries one of this object's tickets.
+  std::optional<Finished> on_done(const DiskDone& done);
+  /// The remembered index of a segment that was read from.
+  const SegmentIndex* index_of(Uid uid, const SegmentRange& range);
+  uint64_t disk_reads() const { return disk_reads_; }
+
+ private:
+  static constexpr size_t kMaxReads = 1024;
+  static constexpr size_t kKeptIndexes = 256;
+  static constexpr size_t kSpareWindows = 16;
+  /// A window that could not be read at once, page by page.
+  struct Salvage {
+    std::shared_ptr<Pages> memory;  ///< zero where a page cannot be read: it fails its checks
+    uint64_t bytes = 0;
+    bool found_any = false;
+  };
+  struct Read {
+    SegmentFile file;
+    SegmentReader::Wish wish;
+    uint64_t ticket = 0;
+    FileHandle handle;
+    // One of three: the file's index pages, all of it for an index, what is wanted.
+    bool reads_index = false;
+    std::optional<SegmentScan> scan;
+    std::optional<SegmentReader> reader;
+    std::shared_ptr<Pages> window;  ///< what the disk fills
+    std::optional<Salvage> salvage;
+    DamagedEntries damaged;   ///< once it has failed
+    bool is_scanned = false;  ///< for this read
+    bool is_unreadable = false;
+  };
+  struct Name {
+    Uid uid;
+    Index first;
+    Term term;
+    uint64_t chain = 0;  ///< of its last entry: its file may be cut, and filled anew
+    auto operator<=>(const Name&) const = default;
+  };
+  struct Remembered {
+    SegmentIndex index;
+    uint64_t used = 0;  ///< the number of its last use
+  };
+  static Name name_of(Uid uid, const SegmentRange& range) {
+    return {uid, range.first, range.term, range.end.chain};
+  }
+  void ask(std::unique_ptr<Read> read, const ByteRange& range);
+  std::shared_ptr<Pages> memory_for(uint64_t bytes);
+  static std::optional<ByteRange> wanted(const Read& read) {
+    return read.scan ? read.scan->wanted() : read.reader->wanted();
+  }
+  static void begin_scan(Read& read);
+  void take_index(Read& read, const Result<uint64_t>& got);
+  void begin_reading(Read& read, const SegmentIndex& index);
+  static std::optional<ByteRange> next_page(Read& read, const Result<uint64_t>& got);
+  Result<std::optional<ByteRange>> take(Read& read, uint64_t bytes);
+  Result<std::optional<ByteRange>> take_scanned(Read& read, ByteView window);
+  Result<std::optional<ByteRange>> end_at_damage(Read& read, const Error& why);
+  Finished finish(std::unique_ptr<Read> read, Result<ReadResult> result);
+  Finished finish_unread(std::unique_ptr<Read> read, const Error& why);
+
+  Disk& disk_;
+  const std::shared_ptr<ChunkPool> pool_;
+  std::map<uint64_t, std::unique_ptr<Read>> reads_;  ///< by disk ticket
+  std::map<Name, Remembered> indexes_;
+  uint64_t uses_ = 0;
+  uint64_t next_ticket_ = 1;
+  uint64_t disk_reads_ = 0;
+};
+
+}  // namespace strandlog::store

@@ -1,0 +1,162 @@
+// CatalogKeeper: topics altered by its leader, from the request to the answer.
+#include <gtest/gtest.h>
+
+#include "broker/cluster/catalog_keeper.h"
+#include "store/state/memory_state_store.h"
+#include "tests/broker/broker_one.h"
+
+namespace strandlog::broker {
+namespace {
+
+/// Leads a founded catalog of three brokers that has topic "orders" with two partitions.
+class TopicChangesTest : public BrokerOne {
+ protected:
+  TopicChangesTest() {
+    wire::FoundingDocument document;
+    document.catalog_group = spec_.group;
+    for (uint64_t n = 1; n <= 3; ++n) {
+      wire::BrokerAddress address{BrokerId{n}, store_of(n), "h:1", "h:2"};
+      document.founders.push_back({n == 1 ? self_.address : address, Uid{n}});
+    }
+    keeper_.begin(document);
+    elect();
+    commit();
+    turn();
+    CHECK(catalog_.founding());
+    keeper_.handle(client(1), wire::CreateTopicRequest{"orders", 2, 3, {}}, 1000);
+    commit();
+    CHECK(answers().size() == 1 && catalog_.topic_named("orders"));
+  }
+  /// What is proposed is committed and applied.
+  void commit() {
+    follow();
+    keeper_.advanced();
+  }
+  /// A later turn, with what it proposes.
+  void turn() {
+    context_.now = context_.now.plus_ms(100);
+    keeper_.tick(peers_);
+    commit();
+  }
+  /// A majority says that this broker leads still.
+  void confirm() {
+    events_.clear();
+    follow();
+    for (const auto& event : std::exchange(events_, {})) {
+      if (event.kind == ReplicaEvent::Kind::kReadReady) keeper_.on_read_index(event.read);
+    }
+  }
+  void ask(const wire::AlterTopicRequest& request) { keeper_.handle(client(2), request, 1000); }
+  /// Of the only answer; kInternal when that is no failure.
+  Code failure() {
+    auto all = answers();
+    EXPECT_EQ(all.size(), 1u);
+    return all.empty() || !all[0].error ? Code::kInternal : all[0].error->code;
+  }
+  const CatalogTopic& topic() { return *catalog_.topic_named("orders"); }
+
+  store::MemoryStateStore state_;
+  CatalogKeeper keeper_{context_, state_};
+};
+
+TEST_F(TopicChangesTest, AnAlterationIsAnsweredOnceItIsCommitted) {
+  ask({"orders", {{"retention.ms", "5"}}, {}, 3});
+  confirm();
+  EXPECT_TRUE(answers().empty());
+  EXPECT_EQ(topic().partitions.size(), 2u);
+
+  commit();
+
+  auto all = answers();
+  ASSERT_EQ(all.size(), 1u);
+  ASSERT_TRUE(std::holds_alternative<wire::DoneAnswer>(all[0].body));
+  EXPECT_EQ(std::get<wire::DoneAnswer>(all[0].body).catalog_index, catalog_.applied().value);
+  EXPECT_EQ(topic().settings.at("retention.ms"), "5");
+  ASSERT_EQ(topic().partitions.size(), 3u);
+  EXPECT_EQ(topic().partitions[2].replicas.size(), 3u) << "as many as the others have";
+}
+
+TEST_F(TopicChangesTest, AskedAgainAnAlterationIsDoneAlready) {
+  for (int i = 0; i < 2; ++i) {
+    ask({"orders", {}, {}, 3});
+    confirm();
+    commit();
+    EXPECT_EQ(failure(), Code::kInternal) << "no failure";
+  }
+  EXPECT_EQ(topic().partitions.size(), 3u);
+}
+
+TEST_F(TopicChangesTest, TheTopicOfGroupsIsNeitherAlteredNorDeletedNorDenied) {
+  ask({wire::kGroupsTopic, {{"retention.ms", "5"}}, {}, 0});
+  EXPECT_EQ(failure(), Code::kInvalidArgument);
+
+  keeper_.handle(client(2), wire::DeleteTopicRequest{wire::kGroupsTopic}, 1000);
+  EXPECT_EQ(failure(), Code::kInvalidArgument);
+}
+
+TEST_F(TopicChangesTest, ThePartitionsOfATopicOnlyGrow) {
+  ask({"orders", {{"retention.ms", "5"}}, {}, 1});
+  confirm();
+
+  EXPECT_EQ(failure(), Code::kConflict);
+  EXPECT_TRUE(topic().settings.empty());
+}
+
+TEST_F(TopicChangesTest, WhatCannotBeIsRefusedBeforeItWaits) {
+  ask({"orders", {{"retention.hours", "5"}}, {}, 0});
+  EXPECT_EQ(failure(), Code::kInvalidArgument);
+  ask({"orders", {}, {"retention.hours"}, 0});
+  EXPECT_EQ(failure(), Code::kInvalidArgument);
+  ask({"orders", {}, {}, config_.max_partitions + 1});
+  EXPECT_EQ(failure(), Code::kInvalidArgument);
+  ask({std::string(4u << 20, 'x'), {}, {}, 3});
+  EXPECT_EQ(failure(), Code::kNotFound);
+}
+
+TEST_F(TopicChangesTest, ATopicDoesNotExistOnceAMajorityHasSaidThatThisBrokerLeads) {
+  ask({"none", {}, {}, 3});
+  EXPECT_TRUE(answers().empty());
+  confirm();
+
+  EXPECT_EQ(failure(), Code::kNotFound);
+}
+
+TEST_F(TopicChangesTest, AnAlterationWhoseNumbersWereTakenIsPlannedAgain) {
+  ask({"orders", {}, {}, 3});
+  wire::catalog::CreateTopic other{
+      {{77}}, "other", {}, {{{{78}}, catalog_.next_creation(), {}}}, 0};
+  other.partitions[0].replicas = {{catalog_.next_uid(), BrokerId{1}, store_of(1)}};
+  ASSERT_TRUE(replicas_.propose(replica(), EntryKind::kCatalog, 0, wire::encode(other), 0).ok());
+  confirm();
+  commit();
+  EXPECT_TRUE(answers().empty());
+  ASSERT_TRUE(catalog_.topic_named("other"));
+  EXPECT_EQ(topic().partitions.size(), 2u);
+
+  turn();
+
+  EXPECT_EQ(failure(), Code::kInternal) << "no failure";
+  EXPECT_EQ(topic().partitions.size(), 3u);
+}
+
+TEST_F(TopicChangesTest, NobodyKnowsWhatBecomesOfAnAlterationWhenTheLeadershipEnds) {
+  ask({"orders", {}, {}, 3});
+  confirm();
+  replicas_.step_down_all();
+  settle();
+  keeper_.lost_leadership();
+
+  EXPECT_EQ(failure(), Code::kStale);
+}
+
+TEST_F(TopicChangesTest, AnAlterationExpires) {
+  ask({"orders", {}, {}, 3});
+  confirm();
+  context_.now = context_.now.plus_ms(1000);
+  keeper_.tick(peers_);
+
+  EXPECT_EQ(failure(), Code::kTimeout);
+}
+
+}  // namespace
+}  // namespace strandlog::broker

@@ -1,0 +1,258 @@
+// cluster, status, health: the cluster as a whole.
+#include <chrono>
+#include <thread>
+
+#include "base/printable.h"
+#include "tools/cli/admin/broker.h"
+#include "tools/cli/admin/health.h"
+#include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/interrupt.h"
+
+namespace strandlog::tools {
+namespace {
+
+Json cluster_json(const client::ClusterDescription& cluster) {
+  Json brokers = Json::array();
+  for (const auto& broker : cluster.brokers) brokers.push_back(broker_json(broker));
+  return {{"cluster", cluster.cluster},
+          {"catalog_leader", cluster.catalog_leader == 0 ? Json() : Json(cluster.catalog_leader)},
+          {"brokers", std::move(brokers)}};
+}
+
+Result<Exit> found(Invocation& invocation) {
+  if (invocation.values.origin("server") != Origin::kFlag) {
+    return Error{
+        Code::kInvalidArgument,
+        "list every initial broker with -s: strandlog cluster init -s HOST:PORT,HOST:PORT,…"};
+  }
+  ASSIGN(auto client, invocation.connect());
+  const auto cluster = lift(client.admin().found(invocation.servers));
+  if (!cluster.ok()) return explained(invocation, cluster.error());
+  invocation.print({.document = cluster_json(*cluster),
+                    .table = "initialized cluster " + cluster->cluster + " on " +
+                             counted(cluster->brokers.size(), "broker") + "\n",
+                    .names = {cluster->cluster}});
+  return Exit::kDone;
+}
+
+Json status_json(const client::BrokerStatus& status) {
+  Json histograms = Json::object();
+  for (const auto& [name, h] : status.histograms) {
+    histograms[name] = {{"count", h.count}, {"sum", h.sum},   {"p50", h.p50},
+                        {"p99", h.p99},     {"p999", h.p999}, {"max", h.max}};
+  }
+  Json counters = Json::object();
+  for (const auto& [name, value] : status.counters) counters[name] = value;
+  return {{"broker", status.broker},         {"address", status.address},
+          {"store", status.store},           {"cluster", status.cluster},
+          {"version", status.version},       {"state", status.state},
+          {"founding", status.founding},     {"boot_epoch", status.boot_epoch},
+          {"counters", std::move(counters)}, {"histograms", std::move(histograms)}};
+}
+
+std::string status_table(const client::BrokerStatus& status) {
+  std::string out = "BROKER " + std::to_string(status.broker) + "  " + status.address + "  v" +
+                    printable(status.version) + "  boot " + std::to_string(status.boot_epoch) +
+                    "\n  " + printable(status.state) + "\n";
+  Table counters({"COUNTER", "VALUE"});
+  for (const auto& [name, value] : status.counters) counters.add({name, std::to_string(value)});
+  Table histograms({"HISTOGRAM", "COUNT", "P50", "P99", "P99.9", "MAX"});
+  for (const auto& [name, h] : status.histograms) {
+    histograms.add({name, std::to_string(h.count), std::to_string(h.p50), std::to_string(h.p99),
+                    std::to_string(h.p999), std::to_string(h.max)});
+  }
+  return out + counters.text() + histograms.text();
+}
+
+/// The broker that was named, or the first of the servers that answers.
+Result<client::BrokerStatus> status_of_one(const Invocation& invocation, client::Admin& admin) {
+  const auto& named = invocation.positionals;
+  Result<client::BrokerStatus> answer = Error{};
+  for (const auto& address : named.empty() ? invocation.servers : named) {
+    answer = lift(admin.broker_status(address));
+    if (answer.ok() || exit_of(answer.error().code) != Exit::kUnreachable) break;
+  }
+  return answer;
+}
+
+void add_status(Report& report, const client::BrokerStatus& status) {
+  report.document.push_back(status_json(status));
+  report.table += status_table(status);
+  report.names.push_back(std::to_string(status.broker));
+}
+
+/// Every broker of the cluster; kPartial when only some answer.
+Result<Exit> status_of_all(const Invocation& invocation, client::Admin& admin) {
+  const auto cluster = lift(admin.describe_cluster());
+  if (!cluster.ok()) return explained(invocation, cluster.error());
+  Report report{.document = Json::array()};
+  Exit exit = Exit::kDone;
+  for (const auto& broker : cluster->brokers) {
+    const auto answer = lift(admin.broker_status(broker.address));
+    if (answer.ok()) {
+      add_status(report, *answer);
+    } else {
+      exit = Exit::kPartial;
+      print_error(answer.error(), "broker " + std::to_string(broker.broker) + ": ");
+    }
+  }
+  invocation.print(report);
+  return exit;
+}
+
+Result<Exit> show_status(Invocation& invocation) {
+  const bool all = invocation.values.flag("all");
+  if (all && !invocation.positionals.empty())
+    return Error{Code::kInvalidArgument, "status: --all cannot be used with an ADDRESS"};
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  if (all) return status_of_all(invocation, admin);
+  const auto answer = status_of_one(invocation, admin);
+  if (!answer.ok() && !invocation.positionals.empty()) return answer.error();
+  if (!answer.ok()) return explained(invocation, answer.error());
+  Report report{.document = Json::array()};
+  add_status(report, *answer);
+  report.document = Json(report.document[0]);
+  invocation.print(report);
+  return Exit::kDone;
+}
+
+constexpr int kMostSilentAsked = 3;
+
+Statuses ask_brokers(client::Admin& admin, const client::ClusterDescription& cluster) {
+  Statuses statuses;
+  int silent = 0;
+  for (const auto& broker : cluster.brokers) {
+    if (!broker.alive && ++silent > kMostSilentAsked) continue;
+    const auto patience = broker.alive ? std::nullopt : std::optional(kSilentPatience);
+    statuses.emplace(broker.broker, admin.broker_status(broker.address, patience));
+  }
+  return statuses;
+}
+
+/// `if_stop`: what it would be without this broker.
+Result<Health> measure(client::Admin& admin, const std::optional<int32_t>& if_stop) {
+  HealthFindings findings;
+  ASSIGN(findings.cluster, lift(admin.describe_cluster()));
+  findings.statuses = ask_brokers(admin, findings.cluster);
+  if (if_stop) {
+    ASSIGN(const auto known, lift(admin.describe_broker(*if_stop)));
+    findings.in_danger.broker = known.broker.broker;
+  }
+  if (findings.cluster.catalog_leader == 0) {
+    findings.unlisted = "listing all topics requires a controller";
+    return judge(findings);
+  }
+  const auto topics = lift(admin.list_topics());
+  if (!topics.ok()) {
+    findings.unlisted = topics.error().text;
+    return judge(findings);
+  }
+  for (const auto& topic : *topics) {
+    const auto described = lift(admin.describe_topic(topic.name));
+    // Deleted since it was listed.
+    if (!described.ok() && described.error().code == Code::kNotFound) continue;
+    if (!described.ok()) return described.error();
+    findings.partitions.add(*described);
+    if (if_stop) findings.in_danger.add(*described, *if_stop);
+  }
+  // What its brokers know of it needs no leader; a broker that does not say is no bad news.
+  if (const auto catalog = admin.describe_topic("__catalog"); catalog.ok()) {
+    findings.catalog.add(*catalog);
+    if (if_stop) findings.in_danger.add(*catalog, *if_stop);
+  }
+  return judge(findings);
+}
+
+/// A broker may not have heard yet of a leader elected just now: bad news is looked at again.
+Result<Health> measure_with_care(client::Admin& admin, const std::optional<int32_t>& if_stop) {
+  constexpr int kLooks = 3;
+  constexpr std::chrono::milliseconds kBetween{300};
+  auto measured = measure(admin, if_stop);
+  for (int looks = 1; looks < kLooks && measured.ok() && !interrupted(); ++looks) {
+    if (measured->exit != Exit::kUnavailable) break;
+    std::this_thread::sleep_for(kBetween);
+    measured = measure(admin, if_stop);
+  }
+  return measured;
+}
+
+/// True when some broker answers for itself: then what failed is the cluster, not the asking.
+bool any_answers(const Invocation& invocation, client::Admin& admin) {
+  for (const auto& server : invocation.servers)
+    if (admin.broker_status(server).ok()) return true;
+  return false;
+}
+
+Result<Exit> health(Invocation& invocation) {
+  std::optional<int32_t> if_stop;
+  if (invocation.values.has("if-stop")) {
+    if_stop = static_cast<int32_t>(invocation.values.integer("if-stop"));
+  }
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  auto measured = measure_with_care(admin, if_stop);
+  if (!measured.ok()) {
+    if (exit_of(measured.error().code) != Exit::kUnreachable || !any_answers(invocation, admin))
+      return explained(invocation, measured.error());
+    measured = unavailable(measured.error().text);
+  }
+  std::string text = measured->state() + "\n";
+  for (const auto& reason : measured->reasons) text += "  " + printable(reason) + "\n";
+  invocation.print({.document = measured->document, .table = text, .names = {measured->state()}});
+  return measured->exit;
+}
+
+}  // namespace
+
+std::vector<Command> cluster_commands() {
+  return {
+      {.path = "cluster init",
+       .summary = "initialize a new cluster from exactly the uninitialized brokers listed with -s",
+       .examples = {"strandlog cluster init -s 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"},
+       .json = R"({"cluster","catalog_leader","brokers":[{"broker","address","store","alive",)"
+               R"("wanted","leaders","replicas"}]})",
+       .exits = asking({{Exit::kUnreachable, "a listed broker is unreachable"},
+                        {Exit::kConflict, "a broker belongs to another cluster"}}),
+       .handler = found,
+       .alias = "cluster found"},
+      {.path = "status",
+       .summary = "show every counter and histogram of a broker",
+       .options = {{.name = "all", .type = OptionType::kBool, .help = "show every broker"}},
+       .positionals = {{.name = "ADDRESS",
+                        .help = "the broker's HOST:PORT (default: the first server that responds)",
+                        .required = false}},
+       .examples = {"strandlog status 127.0.0.1:17400 -o json", "strandlog status --all"},
+       .json = R"({"broker","address","store","cluster","version","state","founding",)"
+               R"("boot_epoch","counters":{…},"histograms":{NAME:{"count","sum","p50","p99",)"
+               R"("p999","max"}}}, with --all an array of these)",
+       .exits = asking({{Exit::kPartial, "with --all: some brokers did not respond"}}),
+       .handler = show_status},
+      {.path = "health",
+       .summary = "report whether the cluster is healthy (exit code 0), degraded (11), unavailable "
+                  "(10) or unreachable (4)",
+       .options = {{.name = "if-stop",
+                    .type = OptionType::kInteger,
+                    .unit = "BROKER",
+                    .min = 1,
+                    .max = 999999999,
+                    .help = "also report degraded if stopping this broker would leave partitions "
+                            "without a majority, and list them"}},
+       .examples = {"strandlog health || echo not healthy",
+                    "strandlog health --if-stop 3 && strandlog dev stop 3"},
+       .json =
+           R"({"state":"healthy|degraded|unavailable","cluster","brokers","brokers_alive",)"
+           R"("disk_full":[broker,…],"partitions","leaderless","under_replicated","catalog_leader",)"
+           R"("reasons":[…]}, with --if-stop also "without_majority":["TOPIC/PARTITION",…])",
+       .exits = asking({{Exit::kDone, "healthy"},
+                        {Exit::kUnreachable, "no broker is reachable"},
+                        {Exit::kUnavailable,
+                         "unavailable: a partition has no leader, or there is no controller"},
+                        {Exit::kDegraded,
+                         "degraded: every partition has a leader, but a broker, disk or replica "
+                         "needs attention"}}),
+       .handler = health},
+  };
+}
+
+}  // namespace strandlog::tools

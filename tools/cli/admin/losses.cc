@@ -1,0 +1,240 @@
+// restore plan, restore force: partitions that lost a majority of their disks for good.
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "tools/cli/admin/partition.h"
+#include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/time_text.h"
+#include "tools/cli/frame/waiting.h"
+
+namespace strandlog::tools {
+namespace {
+
+using Stranded = std::vector<client::StrandedPartition>;
+
+std::string stranded_name(const client::StrandedPartition& partition) {
+  return partition.topic + "/" + std::to_string(partition.partition);
+}
+
+std::string what_to_do(const std::string& state) {
+  static const std::map<std::string, std::string> kWords = {
+      {"ready", "ready for forced recovery"},
+      {"broker_silent", "start its brokers, with their data or with an empty data directory"},
+      {"damaged", "corrupt on a running broker: see docs/OPERATIONS.md"},
+      {"catalog_first", "the catalog must be recovered first"},
+      {"no_copy", "no replica is left: see docs/OPERATIONS.md"}};
+  const auto found = kWords.find(state);
+  return found == kWords.end() ? state : found->second;
+}
+
+std::string numbers_text(const std::vector<int32_t>& brokers) {
+  std::string out;
+  for (const int32_t broker : brokers) out += (out.empty() ? "" : ",") + std::to_string(broker);
+  return out.empty() ? "-" : out;
+}
+
+/// "1 (up to 4711)", the furthest first: that one will lead. The catalog's have no records.
+std::string copies_text(std::vector<client::SurvivingCopy> copies) {
+  std::stable_sort(copies.begin(), copies.end(),
+                   [](const auto& a, const auto& b) { return a.end > b.end; });
+  std::string out;
+  for (const auto& copy : copies) {
+    out += (out.empty() ? "" : ", ") + std::to_string(copy.broker);
+    if (copy.end > 0) out += " (up to " + std::to_string(copy.end) + ")";
+  }
+  return out.empty() ? "-" : out;
+}
+
+/// Timestamps, by broker. What was acknowledged after the last record of a copy was lost with the
+/// others' disks.
+using LastRecords = std::map<std::pair<int32_t, client::TopicPartition>, int64_t>;
+
+/// As far as their brokers tell it in time.
+LastRecords last_records(client::Client& client, client::Admin& admin, const Stranded& stranded) {
+  constexpr std::chrono::seconds kPatience{2};
+  LastRecords last;
+  if (stranded.empty()) return last;
+  const auto cluster = admin.describe_cluster();
+  if (!cluster.ok()) return last;
+  for (const auto& broker : cluster->brokers) {
+    std::map<client::TopicPartition, client::Position> ends;
+    for (const auto& partition : stranded) {
+      if (partition.topic == "__catalog") continue;  // it has no records
+      for (const auto& copy : partition.left) {
+        if (copy.broker == broker.broker && copy.end > 0)
+          ends[{partition.topic, partition.partition}] = client::Position::at(copy.end - 1);
+      }
+    }
+    client::ConsumerConfig config;
+    config.copy_at = broker.address;
+    auto consumer = client.consumer(config);
+    if (ends.empty() || !consumer.ok() || !consumer->assign(ends).ok()) continue;
+    const auto deadline = std::chrono::steady_clock::now() + kPatience;
+    for (size_t left = ends.size(); left > 0 && std::chrono::steady_clock::now() < deadline;) {
+      const auto polled = consumer->poll(left, std::chrono::milliseconds(100));
+      if (!polled.ok()) break;
+      for (const auto& record : polled->records) {
+        last[{broker.broker, record.where}] = record.timestamp_ms;
+      }
+      left -= std::min(left, polled->records.size() + polled->events.size());
+    }
+  }
+  return last;
+}
+
+Report stranded_report(const Stranded& stranded, const LastRecords& last) {
+  Report report{.document = Json::array()};
+  Table table({"PARTITION", "LOST ON", "UNREACHABLE", "LEFT ON", "LAST RECORD", "STATE"});
+  for (const auto& partition : stranded) {
+    Json left = Json::array();
+    std::pair<int64_t, std::string> furthest = {-1, "-"};  // its end, and when that was sent
+    for (const auto& copy : partition.left) {
+      const auto sent = last.find({copy.broker, {partition.topic, partition.partition}});
+      left.push_back({{"broker", copy.broker},
+                      {"end", copy.end},
+                      {"bytes", copy.bytes},
+                      {"last_ms", sent == last.end() ? Json() : Json(sent->second)}});
+      if (copy.end > furthest.first)
+        furthest = {copy.end, sent == last.end() ? "-" : rfc3339(sent->second)};
+    }
+    report.document.push_back({{"topic", partition.topic},
+                               {"partition", partition.partition},
+                               {"lost", partition.lost},
+                               {"silent", partition.silent},
+                               {"left", std::move(left)},
+                               {"state", partition.state}});
+    report.names.push_back(stranded_name(partition));
+    table.add({stranded_name(partition), numbers_text(partition.lost),
+               numbers_text(partition.silent), copies_text(partition.left), furthest.second,
+               what_to_do(partition.state)});
+  }
+  report.table =
+      stranded.empty() ? "every partition has a majority of its replicas\n" : table.text();
+  return report;
+}
+
+/// Those that the user named, else all. The catalog comes first whoever is named.
+Result<Stranded> list_stranded(const Invocation& invocation, client::Admin& admin) {
+  ASSIGN(auto all, lift(admin.list_stranded()));
+  const std::set<std::string> named(invocation.positionals.begin(), invocation.positionals.end());
+  std::erase_if(all, [&](const auto& partition) {
+    return !named.empty() && !named.contains(stranded_name(partition)) &&
+           partition.topic != "__catalog";
+  });
+  return all;
+}
+
+Result<Exit> plan(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  TRY(check_partitions(invocation, admin));
+  const auto stranded = list_stranded(invocation, admin);
+  if (!stranded.ok()) return explained(invocation, stranded.error());
+  invocation.print(stranded_report(*stranded, last_records(client, admin, *stranded)));
+  return Exit::kDone;
+}
+
+bool has_no_copy(const client::StrandedPartition& partition) {
+  return partition.state == "no_copy";
+}
+
+/// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
+/// when others are done: the catalog has to hear of new disks before it can tell what was on the
+/// old ones.
+Result<Step> go_on(const Invocation& invocation, client::Admin& admin, Stranded& stranded) {
+  ASSIGN(stranded, list_stranded(invocation, admin));
+  std::string words;
+  for (const auto& partition : stranded) {
+    std::string state = what_to_do(partition.state);
+    if (partition.state == "ready") {
+      const auto done = lift(admin.write_off(partition.topic, partition.partition));
+      if (!done.ok() && done.error().code != Code::kConflict) return done.error();
+      if (!done.ok()) state = done.error().text;
+    }
+    words += (words.empty() ? "" : "\n") + stranded_name(partition) + ": " + state;
+  }
+  return Step{std::all_of(stranded.begin(), stranded.end(), has_no_copy), words};
+}
+
+Result<Exit> force(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  TRY(check_partitions(invocation, admin));
+  const auto stranded = list_stranded(invocation, admin);
+  if (!stranded.ok()) return explained(invocation, stranded.error());
+  const bool act = invocation.values.flag("yes");
+  Report report =
+      stranded_report(*stranded, act ? LastRecords() : last_records(client, admin, *stranded));
+  if (!act && !stranded->empty()) {
+    report.table +=
+        "Forced recovery permanently discards any records after the end of the longest surviving "
+        "replica,\neven if they were acknowledged. Consumers see a gap, and new offsets start "
+        "after it.\nThe lost replicas can never rejoin.\n";
+  }
+  Stranded left;
+  if (act) {
+    TRY(wait_until_done(
+        invocation, [&] { return go_on(invocation, admin, left); }, "run this command again"));
+  }
+  if (act && !stranded->empty() && left.empty())
+    report.table += "recovered: every partition listed has a leader again\n";
+  invocation.print(report);
+  for (const auto& one : left) invocation.note(stranded_name(one) + ": " + what_to_do(one.state));
+  if (!left.empty()) return Exit::kPartial;
+  if (act || stranded->empty()) return Exit::kDone;
+  invocation.note("dry run: nothing was discarded; add --yes to force recovery");
+  return Exit::kUsage;
+}
+
+}  // namespace
+
+std::vector<Command> loss_commands() {
+  const std::string shape =
+      R"([{"topic","partition","lost":[broker],"silent":[broker],)"
+      R"("left":[{"broker","end","bytes","last_ms"|null}],"state":"ready|broker_silent|damaged|)"
+      R"(catalog_first|no_copy"},…])";
+  const Positional names{
+      .name = "PARTITION",
+      .help = "TOPIC/NUMBER, such as orders/0 (default: all affected partitions)",
+      .required = false,
+      .repeated = true};
+  OptionTable options = {
+      {.name = "yes",
+       .type = OptionType::kBool,
+       .help =
+           "force recovery, which can lose acknowledged records; without this, only show the plan"},
+      {.name = "wait-timeout",
+       .type = OptionType::kDuration,
+       .unit = "s",
+       .fallback = "30s",
+       .min = 1,
+       .max = 86400000,
+       .help = "stop waiting after this long without progress",
+       .alias = "patience"}};
+  return {
+      {.path = "restore plan",
+       .summary =
+           "show partitions that lost a majority of their replicas, and the replicas that survive",
+       .positionals = {names},
+       .examples = {"strandlog restore plan"},
+       .json = shape,
+       .exits = asking({{Exit::kDone, "done, also when no partition is affected"}}),
+       .handler = plan},
+      {.path = "restore force",
+       .summary =
+           "force recovery of partitions that permanently lost a majority of their replicas; "
+           "discards records that only the lost replicas had; a dry run unless --yes is given",
+       .options = std::move(options),
+       .positionals = {names},
+       .examples = {"strandlog restore force", "strandlog restore force --yes"},
+       .json = shape,
+       .exits = asking(
+           {{Exit::kDone, "every affected partition has a leader"},
+            {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was discarded"},
+            {Exit::kPartial, "some partitions have no replica left; the others have a leader"}}),
+       .handler = force},
+  };
+}
+
+}  // namespace strandlog::tools

@@ -1,0 +1,232 @@
+// offsets: how far a group of consumers has come, read, moved, kept and put back.
+#include <sstream>
+
+#include "base/option_types.h"
+#include "base/printable.h"
+#include "base/text_file.h"
+#include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/time_text.h"
+
+namespace strandlog::tools {
+namespace {
+
+using client::TopicPartition;
+
+Json offset_json(const TopicPartition& where, int64_t offset) {
+  return {{"topic", where.topic}, {"partition", where.partition}, {"offset", offset}};
+}
+
+Result<Exit> get(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  const auto group = lift(client.admin().describe_group(invocation.positionals[0]));
+  if (!group.ok()) return explained(invocation, group.error(), "group list");
+  Report report{.document = Json::array()};
+  Table table({"PARTITION", "OFFSET"});
+  for (const auto& [where, offset] : group->offsets) {
+    report.document.push_back(offset_json(where, offset));
+    report.names.push_back(name_of(where));
+    table.add({name_of(where), std::to_string(offset)});
+  }
+  report.table = table.text();
+  invocation.print(report);
+  return Exit::kDone;
+}
+
+Result<Exit> save(Invocation& invocation) {
+  if (!invocation.format_given) invocation.format = OutputFormat::kJsonl;
+  return get(invocation);
+}
+
+/// Shows what is different, and does it if that was asked for.
+Result<Exit> change(Invocation& invocation, client::Admin& admin, const Offsets& offsets) {
+  const std::string& name = invocation.positionals[0];
+  const bool dry_run = !invocation.values.flag("yes");
+  const auto known = lift(admin.describe_group(name));
+  if (!known.ok() && known.error().code != Code::kNotFound)
+    return explained(invocation, known.error());
+  if (dry_run && known.ok() && !known->members.empty()) {
+    return explained(
+        invocation,
+        Error{Code::kConflict, "group " + printable(name) + " has " +
+                                   counted(known->members.size(), "active member") +
+                                   ": stop its consumers before you change its offsets"},
+        "group describe " + name);
+  }
+  if (!dry_run) {
+    const auto done = lift(admin.set_offsets(name, offsets));
+    if (!done.ok()) return explained(invocation, done.error(), "group describe " + name);
+  }
+  Report report{.document = Json::array()};
+  Table table({"PARTITION", "OFFSET", "NEW OFFSET"});
+  for (const auto& [where, offset] : offsets) {
+    const bool has_old = known.ok() && known->offsets.contains(where);
+    const std::string old = has_old ? std::to_string(known->offsets.at(where)) : "-";
+    report.document.push_back(offset_json(where, offset));
+    report.names.push_back(name_of(where));
+    table.add({name_of(where), old, std::to_string(offset)});
+  }
+  report.table = table.text();
+  invocation.print(report);
+  if (!dry_run) return Exit::kDone;
+  if (!known.ok())
+    invocation.note("group " + printable(name) + " does not exist; --yes creates it");
+  invocation.note("dry run: nothing changed; add --yes to set the offsets");
+  return Exit::kUsage;
+}
+
+Result<Exit> set_offsets(Invocation& invocation) {
+  if (!invocation.values.has("to"))
+    return Error{Code::kInvalidArgument,
+                 "--to POS is missing: the position from which the group should resume"};
+  ASSIGN(const auto position, parse_position(invocation.values.text("to"), wall_now_ms()));
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[1]));
+  ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
+  ASSIGN(auto consumer, lift(client.consumer({})));
+  ASSIGN(const auto ends, lift(consumer.ends(partitions)));
+  const auto offsets = offsets_inside(invocation, client, "--to", position, ends);
+  if (!offsets.ok()) return explained(invocation, offsets.error());
+  return change(invocation, admin, *offsets);
+}
+
+struct OffsetsFile {
+  Offsets offsets;
+  std::map<TopicPartition, size_t> lines;  ///< the first line that names each partition
+
+  std::string line_of(const TopicPartition& where) const {
+    return "line " + std::to_string(lines.at(where)) + ": ";
+  }
+};
+
+Result<OffsetsFile> read_offsets(std::istream& input) {
+  OffsetsFile file;
+  std::string line;
+  for (size_t number = 1; std::getline(input, line); ++number) {
+    if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
+    const Json object = Json::parse(line, nullptr, false);
+    const auto is_number = [&](const char* name) {
+      return object.contains(name) && object[name].is_number_unsigned() &&
+             object[name].get<uint64_t>() <= INT64_MAX;
+    };
+    const bool is_good = object.is_object() && object.size() == 3 && object.contains("topic") &&
+                         object["topic"].is_string() && is_number("partition") &&
+                         is_number("offset") && object["partition"] <= INT32_MAX;
+    if (!is_good) {
+      return Error{Code::kInvalidArgument,
+                   "line " + std::to_string(number) + " is \"" + printable(line.substr(0, 60)) +
+                       R"(", expected {"topic","partition","offset"} as in offsets export)"};
+    }
+    const TopicPartition where{object["topic"].get<std::string>(),
+                               object["partition"].get<int32_t>()};
+    const int64_t offset = object["offset"].get<int64_t>();
+    file.lines.try_emplace(where, number);
+    if (file.offsets.try_emplace(where, offset).first->second != offset) {
+      return Error{Code::kInvalidArgument, "line " + std::to_string(number) + " gives " +
+                                               printable(name_of(where)) + " a second offset"};
+    }
+  }
+  if (file.offsets.empty()) return Error{Code::kInvalidArgument, "the input contains no offsets"};
+  return file;
+}
+
+/// Adds the line of a partition that does not exist to an error about the whole file.
+Error with_line(Error error, client::Consumer& consumer, const OffsetsFile& file) {
+  if (error.code != Code::kNotFound) return error;
+  for (const auto& [where, line] : file.lines) {
+    auto alone = lift(consumer.ends({where}));
+    if (alone.ok()) continue;
+    return Error{alone.error().code, file.line_of(where) + alone.error().text};
+  }
+  return error;
+}
+
+Result<Exit> restore(Invocation& invocation) {
+  const bool has_file = invocation.positionals.size() > 1 && invocation.positionals[1] != "-";
+  const std::string path = has_file ? invocation.positionals[1] : "/dev/stdin";
+  ASSIGN(const std::string text, read_text_file(path, "the offsets file"));
+  std::istringstream input(text);
+  ASSIGN(const auto file, read_offsets(input));
+  const Offsets& offsets = file.offsets;
+  ASSIGN(auto client, invocation.connect());
+  ASSIGN(auto consumer, lift(client.consumer({})));
+  std::vector<TopicPartition> partitions;
+  for (const auto& [where, offset] : offsets) partitions.push_back(where);
+  const auto ends = lift(consumer.ends(partitions));
+  if (!ends.ok()) return explained(invocation, with_line(ends.error(), consumer, file));
+  for (const auto& [where, offset] : offsets) {
+    if (offset <= ends->at(where).end) continue;
+    return Error{Code::kOutOfRange, file.line_of(where) + name_of(where) + " ends at " +
+                                        std::to_string(ends->at(where).end) + ", before " +
+                                        std::to_string(offset) + "; nothing changed"};
+  }
+  auto admin = client.admin();
+  return change(invocation, admin, offsets);
+}
+
+const char* const kChanged = R"([{"topic","partition","offset"},…])";
+
+ExitMeanings changing_exits() {
+  return asking({{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing changed"},
+                 {Exit::kNotFound, "no such topic or partition, or an offset out of range"},
+                 {Exit::kConflict, "the group has active members"}});
+}
+
+}  // namespace
+
+std::vector<Command> offsets_commands() {
+  const Positional group{.name = "GROUP", .help = "the consumer group's group.id"};
+  const Positional topic{.name = "TOPIC", .help = "the topic whose offsets to set"};
+  const Option yes{.name = "yes",
+                   .type = OptionType::kBool,
+                   .help = "overwrite the committed offsets; without this, only show the change"};
+  return {
+      {.path = "offsets get",
+       .summary = "show a consumer group's committed offsets",
+       .positionals = {group},
+       .examples = {"strandlog offsets get billing"},
+       .json = kChanged,
+       .exits = asking({{Exit::kNotFound, "no such group"}}),
+       .handler = get},
+      {.path = "offsets set",
+       .summary = "reset the committed offsets of a consumer group that has no active members; a "
+                  "dry run unless --yes is given",
+       .options = {{.name = "to",
+                    .unit = "POS",
+                    .help = "the new position: start, end, N, +N, -N, @TIME or group:NAME, as for "
+                            "consume --from"},
+                   {.name = "partition",
+                    .flag = 'p',
+                    .type = OptionType::kList,
+                    .help = "only these partitions, comma-separated"},
+                   yes},
+       .positionals = {group, topic},
+       .examples = {"strandlog offsets set billing orders --to @-1h",
+                    "strandlog offsets set billing orders --to start --yes"},
+       .json = kChanged,
+       .exits = changing_exits(),
+       .handler = set_offsets},
+      {.path = "offsets export",
+       .summary =
+           "print a consumer group's committed offsets in the format that offsets import reads",
+       .positionals = {group},
+       .examples = {"strandlog offsets export billing > billing.offsets"},
+       .json = kChanged,
+       .exits = asking({{Exit::kNotFound, "no such group"}}),
+       .handler = save},
+      {.path = "offsets import",
+       .summary = "set the committed offsets of a consumer group that has no active members from "
+                  "the output of offsets export; a dry run unless --yes is given",
+       .options = {yes},
+       .positionals = {group,
+                       {.name = "FILE",
+                        .help = "output of offsets export (default: stdin)",
+                        .required = false}},
+       .examples = {"strandlog offsets import billing billing.offsets --yes"},
+       .json = kChanged,
+       .exits = changing_exits(),
+       .handler = restore},
+  };
+}
+
+}  // namespace strandlog::tools

@@ -1,0 +1,169 @@
+// restore: where replicas that are lost, removed or moved stand.
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <set>
+#include <thread>
+
+#include "tools/cli/admin/partition.h"
+#include "tools/cli/frame/ask.h"
+
+namespace strandlog::tools {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+std::string words_for(const client::MoveDescription& move) {
+  static const std::map<std::string, std::string> kWords = {
+      {"not_made", "learner not created yet"},
+      {"catching_up", "catching up"},
+      {"leaving", "leaving, no replacement"},
+      {"cancelled", "cancelled"},
+      {"newcomer_silent", "the learner's broker is unreachable"},
+      {"queued", "queued"},
+      {"broker_silent",
+       "its broker is unreachable: waiting until it returns or replace.after elapses"},
+      {"no_broker", "no spare broker can hold a replacement"},
+      {"no_room", "no eligible broker has space: disk full, or near disk.budget"},
+      {"no_majority", "no majority is reachable"}};
+  const auto found = kWords.find(move.state);
+  return found == kWords.end() ? move.state : found->second;
+}
+
+/// What moved between two looks.
+class Speed {
+ public:
+  /// Bytes a second since the last look at this move; 0: not known.
+  uint64_t of(const client::MoveDescription& move) {
+    const auto now = Clock::now();
+    const auto key = std::pair(move.topic, move.partition);
+    const auto before = seen_.find(key);
+    uint64_t rate = 0;
+    if (before != seen_.end() && before->second.bytes <= move.bytes) {
+      const std::chrono::duration<double> took = now - before->second.at;
+      rate = static_cast<uint64_t>(static_cast<double>(move.bytes - before->second.bytes) /
+                                   std::max(took.count(), 0.001));
+    }
+    seen_[key] = {now, move.bytes};
+    return rate;
+  }
+
+ private:
+  struct Seen {
+    Clock::time_point at;
+    uint64_t bytes;
+  };
+  std::map<std::pair<std::string, int32_t>, Seen> seen_;
+};
+
+Json number_or_null(const std::optional<int32_t>& number) {
+  return number ? Json(*number) : Json();
+}
+std::string text_or_dash(const std::optional<int32_t>& number) {
+  return number ? std::to_string(*number) : "-";
+}
+
+void add_move(Report& report, Table& table, const client::MoveDescription& move, uint64_t rate) {
+  const uint64_t left = move.bytes_wanted - std::min(move.bytes, move.bytes_wanted);
+  const Json eta = rate > 0 ? Json(left / rate) : Json();
+  report.document.push_back({{"topic", move.topic},
+                             {"partition", move.partition},
+                             {"from", number_or_null(move.from)},
+                             {"to", number_or_null(move.to)},
+                             {"under_way", move.under_way},
+                             {"state", move.state},
+                             {"entries", move.entries},
+                             {"entries_wanted", move.entries_wanted},
+                             {"bytes", move.bytes},
+                             {"bytes_wanted", move.bytes_wanted},
+                             {"bytes_per_s", rate > 0 ? Json(rate) : Json()},
+                             {"eta_s", eta}});
+  const std::string where = move.topic + "/" + std::to_string(move.partition);
+  report.names.push_back(where);
+  const bool copies = move.entries_wanted > 0;
+  table.add(
+      {where, text_or_dash(move.from) + " -> " + text_or_dash(move.to), words_for(move),
+       copies ? std::to_string(move.entries) + "/" + std::to_string(move.entries_wanted) : "-",
+       copies ? human_bytes(move.bytes) + "/" + human_bytes(move.bytes_wanted) : "-",
+       rate > 0 ? human_bytes(rate) + "/s" : "-",
+       rate > 0 ? std::to_string(left / rate) + " s" : "-"});
+}
+
+bool is_copied(const std::vector<client::MoveDescription>& moves) {
+  return std::any_of(moves.begin(), moves.end(),
+                     [](const auto& move) { return move.state == "catching_up"; });
+}
+
+Report moves_report(const std::vector<client::MoveDescription>& moves, Speed& speed) {
+  Report report{.document = Json::array()};
+  Table table({"PARTITION", "FROM -> TO", "STATE", "ENTRIES", "BYTES", "RATE", "ETA"});
+  for (const auto& move : moves) add_move(report, table, move, move.under_way ? speed.of(move) : 0);
+  report.table = moves.empty() ? "no replicas to rebuild or move\n" : table.text();
+  return report;
+}
+
+/// Those of the partitions that the user named, else all.
+Result<std::vector<client::MoveDescription>> list_moves(const Invocation& invocation,
+                                                        client::Admin& admin) {
+  const std::set<std::string> named(invocation.positionals.begin(), invocation.positionals.end());
+  auto moves = lift(admin.list_moves());
+  if (!moves.ok()) return explained(invocation, moves.error());
+  std::erase_if(*moves, [&](const auto& move) {
+    return !named.empty() && !named.contains(move.topic + "/" + std::to_string(move.partition));
+  });
+  return moves;
+}
+
+Result<Exit> restore_status(Invocation& invocation) {
+  constexpr std::chrono::seconds kBetween{1};
+  const bool watch = invocation.values.flag("watch");
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  TRY(check_partitions(invocation, admin));
+  Speed speed;
+  for (bool first = true;; first = false) {
+    ASSIGN(const auto moves, list_moves(invocation, admin));
+    const Report report = moves_report(moves, speed);
+    // Two looks tell how fast it goes.
+    const bool again = first && is_copied(moves);
+    if (watch || !again) {
+      invocation.print(report);
+      invocation.out->flush();
+    }
+    if (invocation.out->stopped() || (!again && (!watch || moves.empty()))) return Exit::kDone;
+    std::this_thread::sleep_for(kBetween);
+  }
+}
+
+}  // namespace
+
+std::vector<Command> restore_commands() {
+  const Command all = {
+      .path = "restore status",
+      .summary =
+          "show the progress of replicas that are being rebuilt or moved, and why others are "
+          "waiting",
+      .options = {{.name = "watch",
+                   .type = OptionType::kBool,
+                   .help = "refresh every second until no rebuild or move is left"}},
+      .positionals = {{.name = "PARTITION",
+                       .help = "TOPIC/NUMBER, such as orders/0 (default: all)",
+                       .required = false,
+                       .repeated = true}},
+      .examples = {"strandlog restore status", "strandlog restore status --watch"},
+      .json =
+          R"([{"topic","partition","from"|null,"to"|null,"under_way","state":"not_made|)"
+          R"(catching_up|leaving|cancelled|newcomer_silent|queued|broker_silent|no_broker|no_room|)"
+          R"(no_majority","entries","entries_wanted","bytes","bytes_wanted",)"
+          R"("bytes_per_s"|null,"eta_s"|null},…])",
+      .exits = asking({{Exit::kDone, "done, also when there is nothing to rebuild or move"},
+                       {Exit::kNotFound, "no such partition"}}),
+      .handler = restore_status};
+  Command moved = all;
+  moved.path = "partition status";
+  moved.summary = "show the progress of replica moves; the same as restore status";
+  moved.examples = {"strandlog partition status orders/0 --watch"};
+  return {all, moved};
+}
+
+}  // namespace strandlog::tools

@@ -1,0 +1,346 @@
+// topic: create, list, describe, change, trim and delete topics.
+#include <algorithm>
+
+#include "base/option_types.h"
+#include "tools/cli/admin/partition.h"
+#include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/time_text.h"
+
+namespace strandlog::tools {
+namespace {
+
+Json topic_json(const client::TopicDescription& topic) {
+  Json partitions = Json::array();
+  for (const auto& partition : topic.partitions) partitions.push_back(partition_json(partition));
+  Json settings = Json::object();
+  for (const auto& [key, value] : topic.settings) settings[key] = value;
+  return {{"topic", topic.name},
+          {"settings", std::move(settings)},
+          {"partitions", std::move(partitions)}};
+}
+
+std::string partitions_text(const client::TopicDescription& topic) {
+  std::string out;
+  for (const auto& partition : topic.partitions)
+    out += "  p" + std::to_string(partition.partition) + " " + replicas_text(partition);
+  return out;
+}
+
+std::string settings_text(const client::TopicDescription& topic) {
+  std::string out;
+  for (const auto& [key, value] : topic.settings) out += "  " + key + " = " + value + "\n";
+  return out;
+}
+
+Report topic_report(const client::TopicDescription& topic) {
+  Report report{.document = topic_json(topic)};
+  report.names = {topic.name};
+  Table table({"PARTITION", "LEADER", "TERM", "START", "COMMITTED", "END", "REPLICAS", "SIZE"});
+  for (const auto& partition : topic.partitions) {
+    table.add({std::to_string(partition.partition),
+               partition.leader ? std::to_string(*partition.leader) : "none",
+               std::to_string(partition.term), std::to_string(partition.start),
+               std::to_string(partition.high_watermark), std::to_string(partition.end),
+               replicas_text(partition), human_bytes(partition.bytes)});
+  }
+  report.table = "TOPIC " + topic.name + "\n" + settings_text(topic) + table.text();
+  return report;
+}
+
+Result<std::map<std::string, std::string>> settings_of(const std::vector<std::string>& texts,
+                                                       const std::string& what) {
+  std::map<std::string, std::string> settings;
+  for (const auto& text : texts) {
+    const auto equals = text.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return Error{Code::kInvalidArgument, what + " is \"" + text + "\", expected KEY=VALUE"};
+    const std::string key = lowercase(trimmed(std::string_view(text).substr(0, equals)));
+    const std::string value(trimmed(std::string_view(text).substr(equals + 1)));
+    // Brokers store plain numbers.
+    const auto number = key.ends_with(".ms")      ? parse_duration_ms(value, "ms")
+                        : key.ends_with(".bytes") ? parse_bytes(value)
+                                                  : std::nullopt;
+    settings[key] = number ? std::to_string(*number) : value;
+  }
+  return settings;
+}
+
+Result<client::TopicSpec> spec_of(const Invocation& invocation) {
+  client::TopicSpec spec;
+  spec.name = invocation.positionals[0];
+  spec.partitions = static_cast<uint32_t>(invocation.values.integer("partitions"));
+  if (invocation.values.has("replicas"))
+    spec.replication = static_cast<uint32_t>(invocation.values.integer("replicas"));
+  ASSIGN(spec.settings, settings_of(invocation.values.list("config"), "--config"));
+  return spec;
+}
+
+Result<Exit> create(Invocation& invocation) {
+  ASSIGN(const auto spec, spec_of(invocation));
+  ASSIGN(auto client, invocation.connect());
+  auto topic = lift(client.admin().create_topic(spec));
+  if (!topic.ok()) return explained(invocation, topic.error());
+  auto report = topic_report(*topic);
+  report.table = "created " + topic->name + partitions_text(*topic) + "\n";
+  invocation.print(report);
+  return Exit::kDone;
+}
+
+Result<client::TopicDescription> alter(const Invocation& invocation,
+                                       const client::TopicChange& change) {
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  auto topic = lift(admin.alter_topic(change));
+  if (!topic.ok() && topic.error().code == Code::kNotFound)
+    TRY(find_topic(invocation, admin, change.name));
+  if (!topic.ok()) return explained(invocation, topic.error());
+  return topic;
+}
+
+Result<Exit> set_settings(Invocation& invocation) {
+  client::TopicChange change{.name = invocation.positionals[0]};
+  ASSIGN(change.set, settings_of({invocation.positionals.begin() + 1, invocation.positionals.end()},
+                                 "a setting"));
+  change.unset = invocation.values.list("unset");
+  if (change.set.empty() && change.unset.empty())
+    return Error{Code::kInvalidArgument, "nothing to set: give KEY=VALUE… or --unset KEY"};
+  ASSIGN(const auto topic, alter(invocation, change));
+  Report report{.document = {{"topic", topic.name}, {"settings", topic.settings}}};
+  report.table = "TOPIC " + topic.name + "\n" + settings_text(topic);
+  report.names = {topic.name};
+  invocation.print(report);
+  return Exit::kDone;
+}
+
+Result<Exit> add_partitions(Invocation& invocation) {
+  client::TopicChange change{.name = invocation.positionals[0]};
+  if (!invocation.values.has("partitions"))
+    return Error{Code::kInvalidArgument, "-p TOTAL is missing: the new total number of partitions"};
+  change.partitions = static_cast<uint32_t>(invocation.values.integer("partitions"));
+  ASSIGN(const auto topic, alter(invocation, change));
+  auto report = topic_report(topic);
+  report.table = topic.name + " has " + std::to_string(topic.partitions.size()) + " partitions" +
+                 partitions_text(topic) + "\n";
+  invocation.print(report);
+  return Exit::kDone;
+}
+
+Result<Offsets> offsets_to_trim(const Invocation& invocation, client::Client& client,
+                                const client::TopicSummary& topic) {
+  ASSIGN(const auto position, parse_position(invocation.values.text("before"), wall_now_ms()));
+  ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
+  ASSIGN(auto consumer, lift(client.consumer({})));
+  ASSIGN(const auto ends, lift(consumer.ends(partitions)));
+  return offsets_of(invocation, client, "--before", position, ends);
+}
+
+Report trim_report(const std::string& name, bool dry_run, const Offsets& before,
+                   const std::map<client::TopicPartition, client::TrimmedLog>& logs) {
+  Json partitions = Json::array();
+  Report report;
+  Table table({"PARTITION", "START", "BEFORE", "NEW START", "RECORDS"});
+  for (const auto& [where, log] : logs) {
+    partitions.push_back({{"partition", where.partition},
+                          {"start", log.start},
+                          {"before", before.at(where)},
+                          {"new_start", log.next_start}});
+    report.names.push_back(where.topic + "/" + std::to_string(where.partition));
+    table.add({std::to_string(where.partition), std::to_string(log.start),
+               std::to_string(before.at(where)), std::to_string(log.next_start),
+               std::to_string(log.next_start - log.start)});
+  }
+  report.document = {{"topic", name}, {"dry_run", dry_run}, {"partitions", std::move(partitions)}};
+  report.table = table.text();
+  return report;
+}
+
+Result<Exit> trim(Invocation& invocation) {
+  if (!invocation.values.has("before"))
+    return Error{Code::kInvalidArgument,
+                 "--before POS is missing: records before that position are deleted"};
+  const bool dry_run = !invocation.values.flag("yes");
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
+  auto before = offsets_to_trim(invocation, client, topic);
+  if (!before.ok()) return explained(invocation, before.error());
+  auto logs = lift(dry_run ? admin.plan_trim(*before) : admin.trim(*before));
+  if (!logs.ok()) return explained(invocation, logs.error());
+  invocation.print(trim_report(topic.name, dry_run, *before, *logs));
+  const bool shared = std::any_of(logs->begin(), logs->end(), [&](const auto& log) {
+    return log.second.next_start < before->at(log.first);
+  });
+  if (shared)
+    invocation.note(
+        "some records before --before are kept: they share a batch or an older segment with "
+        "records that must be kept");
+  if (!dry_run) return Exit::kDone;
+  invocation.note("dry run: nothing was deleted; add --yes to delete");
+  return Exit::kUsage;
+}
+
+Result<Exit> list_topics(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  auto topics = lift(client.admin().list_topics());
+  if (!topics.ok()) return explained(invocation, topics.error());
+  Report report{.document = Json::array()};
+  Table table({"TOPIC", "PARTITIONS", "REPLICAS", "LEADERLESS"});
+  for (const auto& topic : *topics) {
+    report.document.push_back({{"topic", topic.name},
+                               {"id", topic.id},
+                               {"partitions", topic.partitions},
+                               {"replicas", topic.replication},
+                               {"leaderless", topic.leaderless}});
+    report.names.push_back(topic.name);
+    table.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.replication),
+               std::to_string(topic.leaderless)});
+  }
+  report.table = table.text();
+  invocation.print(report);
+  return Exit::kDone;
+}
+
+Result<Exit> describe_topic(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  const std::string& name = invocation.positionals[0];
+  auto topic = lift(admin.describe_topic(name));
+  if (!topic.ok() && topic.error().code == Code::kNotFound)
+    TRY(find_topic(invocation, admin, name));
+  if (!topic.ok()) return explained(invocation, topic.error());
+  invocation.print(topic_report(*topic));
+  return Exit::kDone;
+}
+
+Result<Exit> delete_topic(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  const std::string& name = invocation.positionals[0];
+  const auto deleted = lift(admin.delete_topic(name));
+  if (!deleted.ok() && deleted.error().code == Code::kNotFound)
+    TRY(find_topic(invocation, admin, name));
+  if (!deleted.ok()) return explained(invocation, deleted.error());
+  invocation.print(
+      {.document = {{"deleted", name}}, .table = "deleted " + name + "\n", .names = {name}});
+  return Exit::kDone;
+}
+
+}  // namespace
+
+std::vector<Command> topic_commands() {
+  const Positional name{.name = "TOPIC", .help = "letters, digits, '.', '_' and '-'"};
+  const std::string described =
+      R"({"topic":…,"settings":{KEY:VALUE},"partitions":[{"partition","leader"|null,"term",)"
+      R"("replicas":[{"broker","uid",)"
+      R"("state":"in_sync|behind|lost|faulty|offline","match"}],"start","high_watermark","end",)"
+      R"("bytes"}]})";
+  return {
+      {.path = "topic create",
+       .summary = "create a topic and wait until every partition has a leader",
+       .options = {{.name = "partitions",
+                    .flag = 'p',
+                    .type = OptionType::kInteger,
+                    .fallback = "1",
+                    .min = 1,
+                    .max = 100000,
+                    .help = "number of partitions"},
+                   {.name = "replicas",
+                    .flag = 'r',
+                    .type = OptionType::kInteger,
+                    .min = 1,
+                    .max = 15,
+                    .help = "replicas of each partition (default: 3, or all brokers if fewer)"},
+                   {.name = "config",
+                    .type = OptionType::kRepeated,
+                    .unit = "KEY=VALUE",
+                    .help = "a setting of the topic; may be repeated"}},
+       .positionals = {name},
+       .examples = {"strandlog topic create orders -p 6 -r 3"},
+       .json = described,
+       .exits = asking({{Exit::kConflict, "the topic exists already"}}),
+       .handler = create},
+      {.path = "topic list",
+       .summary = "list the topics",
+       .examples = {"strandlog topic list", "strandlog topic list -o names"},
+       .json = R"([{"topic","id","partitions","replicas","leaderless"},…])",
+       .exits = asking({}),
+       .handler = list_topics},
+      {.path = "topic describe",
+       .summary = "show leader, replicas and offsets of every partition",
+       .positionals = {name},
+       .examples = {"strandlog topic describe orders -o json"},
+       .json = described,
+       .exits = asking({{Exit::kNotFound, "no such topic"}}),
+       .handler = describe_topic},
+      {.path = "topic set",
+       .summary = "change a topic's settings; they take effect without a restart",
+       .options = {{.name = "unset",
+                    .type = OptionType::kRepeated,
+                    .unit = "KEY",
+                    .help =
+                        "revert this setting to the brokers' configured value; may be repeated"}},
+       .positionals =
+           {name,
+            {.name = "KEY=VALUE",
+             .help = "retention.ms, retention.bytes (-1: no limit), max.message.bytes; "
+                     "segment.bytes and cleanup.policy=delete are accepted but have no effect",
+             .required = false,
+             .repeated = true}},
+       .examples = {"strandlog topic set orders retention.ms=86400000",
+                    "strandlog topic set orders --unset retention.ms"},
+       .json = R"({"topic":"orders","settings":{"retention.ms":"86400000",…}})",
+       .exits = asking({{Exit::kNotFound, "no such topic"}}),
+       .handler = set_settings},
+      {.path = "topic add-partitions",
+       .summary = "add partitions to a topic; keys may then map to different partitions",
+       .options = {{.name = "partitions",
+                    .flag = 'p',
+                    .type = OptionType::kInteger,
+                    .unit = "TOTAL",
+                    .min = 1,
+                    .max = 100000,
+                    .help = "the new total number of partitions"}},
+       .positionals = {name},
+       .examples = {"strandlog topic add-partitions orders -p 12"},
+       .json = described,
+       .exits = asking({{Exit::kNotFound, "no such topic"},
+                        {Exit::kConflict,
+                         "the topic already has more partitions; the count cannot be reduced"}}),
+       .handler = add_partitions},
+      {.path = "topic trim",
+       .summary =
+           "permanently delete the oldest records, in whole batches or, for older data, whole "
+           "segments, and print the new start offsets; a dry run unless --yes is given",
+       .options =
+           {{.name = "before",
+             .unit = "POS",
+             .help =
+                 "delete records before this position: end, N (an offset), +N (after the start), "
+                 "-N (before the end), @TIME, group:NAME (that group's committed offset)"},
+            {.name = "partition",
+             .flag = 'p',
+             .type = OptionType::kList,
+             .help = "only these partitions, comma-separated"},
+            {.name = "yes",
+             .type = OptionType::kBool,
+             .help = "delete the records; without this, only show what would be deleted"}},
+       .positionals = {name},
+       .examples = {"strandlog topic trim orders --before @-7d",
+                    "strandlog topic trim orders --before 120000 -p 3 --yes"},
+       .json = R"({"topic":"orders","dry_run":true,"partitions":[{"partition","start","before",)"
+               R"("new_start"}]})",
+       .exits =
+           asking({{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was deleted"},
+                   {Exit::kNotFound, "no such topic or partition, or an offset above its end"}}),
+       .handler = trim},
+      {.path = "topic delete",
+       .summary = "permanently delete a topic and all its records, without asking for confirmation",
+       .positionals = {name},
+       .examples = {"strandlog topic delete orders"},
+       .json = R"({"deleted":"orders"})",
+       .exits = asking({{Exit::kNotFound, "no such topic"}}),
+       .handler = delete_topic},
+  };
+}
+
+}  // namespace strandlog::tools

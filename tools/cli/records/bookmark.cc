@@ -1,0 +1,94 @@
+// Bookmarks of replays.
+#include "tools/cli/records/bookmark.h"
+
+#include <algorithm>
+
+namespace strandlog::tools {
+namespace {
+
+using client::TopicPartition;
+
+const std::string kReplays = "replay.";  // before their names: no consumer's group has them
+constexpr std::chrono::seconds kSaveEvery{1};
+
+client::ConsumerEvent trimmed_gap(const TopicPartition& where, int64_t from, int64_t to) {
+  client::Error why;
+  why.code = client::Code::kExpired;
+  why.text = "the records were deleted by retention or a trim";
+  return {client::ConsumerEvent::Kind::kGap, where, from, to, why};
+}
+
+}  // namespace
+
+Result<void> Bookmark::open(const Invocation& invocation, const std::string& name) {
+  if (name.empty()) return Error{Code::kInvalidArgument, "--name is empty"};
+  name_ = name;
+  ASSIGN(auto client, invocation.connect());
+  client::ConsumerConfig config;
+  config.group_id = kReplays + name;
+  ASSIGN(auto consumer, lift(client.consumer(config)));
+  consumer_.emplace(std::move(consumer));
+  return {};
+}
+
+Result<Offsets> Bookmark::remembered(const std::map<TopicPartition, client::Ends>& ends,
+                                     Misses& misses) {
+  Offsets offsets;
+  if (!consumer_) return offsets;
+  ASSIGN(const auto known, lift(consumer_->committed({ends.begin()->first.topic})));
+  for (const auto& [where, range] : ends) {
+    const auto found = known.find(where);
+    if (found == known.end()) continue;
+    if (found->second < range.start) {
+      TRY(misses.take(trimmed_gap(where, found->second, range.start)));
+    }
+    offsets[where] = std::max(found->second, range.start);
+  }
+  return offsets;
+}
+
+Result<void> Bookmark::begin(const Offsets& from) {
+  if (!consumer_ || from.empty()) return {};
+  passed_ = tried_ = saved_ = from;
+  due_ = Clock::now() + kSaveEvery;
+  return lift(consumer_->commit(saved_));
+}
+
+void Bookmark::pass(const client::ConsumedRecord& record) {
+  if (consumer_) passed_[record.where] = record.offset + 1;
+}
+
+Result<void> Bookmark::save(const Offsets& refused) {
+  if (!consumer_ || passed_.empty()) return {};
+  TRY(check_unmoved());
+  tried_ = passed_;
+  for (const auto& [where, offset] : refused) tried_[where] = std::min(tried_[where], offset);
+  due_ = Clock::now() + kSaveEvery;
+  TRY(lift(consumer_->commit(tried_)));
+  saved_ = tried_;
+  return {};
+}
+
+Result<void> Bookmark::postpone() {
+  due_ = Clock::now() + kSaveEvery;
+  return consumer_ && !saved_.empty() ? check_unmoved() : Result<void>();
+}
+
+Result<void> Bookmark::check_unmoved() {
+  ASSIGN(const auto known, lift(consumer_->committed({saved_.begin()->first.topic})));
+  for (const auto& [where, offset] : saved_) {
+    const auto found = known.find(where);
+    const bool is_ours =
+        found != known.end() && (found->second == offset || found->second == tried_.at(where));
+    if (is_ours) continue;
+    return Error{Code::kConflict,
+                 "another client changed the saved position of replay \"" + name_ +
+                     "\": " + name_of(where) + " is at " +
+                     (found == known.end() ? "no offset" : std::to_string(found->second)) +
+                     ", this replay left it at " + std::to_string(offset) +
+                     "; if two replays ran with the same name, some records were replayed twice"};
+  }
+  return {};
+}
+
+}  // namespace strandlog::tools

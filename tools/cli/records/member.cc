@@ -1,0 +1,177 @@
+// Member: a topic as one of a group of consumers reads it, to stdout.
+#include "tools/cli/records/member.h"
+
+#include <algorithm>
+
+#include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/interrupt.h"
+#include "tools/cli/records/misses.h"
+#include "tools/cli/records/record_format.h"
+#include "tools/cli/records/record_view.h"
+
+namespace strandlog::tools {
+namespace {
+
+using client::milliseconds;
+using Clock = std::chrono::steady_clock;
+using Ends = std::map<client::TopicPartition, client::Ends>;
+
+constexpr size_t kPollRecords = 5000;
+constexpr milliseconds kPollWait{200};
+constexpr milliseconds kSession{10'000};  // killed, its partitions are read by others after this
+
+bool passes(client::Code code) {
+  return code == client::Code::kFenced || code == client::Code::kTimeout;
+}
+
+class Member {
+ public:
+  Member(Invocation& invocation, client::Consumer& consumer, const Membership& membership,
+         RecordView view)
+      : invocation_(invocation),
+        consumer_(consumer),
+        membership_(membership),
+        view_(std::move(view)) {}
+
+  /// With ends: until the group has come there.
+  Result<Exit> read(const std::optional<Ends>& ends) {
+    const auto result = read_on(ends);
+    end_records(invocation_, written_ > 0);
+    return result;
+  }
+
+ private:
+  Result<Exit> read_on(const std::optional<Ends>& ends) {
+    const uint64_t most = membership_.count.value_or(UINT64_MAX);
+    while (written_ < most && !interrupted() && !invocation_.out->stopped()) {
+      const auto room = static_cast<size_t>(std::min<uint64_t>(kPollRecords, most - written_));
+      ASSIGN(const auto polled, poll(consumer_, room, kPollWait));
+      TRY(take(polled));
+      if (!polled.records.empty() && !wait_for_reader()) break;  // they are delivered again
+      invocation_.out->look();
+      // Where it begins, too: else who reads on there would begin somewhere else.
+      const bool begins = consumer_.assignment() != reads_;
+      if (begins) reads_ = consumer_.assignment();
+      if (!polled.records.empty() || ends || begins) commit();
+      if (ends && has_come_to(*ends)) break;
+      if (ends && Clock::now() - got_on_at_ > membership_.patience) {
+        return stalled(*ends);
+      }
+    }
+    if (uncommitted_ && !interrupted()) return *uncommitted_;
+    return interrupted() ? Exit::kInterrupted : misses_.worst();
+  }
+
+  Result<void> take(const client::Polled& polled) {
+    for (const auto& record : polled.records) {
+      if (view_.matches(record)) view_.write(invocation_, record, written_++ == 0);
+    }
+    for (const auto& event : polled.events) {
+      // It joins again by itself; and what matches a pattern may go.
+      const bool is_of_group = event.where.topic.empty() && passes(event.error.code);
+      const bool goes_on = event.kind == client::ConsumerEvent::Kind::kError &&
+                           (is_of_group || membership_.topic.starts_with('^'));
+      if (goes_on) {
+        invocation_.note(event.error.text);
+        continue;
+      }
+      const auto taken = misses_.take(event);
+      if (taken.ok()) continue;
+      if (taken.error().code != Code::kOutOfRange) return taken;
+      return Error{Code::kOutOfRange,
+                   taken.error().text + "\n  reset the offset: strandlog offsets set " +
+                       membership_.group + " " + event.where.topic + " --to start|end|@TIME"};
+    }
+    return {};
+  }
+  /// What is still in the pipe would be lost with its reader, so it must not be committed.
+  bool wait_for_reader() {
+    Out& out = *invocation_.out;
+    const bool is_last = !membership_.follows || written_ >= membership_.count.value_or(UINT64_MAX);
+    while (!out.wait_until_read(membership_.patience)) {
+      if (out.stopped() || interrupted()) return false;
+      if (!is_last) continue;  // as a write to a full pipe would wait
+      uncommitted_ = unread_output(membership_.patience);
+      return false;
+    }
+    return true;
+  }
+  void commit() {
+    const auto done = lift(consumer_.commit());
+    uncommitted_.reset();
+    if (done.ok() || interrupted()) return;
+    uncommitted_ = Error{
+        done.error().code,
+        "offset commit failed, so these records will be delivered again: " + done.error().text};
+    invocation_.note(uncommitted_->text);
+  }
+  /// Whichever of its members read there. Not known now is not yet.
+  bool has_come_to(const Ends& ends) {
+    const auto committed = consumer_.committed({membership_.topic});
+    if (!committed.ok()) return false;
+    bool is_there = true;
+    for (const auto& [where, range] : ends) {
+      const auto known = committed->find(where);
+      const int64_t at = known == committed->end() ? range.start : known->second;
+      is_there &= at >= range.end;
+      int64_t& before = come_to_[where];
+      if (std::min(at, range.end) == before) continue;  // what comes later is no progress
+      before = std::min(at, range.end);
+      got_on_at_ = Clock::now();
+    }
+    return is_there;
+  }
+
+  /// Some of it may be nobody's to read: its leader is gone, or another member has it and hangs.
+  Error stalled(const Ends& ends) const {
+    std::string text = "the consumer group has made no progress for " +
+                       std::to_string(membership_.patience.count() / 1000) + " s:";
+    for (const auto& [where, at] : come_to_) {
+      const int64_t end = ends.at(where).end;
+      if (at < end)
+        text +=
+            " " + name_of(where) + " is at " + std::to_string(at) + " of " + std::to_string(end);
+    }
+    return Error{Code::kTimeout, text + "\n  see: strandlog group describe " + membership_.group};
+  }
+
+  Invocation& invocation_;
+  client::Consumer& consumer_;
+  const Membership& membership_;
+  RecordView view_;
+  Misses misses_{invocation_};
+  uint64_t written_ = 0;
+  std::map<client::TopicPartition, int64_t> come_to_;  ///< by the group, as last heard
+  Clock::time_point got_on_at_ = Clock::now();
+  std::vector<client::TopicPartition> reads_;
+  std::optional<Error> uncommitted_;  ///< why the last commit failed
+};
+
+}  // namespace
+
+Result<Exit> read_as_member(Invocation& invocation, const Membership& membership) {
+  ASSIGN(auto view, RecordView::of(invocation));
+  ASSIGN(auto client, invocation.connect());
+  const OnInterrupt on_interrupt([&client] { client.interrupt(); });
+  client::ConsumerConfig config;
+  config.group_id = membership.group;
+  config.session_timeout = kSession;
+  config.enable_auto_commit = false;
+  if (membership.begins_at_end) config.auto_offset_reset = client::OffsetReset::kEnd;
+  ASSIGN(auto consumer, lift(client.consumer(config)));
+  std::optional<Ends> ends;
+  auto admin = client.admin();
+  const bool is_pattern = membership.topic.starts_with('^');
+  if (!membership.follows) {
+    ASSIGN(const auto topic, find_topic(invocation, admin, membership.topic));
+    ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
+    ASSIGN(ends, lift(consumer.ends(partitions)));
+  } else if (!is_pattern) {
+    TRY(find_topic(invocation, admin, membership.topic));
+  }
+  const auto joined = lift(consumer.subscribe({membership.topic}));
+  if (!joined.ok()) return explained(invocation, joined.error());
+  return Member(invocation, consumer, membership, std::move(view)).read(ends);
+}
+
+}  // namespace strandlog::tools

@@ -1,0 +1,203 @@
+// Reading a topic for its eyes alone.
+#include "tools/cli/records/printing.h"
+
+#include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/interrupt.h"
+
+namespace strandlog::tools {
+namespace {
+
+using client::ConsumedRecord;
+using client::milliseconds;
+using client::Position;
+using client::TopicPartition;
+using Kind = PositionText::Kind;
+
+constexpr size_t kReadAtOnce = 5000;
+constexpr milliseconds kReadWait{200};
+constexpr milliseconds kLookEvery{5000};
+
+}  // namespace
+
+Result<Exit> Printing::run(const std::vector<TopicPartition>& partitions, bool grows) {
+  TRY(begin(partitions));
+  if (grows && !reading_.to) looks_at_ = Clock::now() + kLookEvery;
+  auto read = read_all();
+  end_records(invocation_, written_ > 0);
+  invocation_.out->flush();
+  if (!read.ok()) return read.error();
+  if (interrupted()) return Exit::kInterrupted;
+  return misses_.worst();
+}
+
+Printing::~Printing() {
+  if (look_.valid()) client_.interrupt();  // nobody waits for it
+}
+
+Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
+  const bool plain = reading_.from.kind == Kind::kStart || reading_.from.kind == Kind::kEnd;
+  if (plain && !reading_.to) {
+    const bool at_start = reading_.from.kind == Kind::kStart;
+    std::map<TopicPartition, Position> positions;
+    for (const auto& where : partitions)
+      positions[where] = at_start ? Position::start() : Position::end();
+    return lift(consumer_.assign(positions));
+  }
+  ASSIGN(const auto ends, lift(consumer_.ends(partitions)));
+  ASSIGN(const auto from, offsets_inside(invocation_, client_, "--from", reading_.from, ends));
+  std::map<TopicPartition, int64_t> to;
+  if (reading_.to) {
+    ASSIGN(to, offsets_inside(invocation_, client_, "--to", *reading_.to, ends, true));
+    // Of one partition an offset is a place to wait for; several are rarely equally long.
+    if (reading_.to->kind == Kind::kOffset && !reading_.waits_for_offset && to.size() > 1) {
+      stop_at_ends(to, ends);
+    }
+  }
+  std::map<TopicPartition, Position> positions;
+  for (const auto& [where, offset] : from) {
+    if (invocation_.verbose)
+      invocation_.note(name_of(where) + ": from " + std::to_string(offset) +
+                       (reading_.to ? " to " + std::to_string(to[where]) : ""));
+    if (reading_.to && offset >= to[where]) continue;
+    if (reading_.to) bounds_[where] = to[where];
+    positions[where] = Position::at(offset);
+  }
+  if (positions.empty()) {
+    finished_ = true;
+    return {};
+  }
+  return lift(consumer_.assign(positions));
+}
+
+void Printing::stop_at_ends(std::map<TopicPartition, int64_t>& to,
+                            const std::map<TopicPartition, client::Ends>& ends) const {
+  size_t shorter = 0;
+  for (auto& [where, offset] : to) {
+    shorter += ends.at(where).end < offset ? 1 : 0;
+    offset = std::min(offset, ends.at(where).end);
+  }
+  if (shorter == 0) return;
+  invocation_.note(std::to_string(shorter) + " of " + std::to_string(to.size()) +
+                   " partitions end before --to and are read to their ends; --follow waits");
+}
+
+Result<void> Printing::read_all() {
+  auto last_progress = Clock::now();
+  milliseconds wait{0};
+  while (!finished_ && !interrupted() && !invocation_.out->stopped()) {
+    if (reading_.count && written_ >= *reading_.count) return {};
+    look_for_partitions();
+    ASSIGN(const auto polled, poll(consumer_, kReadAtOnce, wait));
+    const std::vector<client::ConsumerEvent> events = in_range(polled.events);
+    for (const auto& record : polled.records) take(record);
+    for (const auto& event : events) TRY(misses_.take(event));
+    if (!polled.records.empty() || !polled.events.empty()) TRY(drop_finished());
+    const auto now = Clock::now();
+    if (!polled.records.empty()) {
+      last_progress = now;
+      wait = milliseconds{0};
+      continue;
+    }
+    // Nothing at hand: let the reader see what there is, then wait.
+    invocation_.out->flush();
+    invocation_.out->look();
+    TRY(drop_finished());
+    wait = kReadWait;
+    if (reading_.to && !finished_ && now - last_progress > reading_.patience) return stalled();
+  }
+  return {};
+}
+
+// Before the records are taken: one beyond a bound takes that bound away.
+std::vector<client::ConsumerEvent> Printing::in_range(
+    std::vector<client::ConsumerEvent> events) const {
+  if (!reading_.to) return events;
+  std::erase_if(events, [this](const auto& event) {
+    const auto bound = bounds_.find(event.where);
+    return is_gap_from(event, bound == bounds_.end() ? 0 : bound->second);
+  });
+  return events;
+}
+
+// Asked on another thread: a broker that is paused may take long to answer, and the others' records
+// come on meanwhile.
+void Printing::look_for_partitions() {
+  const bool is_due = looks_at_ && Clock::now() >= *looks_at_;
+  const auto assigned = is_due ? consumer_.assignment() : std::vector<TopicPartition>{};
+  if (is_due && !assigned.empty() && !look_.valid()) {
+    look_ = std::async(std::launch::async, [this, name = assigned.front().topic]() -> uint32_t {
+      auto admin = client_.admin();
+      const auto topic = find_topic(invocation_, admin, name);
+      return topic.ok() ? topic->partitions : 0;
+    });
+  }
+  if (is_due) looks_at_ = Clock::now() + kLookEvery;
+  if (!look_.valid() || look_.wait_for(milliseconds{0}) != std::future_status::ready) return;
+  read_new(look_.get());
+}
+
+// Of a new partition everything is new, wherever the others began. What goes wrong here is tried
+// again: what is read already tells of real trouble.
+void Printing::read_new(uint32_t partitions) {
+  std::map<TopicPartition, Position> positions;
+  for (const auto& where : consumer_.assignment()) {
+    const auto position = consumer_.position(where);
+    if (!position.ok()) return;
+    positions[where] = Position::at(*position);
+  }
+  if (positions.empty() || partitions <= positions.size()) return;
+  const std::string name = positions.begin()->first.topic;
+  for (uint32_t partition = 0; partition < partitions; ++partition) {
+    positions.try_emplace({name, static_cast<int32_t>(partition)}, Position::at(0));
+  }
+  (void)consumer_.assign(positions);
+}
+
+Error Printing::stalled() const {
+  const auto& [where, bound] = *bounds_.begin();
+  const auto position = consumer_.position(where);
+  std::string text = "no record for " + std::to_string(reading_.patience.count() / 1000) +
+                     " s: " + name_of(where) + " is at " +
+                     (position.ok() ? std::to_string(*position) : "?") + " of " +
+                     std::to_string(bound);
+  if (!misses_.last_warning().empty()) text += "; last warning: " + misses_.last_warning();
+  return Error{Code::kTimeout, text + "\n  see: strandlog topic describe " + where.topic};
+}
+
+void Printing::take(const ConsumedRecord& record) {
+  if (reading_.count && written_ >= *reading_.count) return;
+  if (reading_.to) {
+    const auto bound = bounds_.find(record.where);
+    if (bound == bounds_.end()) return;
+    if (record.offset >= bound->second) {
+      passed_bound_ = true;
+      bounds_.erase(bound);
+      return;
+    }
+  }
+  if (!view_.matches(record)) return;
+  view_.write(invocation_, record, written_ == 0);
+  ++written_;
+}
+
+// Ends partitions whose position reached the bound; once a partition sends records beyond its
+// bound, only the unfinished ones stay assigned.
+Result<void> Printing::drop_finished() {
+  if (!reading_.to) return {};
+  std::map<TopicPartition, Position> left;
+  for (auto bound = bounds_.begin(); bound != bounds_.end();) {
+    ASSIGN(const int64_t position, lift(consumer_.position(bound->first)));
+    if (position >= bound->second) {
+      bound = bounds_.erase(bound);
+      continue;
+    }
+    left[bound->first] = Position::at(position);
+    ++bound;
+  }
+  finished_ = bounds_.empty();
+  if (finished_ || !passed_bound_) return {};
+  passed_bound_ = false;
+  return lift(consumer_.assign(left));
+}
+
+}  // namespace strandlog::tools

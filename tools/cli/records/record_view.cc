@@ -1,0 +1,103 @@
+// RecordView: filters, and patterns as kcat and rpk have them.
+#include "tools/cli/records/record_view.h"
+
+#include "base/printable.h"
+#include "tools/cli/frame/time_text.h"
+
+namespace strandlog::tools {
+namespace {
+
+constexpr std::string_view kLetters = "tpoTkvh%";
+
+std::string headers_text(const std::vector<client::Header>& headers) {
+  std::string out;
+  for (const auto& header : headers) {
+    out += (out.empty() ? "" : ",") + header.key + "=" + header.value.value_or("");
+  }
+  return out;
+}
+
+std::string field(char letter, const client::ConsumedRecord& record) {
+  switch (letter) {
+    case 't':
+      return record.where.topic;
+    case 'p':
+      return std::to_string(record.where.partition);
+    case 'o':
+      return std::to_string(record.offset);
+    case 'T':
+      return rfc3339(record.timestamp_ms);
+    case 'k':
+      return record.key.value_or("");
+    case 'v':
+      return record.value.value_or("");
+    case 'h':
+      return headers_text(record.headers);
+    default:
+      return "%";
+  }
+}
+
+}  // namespace
+
+OptionTable view_options() {
+  return {
+      {.name = "key", .unit = "KEY", .help = "only records with this key"},
+      {.name = "grep",
+       .unit = "RE",
+       .help = "only records whose value matches this regular expression (grep -E syntax)"},
+      {.name = "format",
+       .flag = 'f',
+       .unit = "PATTERN",
+       .help = "print this for each record: %t topic, %p partition, %o offset, %T time, %k key, %v "
+               "value, %h headers, %% a percent sign, \\n, \\t, \\0; no newline is added"}};
+}
+
+Result<RecordView> RecordView::of(const Invocation& invocation) {
+  RecordView view;
+  const OptionValues& values = invocation.values;
+  if (values.has("key")) view.key_ = values.text("key");
+  if (values.has("grep")) {
+    ASSIGN(view.expression_, Expression::compile(values.text("grep")));
+  }
+  if (!values.has("format")) return view;
+  if (invocation.format_given)
+    return Error{Code::kInvalidArgument, "-f cannot be used with -o: both set the output format"};
+  view.pattern_ = unescaped(values.text("format"));
+  TRY(check_pattern(*view.pattern_));
+  return view;
+}
+
+bool RecordView::matches(const client::ConsumedRecord& record) const {
+  if (key_ && record.key != key_) return false;
+  return !expression_ || (record.value && expression_->is_in(*record.value));
+}
+
+void RecordView::write(Invocation& invocation, const client::ConsumedRecord& record,
+                       bool first) const {
+  if (!pattern_) return write_record(invocation, record, first);
+  invocation.out->write(formatted(*pattern_, record));
+}
+
+Result<void> check_pattern(std::string_view pattern) {
+  for (size_t i = pattern.find('%'); i != std::string_view::npos; i = pattern.find('%', i + 2)) {
+    if (i + 1 < pattern.size() && kLetters.find(pattern[i + 1]) != std::string_view::npos) continue;
+    return Error{Code::kInvalidArgument, "-f has \"" + printable(pattern.substr(i, 2)) +
+                                             "\", expected %t, %p, %o, %T, %k, %v, %h or %%"};
+  }
+  return {};
+}
+
+std::string formatted(std::string_view pattern, const client::ConsumedRecord& record) {
+  std::string out;
+  for (size_t i = 0; i < pattern.size(); ++i) {
+    if (pattern[i] == '%' && i + 1 < pattern.size()) {
+      out += field(pattern[++i], record);
+    } else {
+      out += pattern[i];
+    }
+  }
+  return out;
+}
+
+}  // namespace strandlog::tools

@@ -1,0 +1,36 @@
+// RecordView: which records of a topic a command shows, and in which form.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/expression.h"
+#include "tools/cli/records/record_format.h"
+
+namespace strandlog::tools {
+
+/// --key, --grep and --format of the commands that print records.
+OptionTable view_options();
+
+/// What they ask for.
+class RecordView {
+ public:
+  /// kInvalidArgument for a bad expression or pattern, with what is wrong.
+  static Result<RecordView> of(const Invocation& invocation);
+
+  bool matches(const client::ConsumedRecord& record) const;
+  /// As the pattern says; without one as write_record().
+  void write(Invocation& invocation, const client::ConsumedRecord& record, bool first) const;
+
+ private:
+  std::optional<std::string> key_;
+  std::optional<Expression> expression_;
+  std::optional<std::string> pattern_;
+};
+
+/// `%t` topic, `%p` partition, `%o` offset, `%T` time, `%k` key, `%v` value, `%h` headers, `%%`;
+/// everything else as it is. The pattern must be one that check_pattern() takes.
+std::string formatted(std::string_view pattern, const client::ConsumedRecord& record);
+Result<void> check_pattern(std::string_view pattern);
+
+}  // namespace strandlog::tools
