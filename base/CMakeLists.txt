@@ -6,12 +6,14 @@ strandlog_library(base SHAREABLE
     crc32c.cc
     entry.cc
     expression.cc
+    health.cc
     log.cc
     log_writer.cc
     option_print.cc
     option_types.cc
     options.cc
     printable.cc
+    quantity_text.cc
     record_batch.cc
     system_env.cc
     text_file.cc

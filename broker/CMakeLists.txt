@@ -1,30 +1,44 @@
 strandlog_library(broker
   SOURCES
     api/admin.cc
-    api/shard_peers.cc
+    api/append_queue.cc
+    api/dispatcher.cc
+    api/native_listener.cc
+    api/peer_gate.cc
+    api/peer_listener.cc
     catalog/catalog.cc
     catalog/catalog_tables.cc
     catalog/feature_level.cc
-    cluster/catalog_keeper.cc
-    cluster/catalog_log.cc
+    cluster/catalog_follower.cc
     cluster/catalog_news.cc
-    cluster/catalog_replicas.cc
+    cluster/catalog_server.cc
     cluster/copy_guard.cc
     cluster/founding.cc
     cluster/group_changes.cc
+    cluster/leader_announcer.cc
     cluster/leader_transfers.cc
-    cluster/shard_leaders.cc
+    cluster/leadership_policy.cc
+    cluster/machine_watch.cc
+    cluster/replica_lifecycle.cc
     common/address.cc
     common/cluster_clock.cc
+    common/event_reporter.cc
     common/events.cc
     common/topic_settings.cc
+    controller/broker_registry.cc
     controller/catalog_losses.cc
     controller/catalog_operations.cc
     controller/catalog_requests.cc
+    controller/catalog_writer.cc
     controller/confirmed_reads.cc
+    controller/control_plane.cc
+    controller/controller.cc
+    controller/partition_planner.cc
     controller/placement.cc
     controller/reconciler.cc
     controller/refusals.cc
+    controller/replica_supervisor.cc
+    controller/store_claims.cc
     coordinator/expired_groups.cc
     coordinator/group_log.cc
     coordinator/group_members.cc
@@ -41,6 +55,7 @@ strandlog_library(broker
     repair/scrub.cc
     replication/backlog.cc
     replication/disk_patience.cc
+    replication/log_applier.cc
     replication/log_snapshot.cc
     replication/peers.cc
     replication/raft_wire.cc
@@ -48,8 +63,9 @@ strandlog_library(broker
     replication/replica_sends.cc
     replication/replicas.cc
     replication/restore_pace.cc
+    view/partition_locator.cc
+    view/peer_health.cc
     shard.cc
-    view/context.cc
   DEPS raft store wire base)
 
 add_executable(strandlogd main.cc directory_labels.cc lost_space.cc settings.cc)

@@ -87,6 +87,8 @@ static void put_sender(const PeerMessage& message, schema::PeerMessage::Builder 
   root.setSupportedLevel(message.supported_level);
   root.setOwnWallMs(message.clocks.own_ms);
   root.setConfirmedWallMs(message.clocks.confirmed_ms);
+  root.setCatalogConfiguration(message.catalog.configuration.value);
+  root.setCatalogHasLeader(message.catalog.has_leader);
   root.setFounding(static_cast<schema::FoundingState>(message.founding));
 }
 
@@ -174,6 +176,7 @@ static PeerMessage get_sender(schema::PeerMessage::Reader root, Reading& reading
   message.leaderships_lost = root.getLeadershipsLost();
   message.supported_level = root.getSupportedLevel();
   message.clocks = {root.getOwnWallMs(), root.getConfirmedWallMs()};
+  message.catalog = {Index{root.getCatalogConfiguration()}, root.getCatalogHasLeader()};
   message.founding = get(root.getFounding(), reading);
   return message;
 }

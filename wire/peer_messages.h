@@ -108,6 +108,13 @@ struct WallClocks {
   bool operator==(const WallClocks&) const = default;
 };
 
+/// What the sender knows about the catalog's Raft group. Version 0.1.0 sends the defaults.
+struct CatalogReport {
+  Index configuration;  ///< the newest in the sender's replica; 0: the first one, or no replica
+  bool has_leader = false;
+  bool operator==(const CatalogReport&) const = default;
+};
+
 /// One message between brokers: who speaks, then everything this turn has for that peer.
 struct PeerMessage {
   uint16_t version = kWireVersion;
@@ -147,6 +154,7 @@ struct PeerMessage {
   std::optional<uint64_t> longest_log = {};
   uint32_t supported_level = kFirstFeatureLevel;  ///< by the sender
   WallClocks clocks = {};
+  CatalogReport catalog = {};
   bool operator==(const PeerMessage&) const = default;
 };
 

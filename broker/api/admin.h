@@ -4,16 +4,40 @@
 #include <optional>
 #include <string>
 
-#include "broker/cluster/catalog_keeper.h"
+#include "base/metrics.h"
+#include "broker/catalog/catalog.h"
 #include "broker/cluster/copy_guard.h"
-#include "broker/view/context.h"
+#include "broker/common/broker_state.h"
+#include "broker/common/events.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/controller/control_plane.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
 class Admin {
  public:
-  Admin(Context& context, CatalogKeeper& keeper, const CopyGuard& copy_guard)
-      : context_(context), keeper_(keeper), copy_guard_(copy_guard) {}
+  Admin(const Self& self, const Turn& turn, const BrokerState& broker_state, store::Store& store,
+        Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
+        const PeerHealth& health, Metrics& metrics, const Events& events, ControlPlane& control,
+        const CopyGuard& copy_guard)
+      : self_(self),
+        turn_(turn),
+        broker_state_(broker_state),
+        store_(store),
+        replicas_(replicas),
+        catalog_(catalog),
+        locator_(locator),
+        health_(health),
+        metrics_(metrics),
+        events_(events),
+        control_(control),
+        copy_guard_(copy_guard) {}
 
   /// kTooLarge when it names more than wire::kMaxTopicsAsked topics.
   void handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms);
@@ -39,8 +63,17 @@ class Admin {
   std::vector<wire::DescribePartitionsAnswer::Replica> conditions(
       const Replica& replica, const CatalogPartition& partition) const;
 
-  Context& context_;
-  CatalogKeeper& keeper_;
+  const Self& self_;
+  const Turn& turn_;
+  const BrokerState& broker_state_;
+  store::Store& store_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
+  Metrics& metrics_;
+  const Events& events_;
+  ControlPlane& control_;
   const CopyGuard& copy_guard_;
 };
 

@@ -7,9 +7,9 @@ namespace strandlog::broker {
 namespace {
 
 /// Nil while the catalog does not know this broker.
-StoreId registered_store(const Context& context) {
-  const auto& brokers = context.catalog.brokers();
-  const auto found = brokers.find(context.self.address.broker);
+StoreId registered_store(const Catalog& catalog, const Self& self) {
+  const auto& brokers = catalog.brokers();
+  const auto found = brokers.find(self.address.broker);
   return found == brokers.end() ? StoreId{} : found->second.address.store;
 }
 
@@ -25,38 +25,39 @@ std::optional<CatalogPartition> changed_by(const Catalog& catalog,
   return partition ? std::optional(*partition) : std::nullopt;
 }
 
-void tell_change(Context& context, const CatalogPartition& before, const CatalogPartition& after) {
+void tell_change(const Self& self, EventReporter& reporter, const CatalogPartition& before,
+                 const CatalogPartition& after) {
   for (const wire::CatalogReplica& voter : after.replicas) {
-    if (voter.store != context.self.address.store) continue;
+    if (voter.store != self.address.store) continue;
     if (std::count(before.replicas.begin(), before.replicas.end(), voter) == 0) {
-      context.tell_of(voter.uid, events::kMoveDone, {});
+      reporter.tell_of(voter.uid, events::kMoveDone, {});
     }
     if (after.written_off.size() > before.written_off.size()) {
-      context.tell_of(voter.uid, events::kWrittenOff, {kv("lost", after.written_off.size())});
+      reporter.tell_of(voter.uid, events::kWrittenOff, {kv("lost", after.written_off.size())});
     }
   }
 }
 
 }  // namespace
 
-void apply_and_tell(Context& context, Index index, const wire::catalog::Command& command,
-                    bool is_replay) {
-  const StoreId was = registered_store(context);
-  const bool may_be_told = is_replay && context.self.boot_epoch != BootEpoch{1};
-  const auto before = may_be_told ? std::nullopt : changed_by(context.catalog, command);
-  const uint32_t level_before = context.catalog.feature_level();
-  context.catalog.apply(index, command);
-  if (context.catalog.feature_level() != level_before && !may_be_told) {
-    context.tell(events::kFeatureLevelRaised, {kv("level", context.catalog.feature_level())});
+void apply_and_tell(Catalog& catalog, const Self& self, EventReporter& reporter, Index index,
+                    const wire::catalog::Command& command, bool is_replay) {
+  const StoreId was = registered_store(catalog, self);
+  const bool may_be_told = is_replay && self.boot_epoch != BootEpoch{1};
+  const auto before = may_be_told ? std::nullopt : changed_by(catalog, command);
+  const uint32_t level_before = catalog.feature_level();
+  catalog.apply(index, command);
+  if (catalog.feature_level() != level_before && !may_be_told) {
+    reporter.tell(events::kFeatureLevelRaised, {kv("level", catalog.feature_level())});
   }
-  if (before) tell_change(context, *before, changed_by(context.catalog, command).value());
+  if (before) tell_change(self, reporter, *before, changed_by(catalog, command).value());
 
   // A new store reads the catalog only once it is in it: its boot says whether that is news.
   const auto* registration = std::get_if<wire::catalog::RegisterBroker>(&command);
-  if (!registration || registration->boot_epoch != context.self.boot_epoch) return;
-  const StoreId& own = context.self.address.store;
-  if (!was.is_nil() && was != own && registered_store(context) == own) {
-    context.tell(events::kWiped, {kv("store", own), kv("was", was)});
+  if (!registration || registration->boot_epoch != self.boot_epoch) return;
+  const StoreId& own = self.address.store;
+  if (!was.is_nil() && was != own && registered_store(catalog, self) == own) {
+    reporter.tell(events::kWiped, {kv("store", own), kv("was", was)});
   }
 }
 

@@ -47,15 +47,15 @@ Result<void> check_document(const wire::FoundingDocument& document,
 }  // namespace
 
 bool Founding::restore() {
-  Bytes note = context_.store.note(kNote);
+  Bytes note = store_.note(kNote);
   if (note.empty()) return true;
   auto document = wire::decode_founding_document(note.view().subspan(1));
   uint8_t state = note.data()[0];
   if (!document.ok() || state < 1 || state > 2) return false;
   document_ = *document;
-  context_.founding = static_cast<wire::FoundingState>(state);
-  if (context_.founding == wire::FoundingState::kFounded) {
-    context_.cluster = document_->cluster;
+  broker_state_.founding = static_cast<wire::FoundingState>(state);
+  if (broker_state_.founding == wire::FoundingState::kFounded) {
+    broker_state_.cluster = document_->cluster;
     just_founded_ = true;
   }
   return true;
@@ -65,24 +65,24 @@ void Founding::keep(wire::FoundingState state, const wire::FoundingDocument& doc
   Bytes encoded = wire::encode(document);
   std::vector<uint8_t> note{static_cast<uint8_t>(state)};
   note.insert(note.end(), encoded.data(), encoded.data() + encoded.size());
-  context_.store.put_note(kNote, Bytes::take(std::move(note)));
-  kept_in_ = context_.store.gathering();
+  store_.put_note(kNote, Bytes::take(std::move(note)));
+  kept_in_ = store_.gathering();
   document_ = document;
-  context_.founding = state;
+  broker_state_.founding = state;
 }
 
 std::optional<Uid> Founding::catalog_uid() const {
   if (!document_) return std::nullopt;
   for (const auto& founder : document_->founders) {
-    if (founder.address.store == context_.self.address.store) return founder.catalog_uid;
+    if (founder.address.store == self_.address.store) return founder.catalog_uid;
   }
   return std::nullopt;
 }
 
 Result<void> Founding::prepare(const wire::FoundingDocument& document) {
-  TRY(check_document(document, context_.self.address));
+  TRY(check_document(document, self_.address));
   if (document_ && *document_ != document) {
-    return Error{Code::kConflict, "broker " + std::to_string(context_.self.address.broker.value) +
+    return Error{Code::kConflict, "broker " + std::to_string(self_.address.broker.value) +
                                       " already has the bootstrap document of cluster " +
                                       document_->cluster.text()};
   }
@@ -96,7 +96,7 @@ Result<void> Founding::commit(const wire::FoundingDocument& document) {
         Code::kConflict,
         "this broker has not prepared that bootstrap document; send the prepare step first"};
   }
-  if (context_.founding == wire::FoundingState::kFounded) return {};
+  if (broker_state_.founding == wire::FoundingState::kFounded) return {};
   wire::Configuration configuration;
   for (const auto& founder : document.founders) {
     configuration.voters.push_back(
@@ -104,53 +104,51 @@ Result<void> Founding::commit(const wire::FoundingDocument& document) {
   }
   Uid uid = *catalog_uid();
   store::ReplicaSpec spec{uid, document.catalog_group, {}, kCatalogName, 0, 0};
-  context_.store.make(spec, wire::encode(configuration));
-  context_.store.set_life(uid, store::Life::kLive);
+  store_.make(spec, wire::encode(configuration));
+  store_.set_life(uid, store::Life::kLive);
   keep(wire::FoundingState::kFounded, document);
-  context_.cluster = document.cluster;
+  broker_state_.cluster = document.cluster;
   just_founded_ = true;
-  context_.tell(events::kFounded,
-                {kv("cluster", document.cluster), kv("brokers", document.founders.size())});
+  reporter_.tell(events::kFounded,
+                 {kv("cluster", document.cluster), kv("brokers", document.founders.size())});
   return {};
 }
 
 wire::FoundAnswer Founding::report() const {
-  return {context_.founding, context_.self.address, document_};
+  return {broker_state_.founding, self_.address, document_};
 }
 
 void Founding::handle(const ReplyTo& to, const wire::FoundRequest& request) {
   using Step = wire::FoundRequest::Step;
   if (request.step != Step::kInspect) {
     if (!request.document) {
-      context_.fail(to, Code::kInvalidArgument,
-                    "this initialization step needs the bootstrap document");
+      to.fail(Code::kInvalidArgument, "this initialization step needs the bootstrap document");
       return;
     }
     auto done =
         request.step == Step::kPrepare ? prepare(*request.document) : commit(*request.document);
     if (!done.ok()) {
-      context_.fail(to, done.error().code, done.error().text);
+      to.fail(done.error().code, done.error().text);
       return;
     }
-    if (context_.store.dirty() || context_.store.writing()) {
-      waiting_.emplace_back(context_.store.dirty() ? context_.store.gathering()
-                                                   : context_.store.gathering().previous(),
+    if (store_.dirty() || store_.writing()) {
+      waiting_.emplace_back(store_.dirty() ? store_.gathering() : store_.gathering().previous(),
                             to);
       return;
     }
   }
-  context_.answer(to, report());
+  to.answer(report());
 }
 
 void Founding::on_durable() {
-  while (!waiting_.empty() && waiting_.front().first <= context_.store.durable()) {
-    context_.answer(waiting_.front().second, report());
+  while (!waiting_.empty() && waiting_.front().first <= store_.durable()) {
+    waiting_.front().second.answer(report());
     waiting_.pop_front();
   }
 }
 
 void Founding::on_peer_document(const wire::FoundingDocument& document) {
-  if (context_.founding == wire::FoundingState::kFounded) return;
+  if (broker_state_.founding == wire::FoundingState::kFounded) return;
   bool ours = document_ && *document_ == document;
   if (ours && catalog_uid()) {
     (void)commit(document).ok();
@@ -166,22 +164,22 @@ void Founding::on_peer_document(const wire::FoundingDocument& document) {
     if (!check_address(founder.address).ok()) return;
     // A document that names this very store is this broker's own past: it prepared before it was
     // founded, so without the note there was a rollback and the old uid must not live again.
-    if (founder.address.store == context_.self.address.store) return;
+    if (founder.address.store == self_.address.store) return;
   }
   keep(wire::FoundingState::kFounded, document);
-  context_.cluster = document.cluster;
+  broker_state_.cluster = document.cluster;
   just_founded_ = true;
-  context_.tell(events::kJoined, {kv("cluster", document.cluster)});
+  reporter_.tell(events::kJoined, {kv("cluster", document.cluster)});
 }
 
 void Founding::found_alone() {
-  if (context_.founding != wire::FoundingState::kBlank) return;
+  if (broker_state_.founding != wire::FoundingState::kBlank) return;
   wire::FoundingDocument document;
-  document.cluster = context_.random.uuid<ClusterId>();
-  document.catalog_group = context_.random.uuid<GroupId>();
-  document.founders.push_back({context_.self.address, Uid{1}});
+  document.cluster = random_.uuid<ClusterId>();
+  document.catalog_group = random_.uuid<GroupId>();
+  document.founders.push_back({self_.address, Uid{1}});
   document.group_partitions = 16;
-  document.created_ms = context_.wall_ms;
+  document.created_ms = turn_.wall_ms;
   CHECK(prepare(document).ok());
   CHECK(commit(document).ok());
 }

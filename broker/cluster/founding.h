@@ -9,13 +9,26 @@
 #include <optional>
 #include <utility>
 
-#include "broker/view/context.h"
+#include "base/env.h"
+#include "broker/common/broker_state.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/replication/peers.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
 class Founding {
  public:
-  explicit Founding(Context& context) : context_(context) {}
+  Founding(const Self& self, const Turn& turn, BrokerState& broker_state, store::Store& store,
+           Random& random, EventReporter& reporter)
+      : self_(self),
+        turn_(turn),
+        broker_state_(broker_state),
+        store_(store),
+        random_(random),
+        reporter_(reporter) {}
 
   /// Reads what the journal holds. Returns false when its note cannot be read.
   bool restore();
@@ -29,7 +42,7 @@ class Founding {
 
   const std::optional<wire::FoundingDocument>& document() const { return document_; }
   /// The journal holds what document() and the state say.
-  bool is_durable() const { return kept_in_ <= context_.store.durable(); }
+  bool is_durable() const { return kept_in_ <= store_.durable(); }
   /// The local catalog replica that the document names for this store.
   std::optional<Uid> catalog_uid() const;
   /// True once after the broker became founded.
@@ -41,7 +54,12 @@ class Founding {
   void keep(wire::FoundingState state, const wire::FoundingDocument& document);
   wire::FoundAnswer report() const;
 
-  Context& context_;
+  const Self& self_;
+  const Turn& turn_;
+  BrokerState& broker_state_;
+  store::Store& store_;
+  Random& random_;
+  EventReporter& reporter_;
   std::optional<wire::FoundingDocument> document_;
   std::deque<std::pair<RoundNumber, ReplyTo>> waiting_;
   RoundNumber kept_in_;

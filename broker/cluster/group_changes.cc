@@ -42,9 +42,9 @@ bool is_known(const CatalogPartition& partition, const raft::Membership& now) {
 
 std::vector<wire::GroupMembers> GroupChanges::step() {
   std::vector<wire::GroupMembers> news;
-  for (const wire::TopicPartition& where : context_.catalog.moving()) {
-    const CatalogPartition& partition = *context_.catalog.partition(where);
-    Replica* replica = context_.replicas.find(partition.group);
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    const CatalogPartition& partition = *catalog_.partition(where);
+    Replica* replica = replicas_.find(partition.group);
     if (!replica || !replica->leads()) continue;
     const raft::Membership& now = replica->group->membership();
     if (!is_known(partition, now)) {
@@ -85,21 +85,21 @@ bool GroupChanges::knows_more(const Replica& replica) const {
   if (!replica.group) return false;
   const std::vector<raft::Member> all = replica.group->membership().all();
   return std::any_of(all.begin(), all.end(), [this](const raft::Member& member) {
-    return member.uid >= context_.catalog.next_uid();
+    return member.uid >= catalog_.next_uid();
   });
 }
 
 std::vector<wire::GroupMembers> GroupChanges::tidy() {
   std::vector<wire::GroupMembers> news;
-  for (const auto& [uid, replica] : context_.replicas.all()) {
+  for (const auto& [uid, replica] : replicas_.all()) {
     wire::TopicPartition where{replica.spec.topic, replica.spec.partition};
-    const auto* partition = context_.catalog.partition(where);
+    const auto* partition = catalog_.partition(where);
     if (partition && !partition->written_off.empty() && partition->find(uid) &&
         !knows_more(replica)) {
       std::vector<wire::CatalogReplica> left = partition->copies_made();
       std::erase_if(left,
                     [&](const auto& one) { return partition->written_off.contains(one.uid); });
-      context_.replicas.go_on_with(uid, left);
+      replicas_.go_on_with(uid, left);
     }
     if (!is_at_rest(replica)) continue;
     if (!partition || partition->group != replica.spec.group || !partition->created) continue;
@@ -107,7 +107,7 @@ std::vector<wire::GroupMembers> GroupChanges::tidy() {
     if (!is_known(*partition, now)) {
       news.push_back({where, partition->creation, now.index, to_wire(now).voters});
     } else if (!partition->move && !now.learners.empty()) {
-      change(*context_.replicas.find(uid), now.voters, {});
+      change(*replicas_.find(uid), now.voters, {});
     }
   }
   return news;
@@ -117,7 +117,7 @@ std::vector<wire::GroupMembers> GroupChanges::tidy() {
 void GroupChanges::change(Replica& replica, std::vector<raft::Member> voters,
                           std::vector<raft::Member> learners) {
   Index seen = replica.group->membership().index;
-  auto changed = context_.replicas.change_membership(
+  auto changed = replicas_.change_membership(
       replica, {.seen = seen, .voters = std::move(voters), .learners = std::move(learners)});
   if (!changed.ok()) return;
   LOG(kInfo, "changing Raft membership", kv("topic", replica.spec.topic_name),

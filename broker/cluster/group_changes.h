@@ -3,7 +3,8 @@
 
 #include <vector>
 
-#include "broker/view/context.h"
+#include "broker/catalog/catalog.h"
+#include "broker/replication/replicas.h"
 
 namespace strandlog::broker {
 
@@ -13,7 +14,8 @@ namespace strandlog::broker {
 /// by the shard's thread.
 class GroupChanges {
  public:
-  explicit GroupChanges(Context& context) : context_(context) {}
+  GroupChanges(Replicas& replicas, const Catalog& catalog)
+      : replicas_(replicas), catalog_(catalog) {}
 
   /// Takes the next step of every move in a group that is led here. Returns what the catalog does
   /// not know yet; repeat it until it does.
@@ -29,7 +31,8 @@ class GroupChanges {
   void change(Replica& replica, std::vector<raft::Member> voters,
               std::vector<raft::Member> learners);
 
-  Context& context_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
 };
 
 }  // namespace strandlog::broker

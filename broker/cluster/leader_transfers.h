@@ -3,14 +3,30 @@
 
 #include <vector>
 
-#include "broker/view/context.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
 
 namespace strandlog::broker {
 
 /// Used by the shard's thread.
 class LeaderTransfers {
  public:
-  explicit LeaderTransfers(Context& context) : context_(context) {}
+  LeaderTransfers(const BrokerConfig& config, const Self& self, const Turn& turn,
+                  Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
+                  const PeerHealth& health)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        replicas_(replicas),
+        catalog_(catalog),
+        locator_(locator),
+        health_(health) {}
 
   /// kConflict when that broker has no vote in it or is silent, kBusy while another transfer runs,
   /// kTimeout when the leadership stayed here: its heir did not catch up in time.
@@ -26,7 +42,13 @@ class LeaderTransfers {
   };
   bool is_over(const Waiting& waiting);
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
   std::vector<Waiting> waiting_;
 };
 

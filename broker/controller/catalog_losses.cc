@@ -1,22 +1,21 @@
-// What is lost for good and goes on without it, by an operator's word; see catalog_keeper.h.
+// What is lost for good and goes on without it, by an operator's word.
 //
 // A majority of some partition's disks is gone. Whoever waits for them waits for ever; whoever goes
 // on without them gives up what only they had acknowledged. That is an operator's to decide. What
 // he cannot decide is that a disk is gone: another one must speak in its broker's place. So nobody
 // whom the survivors went on without can come back and vote beside them (ADR 18).
+#include "broker/controller/catalog_losses.h"
+
 #include <algorithm>
 #include <set>
 
 #include "base/log.h"
-#include "broker/cluster/catalog_keeper.h"
 #include "broker/replication/raft_wire.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr int64_t kSpeaksStillMs = 10'000;
-
-using Copies = std::vector<wire::CatalogReplica>;
+constexpr int64_t kReportLastsMs = 10'000;
 
 /// Each once.
 Copies all_of(const std::vector<Copies>& halves) {
@@ -35,25 +34,15 @@ std::string copies_text(const Copies& replicas) {
 
 }  // namespace
 
-void CatalogKeeper::handle(const ReplyTo& to, const wire::WriteOffRequest& request,
-                           uint32_t deadline_ms) {
-  bool is_leaderless = begun() && context_.leader_of(group()) == nullptr;
-  if (request.where == kCatalogPartition && is_leaderless) {
-    return write_off_catalog(to, request.dry_run);
-  }
-  operate(to, deadline_ms, [this, request] { return plan_for(request); });
-}
-
 // Each half needs a majority: while members change there are two. kConflict unless one of them can
 // have none any more and all that is left is here: what is committed may be with any one of those.
-Result<CatalogKeeper::Losses> CatalogKeeper::losses_of(const std::string& name,
-                                                       const std::vector<Copies>& halves,
-                                                       const IsGone& is_gone) const {
+Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
+                         const std::vector<Copies>& halves, const IsGone& is_gone) {
   Losses losses;
   Copies silent;
   for (const auto& replica : all_of(halves)) {
     (is_gone(replica) ? losses.lost : losses.left).push_back(replica);
-    if (!is_gone(replica) && !is_here(replica.broker)) silent.push_back(replica);
+    if (!is_gone(replica) && !health.is_reachable(replica.broker)) silent.push_back(replica);
   }
   bool can_elect = std::all_of(halves.begin(), halves.end(), [&](const Copies& half) {
     auto gone = static_cast<size_t>(std::count_if(half.begin(), half.end(), is_gone));
@@ -79,64 +68,74 @@ Result<CatalogKeeper::Losses> CatalogKeeper::losses_of(const std::string& name,
   return losses;
 }
 
-CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::WriteOffRequest& request) const {
-  const std::string name = name_of(context_.catalog, request.where);
-  const CatalogPartition* partition = context_.catalog.partition(request.where);
-  if (!partition) return Error{Code::kNotFound, "partition " + name + " does not exist"};
-  if (!partition->created) return Error{Code::kConflict, name + " is still being created: retry"};
-  std::vector<Copies> halves = {partition->replicas};
-  if (partition->copies_made().size() > partition->replicas.size()) {
-    halves.push_back(partition->copies_made());  // the newcomer may have its place already
-    std::erase_if(halves[1], [&](const auto& one) { return one.uid == partition->move->from; });
-  }
-  ASSIGN(Losses losses, losses_of(name, halves, [this](const auto& replica) {
-           return context_.catalog.is_lost(replica);
-         }));
-  bool is_done = std::all_of(losses.lost.begin(), losses.lost.end(), [&](const auto& replica) {
-    return partition->written_off.contains(replica.uid);
-  });
-  if (is_done || request.dry_run) return {std::nullopt};
-  return {wire::catalog::WriteOff{request.where, partition->creation, std::move(losses.lost)}};
-}
-
 // Nobody can commit anything: each replica that is left is told by itself, and judges by who speaks
 // for the others' brokers now. Of several the one with the newest configuration knows who they are:
 // the answer says how new it is.
-void CatalogKeeper::write_off_catalog(const ReplyTo& to, bool dry_run) {
-  const Replica* replica = own();
+void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run) {
+  const Replica* replica = follower_.own();
   if (!replica || !replica->group) {
-    return context_.fail(to, Code::kStale,
-                         "this broker has no replica of the catalog: try another broker");
+    return to.fail(Code::kStale, "this broker has no replica of the catalog: try another broker");
   }
   wire::Configuration members = to_wire(replica->group->membership());
   std::vector<Copies> halves = {members.voters};
   if (!members.outgoing.empty()) halves.push_back(members.outgoing);
-  auto losses = losses_of("the catalog", halves,
-                          [this](const auto& voter) { return has_another_store(voter); });
-  if (!losses.ok()) return context_.fail(to, losses.error().code, losses.error().text);
-  if (!dry_run) {
-    context_.tell(events::kCatalogForced, {kv("brokers", copies_text(losses->lost))});
-    written_off_ = losses->lost;
-    context_.replicas.go_on_with(replica->spec.uid, losses->left);
+  auto losses = losses_of(health_, "the catalog", halves,
+                          [this](const auto& voter) { return claims_.has_another_store(voter); });
+  if (!losses.ok()) return to.fail(losses.error().code, losses.error().text);
+  if (const auto agreed = check_other_brokers(replica->group->membership().index); !agreed.ok()) {
+    return to.fail(agreed.error().code, agreed.error().text);
   }
-  context_.answer(to, wire::DoneAnswer{0, replica->group->membership().index});
+  if (!dry_run) {
+    reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(losses->lost))});
+    written_off_ = losses->lost;
+    replicas_.go_on_with(replica->spec.uid, losses->left);
+  }
+  to.answer(wire::DoneAnswer{0, replica->group->membership().index});
 }
 
-bool CatalogKeeper::has_another_store(const wire::CatalogReplica& replica) const {
-  auto claim = claims_.find(replica.broker);
-  return claim != claims_.end() && claim->second.store != replica.store &&
-         context_.now < claim->second.heard.plus_ms(kSpeaksStillMs);
+void CatalogRecovery::observe(const wire::PeerMessage& message) {
+  if (catalog_.is_barred(message.store)) return;
+  if (reports_.size() >= Peers::kMostPeers) reports_.clear();
+  reports_[message.from] = {message.catalog, turn_.now};
+}
+
+// The local replica may be one that the group replaced while this broker was away. Any broker may
+// hold its successor, so each of them must have spoken.
+Result<void> CatalogRecovery::check_other_brokers(Index own_configuration) const {
+  std::set<BrokerId> heard = {self_.address.broker};
+  for (const auto& [broker, report] : reports_) {
+    if (turn_.now >= report.heard.plus_ms(kReportLastsMs)) continue;
+    heard.insert(broker);
+    if (report.catalog.has_leader) {
+      return Error{Code::kConflict,
+                   name_of(broker) +
+                       " can reach a controller: forced recovery of the catalog is not needed"};
+    }
+    if (report.catalog.configuration > own_configuration) {
+      return Error{Code::kStale,
+                   name_of(broker) + " has a newer replica of the catalog: try another broker"};
+    }
+  }
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    if (heard.contains(id)) continue;
+    return Error{
+        Code::kConflict,
+        name_of(id) +
+            " is unreachable and may have a newer replica of the catalog: start the broker "
+            "normally, or with an empty data directory if its disk is lost"};
+  }
+  return {};
 }
 
 // Whom the catalog's own group went on without must be known to all before they can come back.
-void CatalogKeeper::tell_what_is_written_off() {
+void CatalogRecovery::tell_what_is_written_off(CatalogWriter& writer) {
   std::erase_if(written_off_, [this](const auto& replica) {
-    bool is_gone = has_another_store(replica) || context_.catalog.is_lost(replica);
-    return !is_gone || context_.catalog.written_off().contains(replica.store);
+    bool is_gone = claims_.has_another_store(replica) || catalog_.is_lost(replica);
+    return !is_gone || catalog_.written_off().contains(replica.store);
   });
   if (written_off_.empty()) return;
-  propose_once("write off the catalog's",
-               wire::catalog::WriteOff{kCatalogPartition, 0, written_off_});
+  writer.propose_once("write off the catalog's",
+                      wire::catalog::WriteOff{kCatalogPartition, 0, written_off_});
 }
 
 }  // namespace strandlog::broker

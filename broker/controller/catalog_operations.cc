@@ -1,7 +1,10 @@
-// What an operator asks of brokers and replicas, on the catalog's leader; see catalog_keeper.h.
+// What an operator asks of brokers and replicas, on the catalog's leader.
+#include "broker/controller/catalog_operations.h"
+
 #include <algorithm>
 
-#include "broker/cluster/catalog_keeper.h"
+#include "broker/controller/catalog_losses.h"
+#include "broker/controller/reconciler.h"
 
 namespace strandlog::broker {
 namespace {
@@ -53,86 +56,76 @@ Error has_last_copies(BrokerId broker, const std::vector<std::string>& partition
 
 }  // namespace
 
-void CatalogKeeper::handle(const ReplyTo& to, const wire::WantBrokerRequest& request,
-                           uint32_t deadline_ms) {
-  operate(to, deadline_ms, [this, request] { return plan_for(request); });
-}
-
-void CatalogKeeper::handle(const ReplyTo& to, const wire::MoveReplicaRequest& request,
-                           uint32_t deadline_ms) {
-  operate(to, deadline_ms, [this, request] { return plan_for(request); });
-}
-
-void CatalogKeeper::handle(const ReplyTo& to, const wire::CancelMoveRequest& request,
-                           uint32_t deadline_ms) {
-  operate(to, deadline_ms, [this, request] { return plan_for(request); });
-}
-
 // Judged by a catalog that holds all that was committed before it was asked.
-void CatalogKeeper::operate(const ReplyTo& to, uint32_t deadline_ms,
-                            std::function<Planned()> plan) {
-  if (!leads()) return context_.fail(to, context_.not_leader(group(), "the catalog"));
-  Time deadline = context_.now.plus_ms(deadline_ms);
-  when_current(to, deadline_ms, [this, to, deadline, plan = std::move(plan)] {
-    if (!leads()) return context_.fail(to, context_.not_leader(group(), "the catalog"));
-    if (operations_.size() >= kMostOperations) {
-      return context_.fail(to, Code::kBusy, "too many operations are pending (limit 1000): retry");
-    }
-    Planned planned = plan();
-    if (!planned.ok()) return context_.fail(to, planned.error().code, planned.error().text);
-    if (!*planned) {
-      return context_.answer(to, wire::DoneAnswer{context_.catalog.applied().value});
-    }
-    auto proposed = propose(**planned);
-    if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
-    operations_[*proposed] = {to, deadline};
-  });
+void OperatorRequests::operate(const ReplyTo& to, uint32_t deadline_ms,
+                               std::function<Planned()> plan) {
+  Time deadline = turn_.now.plus_ms(deadline_ms);
+  confirmed_.wait(to, writer_.replica(), turn_.now.plus_ms(deadline_ms),
+                  [this, to, deadline, plan = std::move(plan)] {
+                    if (!writer_.leads()) return to.fail(writer_.not_leader());
+                    if (operations_.size() >= kMostOperations) {
+                      return to.fail(Code::kBusy,
+                                     "too many operations are pending (limit 1000): retry");
+                    }
+                    Planned planned = plan();
+                    if (!planned.ok()) return to.fail(planned.error().code, planned.error().text);
+                    if (!*planned) {
+                      return to.answer(wire::DoneAnswer{catalog_.applied().value});
+                    }
+                    auto proposed = writer_.propose(**planned);
+                    if (!proposed.ok())
+                      return to.fail(proposed.error().code, proposed.error().text);
+                    operations_[*proposed] = {to, deadline};
+                  });
 }
 
 // One entry is one command: while this broker leads, nobody else's stands at its index.
-void CatalogKeeper::settle_operation(const wire::catalog::Command& command) {
-  auto found = operations_.find(context_.catalog.applied());
+void OperatorRequests::settle_operation(const wire::catalog::Command& command) {
+  auto found = operations_.find(catalog_.applied());
   if (found == operations_.end()) return;
   ReplyTo to = found->second.to;
   operations_.erase(found);
   if (const auto* move = std::get_if<wire::catalog::MoveReplica>(&command)) {
-    const auto* partition = context_.catalog.partition(move->where);
+    const auto* partition = catalog_.partition(move->where);
     if (!partition || !partition->find(move->to.uid)) {
-      return context_.fail(to, Code::kBusy,
-                           "a concurrent change took the replica ID for this move: retry");
+      return to.fail(Code::kBusy, "a concurrent change took the replica ID for this move: retry");
     }
   }
   const auto* want = std::get_if<wire::catalog::WantBroker>(&command);
-  if (want && !context_.catalog.brokers().contains(want->broker)) {
-    return context_.fail(to, Code::kNotFound, name_of(want->broker) + " has just left the cluster");
+  if (want && !catalog_.brokers().contains(want->broker)) {
+    return to.fail(Code::kNotFound, name_of(want->broker) + " has just left the cluster");
   }
-  context_.answer(to, wire::DoneAnswer{context_.catalog.applied().value});
+  to.answer(wire::DoneAnswer{catalog_.applied().value});
 }
 
-void CatalogKeeper::expire_operations() {
+void OperatorRequests::expire_operations() {
   std::erase_if(operations_, [this](const auto& entry) {
     const Operation& operation = entry.second;
-    if (operation.deadline > context_.now) return false;
-    context_.fail(
-        operation.to, Code::kTimeout,
+    if (operation.deadline > turn_.now) return false;
+    operation.to.fail(
+        Code::kTimeout,
         "the operation was not committed in time, but may still be: check its result, then retry");
     return true;
   });
 }
 
-CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::WantBrokerRequest& request) const {
-  const auto& brokers = context_.catalog.brokers();
+void OperatorRequests::fail_requests(const wire::WireError& moved) {
+  for (auto& [index, operation] : std::exchange(operations_, {})) operation.to.fail(moved);
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::WantBrokerRequest& request) const {
+  const auto& brokers = catalog_.brokers();
   if (!brokers.contains(request.broker)) {
     return Error{Code::kNotFound, "the cluster has no " + name_of(request.broker)};
   }
-  if (context_.catalog.wanted(request.broker) == request.wanted) return {std::nullopt};
+  if (catalog_.wanted(request.broker) == request.wanted) return {std::nullopt};
   if (request.wanted == wire::Wanted::kLeaving) TRY(may_leave(request.broker));
   return {wire::catalog::WantBroker{request.broker, request.wanted}};
 }
 
 // Refused at once rather than begun and never ended.
-Result<void> CatalogKeeper::may_leave(BrokerId broker) const {
-  const auto& brokers = context_.catalog.brokers();
+Result<void> OperatorRequests::may_leave(BrokerId broker) const {
+  const auto& brokers = catalog_.brokers();
   auto others = static_cast<size_t>(std::count_if(brokers.begin(), brokers.end(), [&](auto& one) {
     return one.first != broker && one.second.wanted == wire::Wanted::kActive;
   }));
@@ -142,32 +135,32 @@ Result<void> CatalogKeeper::may_leave(BrokerId broker) const {
   }
   const bool has_room = std::any_of(brokers.begin(), brokers.end(), [&](auto& one) {
     return one.first != broker && one.second.wanted == wire::Wanted::kActive &&
-           !context_.crowded_brokers.contains(one.first);
+           !health_.is_crowded(one.first);
   });
   std::vector<std::string> last_copies;
-  for (const auto& [id, topic] : context_.catalog.topics()) {
+  for (const auto& [id, topic] : catalog_.topics()) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
       const CatalogPartition& partition = topic.partitions[number];
       if (!on(partition, broker)) continue;
       const auto& all = partition.replicas;
       if (all.size() > others) return too_few(broker, topic, all.size(), others);
-      if (!has_room && !is_short(context_.catalog, {id, number})) return no_room_without(broker);
+      if (!has_room && !is_short(catalog_, {id, number})) return no_room_without(broker);
       auto whole = static_cast<size_t>(std::count_if(all.begin(), all.end(), [&](auto& replica) {
-        return is_here(replica.broker) && !context_.catalog.is_lost(replica) &&
-               !context_.is_faulty(replica);
+        return health_.is_reachable(replica.broker) && !catalog_.is_lost(replica) &&
+               !health_.is_faulty(replica);
       }));
-      if (whole < all.size() / 2 + 1)
-        last_copies.push_back(name_of(context_.catalog, {id, number}));
+      if (whole < all.size() / 2 + 1) last_copies.push_back(name_of(catalog_, {id, number}));
     }
   }
   if (last_copies.empty()) return {};
   return has_last_copies(broker, last_copies);
 }
 
-CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::MoveReplicaRequest& request) const {
-  const CatalogPartition* partition = context_.catalog.partition(request.where);
-  if (!partition) return not_there(context_.catalog, request.where);
-  const std::string name = name_of(context_.catalog, request.where);
+OperatorRequests::Planned OperatorRequests::plan_for(
+    const wire::MoveReplicaRequest& request) const {
+  const CatalogPartition* partition = catalog_.partition(request.where);
+  if (!partition) return not_there(catalog_, request.where);
+  const std::string name = name_of(catalog_, request.where);
   const auto* from = on(*partition, request.from);
   const auto& move = partition->move;
   if (move && !move->cancelled && from && move->from == from->uid &&
@@ -183,42 +176,62 @@ CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::MoveReplicaRequest& r
     return Error{Code::kNotFound, name + " has no replica on " + name_of(request.from) +
                                       "; its replicas are on brokers " + brokers_of(*partition)};
   }
-  auto to = context_.catalog.brokers().find(request.to);
-  if (to == context_.catalog.brokers().end()) {
+  auto to = catalog_.brokers().find(request.to);
+  if (to == catalog_.brokers().end()) {
     return Error{Code::kNotFound, "the cluster has no " + name_of(request.to)};
   }
   if (on(*partition, request.to)) {
     return Error{Code::kConflict, name + " already has a replica on " + name_of(request.to)};
   }
-  if (to->second.wanted != wire::Wanted::kActive || !is_here(request.to)) {
-    return Error{Code::kConflict, name_of(request.to) +
-                                      (is_here(request.to) ? " is drained" : " is unreachable") +
-                                      ": it cannot accept a replica now"};
+  if (to->second.wanted != wire::Wanted::kActive || !health_.is_reachable(request.to)) {
+    return Error{Code::kConflict,
+                 name_of(request.to) +
+                     (health_.is_reachable(request.to) ? " is drained" : " is unreachable") +
+                     ": it cannot accept a replica now"};
   }
-  const auto& crowded =
-      is_short(context_.catalog, request.where) ? context_.full_brokers : context_.crowded_brokers;
-  if (crowded.contains(request.to)) {
+  const bool lacks_room = is_short(catalog_, request.where) ? health_.is_full(request.to)
+                                                            : health_.is_crowded(request.to);
+  if (lacks_room) {
     return Error{Code::kDiskFull,
                  name_of(request.to) +
                      " has no space for the replica: its disk is full, or its logs use " +
                      "90% of disk.budget"};
   }
   if (request.dry_run) return {std::nullopt};
-  return {wire::catalog::MoveReplica{
-      request.where,
-      partition->creation,
-      from->uid,
-      {context_.catalog.next_uid(), request.to, to->second.address.store}}};
+  return {wire::catalog::MoveReplica{request.where,
+                                     partition->creation,
+                                     from->uid,
+                                     {catalog_.next_uid(), request.to, to->second.address.store}}};
 }
 
-CatalogKeeper::Planned CatalogKeeper::plan_for(const wire::CancelMoveRequest& request) const {
-  const CatalogPartition* partition = context_.catalog.partition(request.where);
-  if (!partition) return not_there(context_.catalog, request.where);
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveRequest& request) const {
+  const CatalogPartition* partition = catalog_.partition(request.where);
+  if (!partition) return not_there(catalog_, request.where);
   if (!partition->move) {
     return Error{Code::kNotFound,
-                 "no replica move is in progress for " + name_of(context_.catalog, request.where)};
+                 "no replica move is in progress for " + name_of(catalog_, request.where)};
   }
   return {wire::catalog::CancelMove{request.where, partition->creation, partition->move->to.uid}};
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::WriteOffRequest& request) const {
+  const std::string name = name_of(catalog_, request.where);
+  const CatalogPartition* partition = catalog_.partition(request.where);
+  if (!partition) return Error{Code::kNotFound, "partition " + name + " does not exist"};
+  if (!partition->created) return Error{Code::kConflict, name + " is still being created: retry"};
+  std::vector<Copies> halves = {partition->replicas};
+  if (partition->copies_made().size() > partition->replicas.size()) {
+    halves.push_back(partition->copies_made());  // the newcomer may have its place already
+    std::erase_if(halves[1], [&](const auto& one) { return one.uid == partition->move->from; });
+  }
+  ASSIGN(Losses losses, losses_of(health_, name, halves, [this](const auto& replica) {
+           return catalog_.is_lost(replica);
+         }));
+  bool is_done = std::all_of(losses.lost.begin(), losses.lost.end(), [&](const auto& replica) {
+    return partition->written_off.contains(replica.uid);
+  });
+  if (is_done || request.dry_run) return {std::nullopt};
+  return {wire::catalog::WriteOff{request.where, partition->creation, std::move(losses.lost)}};
 }
 
 }  // namespace strandlog::broker

@@ -16,14 +16,16 @@ void ConfirmedReads::wait(const ReplyTo& to, Replica& catalog, Time deadline, Th
                             {},
                             {}});
   }
-  uint64_t token = kCatalogTickets | ++next_token_;
+  // The term keeps a late confirmation for an earlier controller from matching.
+  const uint64_t term = catalog.group->term().value & 0xffff;
+  uint64_t token = kCatalogTickets | term << 40 | ++next_token_;
   waiting_[token] = std::move(waiting);
-  context_.replicas.read_index(catalog, token);
+  replicas_.read_index(catalog, token);
 }
 
 void ConfirmedReads::refuse(const Waiting& waiting, const wire::WireError& error) {
   if (waiting.otherwise) return waiting.otherwise(error);
-  context_.fail(waiting.to, error);
+  waiting.to.fail(error);
 }
 
 void ConfirmedReads::on_read_index(const raft::ReadReady& ready) {
@@ -36,12 +38,12 @@ void ConfirmedReads::on_read_index(const raft::ReadReady& ready) {
   }
   Waiting waiting = std::move(found->second);
   waiting_.erase(found);
-  refuse(waiting, context_.not_leader(waiting.group, "the catalog"));
+  refuse(waiting, locator_.not_leader(waiting.group, "the catalog"));
 }
 
 void ConfirmedReads::applied() {
   for (auto it = waiting_.begin(); it != waiting_.end();) {
-    if (!it->second.confirmed || *it->second.confirmed > context_.catalog.applied()) {
+    if (!it->second.confirmed || *it->second.confirmed > catalog_.applied()) {
       ++it;
       continue;
     }
@@ -51,9 +53,15 @@ void ConfirmedReads::applied() {
   }
 }
 
+void ConfirmedReads::refuse_all() {
+  for (const auto& [token, waiting] : std::exchange(waiting_, {})) {
+    refuse(waiting, locator_.not_leader(waiting.group, "the catalog"));
+  }
+}
+
 void ConfirmedReads::expire() {
   for (auto it = waiting_.begin(); it != waiting_.end();) {
-    if (it->second.deadline > context_.now) {
+    if (it->second.deadline > turn_.now) {
       ++it;
       continue;
     }

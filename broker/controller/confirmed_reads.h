@@ -4,7 +4,11 @@
 #include <functional>
 #include <map>
 
-#include "broker/view/context.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
 
 namespace strandlog::broker {
 
@@ -17,7 +21,9 @@ class ConfirmedReads {
   using Then = std::function<void()>;
   using Otherwise = std::function<void(const wire::WireError&)>;
 
-  explicit ConfirmedReads(Context& context) : context_(context) {}
+  ConfirmedReads(const Turn& turn, Replicas& replicas, const Catalog& catalog,
+                 const PartitionLocator& locator)
+      : turn_(turn), replicas_(replicas), catalog_(catalog), locator_(locator) {}
 
   /// Runs `then` once a majority has said, after this call, that `catalog` leads, and all that was
   /// committed before is applied; it answers `to`. If that is not to be had, `otherwise` is told
@@ -29,6 +35,8 @@ class ConfirmedReads {
   void on_read_index(const raft::ReadReady& ready);
   void applied();  ///< the catalog has more
   void expire();
+  /// The leadership has ended: refuses every waiting request with kNotLeader or kNoLeader.
+  void refuse_all();
 
  private:
   struct Waiting {
@@ -42,7 +50,10 @@ class ConfirmedReads {
 
   void refuse(const Waiting& waiting, const wire::WireError& error);
 
-  Context& context_;
+  const Turn& turn_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
   uint64_t next_token_ = 0;
   std::map<uint64_t, Waiting> waiting_;  ///< by token
 };

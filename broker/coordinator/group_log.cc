@@ -1,112 +1,65 @@
-// Read, decode, apply; see group_log.h.
 #include "broker/coordinator/group_log.h"
 
 #include <algorithm>
 
-#include "base/log.h"
 #include "base/mark.h"
+#include "wire/codec.h"
 
 namespace strandlog::broker {
-namespace {
-constexpr uint64_t kReadBytes = 1u << 20;
-}  // namespace
 
-void GroupLog::advance(const Applied& applied) {
-  while (!reading_ && !is_stopped_) {
-    const Replica* replica = context_.replicas.find(uid_);
-    if (!replica || !replica->group) return;
-    const store::ReplicaState& log = context_.store.replicas().at(uid_);
-    const Index from = std::max(applied_, log.start.index).plus(1);
-    if (replica->commit < from) return;
-    store::ReadResult result;
-    auto ready = context_.store.read({uid_, from, replica->commit, kReadBytes},
-                                     kGroupTickets | uid_.value, result);
-    if (!ready.ok()) return;  // the next commit or tick comes back to it
-    reading_ = !*ready;
-    if (reading_ || result.last < result.first) return;
-    if (!apply(result.pieces, replica->commit, applied)) return;
-  }
+LogApplier::Log GroupLog::log_of(const store::ReplicaSpec& spec) {
+  return {wire::kGroupsTopic + ("/" + std::to_string(spec.partition)), spec.group, spec.uid,
+          kGroupTickets | spec.uid.value};
 }
 
-bool GroupLog::on_read(const store::ReadDone& event, const Applied& applied) {
-  reading_ = false;
-  if (!event.result.ok()) {
-    tell_unreadable(event.result.error());
-    return false;
-  }
-  if (!apply(event.result->pieces, event.result->last, applied)) return false;
-  advance(applied);
-  return true;
+// The followers may commit an entry before it is durable here. That is no reason to refuse a
+// request: the leader proposed the entry itself, and its table had all that came before.
+bool GroupLog::is_loaded(const Replica& leader) const {
+  if (!leader.group->committed_in_term()) return false;
+  const auto& terms = store_.replicas().at(uid_).terms;
+  const Index first_of_term = terms.empty() ? leader.commit : terms.back().first;
+  return applied_ >= std::max(first_of_term.previous(), LogApplier::limit(leader));
 }
 
-void GroupLog::tell_unreadable(const Error& why) {
-  if (unreadable_ == applied_) return;
-  unreadable_ = applied_;
-  LOG(kError, "cannot read the consumer group log", kv("uid", uid_), kv("after", applied_),
-      kv("why", why.text));
-}
-
-bool GroupLog::apply(const std::vector<Bytes>& pieces, Index up_to, const Applied& applied) {
-  const Index before = applied_;
-  for (const Bytes& piece : pieces) apply_run(piece, up_to, applied);
-  return applied_ != before;
-}
-
-void GroupLog::apply_run(ByteView run, Index up_to, const Applied& applied) {
-  const Replica* replica = context_.replicas.find(uid_);
-  if (!replica) return;
-  const GroupId group = replica->spec.group;
-  const uint32_t partition = replica->spec.partition;
-  while (!run.empty() && !is_stopped_) {
-    auto entry = decode_entry(run, group);
-    if (!entry.ok()) return tell_unreadable(entry.error());
-    if (entry->header.index > up_to) return;
-    run = run.subspan(entry->whole.size());
-    if (entry->header.index <= applied_) continue;
-    if (auto done = apply_entry(*entry, applied); !done.ok()) {
-      is_stopped_ = true;
-      context_.report_unsupported_entry(wire::kGroupsTopic + ("/" + std::to_string(partition)),
-                                        entry->header.index, done.error());
-    }
-  }
-}
-
-Result<void> GroupLog::apply_entry(const EntryView& entry, const Applied& applied) {
+Result<void> GroupLog::apply(const EntryView& entry) {
   const EntryHeader& header = entry.header;
   TRY(check_kind_is_known(header));
-  std::optional<wire::groups::Command> command;
-  if (header.kind == EntryKind::kGroups) {
-    ASSIGN(command, wire::decode_group_command(entry.body));
+  if (header.kind != EntryKind::kGroups) {
+    applied_ = header.index;
+    return {};
   }
-  is_whole_ &= header.index == applied_.plus(1);
+  ASSIGN(const auto command, wire::decode_group_command(entry.body));
   applied_ = header.index;
-  if (!command) return {};
-  if (is_whole_) {
-    auto refused = table_.apply(*command, header.append_time_ms);
-    applied(header.index, *command, std::move(refused));
-    return {};
-  }
-  auto* part = std::get_if<wire::SnapshotPart>(&*command);
-  auto rows = part ? snapshot_.add(header.index, std::move(*part)) : std::nullopt;
-  if (!rows) return {};
-  auto table = GroupTable::from(*rows);
-  if (!table.ok()) {
-    LOG(kError, "cannot read a consumer group snapshot", kv("why", table.error().text));
-    return {};
-  }
-  mark<"broker: groups are taken from a snapshot">();
-  table_ = std::move(*table);
-  is_whole_ = true;
+  on_applied_(header.index, command, table_.apply(command, header.append_time_ms));
   return {};
+}
+
+std::optional<wire::SnapshotPart> GroupLog::snapshot_part(const EntryView& entry) const {
+  if (entry.header.kind != EntryKind::kGroups) return std::nullopt;
+  auto command = wire::decode_group_command(entry.body);
+  auto* part = command.ok() ? std::get_if<wire::SnapshotPart>(&*command) : nullptr;
+  return part ? std::optional(std::move(*part)) : std::nullopt;
+}
+
+Result<void> GroupLog::restore(const std::vector<std::string>& rows, const EntryHeader& last) {
+  ASSIGN(table_, GroupTable::from(rows));
+  mark<"broker: groups are taken from a snapshot">();
+  applied_ = last.index;
+  return {};
+}
+
+void GroupLog::reset() {
+  table_ = {};
+  applied_ = {};
 }
 
 void GroupLog::shorten(Replica& replica) {
   shorten_log(
-      context_, replica, applied_, [this] { return table_.rows(); },
+      store_, replicas_, replica, config_.catalog_entries, applied_,
+      [this] { return table_.rows(); },
       [&](const wire::SnapshotPart& part) {
         const Bytes body = wire::encode(wire::groups::Command(part));
-        return context_.replicas.propose(replica, EntryKind::kGroups, 0, body, context_.wall_ms)
-            .ok();
+        return replicas_.propose(replica, EntryKind::kGroups, 0, body, turn_.wall_ms).ok();
       });
 }
 

@@ -4,51 +4,66 @@
 #include <functional>
 #include <vector>
 
+#include "broker/common/broker_state.h"
+#include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/turn.h"
 #include "broker/coordinator/group_table.h"
-#include "broker/replication/log_snapshot.h"
-#include "broker/view/context.h"
+#include "broker/replication/log_applier.h"
+#include "broker/replication/replicas.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
 /// Every replica applies, so that a new leader has all of it at once. Nothing is kept: a start
 /// reads the log again, which begins behind a snapshot (ADR 21). Used by the shard's thread.
-class GroupLog {
+class GroupLog : private StateMachine {
  public:
   /// An entry was applied; of a commit: what did not count.
   using Applied =
       std::function<void(Index, const wire::groups::Command&, std::vector<wire::TopicPartition>)>;
 
-  GroupLog(Context& context, Uid uid) : context_(context), uid_(uid) {}
+  GroupLog(const BrokerConfig& config, const Turn& turn, BrokerState& broker_state,
+           store::Store& store, Replicas& replicas, EventReporter& reporter,
+           const store::ReplicaSpec& spec, Applied on_applied)
+      : config_(config),
+        turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        uid_(spec.uid),
+        on_applied_(std::move(on_applied)),
+        applier_(turn, broker_state, store, replicas, reporter, *this, log_of(spec)) {}
 
   Uid uid() const { return uid_; }
   const GroupTable& table() const { return table_; }
-  Index applied() const { return applied_; }
-  /// The table is what the log says up to there; false while a snapshot is still to come.
-  bool knows_all_to(Index commit) const { return is_whole_ && applied_ >= commit; }
-  /// Applies what is committed, as far as it can be read now.
-  void advance(const Applied& applied);
+  Index applied() const override { return applied_; }
+  /// The table has every entry of earlier leaders, and all that may be applied of this leader's.
+  bool is_loaded(const Replica& leader) const;
+  /// Applies what is committed and durable, as far as it can be read now.
+  void advance() { applier_.advance(); }
   /// False: nothing of it could be applied; a later advance() tries again.
-  bool on_read(const store::ReadDone& event, const Applied& applied);
+  bool on_read(const store::ReadDone& event) { return applier_.on_read(event); }
   /// Of a leader: begins its log anew behind a snapshot when it has become long.
   void shorten(Replica& replica);
 
  private:
-  /// False: nothing of it could be applied.
-  bool apply(const std::vector<Bytes>& pieces, Index up_to, const Applied& applied);
-  void apply_run(ByteView run, Index up_to, const Applied& applied);
-  void tell_unreadable(const Error& why);
-  /// An error: this build does not understand the entry, and nothing has changed.
-  Result<void> apply_entry(const EntryView& entry, const Applied& applied);
+  static LogApplier::Log log_of(const store::ReplicaSpec& spec);
+  bool continues_with(const EntryHeader&) const override { return true; }
+  Result<void> apply(const EntryView& entry) override;
+  std::optional<wire::SnapshotPart> snapshot_part(const EntryView& entry) const override;
+  Result<void> restore(const std::vector<std::string>& rows, const EntryHeader& last) override;
+  void reset() override;
+  void finish_run() override {}
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
   Uid uid_;
+  Applied on_applied_;
   GroupTable table_;
   Index applied_;
-  bool is_whole_ = true;  ///< false: what came before is missing, and a snapshot to come
-  SnapshotParts snapshot_;
-  bool reading_ = false;
-  bool is_stopped_ = false;          ///< at an entry that this build does not understand
-  std::optional<Index> unreadable_;  ///< what comes behind it could not be read; told already
+  LogApplier applier_;
 };
 
 }  // namespace strandlog::broker

@@ -40,29 +40,28 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
   if (request.leaves) {
     if (is_member || live.proposed > partition.log.applied()) {  // it may be joining
       auto proposed = propose(*led.replica, wire::groups::Leave{request.group, id});
-      if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
+      if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
       live.proposed = *proposed;
       live.sessions.erase(id);
       partition.pending[*proposed] = to;
       return;
     }
     live.sessions.erase(id);
-    return context_.answer(to, wire::GroupHeartbeatAnswer{group ? group->generation : 0, {}});
+    return to.answer(wire::GroupHeartbeatAnswer{group ? group->generation : 0, {}});
   }
   if (!is_member && request.generation != 0) {
-    return context_.fail(to, why_out(group, request.member));
+    return to.fail(why_out(group, request.member));
   }
   if (!is_member && live.sessions.size() >= kMostMembers) {
-    return context_.fail(to, Code::kBusy,
-                         "the consumer group has reached its limit of 1000 members");
+    return to.fail(Code::kBusy, "the consumer group has reached its limit of 1000 members");
   }
   if (!is_member) drop_predecessors(live, request.member);
   Session& session = live.sessions[id];
-  session.heard = context_.now;
+  session.heard = turn_.now;
   session.has_joined |= is_member;  // put out meanwhile, it is told
   session.holds = {request.owned.begin(), request.owned.end()};
   if (session.waiting) {  // its member has more to say, and waits for this one
-    context_.fail(session.waiting->to, Code::kStale, "a later heartbeat superseded this one");
+    session.waiting->to.fail(Code::kStale, "a later heartbeat superseded this one");
   }
   session.waiting = Waiting{to, deadline};
   session.wants = request.member;
@@ -82,8 +81,8 @@ void Groups::drop_predecessors(Live& live, const wire::GroupMember& member) {
     const bool is_one = id != member.id && !session.has_joined && session.wants &&
                         session.wants->instance == member.instance;
     if (is_one && session.waiting) {
-      context_.fail(session.waiting->to, Code::kConflict,
-                    "another consumer has taken this group.instance.id");
+      session.waiting->to.fail(Code::kConflict,
+                               "another consumer has taken this group.instance.id");
     }
     return is_one;
   });
@@ -93,7 +92,7 @@ PartitionsOf Groups::partitions_of(const ConsumerGroup& group) const {
   PartitionsOf partitions;
   for (const auto& [id, member] : group.members) {
     for (const std::string& name : member.topics) {
-      const CatalogTopic* topic = context_.catalog.topic_named(name);
+      const CatalogTopic* topic = catalog_.topic_named(name);
       if (!topic || partitions.contains(name)) continue;
       auto& all = partitions[name];
       for (uint32_t number = 0; number < topic->partitions.size(); ++number) {
@@ -113,7 +112,7 @@ void Groups::join(Replica& replica, const std::string& name, const ConsumerGroup
     if (known) session.has_joined = true;
     if (!session.wants || (known && *known == *session.wants)) continue;
     if (!known && session.has_joined) {
-      if (session.waiting) context_.fail(session.waiting->to, why_out(group, *session.wants));
+      if (session.waiting) session.waiting->to.fail(why_out(group, *session.wants));
       live.sessions.erase(at);
       continue;
     }
@@ -131,7 +130,7 @@ void Groups::look(Replica& replica, Partition& partition, const std::string& nam
   join(replica, name, group, live);
   if (!group || live.proposed > applied) return;
   for (const auto& [id, member] : group->members) {
-    live.sessions.try_emplace(id, Session{context_.now, {}, {}, {}});
+    live.sessions.try_emplace(id, Session{turn_.now, {}, {}, {}});
   }
   plan(replica, name, *group, live);
   answer_waiting(partition, name);
@@ -169,18 +168,17 @@ void Groups::answer_waiting(Partition& partition, const std::string& name) {
 
 void Groups::answer_waiting(const ConsumerGroup* group, const Live& live, const std::string& id,
                             Session& session, Assigned assigned) {
-  const bool is_late = session.waiting->deadline <= context_.now;
+  const bool is_late = session.waiting->deadline <= turn_.now;
   if (!group || !group->members.contains(id)) {
     if (!is_late) return;
-    context_.fail(session.waiting->to, Code::kTimeout,
-                  "the member did not join the group in time: retry");
+    session.waiting->to.fail(Code::kTimeout, "the member did not join the group in time: retry");
     session.waiting.reset();
     return;
   }
   for (const auto& where : live.leaving) assigned.erase(where);
   if (assigned == session.holds && !is_late) return;
-  context_.answer(session.waiting->to, wire::GroupHeartbeatAnswer{
-                                           group->generation, {assigned.begin(), assigned.end()}});
+  session.waiting->to.answer(
+      wire::GroupHeartbeatAnswer{group->generation, {assigned.begin(), assigned.end()}});
   session.waiting.reset();
   session.holds->merge(assigned);
 }
@@ -193,7 +191,7 @@ void Groups::expire_sessions(Replica& replica, Partition& partition) {
       const wire::GroupMember* member = group ? group->member(session->first) : nullptr;
       const auto& wants = session->second.wants;
       const uint32_t patience = member ? member->session_ms : wants ? wants->session_ms : 0;
-      if (session->second.heard.plus_ms(patience) > context_.now) continue;
+      if (session->second.heard.plus_ms(patience) > turn_.now) continue;
       if (member) {
         auto proposed = propose(replica, wire::groups::Leave{name, session->first});
         if (!proposed.ok()) continue;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/mutant.h"
+#include "wire/codec.h"
 
 namespace strandlog::broker {
 namespace {
@@ -71,9 +72,9 @@ Result<void> check(const wire::groups::Commit& commit) {
 // ------------------------------------------------------------------------------------ where
 
 Groups::Led Groups::locate(const ReplyTo& to, const std::string& group) {
-  const CatalogTopic* topic = context_.catalog.topic_named(wire::kGroupsTopic);
+  const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
   if (auto fits = check(group); !fits.ok()) {
-    context_.fail(to, fits.error().code, fits.error().text);
+    to.fail(fits.error().code, fits.error().text);
     return {};
   }
   auto count = topic ? static_cast<uint32_t>(topic->partitions.size()) : 1;
@@ -81,31 +82,32 @@ Groups::Led Groups::locate(const ReplyTo& to, const std::string& group) {
 }
 
 Groups::Led Groups::locate(const ReplyTo& to, uint32_t number) {
-  const CatalogTopic* topic = context_.catalog.topic_named(wire::kGroupsTopic);
+  const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
   if (!topic) {
-    context_.fail(to, Code::kStale,
-                  "this broker does not know the consumer groups topic yet: retry");
+    to.fail(Code::kStale, "this broker does not know the consumer groups topic yet: retry");
     return {};
   }
-  auto located = context_.leading({topic->id, number});
+  auto located = locator_.leading({topic->id, number});
   if (!located.replica) {
-    context_.fail(to, located.error);
+    to.fail(located.error);
     return {};
   }
   Partition* partition = partition_of(*located.replica);
-  partition->log.advance(applied_in(*partition));
-  const bool knows_all = located.replica->group->committed_in_term() &&
-                         partition->log.knows_all_to(located.replica->commit);
-  if (!knows_all && !is_mutant(Mutant::kCoordinatorReadsLater)) {
-    context_.fail(to, Code::kNoLeader, "the group coordinator is still loading its log: retry");
+  partition->log.advance();
+  if (!partition->log.is_loaded(*located.replica) && !is_mutant(Mutant::kCoordinatorReadsLater)) {
+    to.fail(Code::kNoLeader, "the group coordinator is still loading its log: retry");
     return {};
   }
   return {located.replica, partition};
 }
 
+Groups::Partition::Partition(Groups& groups, const store::ReplicaSpec& spec)
+    : log(groups.config_, groups.turn_, groups.broker_state_, groups.store_, groups.replicas_,
+          groups.reporter_, spec, groups.applied_in(*this)) {}
+
 Groups::Partition* Groups::partition_of(const Replica& replica) {
   auto& partition = partitions_[replica.spec.uid];
-  if (!partition) partition = std::make_unique<Partition>(context_, replica.spec.uid);
+  if (!partition) partition = std::make_unique<Partition>(*this, replica.spec);
   return partition.get();
 }
 
@@ -115,14 +117,14 @@ Result<Index> Groups::propose(Replica& replica, const wire::groups::Command& com
     return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
                                       " bytes; the limit is " + std::to_string(kMaxCommand)};
   }
-  if (waits_for_snapshot(context_, replica)) {
+  if (waits_for_snapshot(store_.replicas().at(replica.spec.uid), config_.catalog_entries)) {
     return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
   }
-  TRY(context_.store.room_for(body.size() + kEntryHeaderBytes));
-  TRY(context_.majority_has_room(replica));
-  TRY(context_.replicas.room_for_more(replica));
+  TRY(store_.room_for(body.size() + kEntryHeaderBytes));
+  TRY(health_.majority_has_room(replica));
+  TRY(replicas_.room_for_more(replica));
   ASSIGN(EntryHeader header,
-         context_.replicas.propose(replica, EntryKind::kGroups, 0, body, context_.wall_ms));
+         replicas_.propose(replica, EntryKind::kGroups, 0, body, turn_.wall_ms));
   return header.index;
 }
 
@@ -131,21 +133,21 @@ Result<Index> Groups::propose(Replica& replica, const wire::groups::Command& com
 void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request,
                     uint32_t deadline_ms) {
   if (auto fits = check(request); !fits.ok()) {
-    return context_.fail(to, fits.error().code, fits.error().text);
+    return to.fail(fits.error().code, fits.error().text);
   }
   const Led led = locate(to, request.group);
   if (!led.partition) return;
-  heartbeat(to, led, request, context_.now.plus_ms(std::min(deadline_ms, request.wait_ms)));
+  heartbeat(to, led, request, turn_.now.plus_ms(std::min(deadline_ms, request.wait_ms)));
 }
 
 void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request) {
   if (auto fits = check(request.commit); !fits.ok()) {
-    return context_.fail(to, fits.error().code, fits.error().text);
+    return to.fail(fits.error().code, fits.error().text);
   }
   const Led led = locate(to, request.commit.group);
   if (!led.partition) return;
   auto proposed = propose(*led.replica, request.commit);
-  if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
+  if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
   led.partition->pending[*proposed] = to;
 }
 
@@ -154,15 +156,15 @@ void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) 
   if (!led.partition) return;
   const auto group = led.partition->log.table().describe(request.group);
   if (!group) {
-    return context_.fail(to, Code::kNotFound, "there is no group \"" + request.group + "\"");
+    return to.fail(Code::kNotFound, "there is no group \"" + request.group + "\"");
   }
   if (!group->members.empty()) {
-    return context_.fail(to, Code::kConflict,
-                         "group \"" + request.group + "\" has " +
-                             std::to_string(group->members.size()) + " members: stop them first");
+    return to.fail(Code::kConflict, "group \"" + request.group + "\" has " +
+                                        std::to_string(group->members.size()) +
+                                        " members: stop them first");
   }
   auto proposed = propose(*led.replica, wire::groups::Forget{request.group, -1});
-  if (!proposed.ok()) return context_.fail(to, proposed.error().code, proposed.error().text);
+  if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
   led.partition->pending[*proposed] = to;
 }
 
@@ -170,23 +172,21 @@ void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) 
 void Groups::handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request,
                     uint32_t deadline_ms) {
   if (request.names.size() > kMostGroupsDescribed) {
-    return context_.fail(
-        to, Code::kTooLarge,
-        "a request can describe at most 1000 groups, not " + std::to_string(request.names.size()));
+    return to.fail(Code::kTooLarge, "a request can describe at most 1000 groups, not " +
+                                        std::to_string(request.names.size()));
   }
   const Led led =
       request.names.empty() ? locate(to, request.partition) : locate(to, request.names.front());
   if (!led.partition) return;
   if (questions_.size() >= kMostQuestions) {
-    return context_.fail(
-        to, Code::kBusy,
-        "too many requests are waiting for quorum confirmation (limit 1000): retry");
+    return to.fail(Code::kBusy,
+                   "too many requests are waiting for quorum confirmation (limit 1000): retry");
   }
   const uint64_t token = kGroupTickets | ++next_token_;
   questions_[token] = {
-      to, context_.now.plus_ms(deadline_ms), led.replica->spec.uid, request.names, {}};
+      to, turn_.now.plus_ms(deadline_ms), led.replica->spec.uid, request.names, {}};
   if (is_mutant(Mutant::kCoordinatorReadsLater)) return on_read_index({token, Index{}});
-  context_.replicas.read_index(*led.replica, token);
+  replicas_.read_index(*led.replica, token);
 }
 
 void Groups::on_read_index(const raft::ReadReady& ready) {
@@ -194,7 +194,7 @@ void Groups::on_read_index(const raft::ReadReady& ready) {
   if (found == questions_.end()) return;
   found->second.confirmed = ready.index;
   if (ready.index) return answer_questions();
-  context_.fail(found->second.to, Code::kNoLeader, "the group coordinator changed: retry");
+  found->second.to.fail(Code::kNoLeader, "the group coordinator changed: retry");
   questions_.erase(found);
 }
 
@@ -202,13 +202,13 @@ void Groups::answer_questions() {
   std::erase_if(questions_, [this](const auto& entry) {
     const Question& question = entry.second;
     auto partition = partitions_.find(question.uid);
-    if (partition == partitions_.end() || question.deadline <= context_.now) {
-      context_.fail(question.to, Code::kTimeout,
-                    "the group coordinator did not get quorum confirmation in time: retry");
+    if (partition == partitions_.end() || question.deadline <= turn_.now) {
+      question.to.fail(Code::kTimeout,
+                       "the group coordinator did not get quorum confirmation in time: retry");
       return true;
     }
     const GroupLog& log = partition->second->log;
-    if (!question.confirmed || !log.knows_all_to(*question.confirmed)) return false;
+    if (!question.confirmed || log.applied() < *question.confirmed) return false;
     wire::DescribeGroupsAnswer answer;
     const std::set<std::string> names(question.names.begin(), question.names.end());
     for (const std::string& name : names) {
@@ -220,7 +220,7 @@ void Groups::answer_questions() {
         answer.groups.back().offsets.clear();
       }
     }
-    context_.answer(question.to, std::move(answer));
+    question.to.answer(std::move(answer));
     return true;
   });
 }
@@ -242,7 +242,7 @@ GroupLog::Applied Groups::applied_in(Partition& partition) {
     if (forget || commit) note_end(partition, forget ? forget->group : commit->group);
     auto pending = partition.pending.find(index);
     // Who was deposed may find another leader's entry there; lost_leadership() is about to follow.
-    const Replica* replica = context_.replicas.find(partition.log.uid());
+    const Replica* replica = replicas_.find(partition.log.uid());
     if (pending == partition.pending.end() || !replica || !replica->leads()) return;
     const ReplyTo to = pending->second;
     partition.pending.erase(pending);
@@ -254,26 +254,26 @@ void Groups::answer_applied(Partition& partition, const ReplyTo& to,
                             const wire::groups::Command& command,
                             std::vector<wire::TopicPartition> refused) {
   if (std::holds_alternative<wire::groups::Commit>(command)) {
-    return context_.answer(to, wire::CommitOffsetsAnswer{std::move(refused)});
+    return to.answer(wire::CommitOffsetsAnswer{std::move(refused)});
   }
   if (std::holds_alternative<wire::groups::Leave>(command)) {
-    return context_.answer(to, wire::GroupHeartbeatAnswer{});
+    return to.answer(wire::GroupHeartbeatAnswer{});
   }
   const auto* forget = std::get_if<wire::groups::Forget>(&command);
   if (forget && partition.log.table().find(forget->group)) {
-    return context_.fail(to, Code::kConflict,
-                         "group \"" + forget->group + "\" was not deleted: a new member joined");
+    return to.fail(Code::kConflict,
+                   "group \"" + forget->group + "\" was not deleted: a new member joined");
   }
-  context_.answer(to, wire::DoneAnswer{});
+  to.answer(wire::DoneAnswer{});
 }
 
 void Groups::advanced(const Replica& replica) {
   if (replica.spec.topic_name != wire::kGroupsTopic) return;
   Partition& partition = *partition_of(replica);
-  partition.log.advance(applied_in(partition));
+  partition.log.advance();
   answer_questions();
-  Replica* leader = context_.replicas.find(replica.spec.uid);
-  if (!leader || !leader->leads() || !partition.log.knows_all_to(leader->commit)) return;
+  Replica* leader = replicas_.find(replica.spec.uid);
+  if (!leader || !leader->leads() || !partition.log.is_loaded(*leader)) return;
   std::vector<std::string> names;
   for (const auto& [name, live] : partition.live) {
     if (live.proposed != Index{} && live.proposed <= partition.log.applied()) names.push_back(name);
@@ -287,8 +287,8 @@ void Groups::advanced(const Replica& replica) {
 void Groups::on_read(const store::ReadDone& event) {
   auto found = partitions_.find(Uid{event.ticket & ~kGroupTickets});
   if (found == partitions_.end()) return;
-  if (!found->second->log.on_read(event, applied_in(*found->second))) return;
-  if (const Replica* replica = context_.replicas.find(found->first)) advanced(*replica);
+  if (!found->second->log.on_read(event)) return;
+  if (const Replica* replica = replicas_.find(found->first)) advanced(*replica);
 }
 
 void Groups::lost_leadership(Uid uid) {
@@ -296,30 +296,28 @@ void Groups::lost_leadership(Uid uid) {
   if (found == partitions_.end()) return;
   Partition& partition = *found->second;
   for (const auto& [index, to] : std::exchange(partition.pending, {})) {
-    context_.fail(to, Code::kStale,
-                  "the group coordinator changed: the request may or may not have been committed");
+    to.fail(Code::kStale,
+            "the group coordinator changed: the request may or may not have been committed");
   }
   for (const auto& [name, live] : std::exchange(partition.live, {})) {
     for (const auto& [id, session] : live.sessions) {
       if (!session.waiting) continue;
-      context_.fail(session.waiting->to, Code::kNoLeader, "the group coordinator changed: retry");
+      session.waiting->to.fail(Code::kNoLeader, "the group coordinator changed: retry");
     }
   }
 }
 
 void Groups::tick() {
-  if (context_.now < next_look_) return;
-  next_look_ = context_.now.plus_ms(kGroupsLookMs);
+  if (turn_.now < next_look_) return;
+  next_look_ = turn_.now.plus_ms(kGroupsLookMs);
   answer_questions();
-  const bool is_news = seen_catalog_ != context_.catalog.applied();
-  seen_catalog_ = context_.catalog.applied();
-  std::erase_if(partitions_,
-                [this](const auto& one) { return !context_.replicas.find(one.first); });
+  const bool is_news = seen_catalog_ != catalog_.applied();
+  seen_catalog_ = catalog_.applied();
+  std::erase_if(partitions_, [this](const auto& one) { return !replicas_.find(one.first); });
   for (auto& [uid, partition] : partitions_) {
-    Replica* replica = context_.replicas.find(uid);
-    partition->log.advance(applied_in(*partition));
-    if (!replica->leads() || !replica->group->committed_in_term()) continue;
-    if (!partition->log.knows_all_to(replica->commit)) continue;
+    Replica* replica = replicas_.find(uid);
+    partition->log.advance();
+    if (!replica->leads() || !partition->log.is_loaded(*replica)) continue;
     expire_sessions(*replica, *partition);
     for (const auto& [name, group] : partition->log.table().groups()) {
       if (!group.members.empty()) partition->live.try_emplace(name);
@@ -340,9 +338,9 @@ void Groups::tick() {
 }
 
 void Groups::forget_unused(Replica& replica, Partition& partition) {
-  if (!context_.clock.is_confirmed()) return;
+  if (!turn_.clock.is_confirmed()) return;
   for (const auto& [name, group] : partition.log.table().groups()) {
-    const bool is_old = group.used_ms + context_.config.offsets_retention_ms < context_.wall_ms;
+    const bool is_old = group.used_ms + config_.offsets_retention_ms < turn_.wall_ms;
     if (!group.members.empty() || !is_old || partition.live[name].proposed != Index{}) continue;
     auto proposed = propose(replica, wire::groups::Forget{name, group.used_ms});
     if (proposed.ok()) partition.live[name].proposed = *proposed;

@@ -11,8 +11,18 @@
 #include <set>
 #include <string>
 
+#include "broker/catalog/catalog.h"
+#include "broker/common/broker_state.h"
+#include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
 #include "broker/coordinator/group_log.h"
 #include "broker/coordinator/group_plan.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
@@ -21,14 +31,25 @@ namespace strandlog::broker {
 /// speak otherwise.
 class Groups {
  public:
-  explicit Groups(Context& context) : context_(context) {}
+  Groups(const BrokerConfig& config, const Turn& turn, BrokerState& broker_state,
+         store::Store& store, Replicas& replicas, const Catalog& catalog,
+         const PartitionLocator& locator, const PeerHealth& health, EventReporter& reporter)
+      : config_(config),
+        turn_(turn),
+        broker_state_(broker_state),
+        store_(store),
+        replicas_(replicas),
+        catalog_(catalog),
+        locator_(locator),
+        health_(health),
+        reporter_(reporter) {}
 
   void handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request);
   void handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::DeleteGroupRequest& request);
 
-  /// A replica's commit index moved.
+  /// A replica's commit or durable index moved.
   void advanced(const Replica& replica);
   /// A read whose ticket began here.
   void on_read(const store::ReadDone& event);
@@ -57,7 +78,7 @@ class Groups {
     std::optional<std::pair<uint64_t, Index>> settled;
   };
   struct Partition {
-    explicit Partition(Context& context, Uid uid) : log(context, uid) {}
+    Partition(Groups& groups, const store::ReplicaSpec& spec);
     GroupLog log;
     std::map<std::string, Live> live;  ///< while this replica leads
     std::map<Index, ReplyTo> pending;  ///< commits and deletions, by their entries
@@ -92,7 +113,7 @@ class Groups {
   void plan(Replica& replica, const std::string& name, const ConsumerGroup& group, Live& live);
   /// With what everybody has what it should, as long as it stays.
   std::pair<uint64_t, Index> settled_by(const ConsumerGroup& group) const {
-    return {group.generation, context_.catalog.applied()};
+    return {group.generation, catalog_.applied()};
   }
   using Assigned = std::set<wire::TopicPartition>;
   void answer_waiting(Partition& partition, const std::string& name);
@@ -103,7 +124,15 @@ class Groups {
   void answer_questions();
   PartitionsOf partitions_of(const ConsumerGroup& group) const;
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  BrokerState& broker_state_;
+  store::Store& store_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
+  EventReporter& reporter_;
   std::map<Uid, std::unique_ptr<Partition>> partitions_;
   std::map<uint64_t, Question> questions_;
   uint64_t next_token_ = 0;

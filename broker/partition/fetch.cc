@@ -24,25 +24,23 @@ wire::WireError above_end(Offset asked, Offset end) {
 }  // namespace
 
 void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms) {
-  ++context_.metrics.counters["fetch_requests_total"];
+  ++metrics_.counters["fetch_requests_total"];
   if (request.items.size() > kMaxItems) {
-    context_.fail(to, Code::kTooLarge,
-                  "a fetch can name at most 4096 partitions; this one names " +
-                      std::to_string(request.items.size()));
+    to.fail(Code::kTooLarge, "a fetch can name at most 4096 partitions; this one names " +
+                                 std::to_string(request.items.size()));
     return;
   }
-  if (fetches_.size() >= context_.config.max_pending_fetches && !release_one()) {
-    context_.fail(to, Code::kBusy,
-                  std::to_string(fetches_.size()) +
-                      " fetches are already waiting, which is the limit: retry");
+  if (fetches_.size() >= config_.max_pending_fetches && !release_one()) {
+    to.fail(Code::kBusy, std::to_string(fetches_.size()) +
+                             " fetches are already waiting, which is the limit: retry");
     return;
   }
   uint64_t id = ++next_id_;
   PendingFetch& pending = fetches_[id];
   pending.to = to;
   pending.request = request;
-  pending.arrived = context_.now;
-  pending.latest = context_.now.plus_ms(deadline_ms);
+  pending.arrived = turn_.now;
+  pending.latest = turn_.now.plus_ms(deadline_ms);
   for (const auto& item : request.items) pending.items.emplace_back().asked = item;
   set_deadline(id);
   attempt(id);
@@ -66,9 +64,9 @@ void Fetch::set_deadline(uint64_t id) {
 // that wait would starve all others.
 bool Fetch::release_one() {
   if (deadlines_.empty()) return false;
-  context_.fail(take(deadlines_.begin()->second).to, Code::kBusy,
-                std::to_string(context_.config.max_pending_fetches) +
-                    " fetches are already waiting, which is the limit: retry");
+  take(deadlines_.begin()->second)
+      .to.fail(Code::kBusy, std::to_string(config_.max_pending_fetches) +
+                                " fetches are already waiting, which is the limit: retry");
   return true;
 }
 
@@ -79,7 +77,7 @@ void Fetch::attempt(uint64_t id) {
   bool anything = pending.items.empty();
   for (size_t i = 0; i < pending.items.size(); ++i) anything |= look(id, i);
   if (pending.open_reads > 0) return;  // their end comes back here through finish()
-  if (pending.deadline <= context_.now || (anything && is_worth_an_answer(pending))) {
+  if (pending.deadline <= turn_.now || (anything && is_worth_an_answer(pending))) {
     finish(id);
   } else {
     for (Item& item : pending.items) let_go(item);  // read again when there is more
@@ -118,8 +116,8 @@ bool Fetch::look(uint64_t id, size_t index) {
   }
   Replica& replica = *located.replica;
   item.uid = replica.spec.uid;
-  const store::ReplicaState& state = context_.store.replicas().at(item.uid);
-  Offset start = context_.replicas.log_start(replica);
+  const store::ReplicaState& state = store_.replicas().at(item.uid);
+  Offset start = replicas_.log_start(replica);
   if (item.asked.from < start) {
     item.error =
         wire::WireError{Code::kExpired,
@@ -144,7 +142,7 @@ bool Fetch::look(uint64_t id, size_t index) {
 
 bool Fetch::look_at_copy(uint64_t id, size_t index, Replica& replica) {
   Item& item = fetches_.at(id).items[index];
-  const store::ReplicaState& state = context_.store.replicas().at(item.uid);
+  const store::ReplicaState& state = store_.replicas().at(item.uid);
   if (!replica.group) {
     item.error = wire::WireError{
         Code::kFaulty, "this broker's replica is out of service: " + replica.fault, {}, {}};
@@ -159,22 +157,20 @@ bool Fetch::look_at_copy(uint64_t id, size_t index, Replica& replica) {
 // Without a leader nobody knows what was committed, and nothing of it is cut.
 Offset Fetch::end_of_copy(const Replica& replica) const {
   const bool is_led = replica.group && replica.group->leader() != Uid{};
-  return is_led ? replica.high_watermark
-                : context_.store.replicas().at(replica.spec.uid).next_offset;
+  return is_led ? replica.high_watermark : store_.replicas().at(replica.spec.uid).next_offset;
 }
 
 // A new leader does not know yet what was committed before it.
 bool Fetch::is_end(const Replica& replica, const Item& item, bool of_copy) const {
   if (!replica.group || (replica.leads() && !replica.group->committed_in_term())) return false;
-  const Offset next =
-      item.found.bytes == 0
-          ? item.asked.from
-          : context_.store.next_offset_at(item.uid, item.found.last).value_or(Offset{});
+  const Offset next = item.found.bytes == 0
+                          ? item.asked.from
+                          : store_.next_offset_at(item.uid, item.found.last).value_or(Offset{});
   return next == (of_copy ? end_of_copy(replica) : replica.high_watermark);
 }
 
-Context::Located Fetch::locate(const wire::FetchRequest& request, const Item& item) const {
-  return request.of_copy ? context_.holding(item.asked.where) : context_.leading(item.asked.where);
+PartitionLocator::Located Fetch::locate(const wire::FetchRequest& request, const Item& item) const {
+  return request.of_copy ? locator_.holding(item.asked.where) : locator_.leading(item.asked.where);
 }
 
 bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
@@ -186,22 +182,22 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
   if (taken > 0 && taken >= most) return true;
   uint64_t bytes = std::min<uint64_t>(item.asked.max_bytes, most - std::min(taken, most));
   // Not asked of the sum: a fetch longer than the bound would be told to retry for ever.
-  if (held_bytes_ >= context_.config.max_fetch_bytes) {
+  if (held_bytes_ >= config_.max_fetch_bytes) {
     item.error = wire::WireError{Code::kBusy,
                                  std::to_string(held_bytes_) +
                                      " bytes are already waiting for disk reads; the limit is " +
-                                     std::to_string(context_.config.max_fetch_bytes) + ": retry",
+                                     std::to_string(config_.max_fetch_bytes) + ": retry",
                                  {},
                                  {}};
     return true;
   }
   const bool takes_all = (pending.request.of_copy && replica.group->leader() == Uid{}) ||
                          is_mutant(Mutant::kHighWatermarkOnAppend);
-  Index upto = takes_all ? context_.store.replicas().at(item.uid).last : replica.commit;
+  Index upto = takes_all ? store_.replicas().at(item.uid).last : replica.commit;
   store::ReadRequest request{item.uid, item.asked.from, upto, bytes};
   uint64_t ticket = kFetchTickets | ++next_ticket_;
   store::ReadResult result;
-  auto ready = context_.store.read(request, ticket, result);
+  auto ready = store_.read(request, ticket, result);
   if (!ready.ok()) {
     item.error = wire::WireError{ready.error().code, ready.error().text, {}, {}};
     return true;
@@ -225,7 +221,7 @@ void Fetch::confirm_end(uint64_t id, size_t index, Replica& replica) {
   confirmations_[token] = {id, index};
   fetches_.at(id).items[index].confirming = true;
   set_deadline(id);
-  context_.replicas.read_index(replica, token);
+  replicas_.read_index(replica, token);
 }
 
 void Fetch::on_read(const store::ReadDone& event) {
@@ -251,10 +247,10 @@ void Fetch::on_read(const store::ReadDone& event) {
 void Fetch::tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const {
   const Error& why = event.result.error();
   item.error = wire::WireError{Code::kFaulty, why.text, {}, {}};
-  const Replica* replica = context_.replicas.find(item.uid);
+  const Replica* replica = replicas_.find(item.uid);
   if (!replica || !replica->group || !event.damaged) return;
   std::optional<Offset> next = event.damaged->next;  // nobody else is asked about a copy
-  if (!of_copy) next = context_.behind_lost(*replica, event.damaged->first);
+  if (!of_copy) next = health_.behind_lost(*replica, event.damaged->first);
   if (!next || *next <= item.asked.from) return;
   const char* who =
       of_copy ? "this replica does not have the records: " : "no replica has the records: ";
@@ -328,9 +324,9 @@ void Fetch::finish(uint64_t id) {
     wire::FetchAnswer::Item out;
     out.where = item.asked.where;
     out.error = item.error;
-    if (Replica* replica = context_.replicas.find(item.uid)) {
+    if (Replica* replica = replicas_.find(item.uid)) {
       out.high_watermark = out.stable_end = replica->high_watermark;
-      out.log_start = item.lost_until.value_or(context_.replicas.log_start(*replica));
+      out.log_start = item.lost_until.value_or(replicas_.log_start(*replica));
     } else if (!out.error || item.uid != Uid{}) {  // gone while others of this fetch were read
       auto located = locate(pending.request, item);
       out.error = located.replica
@@ -343,22 +339,21 @@ void Fetch::finish(uint64_t id) {
     bool has_room = frames.size() + item.found.pieces.size() <= wire::kMaxBlobFrames &&
                     bytes + item.found.bytes <= kMaxAnswerBytes;
     if (!out.error && has_room) {
-      const Replica* replica = context_.replicas.find(item.uid);
+      const Replica* replica = replicas_.find(item.uid);
       out.is_end = replica && is_end(*replica, item, pending.request.of_copy);
       bytes += item.found.bytes;
       out.frames = static_cast<uint32_t>(item.found.pieces.size());
       for (Bytes& piece : item.found.pieces) frames.push_back(std::move(piece));
-      context_.metrics.counters["fetch_bytes_total"] += item.found.bytes;
+      metrics_.counters["fetch_bytes_total"] += item.found.bytes;
     }
     answer.items.push_back(std::move(out));
   }
-  context_.metrics.histograms["fetch_us"].add(
-      static_cast<uint64_t>(context_.now.us - pending.arrived.us));
-  context_.answer(pending.to, std::move(answer), std::move(frames));
+  metrics_.histograms["fetch_us"].add(static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
+  pending.to.answer(std::move(answer), std::move(frames));
 }
 
 void Fetch::expire() {
-  while (!deadlines_.empty() && deadlines_.begin()->first <= context_.now) {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= turn_.now) {
     attempt(deadlines_.begin()->second);  // what there is, be it less than was asked for
   }
   told_pending_ = fetches_.size();

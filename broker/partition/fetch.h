@@ -6,16 +6,30 @@
 #include <set>
 #include <vector>
 
-#include "broker/view/context.h"
+#include "base/metrics.h"
+#include "broker/common/config.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
 class Fetch {
  public:
-  explicit Fetch(Context& context)
-      : context_(context),
-        told_pending_(context.metrics.counters["pending_fetches"]),
-        held_bytes_(context.metrics.counters["fetch_held_bytes"]) {}
+  Fetch(const BrokerConfig& config, const Turn& turn, store::Store& store, Replicas& replicas,
+        const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics)
+      : config_(config),
+        turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        locator_(locator),
+        health_(health),
+        metrics_(metrics),
+        told_pending_(metrics.counters["pending_fetches"]),
+        held_bytes_(metrics.counters["fetch_held_bytes"]) {}
 
   void handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms);
 
@@ -61,7 +75,7 @@ class Fetch {
   Offset end_of_copy(const Replica& replica) const;
   /// Nothing is behind what was found.
   bool is_end(const Replica& replica, const Item& item, bool of_copy) const;
-  Context::Located locate(const wire::FetchRequest& request, const Item& item) const;
+  PartitionLocator::Located locate(const wire::FetchRequest& request, const Item& item) const;
   bool start_read(uint64_t id, size_t index, Replica& replica);
   void keep(Item& item, store::ReadResult result);
   void tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const;
@@ -73,7 +87,13 @@ class Fetch {
   void finish(uint64_t id);
   void park(uint64_t id);
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
+  Metrics& metrics_;
   uint64_t& told_pending_;  ///< as of the last turn
   uint64_t& held_bytes_;    ///< found for fetches not answered yet
   uint64_t next_id_ = 0;

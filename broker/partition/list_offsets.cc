@@ -13,22 +13,21 @@ constexpr size_t kMostTimeReads = 128;  // others read, too
 
 void ListOffsets::handle(const ReplyTo& to, const wire::ListOffsetsRequest& request,
                          uint32_t deadline_ms) {
-  if (request.items.size() > kMostListed ||
-      pending_.size() >= context_.config.max_pending_fetches) {
-    context_.fail(to, Code::kBusy,
-                  "the request names too many partitions, or too many requests are waiting: retry "
-                  "with fewer");
+  if (request.items.size() > kMostListed || pending_.size() >= config_.max_pending_fetches) {
+    to.fail(Code::kBusy,
+            "the request names too many partitions, or too many requests are waiting: retry "
+            "with fewer");
     return;
   }
   uint64_t id = ++next_id_;
   Pending& pending = pending_[id];
   pending.to = to;
-  pending.deadline = context_.now.plus_ms(deadline_ms);
+  pending.deadline = turn_.now.plus_ms(deadline_ms);
   for (size_t i = 0; i < request.items.size(); ++i) {
     const wire::TopicPartition& where = request.items[i].where;
     pending.times.push_back(request.items[i].appended_ms);
     pending.answer.items.push_back({where, std::nullopt, {}, {}});
-    auto located = context_.leading(where);
+    auto located = locator_.leading(where);
     if (!located.replica) {
       pending.answer.items[i].error = located.error;
       continue;
@@ -36,7 +35,7 @@ void ListOffsets::handle(const ReplyTo& to, const wire::ListOffsetsRequest& requ
     uint64_t token = kListTickets | ++next_token_;
     pending.open.insert(i);
     owners_[token] = {id, i};
-    context_.replicas.read_index(*located.replica, token);
+    replicas_.read_index(*located.replica, token);
   }
   if (pending.open.empty()) {
     finish(id);
@@ -52,7 +51,7 @@ std::optional<ListOffsets::Owner> ListOffsets::take_owner(uint64_t token) {
 }
 
 const Replica* ListOffsets::leading(Item& item) const {
-  auto located = context_.leading(item.where);
+  auto located = locator_.leading(item.where);
   if (!located.replica) item.error = located.error;
   return located.replica;
 }
@@ -65,7 +64,7 @@ void ListOffsets::on_read_index(const raft::ReadReady& ready) {
   if (ready.index) {
     if (!begin(item, pending.times[owner->item], *owner)) return;
   } else if (const Replica* replica = leading(item)) {
-    item.error = context_.not_leader(replica->spec.group, "the partition");
+    item.error = locator_.not_leader(replica->spec.group, "the partition");
   }
   close(*owner);
 }
@@ -73,7 +72,7 @@ void ListOffsets::on_read_index(const raft::ReadReady& ready) {
 bool ListOffsets::begin(Item& item, int64_t appended_ms, const Owner& owner) {
   const Replica* replica = leading(item);
   if (!replica) return true;
-  item.start = context_.replicas.log_start(*replica);
+  item.start = replicas_.log_start(*replica);
   item.end = replica->high_watermark;
   return appended_ms == 0 || read(item, *replica, store::AppendedAt{appended_ms}, owner);
 }
@@ -92,7 +91,7 @@ bool ListOffsets::read(Item& item, const Replica& replica, const store::ReadFrom
   request.takes_rot = true;  // its header tells enough
   const uint64_t ticket = kListTickets | ++next_token_;
   store::ReadResult result;
-  auto ready = context_.store.read(request, ticket, result);
+  auto ready = store_.read(request, ticket, result);
   if (!ready.ok()) {
     item.error = wire::WireError{ready.error().code, ready.error().text, {}, {}};
   } else if (*ready) {
@@ -133,13 +132,13 @@ void ListOffsets::on_read(const store::ReadDone& event) {
 bool ListOffsets::pass_lost(Item& item, const store::ReadDone& event, Owner owner) {
   const Replica* replica = leading(item);
   if (!replica) return true;
-  const bool is_lost = event.damaged && context_.behind_lost(*replica, event.damaged->first);
+  const bool is_lost = event.damaged && health_.behind_lost(*replica, event.damaged->first);
   if (!is_lost) {
     item.error = wire::WireError{Code::kFaulty, event.result.error().text, {}, {}};
     return true;
   }
   const Index before = event.damaged->first.previous();
-  if (before <= context_.store.replicas().at(replica->spec.uid).start.index) return true;
+  if (before <= store_.replicas().at(replica->spec.uid).start.index) return true;
   owner.is_before_gap = true;
   return read(item, *replica, before, owner);
 }
@@ -154,18 +153,18 @@ void ListOffsets::close(const Owner& owner) {
 void ListOffsets::finish(uint64_t id) {
   auto found = pending_.find(id);
   for (auto& item : found->second.answer.items) {
-    auto located = context_.leading(item.where);
+    auto located = locator_.leading(item.where);
     if (item.error || !located.replica) continue;
-    item.start = std::max(item.start, context_.replicas.log_start(*located.replica));
+    item.start = std::max(item.start, replicas_.log_start(*located.replica));
     item.end = std::max(item.end, located.replica->high_watermark);
   }
   deadlines_.erase({found->second.deadline, id});
-  context_.answer(found->second.to, std::move(found->second.answer));
+  found->second.to.answer(std::move(found->second.answer));
   pending_.erase(found);
 }
 
 void ListOffsets::expire() {
-  while (!deadlines_.empty() && deadlines_.begin()->first <= context_.now) {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= turn_.now) {
     const uint64_t id = deadlines_.begin()->second;
     Pending& pending = pending_.at(id);
     for (size_t i : pending.open) {

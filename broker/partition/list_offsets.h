@@ -6,13 +6,26 @@
 #include <utility>
 #include <vector>
 
-#include "broker/view/context.h"
+#include "broker/common/config.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
 class ListOffsets {
  public:
-  explicit ListOffsets(Context& context) : context_(context) {}
+  ListOffsets(const BrokerConfig& config, const Turn& turn, store::Store& store, Replicas& replicas,
+              const PartitionLocator& locator, const PeerHealth& health)
+      : config_(config),
+        turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        locator_(locator),
+        health_(health) {}
 
   /// Answers once a majority has confirmed every end and the disk told what was asked of it, or
   /// when `deadline_ms` is over.
@@ -47,7 +60,12 @@ class ListOffsets {
   void close(const Owner& owner);
   void finish(uint64_t id);
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
   uint64_t next_id_ = 0;
   uint64_t next_token_ = 0;
   size_t open_reads_ = 0;  ///< of the store

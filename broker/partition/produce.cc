@@ -36,12 +36,12 @@ bool is_out_of_step(Code code) {
 
 // Unpacking runs on the event loop, so one request may ask for only so much of it.
 Result<void> Produce::check_records(const BatchHeader& header, ByteView batch) {
-  const uint64_t batch_limit = context_.config.max_unpacked_bytes;
+  const uint64_t batch_limit = config_.max_unpacked_bytes;
   if ((header.attributes & BatchHeader::kCodecMask) == 0) {
     TRY(validate_records(header, batch, batch_limit));
     return {};
   }
-  if (!context_.config.validates_compressed) return {};
+  if (!config_.validates_compressed) return {};
   if (unpacked_ >= batch_limit) {
     return Error{unpacked_before_item_ > 0 ? Code::kBusy : Code::kTooLarge,
                  "the request's earlier batches have unpacked to max.unpacked.bytes = " +
@@ -101,8 +101,8 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
                                                         size_t first, size_t count) {
   unpacked_before_item_ = unpacked_;
   std::vector<Batch> batches;
-  const CatalogTopic* topic = context_.catalog.topic(replica.spec.topic);
-  uint32_t most_bytes = context_.config.max_message_bytes;
+  const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
+  uint32_t most_bytes = config_.max_message_bytes;
   if (topic) most_bytes = max_message_bytes_of(topic->settings).value_or(most_bytes);
   for (size_t i = first; i < first + count; ++i) TRY(split(frames[i], most_bytes, batches));
   if (batches.empty()) return Error{Code::kCorruptBatch, "the item contains no batch"};
@@ -115,7 +115,7 @@ Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
                                  Accepted& accepted) const {
   using Verdict = store::ProducerTable::Verdict;
   if (!batch.producer) return false;
-  const store::ReplicaState& log = context_.store.replicas().at(replica.spec.uid);
+  const store::ReplicaState& log = store_.replicas().at(replica.spec.uid);
   auto judged = log.producers.judge(*batch.producer);
   if (is_mutant(Mutant::kProducersOnLeaderOnly) && judged.written &&
       judged.written->index < log.terms.back().first) {
@@ -142,7 +142,7 @@ Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
       return out_of_step(*batch.producer, Code::kUnknownProducer,
                          "follows batches that this partition no longer tracks");
   }
-  ++context_.metrics.counters["produce_batches_repeated_total"];
+  ++metrics_.counters["produce_batches_repeated_total"];
   accepted.offsets.push_back(judged.written->offset);
   accepted.last = std::max(accepted.last, judged.written->index);
   return true;
@@ -160,21 +160,20 @@ Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& a
     bytes += batches[i].bytes.size() + kEntryHeaderBytes;
   }
   if (bytes > 0) {
-    if (context_.clock.is_worth_waiting_for()) {
+    if (turn_.clock.is_worth_waiting_for()) {
       return Error{Code::kBusy,
                    "this broker is comparing its clock with the other brokers': retry"};
     }
-    TRY(context_.store.room_for(bytes));
-    TRY(context_.majority_has_room(replica));
-    TRY(context_.replicas.room_for_more(replica));
+    TRY(store_.room_for(bytes));
+    TRY(health_.majority_has_room(replica));
+    TRY(replicas_.room_for_more(replica));
   }
   bool is_begun = false;
   for (size_t i = written; i < batches.size(); ++i) {
     const Batch& batch = batches[i];
     bool is_believed = is_mutant(Mutant::kRetentionByRecordTime);
-    auto header =
-        context_.replicas.propose(replica, EntryKind::kData, batch.records, batch.bytes,
-                                  is_believed ? claimed_ms(batch.bytes) : context_.wall_ms);
+    auto header = replicas_.propose(replica, EntryKind::kData, batch.records, batch.bytes,
+                                    is_believed ? claimed_ms(batch.bytes) : turn_.wall_ms);
     if (!header.ok() && !is_begun) return header.error();
     if (!header.ok()) {  // damage was found just now; the batches before may have left already
       return Error{Code::kStale,
@@ -185,14 +184,14 @@ Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& a
     accepted.offsets.push_back(header->base_offset);
     accepted.last = header->index;
     accepted.append_time_ms = header->append_time_ms;
-    context_.metrics.counters["produce_records_total"] += batch.records;
+    metrics_.counters["produce_records_total"] += batch.records;
   }
   for (size_t i = 1; i < batches.size(); ++i) {
     accepted.are_adjacent &=
         accepted.offsets[i] == accepted.offsets[i - 1].plus(batches[i - 1].records);
   }
-  context_.metrics.counters["produce_batches_total"] += batches.size();
-  context_.metrics.counters["produce_bytes_total"] += bytes;
+  metrics_.counters["produce_batches_total"] += batches.size();
+  metrics_.counters["produce_bytes_total"] += bytes;
   return {};
 }
 
@@ -210,15 +209,15 @@ Sender Produce::sender_of(const wire::ProduceRequest& request,
 std::variant<Produce::Accepted, wire::WireError> Produce::accept(
     const wire::ProduceRequest::Item& item, const Sender& sender, const std::vector<Bytes>& frames,
     size_t first) {
-  if (!fence_.admits(item.where, sender, context_.now)) {
+  if (!fence_.admits(item.where, sender, turn_.now)) {
     std::string text =
         "attempt " + std::to_string(sender.attempt) +
         " of this producer has ended: the producer must resend from its first unacknowledged batch";
     return wire::WireError{Code::kBusy, std::move(text), {}, {}};
   }
-  auto located = context_.leading(item.where);
+  auto located = locator_.leading(item.where);
   if (!located.replica) {
-    fence_.close(item.where, sender, context_.now);
+    fence_.close(item.where, sender, turn_.now);
     return located.error;
   }
   if (located.replica->spec.topic_name == wire::kGroupsTopic) {
@@ -232,7 +231,7 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
   if (!appended.ok()) {
     const Code code = appended.error().code;
     bool own_fault = !is_retriable(code) && code != Code::kTooLarge && item.frames == 1;
-    if (!own_fault) fence_.close(item.where, sender, context_.now);
+    if (!own_fault) fence_.close(item.where, sender, turn_.now);
     return wire::WireError{appended.error().code, appended.error().text, {}, {}};
   }
   return accepted;
@@ -240,10 +239,10 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
 
 void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
                      const std::vector<Bytes>& frames) {
-  ++context_.metrics.counters["produce_requests_total"];
+  ++metrics_.counters["produce_requests_total"];
   auto pending = std::make_shared<Pending>();
   pending->to = to;
-  pending->arrived = context_.now;
+  pending->arrived = turn_.now;
   pending->deadline = deadline;
   pending->open = request.items.size();
   pending->answered = request.acks == 0;  // nobody waits for it
@@ -300,13 +299,13 @@ void Produce::wait_for(std::deque<Waiter>& waiters, Waiter waiter) {
 // that was deposed, or is not sure of its log yet, would make its producer send again what is
 // written.
 void Produce::refuse(const std::shared_ptr<Pending>& pending, size_t item, wire::WireError error) {
-  auto located = context_.leading(pending->answer.items[item].where);
+  auto located = locator_.leading(pending->answer.items[item].where);
   if (pending->answered || !is_out_of_step(error.code) || !located.replica) {
     return decide(*pending, item, std::move(error));
   }
   const uint64_t token = kProduceTickets | ++next_token_;
   doubted_[token] = {pending, item, std::move(error)};
-  context_.replicas.read_index(*located.replica, token);
+  replicas_.read_index(*located.replica, token);
 }
 
 void Produce::on_read_index(const raft::ReadReady& ready) {
@@ -324,19 +323,19 @@ void Produce::on_read_index(const raft::ReadReady& ready) {
 
 void Produce::handle(const ReplyTo& to, const wire::ProducerIdRequest&) {
   constexpr int kBits = 32;
-  const wire::BrokerAddress& self = context_.self.address;
-  auto known = context_.catalog.brokers().find(self.broker);
-  bool is_registered = known != context_.catalog.brokers().end() &&
+  const wire::BrokerAddress& self = self_.address;
+  auto known = catalog_.brokers().find(self.broker);
+  bool is_registered = known != catalog_.brokers().end() &&
                        known->second.address.store == self.store &&
-                       known->second.boot_epoch == context_.self.boot_epoch;
+                       known->second.boot_epoch == self_.boot_epoch;
   if (!is_registered || producers_ >> kBits != 0) {
-    return context_.fail(to, Code::kStale,
-                         "cannot allocate a producer ID: this broker is not registered yet, or has "
-                         "used up its IDs; try another broker");
+    return to.fail(Code::kStale,
+                   "cannot allocate a producer ID: this broker is not registered yet, or has "
+                   "used up its IDs; try another broker");
   }
   wire::ProducerIdAnswer answer;
   answer.id = static_cast<int64_t>(known->second.start << kBits | producers_++);
-  context_.answer(to, answer);
+  to.answer(answer);
 }
 
 void Produce::refuse(const ReplyTo& to, const wire::ProduceRequest& request,
@@ -344,10 +343,10 @@ void Produce::refuse(const ReplyTo& to, const wire::ProduceRequest& request,
   size_t frame = 0;
   for (const auto& item : request.items) {
     if (item.frames == 0 || frame + item.frames > frames.size()) break;
-    fence_.close(item.where, sender_of(request, item, frames, frame), context_.now);
+    fence_.close(item.where, sender_of(request, item, frames, frame), turn_.now);
     frame += item.frames;
   }
-  if (request.acks != 0) context_.fail(to, std::move(error));
+  if (request.acks != 0) to.fail(std::move(error));
 }
 
 void Produce::decide(Pending& pending, size_t item, std::optional<wire::WireError> error) {
@@ -359,9 +358,8 @@ void Produce::decide(Pending& pending, size_t item, std::optional<wire::WireErro
   if (pending.open > 0) --pending.open;
   if (pending.open > 0) return;
   pending.answered = true;
-  context_.metrics.histograms["produce_us"].add(
-      static_cast<uint64_t>(context_.now.us - pending.arrived.us));
-  context_.answer(pending.to, std::move(pending.answer));
+  metrics_.histograms["produce_us"].add(static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
+  pending.to.answer(std::move(pending.answer));
 }
 
 void Produce::release(std::deque<Waiter>& waiters, Index up_to) {
@@ -390,7 +388,7 @@ void Produce::advanced(const Replica& replica) {
 
 void Produce::fail_all(std::deque<Waiter>& waiters, const wire::WireError& error) {
   for (Waiter& waiter : std::exchange(waiters, {})) {
-    fence_.close(waiter.where, waiter.sender, context_.now);
+    fence_.close(waiter.where, waiter.sender, turn_.now);
     decide(*waiter.pending, waiter.item, error);
   }
 }
@@ -405,7 +403,7 @@ void Produce::lost_leadership(Uid uid) {
   fail_all(found->second.committed, error);
   fail_all(found->second.durable, error);
   for (const Uncommitted& one : found->second.uncommitted)
-    fence_.close(one.where, one.sender, context_.now);
+    fence_.close(one.where, one.sender, turn_.now);
   waiters_.erase(found);
 }
 
@@ -414,7 +412,7 @@ void Produce::expire() {
   while (!by_deadline_.empty()) {
     auto first = by_deadline_.begin();
     auto pending = first->second.lock();
-    if (pending && !pending->answered && first->first > context_.now) return;
+    if (pending && !pending->answered && first->first > turn_.now) return;
     by_deadline_.erase(first);
     if (!pending || pending->answered) continue;
     for (size_t i = 0; i < pending->decided.size(); ++i) {

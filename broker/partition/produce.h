@@ -7,16 +7,36 @@
 #include <variant>
 #include <vector>
 
+#include "base/metrics.h"
 #include "base/record_batch.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
 #include "broker/partition/fence.h"
-#include "broker/view/context.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
 #include "store/producers.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
 class Produce {
  public:
-  explicit Produce(Context& context) : context_(context) {}
+  Produce(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
+          Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
+          const PeerHealth& health, Metrics& metrics)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        catalog_(catalog),
+        locator_(locator),
+        health_(health),
+        metrics_(metrics) {}
 
   /// Each item succeeds or fails as a whole; a batch that is refused changes nothing.
   void handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
@@ -107,7 +127,15 @@ class Produce {
   void release(std::deque<Waiter>& waiters, Index up_to);
   void fail_all(std::deque<Waiter>& waiters, const wire::WireError& error);
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
+  Metrics& metrics_;
   Fence fence_;
   std::map<Uid, Waiters> waiters_;
   std::map<uint64_t, Doubted> doubted_;  ///< by the token of a read that confirms the leadership

@@ -57,12 +57,12 @@ uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths) {
 // The same for all logs here, whoever leads them: each leader lets go of what is beyond it, and
 // comes to about the same however far the others are with theirs.
 std::optional<uint64_t> Retention::longest_in_budget() {
-  uint64_t budget = context_.config.disk_budget;
+  uint64_t budget = config_.disk_budget;
   if (budget == 0) return std::nullopt;
   uint64_t coming = 0;
   std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
-  for (const auto& [uid, replica] : context_.replicas.all()) {
-    uint64_t bytes = context_.store.replicas().at(uid).bytes;
+  for (const auto& [uid, replica] : replicas_.all()) {
+    uint64_t bytes = store_.replicas().at(uid).bytes;
     if (is_newcomer(replica)) {
       coming += bytes;
       continue;
@@ -85,9 +85,8 @@ std::optional<uint64_t> Retention::longest_in_budget() {
 std::optional<uint64_t> Retention::longest_for_voters(const Replica& replica) const {
   std::optional<uint64_t> least;
   for (const raft::Member& voter : replica.group->membership().voters) {
-    const auto said = context_.longest_logs.find(voter.broker);
-    if (said == context_.longest_logs.end() || !said->second) continue;
-    if (!least || said->second < least) least = said->second;
+    const std::optional<uint64_t> said = health_.longest_log(voter.broker);
+    if (said && (!least || said < least)) least = said;
   }
   return least;
 }
@@ -95,7 +94,7 @@ std::optional<uint64_t> Retention::longest_for_voters(const Replica& replica) co
 // Right after a start the catalog may not have its move yet; its own log knows.
 bool Retention::is_newcomer(const Replica& replica) const {
   if (replica.group && !replica.group->membership().is_voter(replica.spec.uid)) return true;
-  const auto* partition = context_.catalog.partition({replica.spec.topic, replica.spec.partition});
+  const auto* partition = catalog_.partition({replica.spec.topic, replica.spec.partition});
   return partition && partition->move && partition->move->to.uid == replica.spec.uid;
 }
 
@@ -103,39 +102,37 @@ bool Retention::is_newcomer(const Replica& replica) const {
 // limit. Every replica ends its own segments, whoever leads.
 void Retention::limit_segments() {
   constexpr int64_t kSmallestSegment = 256 << 10;
-  segments_limited_at_ = context_.catalog.applied();
-  for (const auto& [uid, replica] : context_.replicas.all()) {
-    const CatalogTopic* topic = context_.catalog.topic(replica.spec.topic);
+  segments_limited_at_ = catalog_.applied();
+  for (const auto& [uid, replica] : replicas_.all()) {
+    const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
     if (topic == nullptr) continue;
     int64_t bytes = setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX);
     const int64_t kept = rule_of(replica.spec).bytes;
     if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
-    context_.store.limit_segments(uid, static_cast<uint64_t>(bytes));
+    store_.limit_segments(uid, static_cast<uint64_t>(bytes));
   }
 }
 
 void Retention::tick() {
-  if (segments_limited_at_ != context_.catalog.applied()) limit_segments();
-  if (context_.now < next_look_) return;
-  next_look_ = context_.now.plus_ms(context_.config.retention_check_ms);
-  // Who is away may come back with another budget, or disk, when the logs are much longer.
-  std::erase_if(context_.longest_logs,
-                [this](const auto& said) { return !context_.replicas.alive(said.first); });
-  context_.longest_logs[context_.self.address.broker] = longest_in_budget();
-  for (const auto& [uid, known] : context_.replicas.all()) {
-    if (!known.leads() || context_.catalog.topic(known.spec.topic) == nullptr) continue;
+  if (segments_limited_at_ != catalog_.applied()) limit_segments();
+  if (turn_.now < next_look_) return;
+  next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
+  health_.forget_budgets_of_unreachable_brokers();
+  health_.set_longest_log(self_.address.broker, longest_in_budget());
+  for (const auto& [uid, known] : replicas_.all()) {
+    if (!known.leads() || catalog_.topic(known.spec.topic) == nullptr) continue;
     if (known.spec.topic_name == wire::kGroupsTopic) continue;  // it begins behind snapshots
-    Replica& replica = *context_.replicas.find(uid);
+    Replica& replica = *replicas_.find(uid);
     RetentionRule rule = rule_of(known.spec);
     rule.most = longest_for_voters(replica);
-    if (!context_.clock.is_confirmed()) rule.ms = -1;
+    if (!turn_.clock.is_confirmed()) rule.ms = -1;
     if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
   }
 }
 
 RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
-  const auto& settings = context_.catalog.topic(spec.topic)->settings;
-  RetentionRule rule{context_.config.retention_ms, context_.config.retention_bytes};
+  const auto& settings = catalog_.topic(spec.topic)->settings;
+  RetentionRule rule{config_.retention_ms, config_.retention_bytes};
   rule.ms = setting_of(settings, kRetentionMs).value_or(rule.ms);
   rule.bytes = setting_of(settings, kRetentionBytes).value_or(rule.bytes);
   return rule;
@@ -144,26 +141,25 @@ RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
 std::optional<store::LogStart> Retention::decide(const Replica& replica,
                                                  const RetentionRule& rule) const {
   Uid uid = replica.spec.uid;
-  std::vector<store::LogPiece> pieces = context_.store.pieces(uid);
+  std::vector<store::LogPiece> pieces = store_.pieces(uid);
   // Who asks for an offset means it: what is in memory can be cut anywhere.
-  if (auto point = context_.store.point_below(uid, rule.before, replica.commit)) {
+  if (auto point = store_.point_below(uid, rule.before, replica.commit)) {
     auto cut = std::find_if(pieces.begin(), pieces.end(),
                             [&](const auto& piece) { return piece.end.index >= point->index; });
     pieces.insert(cut, {*point, 0});
   }
-  return decide_trim(rule, context_.store.replicas().at(uid), pieces, replica.commit,
-                     context_.wall_ms);
+  return decide_trim(rule, store_.replicas().at(uid), pieces, replica.commit, turn_.wall_ms);
 }
 
 void Retention::trim(Replica& replica, const store::LogStart& start, const char* why) {
-  const store::ReplicaState& state = context_.store.replicas().at(replica.spec.uid);
+  const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
   if (!state.trims.empty() || !replica.group->committed_in_term()) return;  // one at a time
   Offset from = state.start.offset;
   auto proposed =
-      context_.replicas.propose(replica, EntryKind::kTrim, 0, store::encode_log_start(start), 0);
+      replicas_.propose(replica, EntryKind::kTrim, 0, store::encode_log_start(start), 0);
   if (!proposed.ok()) return;  // a transfer is under way: the next leader looks as well
   mark<"broker: retention trims a log">();
-  ++context_.metrics.counters["trims_total"];
+  ++metrics_.counters["trims_total"];
   LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
       kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
       kv("from", from), kv("to", start.offset));
@@ -171,20 +167,20 @@ void Retention::trim(Replica& replica, const store::LogStart& start, const char*
 
 void Retention::handle(const ReplyTo& to, const wire::TrimRequest& request) {
   if (request.items.size() > kMostTrimmed) {
-    context_.fail(to, Code::kTooLarge,
-                  "a trim request can name at most " + std::to_string(kMostTrimmed) +
-                      " partitions; this one names " + std::to_string(request.items.size()));
+    to.fail(Code::kTooLarge, "a trim request can name at most " + std::to_string(kMostTrimmed) +
+                                 " partitions; this one names " +
+                                 std::to_string(request.items.size()));
     return;
   }
   wire::TrimAnswer answer;
   for (const auto& asked : request.items) {
     answer.items.push_back(look_at(asked, request.only_plan));
   }
-  context_.answer(to, std::move(answer));
+  to.answer(std::move(answer));
 }
 
 wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, bool only_plan) {
-  auto located = context_.leading(asked.where);
+  auto located = locator_.leading(asked.where);
   if (!located.replica) return {asked.where, located.error, {}, {}};
   if (located.replica->spec.topic_name == wire::kGroupsTopic) {
     return {asked.where,
@@ -203,9 +199,9 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
   }
   auto wanted = decide(*located.replica, {.before = asked.before});
   if (wanted && !only_plan) trim(*located.replica, *wanted, "asked for");
-  Offset start = context_.replicas.log_start(*located.replica);
+  Offset start = replicas_.log_start(*located.replica);
   Offset next = std::max(start, wanted ? wanted->offset : start);
-  for (const auto& trim : context_.store.replicas().at(located.replica->spec.uid).trims) {
+  for (const auto& trim : store_.replicas().at(located.replica->spec.uid).trims) {
     next = std::max(next, trim.start.offset);  // on its way
   }
   return {asked.where, {}, start, next};

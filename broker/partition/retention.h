@@ -8,7 +8,15 @@
 #include <optional>
 #include <vector>
 
-#include "broker/view/context.h"
+#include "base/metrics.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
@@ -38,7 +46,18 @@ uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths);
 /// thread.
 class Retention {
  public:
-  explicit Retention(Context& context) : context_(context) {}
+  Retention(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
+            Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
+            PeerHealth& health, Metrics& metrics)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        catalog_(catalog),
+        locator_(locator),
+        health_(health),
+        metrics_(metrics) {}
   void tick();
   /// Whether the logs here had nine tenths of `disk.budget` at the last look: nothing else is to
   /// come, or what others have here would go for it.
@@ -59,7 +78,15 @@ class Retention {
   wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);
   void trim(Replica& replica, const store::LogStart& start, const char* why);
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  PeerHealth& health_;
+  Metrics& metrics_;
   Time next_look_;
   Index segments_limited_at_;  ///< the catalog's index then
   bool is_near_budget_ = false;

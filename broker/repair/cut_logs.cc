@@ -14,8 +14,8 @@ constexpr int64_t kTurnMs = 10'000;  // where more are lacking than can be told
 
 }  // namespace
 
-CutLogs::CutLogs(Context& context) : context_(context) {
-  for (const auto& [uid, state] : context.store.replicas()) {
+void CutLogs::find_cut_logs() {
+  for (const auto& [uid, state] : store_.replicas()) {
     if (state.is_short()) cut_[uid] = {state.last, {}};
   }
 }
@@ -23,13 +23,13 @@ CutLogs::CutLogs(Context& context) : context_(context) {
 void CutLogs::tick() {
   for (auto next = cut_.begin(); next != cut_.end();) {
     auto& [uid, cut] = *next;
-    if (!context_.store.replicas().contains(uid)) {  // deleted and forgotten
+    if (!store_.replicas().contains(uid)) {  // deleted and forgotten
       lacking_.erase(uid);
       next = cut_.erase(next);
       continue;
     }
-    const store::ReplicaState& state = context_.store.replicas().at(uid);
-    Replica* replica = context_.replicas.find(uid);
+    const store::ReplicaState& state = store_.replicas().at(uid);
+    Replica* replica = replicas_.find(uid);
     const bool serves = replica && replica->group;
     const bool is_led = serves && replica->group->leader() != Uid{};
     if (!serves || is_led || !state.is_short()) lacking_.erase(uid);
@@ -40,10 +40,10 @@ void CutLogs::tick() {
       continue;
     }
     // A leader that lives speaks first.
-    if (!serves || is_led || cut.next == Time{}) cut.next = context_.now.plus_ms(kLookAgainMs);
-    const bool is_due = state.last != cut.last || context_.now >= cut.next;
-    if (is_due && serves && !is_led && !context_.store.full()) {
-      cut = {state.last, context_.now.plus_ms(kLookAgainMs)};
+    if (!serves || is_led || cut.next == Time{}) cut.next = turn_.now.plus_ms(kLookAgainMs);
+    const bool is_due = state.last != cut.last || turn_.now >= cut.next;
+    if (is_due && serves && !is_led && !store_.full()) {
+      cut = {state.last, turn_.now.plus_ms(kLookAgainMs)};
       regain(*replica, state);
     }
     ++next;
@@ -54,14 +54,14 @@ void CutLogs::tick() {
 void CutLogs::regain(Replica& replica, const store::ReplicaState& state) {
   const Uid uid = replica.spec.uid;
   const Index first = state.last.plus(1);
-  const Bytes remnant = context_.store.remnant(uid, first, 1);
+  const Bytes remnant = store_.remnant(uid, first, 1);
   Index end = state.had.last.plus(1);
   if (!remnant.empty()) {
     const EntryHeader next = decode_entry_header(remnant, replica.spec.group).value();
     if (next.index > first) end = next.index;
     if (next.index == first && next.chain == chain_after(state.chain, next)) {
       lacking_.erase(uid);
-      context_.replicas.regain(replica, context_.store.remnant(uid, first, kMostLeftBytes));
+      replicas_.regain(replica, store_.remnant(uid, first, kMostLeftBytes));
       return;  // where there is no room now, there will be
     }
   }
@@ -72,7 +72,7 @@ std::vector<wire::DamagedEntries> CutLogs::lacking(size_t most) const {
   std::vector<wire::DamagedEntries> all;
   for (const auto& [uid, entries] : lacking_) all.push_back(entries);
   if (all.size() <= most) return all;
-  const auto turn = static_cast<uint64_t>(context_.now.us / 1000 / kTurnMs);
+  const auto turn = static_cast<uint64_t>(turn_.now.us / 1000 / kTurnMs);
   const auto first = static_cast<ptrdiff_t>(turn * most % all.size());
   std::rotate(all.begin(), all.begin() + first, all.end());
   all.resize(most);
@@ -82,7 +82,7 @@ std::vector<wire::DamagedEntries> CutLogs::lacking(size_t most) const {
 bool CutLogs::take(const wire::RaftMessage& message, const std::vector<Bytes>& frames) {
   const auto lacks = lacking_.find(message.to);
   if (lacks == lacking_.end() || lacks->second.first != message.prev.plus(1)) return false;
-  Replica* replica = context_.replicas.find(message.to);
+  Replica* replica = replicas_.find(message.to);
   const bool is_its_own = replica && replica->group && replica->spec.group == message.group;
   if (is_its_own) take(*replica, lacks->second, frames);
   return true;
@@ -92,14 +92,14 @@ bool CutLogs::take(const wire::RaftMessage& message, const std::vector<Bytes>& f
 void CutLogs::take(Replica& replica, const wire::DamagedEntries& lacks,
                    const std::vector<Bytes>& frames) {
   std::vector<uint8_t> run;
-  const Bytes remnant = context_.store.remnant(lacks.uid, lacks.end, 1);
+  const Bytes remnant = store_.remnant(lacks.uid, lacks.end, 1);
   for (const Bytes& frame : frames) run.insert(run.end(), frame.view().begin(), frame.view().end());
   run.insert(run.end(), remnant.view().begin(), remnant.view().end());
   const auto whole = store::verify_run(run, replica.spec.group, lacks.first);
   if (!whole.ok() || whole->last < lacks.first) return;
   const LogEnd end{whole->terms.back().term, whole->last};
-  const bool stood_there = !remnant.empty() || end == context_.store.replicas().at(lacks.uid).had;
-  if (stood_there) context_.replicas.regain(replica, Bytes::take(std::move(run)));
+  const bool stood_there = !remnant.empty() || end == store_.replicas().at(lacks.uid).had;
+  if (stood_there) replicas_.regain(replica, Bytes::take(std::move(run)));
 }
 
 }  // namespace strandlog::broker

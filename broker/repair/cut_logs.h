@@ -4,7 +4,9 @@
 #include <map>
 #include <vector>
 
-#include "broker/view/context.h"
+#include "broker/common/turn.h"
+#include "broker/replication/replicas.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
@@ -14,7 +16,10 @@ namespace strandlog::broker {
 class CutLogs {
  public:
   /// Those that a start found in the store.
-  explicit CutLogs(Context& context);
+  CutLogs(const Turn& turn, store::Store& store, Replicas& replicas)
+      : turn_(turn), store_(store), replicas_(replicas) {
+    find_cut_logs();
+  }
 
   /// Looks at each of them again: once a second, and whenever it grew.
   void tick();
@@ -30,10 +35,13 @@ class CutLogs {
     Index last;  ///< where it ended when it was looked at
     Time next;   ///< when it is due again, or for the first time
   };
+  void find_cut_logs();
   void regain(Replica& replica, const store::ReplicaState& state);
   void take(Replica& replica, const wire::DamagedEntries& lacks, const std::vector<Bytes>& frames);
 
-  Context& context_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
   std::map<Uid, Cut> cut_;
   std::map<Uid, wire::DamagedEntries> lacking_;
 };

@@ -18,18 +18,16 @@ constexpr size_t kMostTooLong = 10'000;
 
 }  // namespace
 
-Mending::Mending(Context& context, Peers& peers) : context_(context), peers_(peers) {}
-
 void Mending::tick() {
   looked_for_ = 0;
   copies_.clear();
   std::map<wire::DamagedEntries, Sending> sent;
-  for (const auto& [broker, damaged] : context_.damaged_elsewhere) {
+  for (const auto& [broker, damaged] : health_.damaged_elsewhere()) {
     for (const wire::DamagedEntries& one : damaged) {
       if (one.first < one.end) send_in_turns({broker, one, {}, false}, sent);
     }
   }
-  for (const auto& [broker, lacking] : context_.lacking_elsewhere) {
+  for (const auto& [broker, lacking] : health_.lacking_elsewhere()) {
     for (const wire::DamagedEntries& one : lacking) send_in_turns({broker, one, {}, true}, sent);
   }
   sent_ = std::move(sent);
@@ -38,22 +36,22 @@ void Mending::tick() {
 void Mending::send_in_turns(const Wanted& wanted, std::map<wire::DamagedEntries, Sending>& sent) {
   auto known = sent_.find(wanted.damage);
   Sending& sending = sent[wanted.damage] = known == sent_.end() ? Sending{} : known->second;
-  const bool is_due = context_.now >= sending.next && context_.replicas.alive(wanted.broker);
+  const bool is_due = turn_.now >= sending.next && replicas_.alive(wanted.broker);
   if (!is_due || reads_.size() >= kMostMendReads || looked_for_ >= kMostAtOnce) return;
   ++looked_for_;
   const bool may_soon = wanted.is_cut && !too_long_.contains(wanted.damage);
   const int64_t longest_ms = may_soon ? kLongestCutWaitMs : kLongestWaitMs;
   sending.wait_ms = std::clamp(2 * sending.wait_ms, kFirstWaitMs, longest_ms);
-  sending.next = context_.now.plus_ms(sending.wait_ms);
+  sending.next = turn_.now.plus_ms(sending.wait_ms);
   begin(wanted);
 }
 
 // The members that a cut log names may be others than those it has.
 const Replica* Mending::copy_for(Uid damaged) {
   if (copies_.empty()) {
-    for (const auto& [uid, replica] : context_.replicas.all()) {
+    for (const auto& [uid, replica] : replicas_.all()) {
       if (!replica.group) continue;
-      const auto* known = context_.catalog.partition({replica.spec.topic, replica.spec.partition});
+      const auto* known = catalog_.partition({replica.spec.topic, replica.spec.partition});
       if (known) {
         for (const wire::CatalogReplica& one : known->replicas) copies_[one.uid] = uid;
       }
@@ -63,7 +61,7 @@ const Replica* Mending::copy_for(Uid damaged) {
   const auto copy = copies_.find(damaged);
   if (copy == copies_.end()) return nullptr;
   // One that takes its place here may have less.
-  const Replica* most = context_.replicas.fullest(context_.replicas.find(copy->second)->spec.group);
+  const Replica* most = replicas_.fullest(replicas_.find(copy->second)->spec.group);
   return most && most->group ? most : nullptr;
 }
 
@@ -80,7 +78,7 @@ void Mending::begin(const Wanted& wanted) {
   request.is_for_one = true;
   const uint64_t ticket = kMendTickets | ++next_ticket_;
   store::ReadResult result;
-  auto ready = context_.store.read(request, ticket, result);
+  auto ready = store_.read(request, ticket, result);
   if (!ready.ok()) return;
   if (*ready) return send(mine, std::move(result));
   reads_[ticket] = mine;
@@ -95,8 +93,8 @@ void Mending::on_read(const store::ReadDone& event) {
 }
 
 void Mending::send(const Wanted& wanted, store::ReadResult result) {
-  const auto copy = context_.replicas.all().find(wanted.copy);
-  if (copy == context_.replicas.all().end()) return;
+  const auto copy = replicas_.all().find(wanted.copy);
+  if (copy == replicas_.all().end()) return;
   if (result.first != wanted.damage.first || result.last.plus(1) != wanted.damage.end) {
     if (too_long_.size() >= kMostTooLong) too_long_.clear();
     too_long_.insert(wanted.damage);
@@ -114,12 +112,12 @@ void Mending::send(const Wanted& wanted, store::ReadResult result) {
 
 // This log was cut, too, and before that place.
 void Mending::send_remnant(const Wanted& wanted) {
-  const Bytes remnant = context_.store.remnant(wanted.copy, wanted.damage.first, kMostMended);
+  const Bytes remnant = store_.remnant(wanted.copy, wanted.damage.first, kMostMended);
   store::ReadResult found;
   size_t bytes = 0;
   while (bytes < remnant.size() && found.last.plus(1) != wanted.damage.end) {
     const ByteView rest = remnant.view().subspan(bytes);
-    const GroupId& group = context_.replicas.all().at(wanted.copy).spec.group;
+    const GroupId& group = replicas_.all().at(wanted.copy).spec.group;
     const EntryHeader header = decode_entry_header(rest, group).value();
     if (bytes == 0) found.first = header.index;
     found.last = header.index;
@@ -132,32 +130,32 @@ void Mending::send_remnant(const Wanted& wanted) {
 
 void Mending::on_entries(BrokerId from, const wire::RaftMessage& message,
                          const std::vector<Bytes>& frames) {
-  Replica* replica = context_.replicas.find(message.to);
+  Replica* replica = replicas_.find(message.to);
   if (!replica || !replica->group || replica->spec.group != message.group) return;
   const Index first = message.prev.plus(1);
   const raft::Member* sender = replica->group->membership().find(message.from);
   if (!sender || sender->broker != from) return;
   // Another one may have been faster.
-  if (!context_.replicas.is_damaged(message.to, first, message.last)) return;
+  if (!replicas_.is_damaged(message.to, first, message.last)) return;
   if (left_.contains({message.to, first})) return;
   std::vector<Bytes> run = frames;
   join_pieces(run, 1);
   if (run.size() != 1 || run[0].empty()) return;
   auto verified = store::verify_run(run[0], message.group, first);
   if (!verified.ok() || verified->last != message.last) return;
-  if (auto mended = context_.store.mend(message.to, run[0]); !mended.ok()) {
+  if (auto mended = store_.mend(message.to, run[0]); !mended.ok()) {
     if (mended.error().code == Code::kNotFound) return;  // in no segment yet
     leave(message.to, first);
-    context_.tell_of(
+    reporter_.tell_of(
         message.to, events::kMendingFailed,
         {kv("first", first), kv("last", message.last), kv("why", mended.error().text)});
     return;
   }
   mark<"broker: damaged entries are written anew">();
-  ++context_.metrics.counters["mends_total"];
-  context_.replicas.forget_damage(message.to, first, message.last);
-  context_.tell_of(message.to, events::kEntriesMended,
-                   {kv("first", first), kv("last", message.last), kv("from", from)});
+  ++metrics_.counters["mends_total"];
+  replicas_.forget_damage(message.to, first, message.last);
+  reporter_.tell_of(message.to, events::kEntriesMended,
+                    {kv("first", first), kv("last", message.last), kv("from", from)});
 }
 
 }  // namespace strandlog::broker

@@ -6,8 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/metrics.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/turn.h"
 #include "broker/replication/peers.h"
-#include "broker/view/context.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/peer_health.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
@@ -20,7 +26,17 @@ namespace strandlog::broker {
 /// shard's thread.
 class Mending {
  public:
-  Mending(Context& context, Peers& peers);
+  Mending(const Turn& turn, store::Store& store, Replicas& replicas, Peers& peers,
+          const Catalog& catalog, const PeerHealth& health, Metrics& metrics,
+          EventReporter& reporter)
+      : turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        peers_(peers),
+        catalog_(catalog),
+        health_(health),
+        metrics_(metrics),
+        reporter_(reporter) {}
 
   /// Sends what others lack, again and again, less and less often.
   void tick();
@@ -49,8 +65,14 @@ class Mending {
   void send(const Wanted& wanted, store::ReadResult result);
   void send_remnant(const Wanted& wanted);
 
-  Context& context_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
   Peers& peers_;
+  const Catalog& catalog_;
+  const PeerHealth& health_;
+  Metrics& metrics_;
+  EventReporter& reporter_;
   uint64_t next_ticket_ = 0;
   std::map<uint64_t, Wanted> reads_;  ///< by ticket
   std::map<wire::DamagedEntries, Sending> sent_;

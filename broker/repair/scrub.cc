@@ -13,43 +13,43 @@ constexpr int64_t kLeastRenewalMs = 3'600'000;  // it costs a flush of every log
 }  // namespace
 
 void Scrub::tick() {
-  if (context_.now < next_look_) return;
+  if (turn_.now < next_look_) return;
   if (next_look_ == Time{}) {
     choose_beginning();
-    renewed_at_ = context_.now;  // the start has read it
+    renewed_at_ = turn_.now;  // the start has read it
   }
-  next_look_ = context_.now.plus_ms(kScrubLookMs);
+  next_look_ = turn_.now.plus_ms(kScrubLookMs);
   look_for_deleted_files();
-  if (context_.config.scrub_interval_ms == 0) return;
+  if (config_.scrub_interval_ms == 0) return;
   renew_journal();
-  int64_t looks = std::max(context_.config.scrub_interval_ms / kScrubLookMs, int64_t{1});
+  int64_t looks = std::max(config_.scrub_interval_ms / kScrubLookMs, int64_t{1});
   share_ = std::min(static_cast<int64_t>(all_bytes()) / looks + 1, kScrubbedBytes);
   due_bytes_ = std::min(due_bytes_ + share_, share_);  // what was missed is not made up for at once
   floor_bytes_ = due_bytes_ - kScrubReadBytes;
-  rests_at_ = context_.now.plus_ms(kScrubLookMs / 10);
+  rests_at_ = turn_.now.plus_ms(kScrubLookMs / 10);
   read_on();
 }
 
 void Scrub::look_for_deleted_files() {
-  for (const std::string& path : context_.store.find_deleted_journal_files()) {
-    context_.tell(events::kJournalFileGone, {kv("file", path)});
+  for (const std::string& path : store_.find_deleted_journal_files()) {
+    reporter_.tell(events::kJournalFileGone, {kv("file", path)});
   }
 }
 
 // Memory has all that the journal has: it is written anew, not read.
 void Scrub::renew_journal() {
-  const int64_t interval_ms = std::max(context_.config.scrub_interval_ms, kLeastRenewalMs);
-  if (context_.now < renewed_at_.plus_ms(interval_ms)) return;
-  renewed_at_ = context_.now;
-  context_.store.renew_journal();
+  const int64_t interval_ms = std::max(config_.scrub_interval_ms, kLeastRenewalMs);
+  if (turn_.now < renewed_at_.plus_ms(interval_ms)) return;
+  renewed_at_ = turn_.now;
+  store_.renew_journal();
 }
 
 // Each start begins at another byte of all logs: who restarts often reads all of them, too, in the
 // end. Multiples of the golden ratio spread evenly.
 void Scrub::choose_beginning() {
-  const uint64_t turn = context_.self.boot_epoch.value * 0x9e3779b97f4a7c15;
+  const uint64_t turn = self_.boot_epoch.value * 0x9e3779b97f4a7c15;
   double before = static_cast<double>(turn >> 32) / 0x1p32 * static_cast<double>(all_bytes());
-  for (const auto& [uid, state] : context_.store.replicas()) {
+  for (const auto& [uid, state] : store_.replicas()) {
     const auto bytes = static_cast<double>(state.bytes);
     if (before < bytes) {
       const auto entries = static_cast<double>(state.last.value - state.start.index.value);
@@ -63,20 +63,20 @@ void Scrub::choose_beginning() {
 
 uint64_t Scrub::all_bytes() const {
   uint64_t bytes = 0;
-  for (const auto& [uid, state] : context_.store.replicas()) bytes += state.bytes;
+  for (const auto& [uid, state] : store_.replicas()) bytes += state.bytes;
   return bytes;
 }
 
 // One read at a time for a tenth of the time is a tenth of any disk at most.
 bool Scrub::may_read() const {
-  const bool has_time = context_.now < rests_at_ || due_bytes_ > floor_bytes_;
+  const bool has_time = turn_.now < rests_at_ || due_bytes_ > floor_bytes_;
   return !is_reading_ && due_bytes_ > 0 && has_time;
 }
 
 // Whatever was looked at is paid for, also in memory.
 void Scrub::read_on() {
   for (int passed = 0; passed < kMostPassed && may_read(); ++passed) {
-    const auto& replicas = context_.store.replicas();
+    const auto& replicas = store_.replicas();
     auto found = replicas.find(uid_);
     if (found == replicas.end() || !is_left(found->second)) {
       next_replica();
@@ -84,8 +84,8 @@ void Scrub::read_on() {
     }
     store::ReadResult result;
     // What memory has is read from there for as long as this process lives, and no longer.
-    auto ready = context_.store.read({uid_, next_, found->second.durable, kScrubReadBytes, true},
-                                     kScrubTickets, result);
+    auto ready = store_.read({uid_, next_, found->second.durable, kScrubReadBytes, true},
+                             kScrubTickets, result);
     if (ready.ok() && !*ready) {
       is_reading_ = true;
     } else if (ready.ok()) {
@@ -109,7 +109,7 @@ void Scrub::on_read(const store::ReadDone& event) {
   is_reading_ = false;
   if (event.result.ok()) {
     due_bytes_ -= static_cast<int64_t>(event.result->bytes);
-    if (event.result->bytes > 0) context_.store.mend_header(uid_, event.result->first);
+    if (event.result->bytes > 0) store_.mend_header(uid_, event.result->first);
     next_ = std::max(next_, event.result->last).plus(1);
   } else {
     go_on_behind(event.damaged ? event.damaged->end : Index{});
@@ -125,7 +125,7 @@ void Scrub::go_on_behind(Index damaged_end) {
     next_ = damaged_end;
     return;
   }
-  for (const store::LogPiece& piece : context_.store.pieces(uid_)) {
+  for (const store::LogPiece& piece : store_.pieces(uid_)) {
     if (piece.end.index < next_) continue;
     next_ = piece.end.index.plus(1);
     return;
@@ -134,7 +134,7 @@ void Scrub::go_on_behind(Index damaged_end) {
 }
 
 void Scrub::next_replica() {
-  const auto& replicas = context_.store.replicas();
+  const auto& replicas = store_.replicas();
   auto next = replicas.upper_bound(uid_);
   uid_ = next == replicas.end() ? Uid{} : next->first;
   next_ = Index{1};

@@ -4,7 +4,11 @@
 
 #include <optional>
 
-#include "broker/view/context.h"
+#include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/turn.h"
+#include "broker/replication/peers.h"
+#include "store/store.h"
 
 namespace strandlog::broker {
 
@@ -14,7 +18,9 @@ namespace strandlog::broker {
 /// most, and at once when a file of it is gone. Used by the shard's thread.
 class Scrub {
  public:
-  explicit Scrub(Context& context) : context_(context) {}
+  Scrub(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
+        EventReporter& reporter)
+      : config_(config), self_(self), turn_(turn), store_(store), reporter_(reporter) {}
   void tick();
   /// Of the journal; tick() does it each second.
   void look_for_deleted_files();
@@ -31,7 +37,11 @@ class Scrub {
   void go_on_behind(Index damaged_end);
   void next_replica();
 
-  Context& context_;
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  store::Store& store_;
+  EventReporter& reporter_;
   Time next_look_;
   Time renewed_at_;          ///< the journal
   int64_t share_ = 0;        ///< bytes to read in one look

@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/env.h"
-#include "broker/view/context.h"
+#include "broker/common/responder.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {

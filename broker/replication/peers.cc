@@ -136,6 +136,7 @@ wire::PeerMessage Peers::envelope(const Peer* peer, const Announcement& announce
   message.sent_at = now;
   message.supported_level = self_.software.supported_level;
   message.clocks = announcement.clocks;
+  message.catalog = announcement.catalog;
   message.leaderships_lost = announcement.leaderships_lost;
   message.founding = announcement.founding;
   message.registration = announcement.registration;

@@ -53,6 +53,7 @@ class Peers {
     bool outcast = false;  ///< this store is an older copy: nothing else is said
     bool waits = false;    ///< another process lives under its number, which it does not claim
     wire::WallClocks clocks = {};
+    wire::CatalogReport catalog = {};
   };
 
   // ---- outbox of this turn

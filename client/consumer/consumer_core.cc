@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "client/lookup/offset_lookup.h"
 #include "client/rpc/error.h"
 #include "client/rpc/settings.h"
 

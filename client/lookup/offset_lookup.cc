@@ -54,11 +54,6 @@ Result<std::map<TopicPartition, int64_t>> look_up_times(
   return offsets;
 }
 
-Error no_copy(const TopicPartition& where, const std::string& address) {
-  return public_error(strandlog::Code::kNotFound, address + " serves no replica of " + where.topic +
-                                                      "/" + std::to_string(where.partition));
-}
-
 Result<std::map<TopicPartition, Ends>> look_up_copies(
     Port& port, const std::string& address, const std::map<TopicPartition, TopicId>& partitions,
     int64_t timeout_ms) {

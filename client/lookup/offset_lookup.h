@@ -36,7 +36,4 @@ Result<std::map<TopicPartition, Ends>> look_up_copies(
     Port& port, const std::string& address, const std::map<TopicPartition, TopicId>& partitions,
     int64_t timeout_ms);
 
-/// Why a broker gives nothing of the partition.
-Error no_copy(const TopicPartition& where, const std::string& address);
-
 }  // namespace strandlog::client

@@ -120,4 +120,9 @@ bool certainly_not_written(strandlog::Code code) {
   return false;
 }
 
+Error no_copy(const TopicPartition& where, const std::string& address) {
+  return public_error(strandlog::Code::kNotFound, address + " serves no replica of " + where.topic +
+                                                      "/" + std::to_string(where.partition));
+}
+
 }  // namespace strandlog::client

@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "strandlog/result.h"
 #include "wire/messages.h"
+#include "strandlog/client.h"
 
 namespace strandlog::client {
 
@@ -36,5 +37,8 @@ Error no_partition(const std::string& name, size_t partitions, int64_t number);
 /// True when a broker that answers a produce request with `code` has certainly not appended it.
 /// A broker that appended and then stepped down answers stale, one without a majority timeout.
 bool certainly_not_written(strandlog::Code code);
+
+/// Why a broker gives nothing of the partition.
+Error no_copy(const TopicPartition& where, const std::string& address);
 
 }  // namespace strandlog::client

@@ -1,6 +1,7 @@
 strandlog_test(broker_test
   SOURCES
     api/admin_test.cc
+    api/native_listener_test.cc
     catalog/catalog_moves_test.cc
     catalog/catalog_tables_test.cc
     catalog/catalog_test.cc
@@ -10,9 +11,9 @@ strandlog_test(broker_test
     common/cluster_clock_test.cc
     common/events_test.cc
     common/topic_settings_test.cc
-    controller/catalog_keeper_test.cc
     controller/catalog_operations_test.cc
     controller/confirmed_reads_test.cc
+    controller/control_plane_test.cc
     controller/placement_test.cc
     controller/reconciler_test.cc
     controller/refusals_test.cc

@@ -10,7 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "broker/view/context.h"
+#include "base/metrics.h"
+#include "broker/common/broker_state.h"
+#include "broker/common/event_reporter.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+#include "tests/broker/fake_responder.h"
 #include "tests/broker/sent_transport.h"
 #include "tests/dice.h"
 #include "tests/store/fake_disk.h"
@@ -52,7 +57,7 @@ class BrokerOne : public testing::Test {
       peers_.judge(hello, cluster_, why);
     }
     spec_ = make(kShared, {1, 2, 3});
-    context_.clock.update({}, 0, 0);  // confirmed; tests set wall_ms themselves
+    turn_.clock.update({}, 0, 0);  // confirmed; tests set wall_ms themselves
   }
   /// Replica `uid` of a group of its own, on these brokers.
   store::ReplicaSpec make(Uid uid, const std::vector<uint64_t>& brokers,
@@ -178,9 +183,16 @@ class BrokerOne : public testing::Test {
     return std::any_of(events_.begin(), events_.end(),
                        [&](const ReplicaEvent& event) { return event.kind == kind; });
   }
-  /// Where a client's request is answered: into transport_.answers.
-  static ReplyTo client(uint64_t request) { return {LinkId{1'000'000}, request, {}}; }
-  std::vector<wire::Answer> answers() { return std::exchange(transport_.answers, {}); }
+  ReplyTo client(uint64_t request) { return responder_.address(request); }
+  std::vector<wire::Answer> answers() { return std::exchange(responder_.answers, {}); }
+  /// Another broker's heartbeat reports these as its only corrupt entries.
+  void report_damage(uint64_t broker, std::vector<wire::DamagedEntries> damaged) {
+    wire::PeerMessage message;
+    message.from = BrokerId{broker};
+    message.faulty.emplace();
+    message.damaged = std::move(damaged);
+    health_.observe(message);
+  }
 
   store::FakeDisk disk_;
   Dice dice_{1};
@@ -203,9 +215,12 @@ class BrokerOne : public testing::Test {
   Leaders leaders_;
   Metrics metrics_;
   Events broker_events_{1};
-  Context context_{config_,   self_,    *store_,  transport_, dice_,
-                   replicas_, catalog_, leaders_, metrics_,   broker_events_,
-                   {},        0,        {},       {},         {}};
+  FakeResponder responder_;
+  Turn turn_{config_.max_clock_skew_ms};
+  BrokerState broker_state_;
+  EventReporter reporter_{turn_, *store_, broker_events_};
+  PeerHealth health_{self_, replicas_, catalog_};
+  PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_};
 
  private:
   std::unique_ptr<store::Store> opened(const store::StoreOptions& options) {

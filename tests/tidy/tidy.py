@@ -10,7 +10,7 @@ The rules are the tables below; docs/ARCHITECTURE.md says why they are so.
 import os
 import re
 import sys
-from collections import namedtuple
+from collections import Counter, namedtuple
 from fnmatch import fnmatchcase
 
 Offence = namedtuple("Offence", "path line what")
@@ -36,6 +36,46 @@ ARROWS = {
     "examples/embed": {"client", "base", "strandlog", "broker"},
     "tests/": {"base", "raft", "store", "wire", "broker", "client", "strandlog", "tools", "tests"},
 }
+
+# Inside a library: the sub-folders that each sub-folder may include. The arrows are transitive.
+# Every folder of these libraries needs a row.
+INNER_ARROWS = {
+    "broker/common": [],
+    "broker/catalog": ["broker/common"],
+    "broker/replication": ["broker/common"],
+    "broker/view": ["broker/catalog", "broker/replication"],
+    "broker/partition": ["broker/view"],
+    "broker/repair": ["broker/view"],
+    "broker/cluster": ["broker/view"],
+    "broker/coordinator": ["broker/view"],
+    "broker/controller": ["broker/cluster"],
+    "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller"],
+    "broker": ["broker/api"],
+    "store": [],
+    "store/state": [],
+    "store/format": ["store"],
+    "store/disk": ["store/format"],
+    "store/directory": ["store/format"],
+    "store/memory": ["store/format"],
+    "store/journal": ["store/memory"],
+    "store/segment": ["store/memory"],
+    "store/engine": ["store/journal", "store/segment", "store/disk", "store/directory"],
+    "client/include/strandlog": [],
+    "client/rpc": [],
+    "client/lookup": ["client/rpc"],
+    "client/producer": ["client/rpc"],
+    "client/consumer": ["client/rpc"],
+    "client/admin": ["client/lookup"],
+    "client/runtime": ["client/producer", "client/consumer"],
+    "client": ["client/runtime", "client/admin"],
+    "tools/cli/frame": [],
+    "tools/cli/records": ["tools/cli/frame"],
+    "tools/cli/admin": ["tools/cli/frame"],
+    "tools/cli/dev": ["tools/cli/frame"],
+    "tools/cli": ["tools/cli/records", "tools/cli/admin", "tools/cli/dev"],
+    "tools/sim": ["tools/cli/frame"],
+}
+MAX_FILES_IN_FOLDER = 45  # sources and headers of the product
 
 # Each library and the files that may include it; tests may include any.
 LIBRARIES = [
@@ -172,6 +212,39 @@ def library_offence(path, header):
     return f"<{header}> is not known here: a library needs a line here and in THIRD_PARTY.md"
 
 
+def reachable(folder, arrows):
+    """The folders that `folder` may include. It is among them only if the arrows have a cycle."""
+    found, waiting = set(), list(arrows.get(folder, []))
+    while waiting:
+        found.add(other := waiting.pop())
+        waiting += [target for target in arrows.get(other, []) if target not in found]
+    return found
+
+
+def inner_offence(path, header):
+    source, target = os.path.dirname(path), os.path.dirname(header)
+    same_library = source.split("/")[0] == target.split("/")[0]
+    if source == target or not same_library or source not in INNER_ARROWS:
+        return None
+    if target in reachable(source, INNER_ARROWS):
+        return None
+    return f'"{header}": {source} may not include {target}'
+
+
+def check_folders(paths, arrows):
+    """The arrows have no cycle, cover every folder of their libraries, and no folder is a heap."""
+    for folder in arrows:
+        if folder in reachable(folder, arrows):
+            yield Offence(folder, 1, "the arrows lead back to this folder")
+    libraries = {folder.split("/")[0] for folder in arrows}
+    counts = Counter(os.path.dirname(path) for path in paths if not path.startswith("tests/"))
+    for folder, count in counts.items():
+        if folder.split("/")[0] in libraries and folder not in arrows:
+            yield Offence(folder, 1, "INNER_ARROWS has no row for this folder")
+        if count > MAX_FILES_IN_FOLDER:
+            yield Offence(folder, 1, f"{count} source files; the limit is {MAX_FILES_IN_FOLDER}")
+
+
 def include_offence(path, quote, header):
     if re.fullmatch(r".*\.capnp\.h", header):
         return library_offence(path, header)
@@ -181,7 +254,7 @@ def include_offence(path, quote, header):
     if folder is None:
         return f'"{header}": write includes from the root of the tree'
     if folder in allowed_folders(path):
-        return None
+        return inner_offence(path, header)
     return f'"{header}": {path.split("/")[0]} may not include {folder}'
 
 
@@ -381,6 +454,7 @@ def check_tree(root):
     offences = [o for path in paths for o in check_file(path, texts[path])]
     offences += check_built(paths, cmake)
     offences += check_marks(texts)
+    offences += check_folders(paths, INNER_ARROWS)
     offences += check_own_names(texts)
     return paths, offences, [n for path in paths for n in notes(path, texts[path])]
 

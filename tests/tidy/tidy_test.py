@@ -18,6 +18,10 @@ REFUSED = [
     ("raft/group.cc", '#include "wire/codec.h"', "may not include wire"),
     ("store/journal/journal.cc", '#include "raft/group.h"', "may not include raft"),
     ("base/log.cc", '#include "raft/group.h"', "may not include raft"),
+    ("broker/partition/a.cc", '#include "broker/api/dispatcher.h"', "may not include broker/api"),
+    ("broker/partition/a.cc", '#include "broker/cluster/a.h"', "may not include broker/cluster"),
+    ("broker/api/a.cc", '#include "broker/shard.h"', "broker/api may not include broker"),
+    ("store/journal/a.cc", '#include "store/segment/a.h"', "may not include store/segment"),
     ("wire/codec.cc", '#include "broker/shard.h"', "may not include broker"),
     ("broker/shard.cc", '#include "client/runtime/core.h"', "may not include client"),
     ("broker/shard.cc", '#include "tests/sim/cluster.h"', "may not include tests/sim"),
@@ -99,6 +103,7 @@ PASSED = [
     ("raft/group.cc", "uint64_t n = 1'000'000;"),
     ("base/log.cc", "// TO" "DO(perf): later"),
     ("raft/host.h", "std::unordered_map<int, int> by_id_;  // order never escapes: looked up only"),
+    ("broker/api/a.cc", '#include "broker/common/turn.h"'),
     ("base/mailbox.h", "#include <unordered_map>"),
 ]
 
@@ -174,6 +179,15 @@ class Tidy(unittest.TestCase):
         }
         self.assertEqual([(o.path, o.line) for o in tidy.check_own_names(texts)],
                          [("raft/b.cc", 4), ("store/disk/b.cc", 2)])
+
+    def test_finds_cycles_unknown_folders_and_heaps(self):
+        def bad(paths, arrows):
+            return sorted(o.path for o in tidy.check_folders(paths, arrows))
+
+        self.assertEqual(bad([], {"a/x": ["a/y"], "a/y": ["a/x"], "a": ["a/x"]}), ["a/x", "a/y"])
+        self.assertEqual(bad(["a/x/f.h", "a/z/f.h", "b/f.h"], {"a/x": []}), ["a/z"])
+        self.assertEqual(bad([f"b/{n}.h" for n in range(46)] + [f"c/{n}.h" for n in range(45)], {}),
+                         ["b"])
 
     def test_measures_functions(self):
         body = "  if (x) {\n    call([] { return 1; });\n  }\n" * 20

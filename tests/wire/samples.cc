@@ -245,6 +245,7 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.damaged = {{Uid{8}, Index{1}, Index{2}, Offset{3}}, {Uid{9}, Index{4}, Index{4}, Offset{0}}};
   full.lacking = {{Uid{10}, Index{5}, Index{7}, Offset{0}}};
   full.longest_log = 12;
+  full.catalog = {Index{13}, true};
   full.to_store = uuid<StoreId>(7);
   full.to_boot = {8};
   full.sent_at = {10}, full.heard_at = {-11};

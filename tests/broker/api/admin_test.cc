@@ -14,10 +14,10 @@ class AdminTest : public BrokerOne {
   AdminTest() {
     wire::FoundingDocument document;
     document.catalog_group = spec_.group;
-    keeper_.begin(document);
+    control_.begin(document);
     elect();
     follow();
-    keeper_.advanced();
+    control_.advanced();
   }
   void ask(uint64_t request, std::vector<std::string> names, bool complete = false,
            uint32_t partitions = 0) {
@@ -44,7 +44,7 @@ class AdminTest : public BrokerOne {
     events_.clear();
     follow();
     for (const auto& event : events_) {
-      if (event.kind == ReplicaEvent::Kind::kReadReady) keeper_.on_read_index(event.read);
+      if (event.kind == ReplicaEvent::Kind::kReadReady) control_.on_read_index(event.read);
     }
   }
   /// The error of the only answer, or of the only topic in it.
@@ -59,9 +59,12 @@ class AdminTest : public BrokerOne {
   }
 
   store::MemoryStateStore state_;
-  CatalogKeeper keeper_{context_, state_};
+  ControlPlane control_{config_,  self_,    turn_,     broker_state_, *store_,
+                        state_,   dice_,    replicas_, peers_,        catalog_,
+                        leaders_, locator_, health_,   metrics_,      reporter_};
   CopyGuard copy_guard_{BrokerId{1}, replicas_, catalog_};
-  Admin admin_{context_, keeper_, copy_guard_};
+  Admin admin_{self_,    turn_,   broker_state_, *store_,        replicas_, catalog_,
+               locator_, health_, metrics_,      broker_events_, control_,  copy_guard_};
 };
 
 TEST_F(AdminTest, ATopicDoesNotExistOnceAMajorityHasSaidThatThisBrokerLeads) {
@@ -117,8 +120,8 @@ TEST_F(AdminTest, ATopicNamedBesideAllOthersDoesNotExistOnceAMajorityHasSaidWhoL
 
 TEST_F(AdminTest, ATopicIsUnknownForTheReasonThatNobodyConfirmedIt) {
   ask(1, {"none"});
-  context_.now = Time{}.plus_ms(1000);
-  keeper_.tick(peers_);
+  turn_.now = Time{}.plus_ms(1000);
+  control_.tick();
 
   EXPECT_EQ(error().code, Code::kTimeout);
 }

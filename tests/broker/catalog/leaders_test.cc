@@ -73,12 +73,12 @@ TEST_F(LeadersOfPeers, OfGroupsThatAreNoneAreForgottenBeforeTheyAreTooMany) {
   elsewhere.bytes[15] = 1;
   create_topic({elsewhere});
   for (const GroupId& real : {spec_.group, elsewhere}) {
-    context_.hear_of_leader({real, Term{1}, Uid{2}, BrokerId{2}});
+    locator_.hear_of_leader({real, Term{1}, Uid{2}, BrokerId{2}});
   }
   wire::LeaderNotice notice{{}, Term{1}, Uid{9}, BrokerId{2}};
   for (uint32_t n = 0; n < 3 * Leaders::kMostNew; ++n) {
     std::memcpy(notice.group.bytes.data() + 1, &n, sizeof n);
-    context_.hear_of_leader(notice);
+    locator_.hear_of_leader(notice);
     ASSERT_LE(leaders_.all().size(), Leaders::kMostNew + 2);
   }
   EXPECT_NE(leaders_.find(spec_.group), nullptr);
@@ -86,7 +86,7 @@ TEST_F(LeadersOfPeers, OfGroupsThatAreNoneAreForgottenBeforeTheyAreTooMany) {
 }
 
 TEST_F(LeadersOfPeers, IsKnownBeforeTheCatalogHasItsGroup) {
-  context_.hear_of_leader(notice(1, 11, 2));
+  locator_.hear_of_leader(notice(1, 11, 2));
 
   EXPECT_NE(leaders_.find(group()), nullptr);
 }

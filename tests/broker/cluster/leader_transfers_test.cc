@@ -32,7 +32,7 @@ class LeaderTransfersTest : public BrokerOne {
     return all.empty() || !all[0].error ? Code::kInternal : all[0].error->code;
   }
 
-  LeaderTransfers transfers_{context_};
+  LeaderTransfers transfers_{config_, self_, turn_, replicas_, catalog_, locator_, health_};
 };
 
 TEST_F(LeaderTransfersTest, IsAnsweredOnceThatBrokerLeads) {
@@ -56,7 +56,7 @@ TEST_F(LeaderTransfersTest, SaysWhoWasElectedInstead) {
 
 TEST_F(LeaderTransfersTest, GivesUpWhenTheLeadershipStays) {
   ask(3);
-  context_.now = context_.now.plus_ms(4999);
+  turn_.now = turn_.now.plus_ms(4999);
   transfers_.tick();
 
   EXPECT_EQ(outcome(), Code::kTimeout);

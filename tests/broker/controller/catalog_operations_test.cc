@@ -1,7 +1,7 @@
 // What the catalog's leader makes of an operator's wishes.
 #include <gtest/gtest.h>
 
-#include "broker/cluster/catalog_keeper.h"
+#include "broker/controller/control_plane.h"
 #include "store/state/memory_state_store.h"
 #include "tests/broker/broker_one.h"
 
@@ -16,7 +16,7 @@ class OperationsTest : public BrokerOne {
     wire::FoundingDocument document;
     document.catalog_group = spec_.group;
     store_->set_life(kShared, store::Life::kLive);
-    keeper_.begin(document);
+    control_.begin(document);
     elect();
     follow();
     know();
@@ -46,14 +46,14 @@ class OperationsTest : public BrokerOne {
   /// Asks, and lets a majority confirm and commit.
   template <class Request>
   wire::Answer ask(const Request& request) {
-    keeper_.handle(client(1), request, 1000);
+    control_.operate(client(1), request, 1000);
     for (int i = 0; i < 3; ++i) {
       events_.clear();
       follow();
       for (const auto& event : std::exchange(events_, {})) {
-        if (event.kind == ReplicaEvent::Kind::kReadReady) keeper_.on_read_index(event.read);
+        if (event.kind == ReplicaEvent::Kind::kReadReady) control_.on_read_index(event.read);
       }
-      keeper_.advanced();
+      control_.advanced();
     }
     auto all = answers();
     EXPECT_EQ(all.size(), 1u);
@@ -65,7 +65,9 @@ class OperationsTest : public BrokerOne {
   }
 
   store::MemoryStateStore state_;
-  CatalogKeeper keeper_{context_, state_};
+  ControlPlane control_{config_,  self_,    turn_,     broker_state_, *store_,
+                        state_,   dice_,    replicas_, peers_,        catalog_,
+                        leaders_, locator_, health_,   metrics_,      reporter_};
 };
 
 TEST_F(OperationsTest, AWishIsAnsweredOnceItIsApplied) {
@@ -168,15 +170,15 @@ TEST_F(OperationsTest, ANewcomerThatIsLostMayBeGivenUp) {
 }
 
 TEST_F(OperationsTest, WhatWaitsIsToldWhenTheLeadershipMoves) {
-  keeper_.handle(client(1), wire::WantBrokerRequest{BrokerId{4}, wire::Wanted::kDraining}, 1000);
+  control_.operate(client(1), wire::WantBrokerRequest{BrokerId{4}, wire::Wanted::kDraining}, 1000);
   events_.clear();
   follow();
   for (const auto& event : std::exchange(events_, {})) {
-    if (event.kind == ReplicaEvent::Kind::kReadReady) keeper_.on_read_index(event.read);
+    if (event.kind == ReplicaEvent::Kind::kReadReady) control_.on_read_index(event.read);
   }
   ASSERT_TRUE(answers().empty()) << "it is proposed";
 
-  keeper_.lost_leadership();
+  control_.lost_leadership();
 
   auto all = answers();
   ASSERT_EQ(all.size(), 1u);

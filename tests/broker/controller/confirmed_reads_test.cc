@@ -32,7 +32,7 @@ class ConfirmedReadsTest : public BrokerOne {
     return all.empty() || !all[0].error ? Code::kInternal : all[0].error->code;
   }
 
-  ConfirmedReads confirmed_{context_};
+  ConfirmedReads confirmed_{turn_, replicas_, catalog_, locator_};
   int done_ = 0;
 };
 
@@ -66,11 +66,11 @@ TEST_F(ConfirmedReadsTest, OneMoreThanMayWaitIsBusy) {
 
 TEST_F(ConfirmedReadsTest, AreRefusedAtTheirDeadlineEvenIfNobodyAsksForAnythingElse) {
   wait(1);
-  context_.now = Time{999};
+  turn_.now = Time{999};
   confirmed_.expire();
   EXPECT_TRUE(answers().empty());
 
-  context_.now = Time{1000};
+  turn_.now = Time{1000};
   confirmed_.expire();
 
   EXPECT_EQ(failure(), Code::kTimeout);
@@ -107,12 +107,12 @@ TEST_F(ConfirmedReadsTest, TellWhoHasAnotherWayWhyTheyFailed) {
   EXPECT_EQ(why, std::vector{Code::kBusy});
 
   why.clear();
-  context_.now = Time{1000};
+  turn_.now = Time{1000};
   confirmed_.expire();
   EXPECT_EQ(why, std::vector(1000, Code::kTimeout));
 
   why.clear();
-  context_.now = Time{0};
+  turn_.now = Time{0};
   wait(1001, keep);
   replicas_.step_down_all();
   settle();

@@ -1,7 +1,7 @@
-// CatalogKeeper: topics altered by its leader, from the request to the answer.
+// ControlPlane: topics altered by its leader, from the request to the answer.
 #include <gtest/gtest.h>
 
-#include "broker/cluster/catalog_keeper.h"
+#include "broker/controller/control_plane.h"
 #include "store/state/memory_state_store.h"
 #include "tests/broker/broker_one.h"
 
@@ -18,24 +18,24 @@ class TopicChangesTest : public BrokerOne {
       wire::BrokerAddress address{BrokerId{n}, store_of(n), "h:1", "h:2"};
       document.founders.push_back({n == 1 ? self_.address : address, Uid{n}});
     }
-    keeper_.begin(document);
+    control_.begin(document);
     elect();
     commit();
     turn();
     CHECK(catalog_.founding());
-    keeper_.handle(client(1), wire::CreateTopicRequest{"orders", 2, 3, {}}, 1000);
+    control_.change_topic(client(1), wire::CreateTopicRequest{"orders", 2, 3, {}}, 1000);
     commit();
     CHECK(answers().size() == 1 && catalog_.topic_named("orders"));
   }
   /// What is proposed is committed and applied.
   void commit() {
     follow();
-    keeper_.advanced();
+    control_.advanced();
   }
   /// A later turn, with what it proposes.
   void turn() {
-    context_.now = context_.now.plus_ms(100);
-    keeper_.tick(peers_);
+    turn_.now = turn_.now.plus_ms(100);
+    control_.tick();
     commit();
   }
   /// A majority says that this broker leads still.
@@ -43,10 +43,12 @@ class TopicChangesTest : public BrokerOne {
     events_.clear();
     follow();
     for (const auto& event : std::exchange(events_, {})) {
-      if (event.kind == ReplicaEvent::Kind::kReadReady) keeper_.on_read_index(event.read);
+      if (event.kind == ReplicaEvent::Kind::kReadReady) control_.on_read_index(event.read);
     }
   }
-  void ask(const wire::AlterTopicRequest& request) { keeper_.handle(client(2), request, 1000); }
+  void ask(const wire::AlterTopicRequest& request) {
+    control_.change_topic(client(2), request, 1000);
+  }
   /// Of the only answer; kInternal when that is no failure.
   Code failure() {
     auto all = answers();
@@ -56,7 +58,9 @@ class TopicChangesTest : public BrokerOne {
   const CatalogTopic& topic() { return *catalog_.topic_named("orders"); }
 
   store::MemoryStateStore state_;
-  CatalogKeeper keeper_{context_, state_};
+  ControlPlane control_{config_,  self_,    turn_,     broker_state_, *store_,
+                        state_,   dice_,    replicas_, peers_,        catalog_,
+                        leaders_, locator_, health_,   metrics_,      reporter_};
 };
 
 TEST_F(TopicChangesTest, AnAlterationIsAnsweredOnceItIsCommitted) {
@@ -90,7 +94,7 @@ TEST_F(TopicChangesTest, TheTopicOfGroupsIsNeitherAlteredNorDeletedNorDenied) {
   ask({wire::kGroupsTopic, {{"retention.ms", "5"}}, {}, 0});
   EXPECT_EQ(failure(), Code::kInvalidArgument);
 
-  keeper_.handle(client(2), wire::DeleteTopicRequest{wire::kGroupsTopic}, 1000);
+  control_.change_topic(client(2), wire::DeleteTopicRequest{wire::kGroupsTopic}, 1000);
   EXPECT_EQ(failure(), Code::kInvalidArgument);
 }
 
@@ -144,7 +148,7 @@ TEST_F(TopicChangesTest, NobodyKnowsWhatBecomesOfAnAlterationWhenTheLeadershipEn
   confirm();
   replicas_.step_down_all();
   settle();
-  keeper_.lost_leadership();
+  control_.lost_leadership();
 
   EXPECT_EQ(failure(), Code::kStale);
 }
@@ -152,8 +156,8 @@ TEST_F(TopicChangesTest, NobodyKnowsWhatBecomesOfAnAlterationWhenTheLeadershipEn
 TEST_F(TopicChangesTest, AnAlterationExpires) {
   ask({"orders", {}, {}, 3});
   confirm();
-  context_.now = context_.now.plus_ms(1000);
-  keeper_.tick(peers_);
+  turn_.now = turn_.now.plus_ms(1000);
+  control_.tick();
 
   EXPECT_EQ(failure(), Code::kTimeout);
 }

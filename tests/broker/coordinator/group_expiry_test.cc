@@ -11,7 +11,7 @@ class GroupExpiryTest : public GroupsTester {
   GroupExpiryTest() { config_.offsets_retention_ms = kKeptMs; }
   /// By the clock on the wall, which the log goes by.
   void grow_older_ms(int64_t ms) {
-    context_.wall_ms += ms;
+    turn_.wall_ms += ms;
     pass_ms(100);
   }
   /// Somebody read up to 5 in partition 0, and left.
@@ -87,7 +87,7 @@ TEST_F(GroupExpiryTest, OldOffsetsAreKeptForTheirTimeFromWhenTheLastMemberLeft) 
 
 TEST_F(GroupExpiryTest, AGroupIsKeptWhoseNextMemberIsJustJoining) {
   be_left_alone();
-  context_.wall_ms += 2 * kKeptMs;
+  turn_.wall_ms += 2 * kKeptMs;
   Member b{"b"};
   say(b);
   pass_ms(100);
@@ -98,7 +98,7 @@ TEST_F(GroupExpiryTest, AGroupIsKeptWhoseNextMemberIsJustJoining) {
 // What was decided of a group that nobody used is void once somebody has.
 TEST_F(GroupExpiryTest, AGroupIsKeptWhoseOffsetsAreJustBeingSet) {
   be_left_alone();
-  context_.wall_ms += 2 * kKeptMs;
+  turn_.wall_ms += 2 * kKeptMs;
   groups_.handle(client(++requests_),
                  wire::CommitOffsetsRequest{{"g", "", {{{topic_, 0}, Offset{7}, "", 0}}}});
   pass_ms(100);
@@ -133,8 +133,8 @@ TEST_F(GroupExpiryTest, WhoeverComesRightAfterADeletionHasSomethingToRead) {
 // It comes behind the decision in the log.
 TEST_F(GroupExpiryTest, WhoComesWhileItsGroupIsBeingForgottenBeginsItAnew) {
   be_left_alone();
-  context_.wall_ms += 2 * kKeptMs;
-  context_.now = context_.now.plus_ms(100);
+  turn_.wall_ms += 2 * kKeptMs;
+  turn_.now = turn_.now.plus_ms(100);
   groups_.tick();
   Member b{"b"};
   say(b);

@@ -78,7 +78,7 @@ TEST_F(GroupsTest, WhoIsSilentForItsSessionIsOutAndHearsSo) {
 TEST_F(GroupsTest, WhoSpeaksWhileItIsBeingPutOutHearsSo) {
   Member a{"a"};
   beat(a);
-  context_.now = context_.now.plus_ms(11'000);
+  turn_.now = turn_.now.plus_ms(11'000);
   groups_.tick();
   EXPECT_EQ(beat(a), "fenced") << "its partitions may be another's before it has joined again";
 }
@@ -148,8 +148,9 @@ TEST_F(GroupsTest, ALongLogBeginsAnewAndAStartReadsTheSnapshot) {
   for (int i = 0; i < 50; ++i) poll();
   ASSERT_GT(store_->replicas().at(kAlone).start.index, Index{20});
 
-  GroupLog log(context_, kAlone);
-  log.advance([](Index, const auto&, const auto&) {});
+  GroupLog log(config_, turn_, broker_state_, *store_, replicas_, reporter_,
+               replicas_.find(kAlone)->spec, [](Index, const auto&, const auto&) {});
+  log.advance();
 
   ASSERT_NE(log.table().find("g"), nullptr);
   EXPECT_EQ(log.table().find("g")->offsets.at({topic_, 0}).offset, Offset{40});
@@ -186,7 +187,7 @@ TEST_P(UnknownGroupEntry, StopsTheApplier) {
 
   Member member{"m"};
   EXPECT_EQ(beat(member), "no-leader");
-  EXPECT_NE(context_.unsupported_entry.find("__groups/0"), std::string::npos);
+  EXPECT_NE(broker_state_.unsupported_entry.find("__groups/0"), std::string::npos);
 }
 INSTANTIATE_TEST_SUITE_P(CommandAndKind, UnknownGroupEntry,
                          testing::Values(static_cast<int>(EntryKind::kGroups), 99));

@@ -48,13 +48,15 @@ class GroupsTester : public BrokerOne {
       for (const ReplicaEvent& event : std::exchange(events_, {})) {
         if (event.kind == ReplicaEvent::Kind::kCommitted)
           groups_.advanced(*replicas_.find(event.uid));
+        if (event.kind == ReplicaEvent::Kind::kDurable)
+          groups_.advanced(*replicas_.find(event.uid));
         if (event.kind == ReplicaEvent::Kind::kReadReady) groups_.on_read_index(event.read);
         if (event.kind == ReplicaEvent::Kind::kLostLeadership) groups_.lost_leadership(event.uid);
       }
     }
   }
   void pass_ms(int64_t ms) {
-    context_.now = context_.now.plus_ms(ms);
+    turn_.now = turn_.now.plus_ms(ms);
     groups_.tick();
     act();
   }
@@ -133,7 +135,8 @@ class GroupsTester : public BrokerOne {
   TopicId topic_{{7}};
   uint64_t requests_ = 0;
   std::map<uint64_t, wire::Answer> told_;  ///< by request
-  Groups groups_{context_};
+  Groups groups_{config_,  turn_,    broker_state_, *store_,  replicas_,
+                 catalog_, locator_, health_,       reporter_};
 };
 
 }  // namespace strandlog::broker

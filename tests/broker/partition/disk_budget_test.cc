@@ -48,7 +48,8 @@ class DiskBudget : public BrokerOne {
     return store_->replicas().at(kShared).trims.size();
   }
 
-  Retention retention_{context_};
+  Retention retention_{config_,  self_,    turn_,   *store_, replicas_,
+                       catalog_, locator_, health_, metrics_};
 };
 
 TEST_F(DiskBudget, LetsGoOfRecordsWhenALogIsAdded) {
@@ -91,7 +92,7 @@ TEST_F(DiskBudget, NothingGoesForANewcomerWhichIsToldToStayAway) {
   CatalogState state = catalog_with({spec_.group, {{77}}});
   state.topics[spec_.topic].partitions[1].move = CatalogMove{{kSuccessor, BrokerId{1}, {}}, Uid{5}};
   catalog_ = *Catalog::from(std::move(state));
-  context_.now = context_.now.plus_ms(config_.retention_check_ms);
+  turn_.now = turn_.now.plus_ms(config_.retention_check_ms);
 
   EXPECT_EQ(trims(), 0u);
 
@@ -99,23 +100,23 @@ TEST_F(DiskBudget, NothingGoesForANewcomerWhichIsToldToStayAway) {
 }
 
 TEST_F(DiskBudget, OfABrokerThatOnlyFollowsIsKeptByTheLeader) {
-  context_.longest_logs[BrokerId{2}] = config_.disk_budget / 2;
+  health_.set_longest_log(BrokerId{2}, config_.disk_budget / 2);
   EXPECT_EQ(trims(), 1u);
 }
 
 TEST_F(DiskBudget, OfABrokerWithoutAReplicaCostsNoRecord) {
   replicas_.heard(BrokerId{4}, BootId{4}, 0);
-  context_.longest_logs[BrokerId{4}] = config_.disk_budget / 2;
+  health_.set_longest_log(BrokerId{4}, config_.disk_budget / 2);
   EXPECT_EQ(trims(), 0u);
 }
 
 TEST_F(DiskBudget, OfABrokerThatIsAwayCostsNoRecord) {
-  context_.longest_logs[BrokerId{2}] = config_.disk_budget / 2;
+  health_.set_longest_log(BrokerId{2}, config_.disk_budget / 2);
   replicas_.disconnected(BrokerId{2});
   EXPECT_EQ(trims(), 0u);
 
   replicas_.heard(BrokerId{2}, BootId{22}, 0);  // and has not said anything of its disk yet
-  context_.now = context_.now.plus_ms(config_.retention_check_ms);
+  turn_.now = turn_.now.plus_ms(config_.retention_check_ms);
   EXPECT_EQ(trims(), 0u);
 }
 

@@ -80,7 +80,7 @@ class FetchTest : public BrokerOne {
   }
 
   uint64_t end_ = 0;
-  Fetch fetch_{context_};
+  Fetch fetch_{config_, turn_, *store_, replicas_, locator_, health_, metrics_};
 };
 
 TEST_F(FetchTest, OfATopicThatIsDeletedWhileItIsReadIsNotFound) {
@@ -263,16 +263,16 @@ TEST_F(FetchTest, OfWhatIsDamagedEverywhereGoesOnBehindIt) {
   wire::DamagedEntries lost = *replicas_.damaged().begin();
   lost.uid = Uid{2};
   lost.next = lost.next.plus(5);  // it lacks more
-  context_.damaged_elsewhere[BrokerId{2}] = {lost};
+  report_damage(2, {lost});
   lost.uid = Uid{3};
   lost.end = lost.first;  // it may have it
-  context_.damaged_elsewhere[BrokerId{3}] = {lost};
+  report_damage(3, {lost});
   ask(2, 0);
   read();
   EXPECT_EQ(refusal(), Code::kFaulty);
 
   lost.end = lost.first.plus(1);
-  context_.damaged_elsewhere[BrokerId{3}] = {lost};
+  report_damage(3, {lost});
   ask(3, 0);
   read();
 
@@ -322,7 +322,7 @@ TEST_F(FetchTest, WhenAllAreReadOneMoreIsBusy) {
 
 TEST_F(FetchTest, OneThatIsReadIsAnsweredAfterItsDeadlineToo) {
   ask(1, 0, 1000);
-  context_.now = Time{1}.plus_ms(1000);
+  turn_.now = Time{1}.plus_ms(1000);
   fetch_.expire();
   ASSERT_TRUE(answers().empty());
   read();
@@ -340,21 +340,10 @@ TEST_F(FetchTest, WithLessThanItsLeastIsAnsweredWithThatAtItsDeadline) {
   fetch_.handle(client(1), fetch, 60'000);
   read();
   ASSERT_TRUE(answers().empty());
-  context_.now = Time{1}.plus_ms(1000);
+  turn_.now = Time{1}.plus_ms(1000);
   fetch_.expire();
   read();
   EXPECT_EQ(frames(), 1u);
-}
-
-// Its client, or others, have not read what was sent before.
-TEST_F(FetchTest, WhoseAnswerHasNoRoomIsToldToAskAgain) {
-  transport_.most_bytes = 1000;
-  ask(1, 1);
-  read();
-  const auto told = answers();
-  ASSERT_EQ(told.size(), 1u);
-  ASSERT_TRUE(told[0].error);
-  EXPECT_EQ(told[0].error->code, Code::kBusy);
 }
 
 }  // namespace

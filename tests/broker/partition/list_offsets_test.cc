@@ -35,7 +35,7 @@ class ListOffsetsTest : public BrokerOne {
     for (const ReplicaEvent& event : std::exchange(events_, {})) {
       if (event.kind == ReplicaEvent::Kind::kReadReady) list_.on_read_index(event.read);
     }
-    for (int i = 0; i < 100 && transport_.answers.empty(); ++i) {
+    for (int i = 0; i < 100 && responder_.answers.empty(); ++i) {
       poll();
       for (const auto& done : std::exchange(reads_, {})) list_.on_read(done);
     }
@@ -64,7 +64,7 @@ class ListOffsetsTest : public BrokerOne {
     FAIL() << "it is in no segment";
   }
 
-  ListOffsets list_{context_};
+  ListOffsets list_{config_, turn_, *store_, replicas_, locator_, health_};
 };
 
 TEST_F(ListOffsetsTest, TellsWhatCameAtATime) {
@@ -87,7 +87,7 @@ TEST_F(ListOffsetsTest, TellsWhereALostRecordWasThatMayBeMeant) {
   for (uint64_t other : {2, 3}) {
     wire::DamagedEntries lost = *replicas_.damaged().begin();
     lost.uid = Uid{other};
-    context_.damaged_elsewhere[BrokerId{other}] = {lost};
+    report_damage(other, {lost});
   }
   EXPECT_EQ(ends(time_of(1)), std::pair(uint64_t{1}, kBatches));
   EXPECT_EQ(ends(time_of(3)), std::pair(uint64_t{3}, kBatches));
@@ -95,7 +95,7 @@ TEST_F(ListOffsetsTest, TellsWhereALostRecordWasThatMayBeMeant) {
 
 TEST_F(ListOffsetsTest, SaysWhenNoMajorityConfirmsTheEndInTime) {
   list_.handle(client(1), {{{partition(0)}}}, 10);
-  context_.now = Time{10'000};
+  turn_.now = Time{10'000};
   list_.expire();
   const auto all = answers();
   ASSERT_EQ(all.size(), 1u);

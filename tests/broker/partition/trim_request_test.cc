@@ -31,7 +31,8 @@ class TrimRequestTest : public BrokerOne {
     settle();
   }
 
-  Retention retention_{context_};
+  Retention retention_{config_,  self_,    turn_,   *store_, replicas_,
+                       catalog_, locator_, health_, metrics_};
 };
 
 TEST_F(TrimRequestTest, TheLogBeginsLaterOnceThatIsCommitted) {

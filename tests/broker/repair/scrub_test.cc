@@ -31,7 +31,7 @@ class ScrubTest : public BrokerOne {
     reads_.clear();
   }
   int reads_in_a_second(int64_t ms_each) {
-    context_.now = context_.now.plus_ms(1000);
+    turn_.now = turn_.now.plus_ms(1000);
     scrub_->tick();
     int reads = 0;
     for (int polls = 0; polls < 1000; ++polls) {
@@ -39,14 +39,14 @@ class ScrubTest : public BrokerOne {
       for (const auto& done : std::exchange(reads_, {})) {
         ++reads;
         firsts_.push_back(done.result->first);
-        context_.now = context_.now.plus_ms(ms_each);
+        turn_.now = turn_.now.plus_ms(ms_each);
         scrub_->on_read(done);
       }
     }
     return reads;
   }
 
-  std::optional<Scrub> scrub_{std::in_place, context_};
+  std::optional<Scrub> scrub_{std::in_place, config_, self_, turn_, *store_, reporter_};
   std::vector<Index> firsts_;  ///< of all reads
 };
 
@@ -76,7 +76,7 @@ TEST_F(ScrubTest, ComesToEveryPartOfALogOnABrokerThatRestartsOften) {
   for (uint64_t n = 1; n <= 50; ++n) make(Uid{10 * n}, {1, 2, 3});  // with nothing to read
   for (uint64_t epoch = 1; epoch <= 20; ++epoch) {
     self_.boot_epoch = BootEpoch{epoch};
-    scrub_.emplace(context_);
+    scrub_.emplace(config_, self_, turn_, *store_, reporter_);
     reads_in_a_second(1);
   }
   std::set<uint64_t> quarters;
@@ -89,7 +89,7 @@ TEST_F(ScrubTest, HasTheJournalRenewedOnceInItsInterval) {
   reads_in_a_second(1);
   const uint64_t before = store_->figures().checkpoints;
   for (uint64_t images : {0, 2, 2, 4}) {
-    context_.now = context_.now.plus_ms(3'600'000);
+    turn_.now = turn_.now.plus_ms(3'600'000);
     reads_in_a_second(1);
     EXPECT_EQ(store_->figures().checkpoints, before + images);
   }

@@ -6,17 +6,14 @@
 #include <string>
 #include <vector>
 
+#include "base/health.h"
 #include "strandlog/admin.h"
 #include "tools/cli/frame/exit.h"
 #include "tools/cli/frame/output.h"
 
 namespace strandlog::tools {
 
-struct PartitionCounts {
-  uint64_t total = 0;
-  uint64_t leaderless = 0;
-  uint64_t under_replicated = 0;  ///< a replica is lost, faulty or offline
-
+struct PartitionCounts : HealthFacts::Partitions {
   void add(const client::TopicDescription& topic);
 };
 
@@ -48,9 +45,7 @@ struct Health {
   std::string state() const;
 };
 
-/// Unavailable: a partition or the catalog has no leader, or nobody can tell. Degraded: a broker is
-/// silent or does not answer, refuses writes because its disk is full, a replica is missing, or a
-/// broker that somebody wants to stop cannot be spared.
+/// The verdict of judge_health(), as an exit code and a JSON document.
 Health judge(const HealthFindings& findings);
 
 /// Unavailable, because brokers answer but not about the cluster.

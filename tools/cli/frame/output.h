@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/quantity_text.h"
 #include "base/result.h"
 
 namespace strandlog::tools {
@@ -77,11 +78,5 @@ std::string json_line(const Json& document);
 
 std::string base64(std::string_view bytes);
 Result<std::string> from_base64(std::string_view text);
-/// "412.3 MiB"
-std::string human_bytes(uint64_t bytes);
-/// "1 broker", "3 brokers".
-std::string counted(size_t count, const std::string& noun);
-/// With `digits` after the point.
-std::string fixed(double value, int digits);
 
 }  // namespace strandlog::tools

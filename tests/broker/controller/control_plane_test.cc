@@ -1,5 +1,5 @@
-// CatalogKeeper: requests on topics when the catalog's leadership ends under them.
-#include "broker/cluster/catalog_keeper.h"
+// ControlPlane: requests on topics when the catalog's leadership ends under them.
+#include "broker/controller/control_plane.h"
 
 #include <gtest/gtest.h>
 
@@ -9,12 +9,12 @@
 namespace strandlog::broker {
 namespace {
 
-class CatalogKeeperTest : public BrokerOne {
+class ControlPlaneTest : public BrokerOne {
  protected:
   /// The catalog's log has one entry more than is applied.
-  CatalogKeeperTest() {
+  ControlPlaneTest() {
     document_.catalog_group = spec_.group;
-    keeper_.begin(document_);
+    control_.begin(document_);
     elect();
     follow();
     create_topic({});
@@ -27,13 +27,13 @@ class CatalogKeeperTest : public BrokerOne {
     events_.clear();
     follow();
     for (const auto& event : std::exchange(events_, {})) {
-      if (event.kind == ReplicaEvent::Kind::kReadReady) keeper_.on_read_index(event.read);
+      if (event.kind == ReplicaEvent::Kind::kReadReady) control_.on_read_index(event.read);
     }
     ASSERT_TRUE(answers().empty()) << "it waits for the entry";
     replicas_.step_down_all();
     settle();
-    keeper_.lost_leadership();
-    keeper_.advanced();
+    control_.lost_leadership();
+    control_.advanced();
   }
   Code failure() {
     auto all = answers();
@@ -42,35 +42,37 @@ class CatalogKeeperTest : public BrokerOne {
   }
 
   void pass_ms(int64_t ms) {
-    context_.now = context_.now.plus_ms(ms);
-    keeper_.tick(peers_);
+    turn_.now = turn_.now.plus_ms(ms);
+    control_.tick();
     follow();
-    keeper_.advanced();
+    control_.advanced();
   }
 
   wire::FoundingDocument document_;
   store::MemoryStateStore state_;
-  CatalogKeeper keeper_{context_, state_};
+  ControlPlane control_{config_,  self_,    turn_,     broker_state_, *store_,
+                        state_,   dice_,    replicas_, peers_,        catalog_,
+                        leaders_, locator_, health_,   metrics_,      reporter_};
 };
 
-TEST_F(CatalogKeeperTest, DoesNotDenyATopicToWhoDeletesItWhenItLeadsNoMore) {
-  keeper_.handle(client(1), wire::DeleteTopicRequest{"none"}, 1000);
+TEST_F(ControlPlaneTest, DoesNotDenyATopicToWhoDeletesItWhenItLeadsNoMore) {
+  control_.change_topic(client(1), wire::DeleteTopicRequest{"none"}, 1000);
   lose_before_applying();
 
   EXPECT_EQ(failure(), Code::kNoLeader);
 }
 
 // Another leader may have deleted that topic and made one of its name since.
-TEST_F(CatalogKeeperTest, DeletesNoTopicBeforeItKnowsWhatWasCommitted) {
+TEST_F(ControlPlaneTest, DeletesNoTopicBeforeItKnowsWhatWasCommitted) {
   Index last = replica().group->last();
 
-  keeper_.handle(client(1), wire::DeleteTopicRequest{"t"}, 1000);
+  control_.change_topic(client(1), wire::DeleteTopicRequest{"t"}, 1000);
 
   EXPECT_EQ(replica().group->last(), last);
 }
 
 // Whoever has room again says so only a while later.
-TEST_F(CatalogKeeperTest, GivesUpOneNewcomerAndWaitsWhetherTheRestFits) {
+TEST_F(ControlPlaneTest, GivesUpOneNewcomerAndWaitsWhetherTheRestFits) {
   CatalogState state = catalog_with({});
   state.founding = document_;
   state.applied = replica().commit;
@@ -82,7 +84,7 @@ TEST_F(CatalogKeeperTest, GivesUpOneNewcomerAndWaitsWhetherTheRestFits) {
         CatalogMove{{Uid{80 + number}, BrokerId{2}, store_of(2)}, Uid{5}};
   }
   catalog_ = *Catalog::from(std::move(state));
-  context_.hear_of_space(BrokerId{2}, true, true);
+  health_.hear_of_space(BrokerId{2}, true, true);
   auto moving_after = [this](int seconds) {
     for (int i = 0; i < 10 * seconds; ++i) pass_ms(100);
     return catalog_.moving().size();
@@ -92,36 +94,36 @@ TEST_F(CatalogKeeperTest, GivesUpOneNewcomerAndWaitsWhetherTheRestFits) {
   EXPECT_EQ(moving_after(10), 0u) << "the rest did not fit either";
 }
 
-TEST_F(CatalogKeeperTest, LetsNoNameWaitThatNoTopicCanHave) {
-  keeper_.handle(client(1), wire::DeleteTopicRequest{std::string(4u << 20, 'x')}, 1000);
+TEST_F(ControlPlaneTest, LetsNoNameWaitThatNoTopicCanHave) {
+  control_.change_topic(client(1), wire::DeleteTopicRequest{std::string(4u << 20, 'x')}, 1000);
 
   EXPECT_EQ(failure(), Code::kNotFound);
 }
 
-TEST_F(CatalogKeeperTest, DoesNotSayThatATopicExistsWhenItLeadsNoMore) {
+TEST_F(ControlPlaneTest, DoesNotSayThatATopicExistsWhenItLeadsNoMore) {
   wire::CreateTopicRequest again;
   again.name = "t";
-  keeper_.handle(client(1), again, 1000);
+  control_.change_topic(client(1), again, 1000);
   lose_before_applying();
 
   EXPECT_EQ(failure(), Code::kNoLeader);
 }
 
-TEST_F(CatalogKeeperTest, LetsRequestsExpireInTheTurnOfTheirDeadline) {
-  keeper_.handle(client(1), wire::DeleteTopicRequest{"none"}, 1000);
+TEST_F(ControlPlaneTest, LetsRequestsExpireInTheTurnOfTheirDeadline) {
+  control_.change_topic(client(1), wire::DeleteTopicRequest{"none"}, 1000);
   for (int64_t ms : {998, 999}) {  // its other duties are done, and due again in 0.1 s
-    context_.now = Time{}.plus_ms(ms);
-    keeper_.tick(peers_);
+    turn_.now = Time{}.plus_ms(ms);
+    control_.tick();
   }
   ASSERT_TRUE(answers().empty());
-  context_.now = Time{}.plus_ms(1000);
-  keeper_.tick(peers_);
+  turn_.now = Time{}.plus_ms(1000);
+  control_.tick();
 
   EXPECT_EQ(failure(), Code::kTimeout);
 }
 
 // It was made, given up for another, and its topic deleted while this broker was away.
-TEST_F(CatalogKeeperTest, GivesUpAReplicaThatWasMadeForATopicThatIsNoMore) {
+TEST_F(ControlPlaneTest, GivesUpAReplicaThatWasMadeForATopicThatIsNoMore) {
   const Uid gone{50}, to_come{60};
   for (Uid uid : {gone, to_come}) {
     store::ReplicaSpec spec = spec_;
@@ -133,34 +135,34 @@ TEST_F(CatalogKeeperTest, GivesUpAReplicaThatWasMadeForATopicThatIsNoMore) {
   state.next_uid = to_come;
   state.applied = Index{1};
   catalog_ = *Catalog::from(std::move(state));
-  keeper_.tick(peers_);
+  control_.tick();
 
   EXPECT_EQ(store_->replicas().at(gone).life, store::Life::kDead);
   EXPECT_EQ(store_->replicas().at(to_come).life, store::Life::kMade);
 }
 
 // What it said before its disk was replaced may come minutes late, while nobody hears from it.
-TEST_F(CatalogKeeperTest, GivesABrokersPlaceToNoDiskThatSpokeLongAgo) {
+TEST_F(ControlPlaneTest, GivesABrokersPlaceToNoDiskThatSpokeLongAgo) {
   const BrokerId broker{4};
   auto place_once_said = [&](uint64_t disk, Time after) {
-    keeper_.on_registration({{broker, store_of(disk), "b:1", "b:2"}, BootEpoch{1}}, after);
+    control_.on_registration({{broker, store_of(disk), "b:1", "b:2"}, BootEpoch{1}}, after);
     for (int i = 0; i < 30; ++i) pass_ms(100);
     return catalog_.brokers().at(broker).address.store;
   };
   pass_ms(100);  // it is founded
-  const Time begin = context_.now;
-  ASSERT_EQ(place_once_said(4, context_.now), store_of(4));
-  ASSERT_EQ(place_once_said(5, context_.now), store_of(5)) << "another disk";
+  const Time begin = turn_.now;
+  ASSERT_EQ(place_once_said(4, turn_.now), store_of(4));
+  ASSERT_EQ(place_once_said(5, turn_.now), store_of(5)) << "another disk";
 
   EXPECT_EQ(place_once_said(4, begin), store_of(5)) << "a late message";
-  EXPECT_EQ(place_once_said(4, context_.now), store_of(4)) << "somebody put it back";
+  EXPECT_EQ(place_once_said(4, turn_.now), store_of(4)) << "somebody put it back";
 }
 
 // A link that breaks ends the session at once; and two processes may run as one broker.
-TEST_F(CatalogKeeperTest, GivesABrokersPlaceToNobodyBesideTheOneThatHasIt) {
+TEST_F(ControlPlaneTest, GivesABrokersPlaceToNobodyBesideTheOneThatHasIt) {
   const BrokerId broker{4};
   auto say = [&](uint64_t disk) {
-    keeper_.on_registration({{broker, store_of(disk), "b:1", "b:2"}, BootEpoch{1}}, context_.now);
+    control_.on_registration({{broker, store_of(disk), "b:1", "b:2"}, BootEpoch{1}}, turn_.now);
   };
   auto place = [&] { return catalog_.brokers().at(broker).address.store; };
   for (int i = 0; i < 50; ++i) {
@@ -177,10 +179,10 @@ TEST_F(CatalogKeeperTest, GivesABrokersPlaceToNobodyBesideTheOneThatHasIt) {
 }
 
 // `broker remove` gave up its disk; its process may run on for as long as somebody lets it.
-TEST_F(CatalogKeeperTest, GivesTheNumberOfARemovedBrokerToTheNextOne) {
+TEST_F(ControlPlaneTest, GivesTheNumberOfARemovedBrokerToTheNextOne) {
   const BrokerId broker{4};
   auto say = [&](uint64_t disk) {
-    keeper_.on_registration({{broker, store_of(disk), "b:1", "b:2"}, BootEpoch{1}}, context_.now);
+    control_.on_registration({{broker, store_of(disk), "b:1", "b:2"}, BootEpoch{1}}, turn_.now);
   };
   pass_ms(100);  // it is founded
   say(4);
@@ -203,23 +205,81 @@ TEST_F(CatalogKeeperTest, GivesTheNumberOfARemovedBrokerToTheNextOne) {
 }
 
 // Its broker is switched off: what it has may be all that is left of what was acknowledged.
-TEST_F(CatalogKeeperTest, TakesNoDiskForLostByWhatAnotherOneSaidLongAgo) {
+TEST_F(ControlPlaneTest, TakesNoDiskForLostByWhatAnotherOneSaidLongAgo) {
   pass_ms(10'000);
   auto goes_on_without_two = [&](Time others_spoke_after) {
     for (uint64_t n : {2, 3}) {
-      keeper_.on_registration({{BrokerId{n}, store_of(n + 4), "b:1", "b:2"}, BootEpoch{1}},
-                              others_spoke_after);
+      control_.on_registration({{BrokerId{n}, store_of(n + 4), "b:1", "b:2"}, BootEpoch{1}},
+                               others_spoke_after);
     }
-    keeper_.handle(client(1), wire::WriteOffRequest{kCatalogPartition, true}, 1000);
+    for (uint64_t n : {2, 3}) {
+      wire::PeerMessage message;
+      message.from = BrokerId{n};
+      control_.observe(message);
+    }
+    control_.force_recovery(client(1), wire::WriteOffRequest{kCatalogPartition, true}, 1000);
     return !answers().at(0).error;
   };
 
   EXPECT_FALSE(goes_on_without_two(Time{}));
-  EXPECT_TRUE(goes_on_without_two(context_.now));
+  EXPECT_TRUE(goes_on_without_two(turn_.now));
+}
+
+/// Brokers 2 and 3 have new disks, and no controller exists. Broker 4 has no vote that is known
+/// here.
+class ForcedCatalogRecovery : public ControlPlaneTest {
+ protected:
+  ForcedCatalogRecovery() {
+    turn_.now = turn_.now.plus_ms(60'000);
+    CatalogState state = catalog_with({});
+    state.brokers[BrokerId{4}].address = {BrokerId{4}, store_of(4), "", ""};
+    catalog_ = *Catalog::from(std::move(state));
+    replicas_.step_down_all();
+    settle();
+    for (uint64_t n : {2, 3}) {
+      control_.on_registration({{BrokerId{n}, store_of(n + 4), "b:1", "b:2"}, BootEpoch{1}},
+                               turn_.now);
+      hear(n, {});
+    }
+  }
+  void hear(uint64_t broker, wire::CatalogReport report) {
+    wire::PeerMessage message;
+    message.from = BrokerId{broker};
+    message.catalog = report;
+    control_.observe(message);
+  }
+  /// The error, and how many voters the local replica has afterwards.
+  std::pair<std::optional<Code>, size_t> force() {
+    control_.force_recovery(client(1), {kCatalogPartition, false}, 1000);
+    const auto error = answers().at(0).error;
+    return {error ? std::optional(error->code) : std::nullopt,
+            replica().group->membership().voters.size()};
+  }
+  using Outcome = std::pair<std::optional<Code>, size_t>;
+};
+
+TEST_F(ForcedCatalogRecovery, RunsWhenNoBrokerObjects) {
+  hear(4, {});
+  EXPECT_EQ(force(), Outcome(std::nullopt, 1));
+}
+
+TEST_F(ForcedCatalogRecovery, IsRefusedWhileABrokerIsSilent) {
+  EXPECT_EQ(force(), Outcome(Code::kConflict, 3));
+}
+
+TEST_F(ForcedCatalogRecovery, IsLeftToTheBrokerWithTheNewerConfiguration) {
+  hear(4, {Index{9}, false});
+  EXPECT_EQ(force(), Outcome(Code::kStale, 3));
+}
+
+TEST_F(ForcedCatalogRecovery, IsRefusedIfEvenAnUnknownBrokerReachesAController) {
+  hear(4, {});
+  hear(5, {Index{}, true});
+  EXPECT_EQ(force(), Outcome(Code::kConflict, 3));
 }
 
 // So damage leaves one (store/memory/replica_table.cc).
-class UnknownReplica : public CatalogKeeperTest, public testing::WithParamInterface<bool> {};
+class UnknownReplica : public ControlPlaneTest, public testing::WithParamInterface<bool> {};
 INSTANTIATE_TEST_SUITE_P(Is, UnknownReplica, testing::Bool());
 
 TEST_P(UnknownReplica, DestroyedByATombstoneAlone) {
@@ -235,13 +295,13 @@ TEST_P(UnknownReplica, DestroyedByATombstoneAlone) {
     state.tombstones[spec_.topic].waiting.insert({nameless.uid, BrokerId{1}, store_of(1)});
   }
   catalog_ = *Catalog::from(std::move(state));
-  keeper_.tick(peers_);
+  control_.tick();
 
   EXPECT_EQ(store_->replicas().at(nameless.uid).life == store::Life::kDead, is_doomed);
 }
 
 // A deletion may be a mistake.
-TEST_F(CatalogKeeperTest, KeepsWhatADeletedTopicHadForAWhile) {
+TEST_F(ControlPlaneTest, KeepsWhatADeletedTopicHadForAWhile) {
   config_.delete_grace_ms = 5'000;
   const Uid full{50}, empty{60};
   CatalogState state;
@@ -257,7 +317,7 @@ TEST_F(CatalogKeeperTest, KeepsWhatADeletedTopicHadForAWhile) {
   state.applied = Index{1};
   state.next_uid = Uid{100};
   catalog_ = *Catalog::from(std::move(state));
-  keeper_.tick(peers_);
+  control_.tick();
 
   EXPECT_EQ(replicas_.find(full), nullptr) << "it serves no more";
   EXPECT_EQ(store_->replicas().at(full).life, store::Life::kLive);
@@ -269,7 +329,7 @@ TEST_F(CatalogKeeperTest, KeepsWhatADeletedTopicHadForAWhile) {
 }
 
 // Whoever reads it from there has the same catalog.
-TEST_F(CatalogKeeperTest, BeginsItsLogAnewBehindASnapshot) {
+TEST_F(ControlPlaneTest, BeginsItsLogAnewBehindASnapshot) {
   config_.catalog_entries = 30;
   const auto& log = store_->replicas().at(kShared);
   for (int i = 0; i < 100 && log.start.index == Index{}; ++i) {
@@ -284,7 +344,9 @@ TEST_F(CatalogKeeperTest, BeginsItsLogAnewBehindASnapshot) {
   ASSERT_EQ(before.applied(), log.last);
 
   store::MemoryStateStore blank;
-  CatalogKeeper other{context_, blank};
+  ControlPlane other{config_,  self_,    turn_,     broker_state_, *store_,
+                     blank,    dice_,    replicas_, peers_,        catalog_,
+                     leaders_, locator_, health_,   metrics_,      reporter_};
   other.begin(document_);
   ASSERT_EQ(catalog_.applied(), Index{});
   other.advanced();
@@ -297,8 +359,8 @@ TEST_F(CatalogKeeperTest, BeginsItsLogAnewBehindASnapshot) {
   EXPECT_EQ(blank.applied("catalog").value(), before.applied());
 }
 
-TEST_F(CatalogKeeperTest, StopsAtACommandThatItDoesNotKnowAndNeverSkipsIt) {
-  keeper_.advanced();
+TEST_F(ControlPlaneTest, StopsAtACommandThatItDoesNotKnowAndNeverSkipsIt) {
+  control_.advanced();
   const Index before = catalog_.applied();
   ASSERT_TRUE(replicas_.propose(replica(), EntryKind::kCatalog, 0, view_of("unknown"), 0).ok());
   ASSERT_TRUE(replicas_.propose(replica(), EntryKind::kNoop, 0, {}, 0).ok());
@@ -310,14 +372,14 @@ TEST_F(CatalogKeeperTest, StopsAtACommandThatItDoesNotKnowAndNeverSkipsIt) {
   EXPECT_EQ(broker_events_.counters().at("events_unsupported_entry_total"), 1u);
 }
 
-TEST_F(CatalogKeeperTest, StopsAtAFeatureLevelThatItDoesNotSupport) {
+TEST_F(ControlPlaneTest, StopsAtAFeatureLevelThatItDoesNotSupport) {
   const Bytes body = wire::encode(wire::catalog::Command(wire::catalog::SetFeatureLevel{99}));
   const auto entry = replicas_.propose(replica(), EntryKind::kCatalog, 0, body, 0);
 
   pass_ms(1000);
 
   EXPECT_EQ(catalog_.applied(), entry->index.previous());
-  EXPECT_NE(context_.unsupported_entry.find("feature level 99"), std::string::npos);
+  EXPECT_NE(broker_state_.unsupported_entry.find("feature level 99"), std::string::npos);
 }
 
 }  // namespace

@@ -1,0 +1,56 @@
+// Health: the verdict on a cluster, from what its brokers report. Pure, and free of client types,
+// so that the command, the library and a broker reach the same verdict.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+
+namespace strandlog {
+
+struct HealthFacts {
+  struct Status {
+    std::string state;
+    std::map<std::string, uint64_t> counters;
+  };
+  struct Broker {
+    int32_t id = 0;
+    std::string address;
+    bool is_alive = false;                 ///< the other brokers can reach it
+    std::optional<Result<Status>> status;  ///< nothing: the broker was not asked
+  };
+  struct Partitions {
+    uint64_t total = 0;
+    uint64_t leaderless = 0;
+    uint64_t under_replicated = 0;  ///< a replica is lost, faulty or offline
+  };
+
+  std::vector<Broker> brokers;
+  bool has_controller = false;
+  Partitions partitions;  ///< of all topics
+  Partitions catalog;
+  std::string unlisted;  ///< why the topics could not be listed; empty if they were
+  /// The partitions that would have no majority if `broker_to_stop` stopped now.
+  std::vector<std::string> without_majority;
+  int32_t broker_to_stop = 0;
+};
+
+enum class HealthState { kHealthy, kDegraded, kUnavailable };
+
+struct HealthVerdict {
+  HealthState state = HealthState::kHealthy;
+  std::vector<std::string> reasons;
+  uint64_t brokers_alive = 0;
+  std::vector<int32_t> disk_full;  ///< brokers that reject writes, or soon will
+};
+
+/// Unavailable: a partition or the catalog has no leader, or the topics cannot be listed. Degraded:
+/// a broker is unreachable or reports a problem, a replica is missing, or `broker_to_stop` is
+/// needed.
+HealthVerdict judge_health(const HealthFacts& facts);
+
+}  // namespace strandlog

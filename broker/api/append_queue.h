@@ -1,0 +1,56 @@
+// AppendQueue: admits produce requests and leaders' appends as the journal has room.
+#pragma once
+
+#include <vector>
+
+#include "base/metrics.h"
+#include "broker/common/broker_state.h"
+#include "broker/common/config.h"
+#include "broker/common/turn.h"
+#include "broker/partition/produce.h"
+#include "broker/replication/backlog.h"
+#include "broker/replication/replicas.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+/// Work that does not fit the current group commit waits in a Backlog, in order of arrival.
+class AppendQueue {
+ public:
+  AppendQueue(const BrokerConfig& config, const Turn& turn, const BrokerState& broker_state,
+              store::Store& store, Replicas& replicas, Metrics& metrics, Produce& produce)
+      : config_(config),
+        turn_(turn),
+        broker_state_(broker_state),
+        store_(store),
+        replicas_(replicas),
+        metrics_(metrics),
+        produce_(produce),
+        backlog_(config.max_deferred_bytes) {}
+
+  /// Responds with kBusy if the broker is stopping or the backlog is full.
+  void add_produce(const ReplyTo& to, wire::ProduceRequest request, Time deadline,
+                   const std::vector<Bytes>& frames);
+  /// Takes an append from `sender`. Drops it if the backlog is full; the leader sends it again.
+  void add_append(const wire::PeerMessage& sender, const wire::RaftMessage& append,
+                  std::vector<Bytes> frames);
+  /// Runs waiting work while there is room for it.
+  void run();
+  /// run() would make progress.
+  bool is_ready() const;
+  size_t bytes() const { return backlog_.bytes(); }
+
+ private:
+  bool has_room_for(const Backlog::Item& next) const;
+
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  const BrokerState& broker_state_;
+  store::Store& store_;
+  Replicas& replicas_;
+  Metrics& metrics_;
+  Produce& produce_;
+  Backlog backlog_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,148 @@
+#include "broker/api/dispatcher.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace strandlog::broker {
+
+void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
+                          const std::vector<Bytes>& frames) {
+  Result<void> allowed = check_identity(request);
+  if (allowed.ok()) {
+    ++metrics_.counters["requests_total"];
+    allowed = admit(request.body);
+  }
+  if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
+  const Call call{to, std::min(request.deadline_ms, kMaxDeadlineMs), frames};
+  std::visit([&](auto& body) { route(call, body); }, request.body);
+}
+
+Result<void> Dispatcher::check_identity(const wire::Request& request) const {
+  const ClusterId& cluster = broker_state_.cluster;
+  if (!request.cluster.is_nil() && request.cluster != cluster) {
+    // A broker with a new disk knows no cluster for a moment. Its clients try other brokers.
+    if (cluster.is_nil()) {
+      return Error{Code::kStale, "this broker has not joined a cluster yet: try another broker"};
+    }
+    return Error{Code::kWrongIdentity, "this broker belongs to cluster " + cluster.text() +
+                                           ", not " + request.cluster.text()};
+  }
+  if (request.minimum_catalog_index > catalog_.applied().value) {
+    return Error{Code::kStale, "this broker's catalog is at index " +
+                                   std::to_string(catalog_.applied().value) +
+                                   ", but the request needs " +
+                                   std::to_string(request.minimum_catalog_index) + ": retry"};
+  }
+  return {};
+}
+
+Result<void> Dispatcher::admit(const wire::RequestBody& body) const {
+  const bool needs_no_cluster = std::holds_alternative<wire::FoundRequest>(body) ||
+                                std::holds_alternative<wire::StatusRequest>(body) ||
+                                std::holds_alternative<wire::EventsRequest>(body);
+  if (needs_no_cluster) return {};
+  if (broker_state_.founding != wire::FoundingState::kFounded) {
+    return Error{Code::kBlank,
+                 "broker " + std::to_string(self_.address.broker.value) +
+                     " is not in a cluster yet; if the cluster is not initialized, run: strandlog "
+                     "cluster init -s " +
+                     self_.address.client_address + ",…"};
+  }
+  if (!broker_state_.outcast.empty()) {
+    return Error{Code::kStale, broker_state_.outcast + ": try another broker"};
+  }
+  return {};
+}
+
+void Dispatcher::route(const Call& call, const wire::MetadataRequest& request) {
+  admin_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, wire::ProduceRequest& request) {
+  appends_.add_produce(call.to, std::move(request), turn_.now.plus_ms(call.deadline_ms),
+                       call.frames);
+}
+
+void Dispatcher::route(const Call& call, const wire::FetchRequest& request) {
+  fetch_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::ListOffsetsRequest& request) {
+  list_offsets_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::ProducerIdRequest& request) {
+  produce_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::TrimRequest& request) {
+  retention_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::CreateTopicRequest& request) {
+  control_.change_topic(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::AlterTopicRequest& request) {
+  control_.change_topic(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::DeleteTopicRequest& request) {
+  control_.change_topic(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::WantBrokerRequest& request) {
+  control_.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::MoveReplicaRequest& request) {
+  control_.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::CancelMoveRequest& request) {
+  control_.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::WriteOffRequest& request) {
+  control_.force_recovery(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::TransferLeaderRequest& request) {
+  transfers_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::GroupHeartbeatRequest& request) {
+  groups_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::CommitOffsetsRequest& request) {
+  groups_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::DescribeGroupsRequest& request) {
+  groups_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::DeleteGroupRequest& request) {
+  groups_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::DescribePartitionsRequest& request) {
+  admin_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::StatusRequest& request) {
+  admin_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::EventsRequest& request) {
+  admin_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::FoundRequest& request) {
+  founding_.handle(call.to, request);
+  control_.join_if_founded(founding_);
+}
+
+}  // namespace strandlog::broker

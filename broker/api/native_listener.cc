@@ -1,0 +1,39 @@
+#include "broker/api/native_listener.h"
+
+#include <utility>
+
+#include "wire/codec.h"
+
+namespace strandlog::broker {
+
+void NativeListener::on_message(const NetEvent& event) {
+  auto request = wire::decode_request(event.message.control);
+  if (!request.ok()) {
+    ++metrics_.counters["requests_malformed_total"];
+    const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
+    return to.fail(request.error().code, request.error().text);
+  }
+  const ReplyTo to{&responder_, event.link, request->id};
+  dispatcher_.dispatch(to, std::move(*request), event.message.blobs);
+}
+
+void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
+                              std::vector<Bytes> records) {
+  const bool has_records = !records.empty();
+  const wire::Answer answer{to.request, broker_state_.cluster, 0, std::nullopt, std::move(body)};
+  if (transport_.send(to.link, Message{wire::encode(answer), std::move(records)})) return;
+  if (has_records) {  // a short error may still fit
+    return to.fail(Code::kBusy, "too much response data is waiting for clients to read it: retry");
+  }
+  ++metrics_.counters["answers_dropped_total"];
+}
+
+void NativeResponder::fail(const ReplyTo& to, wire::WireError error) {
+  const wire::Answer answer{to.request, broker_state_.cluster, 0, std::move(error), {}};
+  ++metrics_.counters["requests_failed_total"];
+  if (!transport_.send(to.link, Message{wire::encode(answer), {}})) {
+    ++metrics_.counters["answers_dropped_total"];
+  }
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,99 @@
+// PeerGate: decides who sent a peer message, before anything in the message takes effect.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/metrics.h"
+#include "broker/catalog/catalog.h"
+#include "broker/cluster/founding.h"
+#include "broker/common/broker_state.h"
+#include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/turn.h"
+#include "broker/controller/control_plane.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+/// Refuses other clusters, older software, stale data directories and second processes with the
+/// same broker ID. It also finds out when this broker's own data directory is stale.
+class PeerGate {
+ public:
+  enum class Sender {
+    kRejected,  ///< nothing in the message counts
+    kStranger,  ///< of this cluster, but the local catalog names another store for its ID
+    kMember
+  };
+
+  PeerGate(const BrokerConfig& config, const Self& self, const Turn& turn,
+           BrokerState& broker_state, store::Store& store, Replicas& replicas, Peers& peers,
+           const Catalog& catalog, Metrics& metrics, EventReporter& reporter, Founding& founding,
+           ControlPlane& control)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        broker_state_(broker_state),
+        store_(store),
+        replicas_(replicas),
+        peers_(peers),
+        catalog_(catalog),
+        metrics_(metrics),
+        reporter_(reporter),
+        founding_(founding),
+        control_(control) {}
+
+  /// Loads what the journal remembers of peers. kCorruption if that cannot be read.
+  Result<void> restore();
+  /// Tells a refused sender why, on `link`. May complete this broker's bootstrap.
+  Sender admit(LinkId link, const wire::PeerMessage& message);
+  /// A message on an outgoing link: the peer has refused this broker.
+  void on_refusal(const wire::PeerMessage& reminder);
+  /// The sender's store is the one that the catalog names for its broker ID.
+  bool is_current_store(const wire::PeerMessage& message) const;
+  /// The sender's registration, if it is consistent and its ID is free; otherwise null.
+  const wire::RegisterReport* introduction(const wire::PeerMessage& message) const;
+  /// Contacts unreachable brokers at their addresses in the catalog.
+  void look_for_silent_brokers();
+  /// Writes the peers' boots and durable group commits to the journal.
+  void keep_remembered_stores();
+
+ private:
+  /// The later of two processes that use one broker ID.
+  struct Second {
+    BootId boot;
+    Time since, heard;  ///< the span in which it spoke without a long pause
+    Time both;          ///< the first process was still alive at this time
+  };
+
+  void compare_past(const wire::PeerMessage& message);
+  void refuse(LinkId link, const wire::PeerMessage& message, const std::string& why);
+  bool is_doubled(const wire::PeerMessage& second);
+  void introduce(const wire::PeerMessage& message);
+  /// The broker's store according to a catalog configuration that is not applied yet.
+  std::optional<StoreId> store_by_configuration(BrokerId broker) const;
+
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  BrokerState& broker_state_;
+  store::Store& store_;
+  Replicas& replicas_;
+  Peers& peers_;
+  const Catalog& catalog_;
+  Metrics& metrics_;
+  EventReporter& reporter_;
+  Founding& founding_;
+  ControlPlane& control_;
+  bool place_taken_ = false;  ///< the event has been reported
+  std::map<std::pair<BrokerId, StoreId>, Second> doubled_;
+  std::map<std::pair<BrokerId, BootId>, std::string> refusals_;  ///< the last reason per process
+  bool rounds_to_keep_ = false;  ///< peers' durable group commits have moved since the last write
+  Time keep_rounds_at_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,109 @@
+#include "broker/api/peer_listener.h"
+
+#include <utility>
+
+#include "broker/view/cluster_time.h"
+#include "wire/codec.h"
+
+namespace strandlog::broker {
+
+void PeerListener::on_event(const NetEvent& event) {
+  if (event.kind != NetEvent::Kind::kMessage) {
+    const bool is_lost = event.kind == NetEvent::Kind::kDown && !event.incoming;
+    const auto broker = is_lost ? peers_.broker_of(event.link) : std::nullopt;
+    if (broker) replicas_.disconnected(*broker);
+    return;
+  }
+  const auto message = wire::decode_peer_message(event.message.control);
+  if (!event.incoming) {
+    if (message.ok()) gate_.on_refusal(*message);
+    return;
+  }
+  if (!message.ok()) {
+    ++metrics_.counters["peer_messages_malformed_total"];
+    return;
+  }
+  const PeerGate::Sender sender = gate_.admit(event.link, *message);
+  if (sender == PeerGate::Sender::kRejected) return;
+  control_.observe(*message);
+  if (sender == PeerGate::Sender::kStranger)
+    return learn_from_stranger(*message, event.message.blobs);
+  on_member(*message);
+  route_contents(*message, event.message.blobs);
+}
+
+// Takes what the message says about its sender.
+void PeerListener::on_member(const wire::PeerMessage& message) {
+  const bool was_alive = replicas_.alive(message.from);
+  if (message.from != self_.address.broker) {
+    copy_guard_.on_confirmed(message.from);
+    turn_.clock.observe(message, turn_.now);
+    // A replica may be elected and append in this very turn.
+    if (!turn_.clock.is_confirmed()) update_cluster_time(turn_, catalog_, self_.address.broker);
+    if (!was_alive) health_.set_software(message.from, std::nullopt);
+    if (const auto* report = gate_.introduction(message)) {
+      health_.set_software(message.from, report->software);
+    }
+  }
+  // The controller may be at an address that only the other brokers know.
+  if (!control_.leader()) control_.follower().ask_for_news(message.from);
+  health_.observe(message);
+  replicas_.heard(message.from, message.boot_id, message.leaderships_lost);
+  if (was_alive || !replicas_.alive(message.from)) return;
+  // Another process may have given another address in the sender's name. The sender's own
+  // registration counts first, then the catalog.
+  const auto known = catalog_.brokers().find(message.from);
+  if (!message.registration && known != catalog_.brokers().end())
+    peers_.meet(known->second.address);
+  announcer_.greet(message.from);
+}
+
+void PeerListener::route_contents(const wire::PeerMessage& message,
+                                  const std::vector<Bytes>& frames) {
+  size_t used = 0;
+  const bool late = replicas_.is_late(message.from, message.boot_id, message.leaderships_lost);
+  for (wire::RaftMessage raft : message.raft) {
+    raft.quiet = raft.quiet && !late;
+    if (raft.frames > frames.size() - used) return;  // the frame count is wrong: drop the rest
+    std::vector<Bytes> own(frames.begin() + static_cast<ptrdiff_t>(used),
+                           frames.begin() + static_cast<ptrdiff_t>(used + raft.frames));
+    used += raft.frames;
+    if (raft.kind == wire::RaftMessage::Kind::kAppend) {
+      appends_.add_append(message, raft, std::move(own));
+    } else if (raft.kind != wire::RaftMessage::Kind::kEntries) {
+      replicas_.receive(message.from, raft, own);
+    } else if (!cut_logs_.take(raft, own)) {
+      mending_.on_entries(message.from, raft, own);
+    }
+  }
+  for (const auto& notice : message.leaders) locator_.hear_of_leader(notice);
+  for (const auto& report : message.replicas) control_.on_report(report);
+  for (const auto& members : message.members) control_.on_members(members);
+  if (message.catalog_fetch) control_.on_fetch(message.from, *message.catalog_fetch);
+  take_catalog_entries(message, frames, used);
+}
+
+// Its broker may have another disk since this catalog was last heard of. Only the catalog can tell,
+// and what it committed is true whoever passes it on; nothing else of a stranger's counts.
+void PeerListener::learn_from_stranger(const wire::PeerMessage& message,
+                                       const std::vector<Bytes>& frames) {
+  if (!catalog_.removed().contains(message.store)) control_.follower().ask_for_news(message.from);
+  // One that was removed learns of it in this way.
+  if (message.catalog_fetch) control_.on_fetch(message.from, *message.catalog_fetch);
+  size_t used = 0;
+  for (const wire::RaftMessage& raft : message.raft) used += raft.frames;
+  take_catalog_entries(message, frames, used);
+}
+
+void PeerListener::take_catalog_entries(const wire::PeerMessage& message,
+                                        const std::vector<Bytes>& frames, size_t used) {
+  if (!message.catalog_entries || used > frames.size()) return;
+  if (message.catalog_entries->frames > frames.size() - used) return;
+  std::vector<Bytes> own(frames.begin() + static_cast<ptrdiff_t>(used), frames.end());
+  const auto* leader = control_.leader();
+  control_.follower().on_entries(
+      *message.catalog_entries, own,
+      gate_.is_current_store(message) && leader && leader->broker == message.from);
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,86 @@
+#include "broker/cluster/leadership_policy.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kDrainAgainMs = 3000;
+constexpr int64_t kHearOthersMs = 1000;
+}  // namespace
+
+// A broker that stops, or that an operator drains, leads nothing that another one could lead.
+void LeadershipPolicy::hand_over() {
+  replicas_.hand_over([this](const raft::Member& heir) {
+    bool is_here = heir.broker == self_.address.broker;
+    return !is_here && is_well(heir) && (broker_state_.is_stopping || is_active(heir.broker));
+  });
+}
+
+// Nothing is written while a transfer is under way: an heir that cannot lead must not be tried
+// without a break.
+void LeadershipPolicy::drain() {
+  if (turn_.now < drains_again_at_) return;
+  drains_again_at_ = turn_.now.plus_ms(kDrainAgainMs);
+  hand_over();
+}
+
+// Records are refused at once (ADR 10); who sends them again finds another leader. Where less than
+// a majority has room nothing would be committed by that one either, and nobody would say so.
+void LeadershipPolicy::give_way_to_space() {
+  if (turn_.now < drains_again_at_) return;
+  drains_again_at_ = turn_.now.plus_ms(kDrainAgainMs);
+  auto has_room = [this](const raft::Member& member) { return !health_.is_full(member.broker); };
+  for (const auto& [uid, led] : replicas_.all()) {
+    if (!led.leads()) continue;
+    const auto& voters = led.group->membership().voters;
+    auto roomy = static_cast<size_t>(std::count_if(voters.begin(), voters.end(), has_room));
+    if (2 * roomy <= voters.size()) continue;
+    replicas_.hand_over(*replicas_.find(uid), [&](const raft::Member& heir) {
+      return has_room(heir) && is_well(heir) && is_active(heir.broker);
+    });
+  }
+}
+
+bool LeadershipPolicy::is_well(const raft::Member& member) const {
+  const wire::CatalogReplica replica{member.uid, member.broker, member.store};
+  return !catalog_.is_lost(replica) && !health_.is_faulty(replica);
+}
+
+void LeadershipPolicy::give_way() {
+  for (auto next = in_the_way_.begin(); next != in_the_way_.end();) {
+    Replica* replica = replicas_.find(*next);
+    bool leads = replica && replica->leads();
+    bool waits = leads && turn_.now < replica->gives_way_again;
+    if (leads && !waits) give_way(*replica);
+    next = waits ? std::next(next) : in_the_way_.erase(next);
+  }
+}
+
+void LeadershipPolicy::give_way(Replica& replica) {
+  replica.gives_way_again = turn_.now.plus_ms(kGivesWayAgainMs);
+  // What it cannot read may be what nobody else has: then no heir ever has all of its log.
+  const auto& damaged = replicas_.damaged();
+  const bool is_uncommitted = std::any_of(damaged.begin(), damaged.end(), [&](const auto& one) {
+    return one.uid == replica.spec.uid && one.end > replica.commit.plus(1);
+  });
+  if (is_uncommitted || !replica.group->committed_in_term()) {
+    return replicas_.step_down(replica.spec.uid);
+  }
+  auto is_whole = [this](const raft::Member& heir) {
+    return is_well(heir) && is_active(heir.broker) &&
+           !health_.is_damaged({heir.uid, heir.broker, heir.store});
+  };
+  if (replicas_.hand_over(replica, is_whole)) return;
+  std::set<Uid> others;
+  for (const raft::Member& voter : replica.group->membership().voters) others.insert(voter.uid);
+  others.erase(replica.spec.uid);
+  auto next = others.upper_bound(replica.spec.uid);
+  for (size_t tried = 0; tried < others.size(); ++tried, ++next) {
+    if (next == others.end()) next = others.begin();
+    if (replicas_.hand_over(replica, [&](const auto& heir) { return heir.uid == *next; })) return;
+  }
+}
+
+void LeadershipPolicy::on_disk_full() { drains_again_at_ = turn_.now.plus_ms(kHearOthersMs); }
+
+}  // namespace strandlog::broker

@@ -1,0 +1,185 @@
+// The local replicas made to match the catalog.
+#include "broker/cluster/replica_lifecycle.h"
+
+#include "base/mutant.h"
+#include "wire/codec.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kDestroyedLookMs = 1000;  // at what is to be destroyed later
+constexpr uint64_t kScarce = 16;  // times what appends may not touch: so little free space is
+}  // namespace
+
+void ReplicaLifecycle::reconcile() {
+  if (const auto* own = catalog_.partition(kCatalogPartition)) {
+    reconcile_partition(kCatalogPartition, kCatalogName, *own);
+  }
+  for (const auto& [id, topic] : catalog_.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      reconcile_partition({id, number}, topic.name, topic.partitions[number]);
+    }
+  }
+  destroy_deleted();
+  if (catalog_.feature_level() >= kLevelForgetsDeletedReplicas) {
+    store_.forget_dead_replicas();
+  }
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    if (id != self_.address.broker) peers_.meet(broker.address);
+  }
+}
+
+void ReplicaLifecycle::tick() {
+  if (turn_.now >= next_destruction_) destroy_deleted();
+  if (store_.durable() == forgotten_to_) return;
+  forgotten_to_ = store_.durable();
+  std::erase_if(made_in_, [this](const auto& entry) { return entry.second <= forgotten_to_; });
+}
+
+std::vector<wire::ReplicaReport> ReplicaLifecycle::open_reports() const {
+  std::vector<wire::ReplicaReport> out;
+  auto durable = [&](Uid uid) {
+    auto round = made_in_.find(uid);
+    return round == made_in_.end() || round->second <= store_.durable();
+  };
+  const StoreId& own = self_.address.store;
+  for (const auto& [uid, state] : store_.replicas()) {
+    if (state.life == store::Life::kDead || !durable(uid)) continue;
+    const CatalogPartition* partition =
+        catalog_.partition({state.spec.topic, state.spec.partition});
+    bool named = partition && partition->creation == state.spec.creation && partition->find(uid);
+    if (named && !partition->made.contains(uid)) {
+      out.push_back({uid, own, state.spec.creation, false});
+    }
+  }
+  for (const auto& [topic, tombstone] : catalog_.tombstones()) {
+    for (const auto& replica : tombstone.waiting) {
+      if (replica.store != own || !durable(replica.uid)) continue;
+      auto local = store_.replicas().find(replica.uid);
+      bool is_there = local != store_.replicas().end() && local->second.life != store::Life::kDead;
+      if (!is_there) out.push_back({replica.uid, own, 0, true});
+    }
+  }
+  return out;
+}
+
+void ReplicaLifecycle::reconcile_partition(const wire::TopicPartition& where,
+                                           const std::string& name,
+                                           const CatalogPartition& partition) {
+  auto look_at = [&](const wire::CatalogReplica& replica) {
+    bool is_ours = replica.store == self_.address.store;
+    if (is_mutant(Mutant::kLostIsMadeAgain)) is_ours = replica.broker == config_.id;
+    if (!is_ours) return;
+    reconcile_replica(
+        {replica.uid, partition.group, where.topic, name, where.partition, partition.creation},
+        partition);
+  };
+  for (const auto& replica : partition.replicas) look_at(replica);
+  if (partition.move) look_at(partition.move->to);
+}
+
+// Of a created partition a replica that was there and is not any more is lost, never made again.
+void ReplicaLifecycle::reconcile_replica(const store::ReplicaSpec& spec,
+                                         const CatalogPartition& partition) {
+  const auto& local = store_.replicas();
+  auto found = local.find(spec.uid);
+  bool comes = partition.move && partition.move->to.uid == spec.uid;
+  bool was_made = partition.made.contains(spec.uid);
+  bool may_speak = comes ? was_made : partition.created;
+  if (found == local.end()) {
+    // A catalog that is replayed from an earlier index names replicas that have died since.
+    bool is_new = !was_made && (comes || !partition.created) && !store_.may_have_died(spec.uid);
+    if (is_new || is_mutant(Mutant::kLostIsMadeAgain)) make_replica(spec, partition);
+    return;
+  }
+  if (found->second.life == store::Life::kMade && may_speak && !found->second.fault) {
+    store_.set_life(spec.uid, store::Life::kLive);
+    replicas_.activate(spec.uid);
+  }
+}
+
+void ReplicaLifecycle::make_replica(const store::ReplicaSpec& spec,
+                                    const CatalogPartition& partition) {
+  wire::Configuration configuration;
+  configuration.voters = partition.replicas;
+  if (partition.move) configuration.learners = {partition.move->to};
+  store_.make(spec, wire::encode(configuration));
+  made_in_[spec.uid] = store_.gathering();
+  replicas_.open(spec.uid, false);
+  duty_.wake();
+}
+
+// Data goes only by a committed word, never because the catalog does not mention it: a tombstone,
+// or that this store was removed, which waits for no tombstones of a broker that is silent.
+void ReplicaLifecycle::destroy_deleted() {
+  bool removed = catalog_.removed().contains(self_.address.store);
+  bool is_kept = !removed && has_room_for_deleted();
+  std::vector<Uid> doomed, spared;
+  for (const auto& [uid, state] : store_.replicas()) {
+    if (state.life == store::Life::kDead) continue;
+    bool deleted = removed || catalog_.is_doomed(state.spec.topic, uid);
+    // The catalog's own group is in no topic.
+    if (is_mutant(Mutant::kAbsentMeansDeleted) && state.spec.group != follower_.group()) {
+      deleted |= !catalog_.topic(state.spec.topic);
+    }
+    if (!deleted && !is_superseded(state)) continue;
+    (is_kept && is_spared(state) ? spared : doomed).push_back(uid);
+  }
+  next_destruction_ = spared.empty() ? Time{INT64_MAX} : turn_.now.plus_ms(kDestroyedLookMs);
+  std::erase_if(deleted_at_, [this](const auto& topic) { return is_over(topic.second); });
+  for (Uid uid : spared) retire(uid);
+  for (Uid uid : doomed) {
+    retire(uid);
+    store_.set_life(uid, store::Life::kDead);
+    made_in_[uid] = store_.gathering();
+    duty_.wake();
+  }
+}
+
+void ReplicaLifecycle::retire(Uid uid) {
+  const store::ReplicaSpec& spec = store_.replicas().at(uid).spec;
+  bool lives_on = catalog_.partition({spec.topic, spec.partition}) != nullptr;
+  if (!lives_on) leaders_.forget(spec.group);
+  replicas_.close(uid);
+}
+
+// A topic may have been deleted by mistake: its records lie here for a while, unless they are in
+// the way. A start begins this anew.
+bool ReplicaLifecycle::is_spared(const store::ReplicaState& state) {
+  bool is_empty = state.next_offset == state.start.offset;
+  bool is_moved = catalog_.topic(state.spec.topic) != nullptr;
+  bool leaves = catalog_.wanted(self_.address.broker) == wire::Wanted::kLeaving;
+  if (is_empty || is_moved || leaves) return false;
+  return !is_over(deleted_at_.try_emplace(state.spec.topic, turn_.now).first->second);
+}
+
+bool ReplicaLifecycle::has_room_for_deleted() const {
+  const auto figures = store_.figures();
+  uint64_t used = 0;
+  for (const auto& [uid, state] : store_.replicas()) {
+    if (state.life != store::Life::kDead) used += state.bytes;
+  }
+  uint64_t budget = config_.disk_budget;
+  return figures.free_bytes >= kScarce * config_.store.reserve_bytes &&
+         (budget == 0 || used <= budget);
+}
+
+bool ReplicaLifecycle::is_over(Time deleted) const {
+  return turn_.now >= deleted.plus_ms(config_.delete_grace_ms);
+}
+
+// Its creation or its move was given up before it ever voted or acknowledged; another replica took
+// its place. A tombstone, which may have come and gone since, waits only for that one. But who
+// minted uids beyond it has had its topic, so that what is absent is gone, not still to come.
+bool ReplicaLifecycle::is_superseded(const store::ReplicaState& state) const {
+  const store::ReplicaSpec& spec = state.spec;
+  // Damage may have left no more of a replica than its number: that it is there says nothing.
+  if (state.life != store::Life::kMade || spec.group.is_nil()) return false;
+  const auto* partition = catalog_.partition({spec.topic, spec.partition});
+  if (partition && partition->creation != spec.creation) {
+    return partition->creation > spec.creation;
+  }
+  bool named = partition && partition->find(spec.uid);
+  return !named && spec.uid < catalog_.next_uid();
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,75 @@
+// ReplicaLifecycle: creates, activates and deletes local replicas as the catalog says.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/catalog/catalog.h"
+#include "broker/catalog/leaders.h"
+#include "broker/cluster/catalog_follower.h"
+#include "broker/cluster/duty_timer.h"
+#include "broker/common/config.h"
+#include "broker/common/turn.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+/// It deletes a replica only because of committed catalog state, never because the catalog does not
+/// mention the replica.
+class ReplicaLifecycle {
+ public:
+  ReplicaLifecycle(const BrokerConfig& config, const Self& self, const Turn& turn,
+                   store::Store& store, Replicas& replicas, Peers& peers, const Catalog& catalog,
+                   Leaders& leaders, const CatalogFollower& follower, DutyTimer& duty)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        peers_(peers),
+        catalog_(catalog),
+        leaders_(leaders),
+        follower_(follower),
+        duty_(duty) {}
+
+  /// Makes the local replicas and the links to peers match the catalog.
+  void reconcile();
+  /// Deletes replicas whose `delete.grace` has ended.
+  void tick();
+  /// Durable creations and deletions that the catalog does not know yet.
+  std::vector<wire::ReplicaReport> open_reports() const;
+
+ private:
+  void reconcile_partition(const wire::TopicPartition& where, const std::string& name,
+                           const CatalogPartition& partition);
+  void reconcile_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
+  void make_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
+  void destroy_deleted();
+  /// Stops the replica and keeps its data.
+  void retire(Uid uid);
+  bool is_spared(const store::ReplicaState& state);
+  bool has_room_for_deleted() const;
+  /// The grace period has ended for a topic that was deleted at that time.
+  bool is_over(Time deleted) const;
+  bool is_superseded(const store::ReplicaState& state) const;
+
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
+  Peers& peers_;
+  const Catalog& catalog_;
+  Leaders& leaders_;
+  const CatalogFollower& follower_;
+  DutyTimer& duty_;
+  std::map<TopicId, Time> deleted_at_;  ///< when this process learned of the deletion
+  Time next_destruction_{INT64_MAX};
+  std::map<Uid, RoundNumber> made_in_;  ///< the group commit that creates or deletes the replica
+  RoundNumber forgotten_to_;            ///< made_in_ has no group commit up to this one
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,28 @@
+// BrokerState: whether this broker may take part in its cluster.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/env.h"
+#include "wire/common_messages.h"
+
+namespace strandlog::broker {
+
+/// Each field names the class that writes it.
+struct BrokerState {
+  wire::FoundingState founding = wire::FoundingState::kBlank;  ///< Founding
+  ClusterId cluster;                                           ///< Founding
+  /// PeerGate: why the data directory is stale. If not empty, the broker takes part in nothing.
+  std::string outcast;
+  /// PeerGate: another process has this broker's ID. The broker does not claim the ID until then.
+  Time waits_until;
+  /// LogApplier: why this broker has stopped applying a log; empty while it has not.
+  std::string unsupported_entry;
+  /// Shard: a clean stop has begun.
+  bool is_stopping = false;
+  /// Shard and PeerGate: the process must end at once.
+  std::optional<Error> failure;
+};
+
+}  // namespace strandlog::broker

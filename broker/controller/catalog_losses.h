@@ -1,0 +1,76 @@
+// Forced recovery: which replicas are lost, and how the catalog continues without a majority.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/catalog/catalog.h"
+#include "broker/cluster/catalog_follower.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/responder.h"
+#include "broker/common/turn.h"
+#include "broker/controller/catalog_writer.h"
+#include "broker/controller/store_claims.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/peer_health.h"
+
+namespace strandlog::broker {
+
+using Copies = std::vector<wire::CatalogReplica>;
+using IsGone = std::function<bool(const wire::CatalogReplica&)>;
+
+struct Losses {
+  Copies lost, left;
+};
+
+/// Splits the voters of partition `name`. kConflict if forced recovery is not needed or not safe.
+Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
+                         const std::vector<Copies>& halves, const IsGone& is_gone);
+
+/// Forced recovery of the catalog itself. No controller exists then, so each broker with a replica
+/// decides alone, from what the other brokers report.
+class CatalogRecovery {
+ public:
+  CatalogRecovery(const Self& self, const Turn& turn, Replicas& replicas, const Catalog& catalog,
+                  const PeerHealth& health, EventReporter& reporter,
+                  const CatalogFollower& follower, const StoreClaims& claims)
+      : self_(self),
+        turn_(turn),
+        replicas_(replicas),
+        catalog_(catalog),
+        health_(health),
+        reporter_(reporter),
+        follower_(follower),
+        claims_(claims) {}
+
+  /// Takes a message from any broker of this cluster, including one that the catalog does not know.
+  void observe(const wire::PeerMessage& message);
+  /// Makes the local replica continue without the voters whose disks were replaced. Fails with
+  /// kStale if another broker should do that, and with kConflict if no broker may.
+  void write_off_catalog(const ReplyTo& to, bool dry_run);
+  /// On the new controller: commits which stores were given up, so that they cannot return.
+  void tell_what_is_written_off(CatalogWriter& writer);
+
+ private:
+  struct Report {
+    wire::CatalogReport catalog;
+    Time heard;
+  };
+  Result<void> check_other_brokers(Index own_configuration) const;
+
+  const Self& self_;
+  const Turn& turn_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PeerHealth& health_;
+  EventReporter& reporter_;
+  const CatalogFollower& follower_;
+  const StoreClaims& claims_;
+  std::map<BrokerId, Report> reports_;
+  Copies written_off_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,39 @@
+#include "broker/controller/catalog_writer.h"
+
+#include "wire/codec.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kProposeAgainMs = 1000;
+}  // namespace
+
+Result<Index> CatalogWriter::propose(const wire::catalog::Command& command) {
+  Replica* replica = follower_.own();
+  if (!replica || !replica->leads()) {
+    return Error{Code::kNotLeader, "this broker is not the controller"};
+  }
+  Bytes body = wire::encode(command);
+  if (body.size() > wire::kMaxControlFrame - kEntryHeaderBytes) {
+    return Error{Code::kTooLarge, "a catalog command can have at most " +
+                                      std::to_string(wire::kMaxControlFrame) +
+                                      " bytes; this one has " + std::to_string(body.size()) +
+                                      ": request fewer partitions"};
+  }
+  auto header = replicas_.propose(*replica, EntryKind::kCatalog, 0, body, turn_.wall_ms);
+  if (!header.ok()) return header.error();
+  return header->index;
+}
+
+bool CatalogWriter::propose_once(const std::string& key, const wire::catalog::Command& command) {
+  if (proposed_.contains(key) || !propose(command).ok()) return false;
+  proposed_[key] = turn_.now;
+  return true;
+}
+
+void CatalogWriter::expire() {
+  std::erase_if(proposed_, [this](const auto& entry) {
+    return entry.second.plus_ms(kProposeAgainMs) < turn_.now;
+  });
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,43 @@
+// CatalogWriter: appends commands to the catalog's log.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "broker/cluster/catalog_follower.h"
+#include "broker/common/turn.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+
+namespace strandlog::broker {
+
+class CatalogWriter {
+ public:
+  CatalogWriter(const Turn& turn, Replicas& replicas, const PartitionLocator& locator,
+                const CatalogFollower& follower)
+      : turn_(turn), replicas_(replicas), locator_(locator), follower_(follower) {}
+
+  bool leads() const { return follower_.leads(); }
+  /// Requires leads().
+  Replica& replica() const { return *follower_.own(); }
+  /// The error for a client once leads() is false.
+  wire::WireError not_leader() const {
+    return locator_.not_leader(follower_.group(), "the catalog");
+  }
+  /// kNotLeader, kTooLarge, or an error of Replicas::propose().
+  Result<Index> propose(const wire::catalog::Command& command);
+  /// Proposes the command unless one with the same key was proposed within the last second.
+  /// Returns true if it did.
+  bool propose_once(const std::string& key, const wire::catalog::Command& command);
+  /// Forgets keys that are older than that.
+  void expire();
+
+ private:
+  const Turn& turn_;
+  Replicas& replicas_;
+  const PartitionLocator& locator_;
+  const CatalogFollower& follower_;
+  std::map<std::string, Time> proposed_;
+};
+
+}  // namespace strandlog::broker

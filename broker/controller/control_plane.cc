@@ -1,0 +1,144 @@
+#include "broker/controller/control_plane.h"
+
+#include <utility>
+#include <vector>
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kTidyMs = 1000;
+}  // namespace
+
+void ControlPlane::join_if_founded(Founding& founding) {
+  if (!founding.take_founded()) return;
+  broker_state_.waits_until = {};  // that wait concerned another cluster, or none
+  for (const auto& [uid, state] : store_.replicas()) {
+    if (state.life == store::Life::kDead || replicas_.find(uid)) continue;
+    replicas_.open(uid, state.life == store::Life::kLive);  // the bootstrap created it
+  }
+  begin(*founding.document());
+  for (const auto& founder : founding.document()->founders) {
+    if (founder.address.broker != self_.address.broker) peers_.meet(founder.address);
+  }
+}
+
+void ControlPlane::begin(const wire::FoundingDocument& document) {
+  follower_.begin(document);
+  needs_reconcile_ = true;
+}
+
+Controller* ControlPlane::controller() {
+  if (!follower_.leads()) return nullptr;
+  if (!controller_)
+    controller_.emplace(config_, self_, turn_, store_, random_, replicas_, catalog_, locator_,
+                        health_, reporter_, duty_, follower_, lifecycle_, claims_, recovery_);
+  return &*controller_;
+}
+
+Controller* ControlPlane::controller_for(const ReplyTo& to) {
+  Controller* active = controller();
+  if (!active) to.fail(locator_.not_leader(follower_.group(), "the catalog"));
+  return active;
+}
+
+void ControlPlane::lost_leadership() {
+  if (controller_) controller_->end_term();
+  controller_.reset();
+}
+
+void ControlPlane::tick() {
+  if (!follower_.begun()) return;
+  if (std::exchange(needs_reconcile_, false)) lifecycle_.reconcile();
+  lifecycle_.tick();
+  if (controller_) controller_->confirmed_reads().expire();
+  if (!duty_.take(turn_.now)) return;
+  follower_.retry();
+  if (Controller* active = controller()) active->lead();
+  send_reports();
+  if (controller_) controller_->expire_requests();
+}
+
+void ControlPlane::send_reports() {
+  std::vector<wire::GroupMembers> members = changes_.step();
+  // A removed replica may wait for its group forever, so every broker fetches from time to time.
+  const bool tidies = turn_.now >= next_tidying_;
+  const bool fetches = follower_.needs_fetch() || tidies;
+  if (tidies) {
+    next_tidying_ = turn_.now.plus_ms(kTidyMs);
+    follower_.flush();
+    for (auto& one : changes_.tidy()) members.push_back(std::move(one));
+  }
+  const wire::LeaderNotice* notice = leader();
+  if (!notice) return;
+  if (notice->broker == self_.address.broker) {
+    for (const auto& one : members) on_members(one);
+    return;
+  }
+  for (const auto& report : lifecycle_.open_reports()) peers_.report(notice->broker, report);
+  for (auto& one : members) peers_.members(notice->broker, std::move(one));
+  if (fetches) follower_.fetch_from(notice->broker);
+}
+
+void ControlPlane::on_command(const wire::catalog::Command& command) {
+  if (controller_) controller_->on_command(command);
+  if (std::holds_alternative<wire::catalog::WriteOff>(command)) next_tidying_ = turn_.now;
+  // Reports become commands one at a time. The next run finds those that are still open.
+  if (std::holds_alternative<wire::catalog::ReplicaCreated>(command) ||
+      std::holds_alternative<wire::catalog::Found>(command)) {
+    duty_.wake();
+  }
+}
+
+void ControlPlane::on_catalog_changed() {
+  if (controller_) controller_->confirmed_reads().applied();
+  lifecycle_.reconcile();
+}
+
+void ControlPlane::on_read(const store::ReadDone& event) {
+  if (event.ticket == kCatalogTickets) return follower_.on_read(event);
+  server_.on_read(event);
+}
+
+void ControlPlane::on_read_index(const raft::ReadReady& ready) {
+  if (controller_) controller_->confirmed_reads().on_read_index(ready);
+}
+
+wire::CatalogReport ControlPlane::report() const {
+  const Replica* own = follower_.own();
+  return {own && own->group ? own->group->membership().index : Index{}, leader() != nullptr};
+}
+
+void ControlPlane::on_registration(const wire::RegisterReport& report, Time said_after) {
+  if (!claims_.accept(report, said_after)) return;
+  if (Controller* active = controller()) active->on_registration(report);
+}
+
+void ControlPlane::on_report(const wire::ReplicaReport& report) {
+  if (Controller* active = controller()) active->on_report(report);
+}
+
+void ControlPlane::on_members(const wire::GroupMembers& members) {
+  if (Controller* active = controller()) active->on_members(members);
+}
+
+bool ControlPlane::can_spare(BrokerId broker, const StoreId& store, bool is_doubled) {
+  const Controller* active = controller();
+  return active && active->can_spare(broker, store, is_doubled);
+}
+
+void ControlPlane::force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,
+                                  uint32_t deadline_ms) {
+  if (request.where == kCatalogPartition && follower_.begun() && !leader()) {
+    return recovery_.write_off_catalog(to, request.dry_run);
+  }
+  operate(to, request, deadline_ms);
+}
+
+void ControlPlane::when_current(const ReplyTo& to, uint32_t deadline_ms, ConfirmedReads::Then then,
+                                ConfirmedReads::Otherwise otherwise) {
+  Controller* active = controller();
+  CHECK(active);
+  active->confirmed_reads().wait(to, *follower_.own(), turn_.now.plus_ms(deadline_ms),
+                                 std::move(then), std::move(otherwise));
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,136 @@
+// ControlPlane: connects the parts that follow, carry out and lead the catalog.
+#pragma once
+
+#include <optional>
+
+#include "base/env.h"
+#include "base/metrics.h"
+#include "broker/catalog/catalog.h"
+#include "broker/catalog/leaders.h"
+#include "broker/cluster/catalog_server.h"
+#include "broker/cluster/founding.h"
+#include "broker/cluster/group_changes.h"
+#include "broker/common/broker_state.h"
+#include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/turn.h"
+#include "broker/controller/controller.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+#include "store/state/state_store.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+/// Every broker follows the catalog and reports its replicas to the controller. While the broker
+/// leads the catalog, it also has a Controller. This class owns those parts and routes events to
+/// them; it makes no decision itself.
+class ControlPlane : private CatalogFollower::Observer {
+ public:
+  ControlPlane(const BrokerConfig& config, const Self& self, const Turn& turn,
+               BrokerState& broker_state, store::Store& store, store::StateStore& state_store,
+               Random& random, Replicas& replicas, Peers& peers, Catalog& catalog, Leaders& leaders,
+               const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics,
+               EventReporter& reporter)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        broker_state_(broker_state),
+        store_(store),
+        random_(random),
+        replicas_(replicas),
+        peers_(peers),
+        catalog_(catalog),
+        locator_(locator),
+        health_(health),
+        reporter_(reporter),
+        follower_(self, turn, broker_state, store, state_store, replicas, peers, catalog, metrics,
+                  reporter, duty_, *this),
+        server_(turn, store, peers, follower_),
+        lifecycle_(config, self, turn, store, replicas, peers, catalog, leaders, follower_, duty_),
+        changes_(replicas, catalog),
+        claims_(turn, catalog),
+        recovery_(self, turn, replicas, catalog, health, reporter, follower_, claims_) {}
+
+  /// Opens the local replicas and begins with the catalog, once, when `founding` has completed.
+  void join_if_founded(Founding& founding);
+  void begin(const wire::FoundingDocument& document);
+  CatalogFollower& follower() { return follower_; }
+  const CatalogFollower& follower() const { return follower_; }
+  /// The reachable controller, or null.
+  const wire::LeaderNotice* leader() const {
+    return follower_.begun() ? locator_.leader_of(follower_.group()) : nullptr;
+  }
+  void tick();
+
+  // ---- the local replica of the catalog
+  void advanced() { follower_.advanced(); }
+  void on_read(const store::ReadDone& event);
+  void on_read_index(const raft::ReadReady& ready);
+  void lost_leadership();
+
+  // ---- other brokers
+  /// What to tell them; see CatalogRecovery.
+  wire::CatalogReport report() const;
+  void observe(const wire::PeerMessage& message) { recovery_.observe(message); }
+  /// The report was sent after `said_after` on this broker's clock.
+  void on_registration(const wire::RegisterReport& report, Time said_after);
+  void on_report(const wire::ReplicaReport& report);
+  void on_members(const wire::GroupMembers& members);
+  void on_fetch(BrokerId from, const wire::CatalogFetch& fetch) { server_.on_fetch(from, fetch); }
+  /// See Controller::can_spare(). False on any other broker.
+  bool can_spare(BrokerId broker, const StoreId& store, bool is_doubled);
+
+  // ---- clients; any other broker than the controller responds with kNotLeader or kNoLeader
+  template <class Request>
+  void change_topic(const ReplyTo& to, const Request& request, uint32_t deadline_ms) {
+    if (Controller* active = controller_for(to)) active->topics().handle(to, request, deadline_ms);
+  }
+  template <class Request>
+  void operate(const ReplyTo& to, const Request& request, uint32_t deadline_ms) {
+    if (Controller* active = controller_for(to))
+      active->operations().handle(to, request, deadline_ms);
+  }
+  /// The catalog itself can be recovered without a controller.
+  void force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,
+                      uint32_t deadline_ms);
+  /// See ConfirmedReads::wait(). Requires follower().leads().
+  void when_current(const ReplyTo& to, uint32_t deadline_ms, ConfirmedReads::Then then,
+                    ConfirmedReads::Otherwise otherwise = {});
+
+ private:
+  /// Null unless this broker leads the catalog.
+  Controller* controller();
+  /// Like controller(), and fails the request if the result is null.
+  Controller* controller_for(const ReplyTo& to);
+  void on_command(const wire::catalog::Command& command) override;
+  void on_catalog_changed() override;
+  void send_reports();
+
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  BrokerState& broker_state_;
+  store::Store& store_;
+  Random& random_;
+  Replicas& replicas_;
+  Peers& peers_;
+  Catalog& catalog_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
+  EventReporter& reporter_;
+  DutyTimer duty_;
+  CatalogFollower follower_;
+  CatalogServer server_;
+  ReplicaLifecycle lifecycle_;
+  GroupChanges changes_;
+  StoreClaims claims_;
+  CatalogRecovery recovery_;
+  std::optional<Controller> controller_;
+  bool needs_reconcile_ = false;  ///< the catalog was loaded, and not carried out yet
+  Time next_tidying_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,91 @@
+#include "broker/controller/controller.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kSuperviseMs = 1000;
+}  // namespace
+
+void Controller::lead() {
+  writer_.expire();
+  if (!writer_.replica().group->committed_in_term() || follower_.is_stopped()) return;
+  if (!catalog_.founding()) {
+    writer_.propose_once("found", wire::catalog::Found{follower_.document()});
+    return;
+  }
+  const wire::RegisterReport own{self_.address, self_.boot_epoch, self_.software};
+  if (claims_.accept(own, turn_.now)) on_registration(own);
+  registry_.raise_feature_level();
+  recovery_.tell_what_is_written_off(writer_);
+  for (const auto& report : lifecycle_.open_reports()) on_report(report);
+  // Moves take the next uids before topics do, because a topic that loses them is replanned at
+  // once.
+  if (turn_.now >= next_supervision_) {
+    next_supervision_ = turn_.now.plus_ms(kSuperviseMs);
+    supervisor_.replace_replicas();
+    registry_.forget_brokers();
+    supervisor_.cancel_moves();
+  }
+  topics_.next_topic_change();
+  shorten_log();
+}
+
+void Controller::on_registration(const wire::RegisterReport& report) {
+  if (!follower_.is_stopped()) registry_.on_registration(report);
+}
+
+void Controller::on_report(const wire::ReplicaReport& report) {
+  std::string key =
+      (report.destroyed ? "destroyed " : "created ") + std::to_string(report.uid.value);
+  if (report.destroyed) {
+    writer_.propose_once(key, wire::catalog::ReplicaDestroyed{report.uid, report.store});
+  } else {
+    writer_.propose_once(key,
+                         wire::catalog::ReplicaCreated{report.uid, report.store, report.creation});
+  }
+}
+
+void Controller::on_members(const wire::GroupMembers& members) {
+  const CatalogPartition* partition = catalog_.partition(members.where);
+  if (!partition || members.configuration < partition->configuration) return;
+  bool news = members.configuration > partition->configuration || members.without != Uid{};
+  if (!news) return;
+  writer_.propose_once("members " + members.where.topic.text() + " " +
+                           std::to_string(members.where.partition) + " " +
+                           std::to_string(members.configuration.value) + " " +
+                           std::to_string(members.without.value),
+                       members);
+}
+
+bool Controller::can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const {
+  return writer_.replica().group->committed_in_term() &&
+         supervisor_.can_spare(broker, store, is_doubled);
+}
+
+void Controller::on_command(const wire::catalog::Command& command) {
+  operations_.settle_operation(command);
+  topics_.settle_requests(command);
+}
+
+void Controller::expire_requests() {
+  topics_.expire();
+  operations_.expire_operations();
+}
+
+void Controller::end_term() {
+  // The next controller may still commit what this one proposed.
+  const wire::WireError moved{
+      Code::kStale, "the controller changed: the request may or may not have been applied", {}, {}};
+  confirmed_.refuse_all();
+  topics_.fail_requests(moved);
+  operations_.fail_requests(moved);
+}
+
+void Controller::shorten_log() {
+  if (!writer_.leads()) return;  // a proposal may have found the replica faulty
+  broker::shorten_log(
+      store_, replicas_, writer_.replica(), config_.catalog_entries, catalog_.applied(),
+      [this] { return follower_.rows(); },
+      [this](const wire::SnapshotPart& part) { return writer_.propose(part).ok(); });
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,98 @@
+// Controller: everything that only the catalog's leader does and remembers.
+#pragma once
+
+#include "base/env.h"
+#include "broker/catalog/catalog.h"
+#include "broker/cluster/catalog_follower.h"
+#include "broker/cluster/duty_timer.h"
+#include "broker/cluster/replica_lifecycle.h"
+#include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/turn.h"
+#include "broker/controller/broker_registry.h"
+#include "broker/controller/catalog_losses.h"
+#include "broker/controller/catalog_operations.h"
+#include "broker/controller/catalog_requests.h"
+#include "broker/controller/replica_supervisor.h"
+#include "broker/controller/store_claims.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+/// One object serves one term. ControlPlane creates it when the local replica leads, calls
+/// end_term() when the leadership is lost, and then destroys it. Between the loss and end_term(),
+/// CatalogWriter refuses every proposal.
+class Controller {
+ public:
+  Controller(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
+             Random& random, Replicas& replicas, const Catalog& catalog,
+             const PartitionLocator& locator, const PeerHealth& health, EventReporter& reporter,
+             DutyTimer& duty, const CatalogFollower& follower, const ReplicaLifecycle& lifecycle,
+             StoreClaims& claims, CatalogRecovery& recovery)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        catalog_(catalog),
+        follower_(follower),
+        lifecycle_(lifecycle),
+        claims_(claims),
+        recovery_(recovery),
+        writer_(turn, replicas, locator, follower),
+        confirmed_(turn, replicas, catalog, locator),
+        planner_(config, random, catalog, health),
+        topics_(config, turn, random, catalog, duty, writer_, confirmed_, planner_),
+        operations_(turn, catalog, health, writer_, confirmed_),
+        registry_(self, replicas, catalog, health, reporter, writer_),
+        supervisor_(config, turn, replicas, catalog, health, reporter, writer_, planner_) {}
+  Controller(const Controller&) = delete;
+  Controller& operator=(const Controller&) = delete;
+
+  TopicRequests& topics() { return topics_; }
+  OperatorRequests& operations() { return operations_; }
+  ConfirmedReads& confirmed_reads() { return confirmed_; }
+
+  // ---- reports from brokers, including this one
+  void on_registration(const wire::RegisterReport& report);
+  void on_report(const wire::ReplicaReport& report);
+  void on_members(const wire::GroupMembers& members);
+  /// See ReplicaSupervisor::can_spare(). False until the controller knows the whole log.
+  bool can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const;
+
+  /// Responds to the requests that waited for this applied command.
+  void on_command(const wire::catalog::Command& command);
+  /// Proposes whatever is due. Runs on the DutyTimer.
+  void lead();
+  void expire_requests();
+  /// Fails every waiting request.
+  void end_term();
+
+ private:
+  void shorten_log();
+
+  const BrokerConfig& config_;
+  const Self& self_;
+  const Turn& turn_;
+  store::Store& store_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const CatalogFollower& follower_;
+  const ReplicaLifecycle& lifecycle_;
+  StoreClaims& claims_;
+  CatalogRecovery& recovery_;
+  CatalogWriter writer_;
+  ConfirmedReads confirmed_;
+  PartitionPlanner planner_;
+  TopicRequests topics_;
+  OperatorRequests operations_;
+  BrokerRegistry registry_;
+  ReplicaSupervisor supervisor_;
+  Time next_supervision_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,73 @@
+#include "broker/controller/partition_planner.h"
+
+#include <algorithm>
+
+#include "broker/controller/placement.h"
+
+namespace strandlog::broker {
+
+// Those that take replicas, with the number that each of them has.
+std::map<BrokerId, uint64_t> PartitionPlanner::live_brokers() const {
+  std::map<BrokerId, uint64_t> load;
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    if (health_.is_reachable(id) && broker.wanted == wire::Wanted::kActive) load[id] = 0;
+  }
+  for (const auto& [id, topic] : catalog_.topics()) {
+    for (const auto& partition : topic.partitions) {
+      for (const auto& replica : partition.replicas) {
+        if (load.contains(replica.broker)) ++load[replica.broker];
+      }
+    }
+  }
+  return load;
+}
+
+// One partition on these brokers under uids from `uid` on.
+wire::catalog::CreateTopic::Partition PartitionPlanner::numbered(
+    const std::vector<BrokerId>& chosen, Uid uid, uint64_t creation) {
+  wire::catalog::CreateTopic::Partition partition;
+  partition.group = random_.uuid<GroupId>();
+  partition.creation = creation;
+  for (BrokerId broker : chosen) {
+    const auto& address = catalog_.brokers().at(broker).address;
+    partition.replicas.push_back({uid, broker, address.store});
+    uid = uid.plus(1);
+  }
+  return partition;
+}
+
+// Where there is most room, under the catalog's next numbers.
+Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::plan_partitions(
+    uint32_t count, uint32_t copies, uint32_t at_first) {
+  size_t existing = 0;
+  for (const auto& [id, topic] : catalog_.topics()) existing += topic.partitions.size();
+  if (existing + count > config_.max_partitions) {
+    return Error{Code::kBusy, "partition limit: the cluster has " + std::to_string(existing) +
+                                  " partitions and can have at most " +
+                                  std::to_string(config_.max_partitions) +
+                                  "; request fewer partitions, or delete topics first"};
+  }
+  const std::map<BrokerId, uint64_t> live = live_brokers();
+  const auto& brokers = catalog_.brokers();
+  const auto active = std::count_if(brokers.begin(), brokers.end(), [](const auto& broker) {
+    return broker.second.wanted == wire::Wanted::kActive;
+  });
+  if (at_first > live.size() && at_first <= static_cast<size_t>(active)) {
+    return Error{Code::kBusy, "replication " + std::to_string(at_first) + " needs more than the " +
+                                  std::to_string(live.size()) +
+                                  " brokers that are reachable now, out of " +
+                                  std::to_string(active) + ": retry when the others are back"};
+  }
+  ASSIGN(auto places, place(live, count, at_first));
+  std::vector<wire::catalog::CreateTopic::Partition> partitions;
+  Uid uid = catalog_.next_uid();
+  uint64_t creation = catalog_.next_creation();
+  for (const auto& chosen : places) {
+    partitions.push_back(numbered(chosen, uid, creation++));
+    partitions.back().copies = copies;
+    uid = uid.plus(chosen.size());
+  }
+  return partitions;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,39 @@
+// PartitionPlanner: chooses brokers and IDs for new partitions.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "base/env.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
+#include "broker/view/peer_health.h"
+
+namespace strandlog::broker {
+
+/// IDs come from the applied catalog. Two plans from the same catalog have the same IDs, and only
+/// the first that is committed takes effect.
+class PartitionPlanner {
+ public:
+  PartitionPlanner(const BrokerConfig& config, Random& random, const Catalog& catalog,
+                   const PeerHealth& health)
+      : config_(config), random_(random), catalog_(catalog), health_(health) {}
+
+  /// The brokers that accept replicas, each with the number of replicas that it has.
+  std::map<BrokerId, uint64_t> live_brokers() const;
+  /// One partition on these brokers, with uids from `uid` on.
+  wire::catalog::CreateTopic::Partition numbered(const std::vector<BrokerId>& chosen, Uid uid,
+                                                 uint64_t creation);
+  /// `count` partitions that begin with `at_first` replicas each and should have `copies`.
+  Result<std::vector<wire::catalog::CreateTopic::Partition>> plan_partitions(uint32_t count,
+                                                                             uint32_t copies,
+                                                                             uint32_t at_first);
+
+ private:
+  const BrokerConfig& config_;
+  Random& random_;
+  const Catalog& catalog_;
+  const PeerHealth& health_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,181 @@
+#include "broker/controller/replica_supervisor.h"
+
+#include <algorithm>
+#include <set>
+
+#include "broker/controller/placement.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kMendsWithinMs = 5000;
+constexpr int64_t kFullIsOldMs = 6'000;  // a broker reports a full disk for less time than this
+constexpr size_t kRestartsPerLook = 100;
+}  // namespace
+
+void ReplicaSupervisor::replace_replicas() {
+  call_the_roll();
+  note_damage();
+  restart_creations(move_replicas());
+}
+
+void ReplicaSupervisor::cancel_moves() {
+  cancel_hopeless_moves();
+  make_room();
+}
+
+// A leader that is new to office gives everybody the whole time.
+void ReplicaSupervisor::call_the_roll() {
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    Time& heard = heard_.try_emplace(id, turn_.now).first->second;
+    if (health_.is_reachable(id)) heard = turn_.now;
+  }
+}
+
+// Most of it is mended from another copy at once (Mending): a replica is made anew when it is not.
+void ReplicaSupervisor::note_damage() {
+  std::map<Uid, Time> since;
+  auto note = [&](const std::set<wire::DamagedEntries>& told) {
+    for (const wire::DamagedEntries& one : told) {
+      auto known = damaged_since_.find(one.uid);
+      since[one.uid] = known == damaged_since_.end() ? turn_.now : known->second;
+    }
+  };
+  note(replicas_.damaged());
+  for (const auto& [broker, told] : health_.damaged_elsewhere()) note(told);
+  damaged_since_ = std::move(since);
+}
+
+Presence ReplicaSupervisor::presence_of(BrokerId broker) const {
+  if (health_.is_reachable(broker)) return Presence::kAlive;
+  auto heard = heard_.find(broker);
+  bool gone = heard != heard_.end() && turn_.now >= heard->second.plus_ms(config_.replace_after_ms);
+  return gone ? Presence::kGone : Presence::kAway;
+}
+
+View ReplicaSupervisor::view() const {
+  return {[this](BrokerId id) { return presence_of(id); },
+          [this](const wire::CatalogReplica& replica) { return health_.is_faulty(replica); },
+          [this](const wire::CatalogReplica& replica) { return health_.is_damaged(replica); },
+          [this](const wire::CatalogReplica& replica, const CatalogPartition& partition) {
+            auto since = damaged_since_.find(replica.uid);
+            const bool stays =
+                since != damaged_since_.end() && turn_.now >= since->second.plus_ms(kMendsWithinMs);
+            return stays && health_.is_mendable(replica, partition);
+          },
+          [this](BrokerId id) { return !health_.is_full(id); },
+          [this](BrokerId id) { return health_.is_crowded(id); },
+          [this](BrokerId id) { return refusals_.holds(turn_.now, id); }};
+}
+
+bool ReplicaSupervisor::can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const {
+  Presence presence = presence_of(broker);
+  bool is_silent = is_doubled ? presence == Presence::kGone : presence != Presence::kAlive;
+  return is_silent && broker::can_spare(catalog_, view(), store);
+}
+
+// A newcomer that is out of service, or whose broker does not come back or is to leave, holds up
+// its partition.
+void ReplicaSupervisor::cancel_hopeless_moves() {
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    const CatalogPartition& partition = *catalog_.partition(where);
+    const wire::CatalogReplica& to = partition.move->to;
+    Presence presence = presence_of(to.broker);
+    bool leaves = catalog_.wanted(to.broker) == wire::Wanted::kLeaving;
+    bool is_hopeless = catalog_.is_lost(to) || health_.is_faulty(to) ||
+                       presence == Presence::kGone || (presence == Presence::kAway && leaves);
+    if (to.uid == Uid{} || partition.move->cancelled || !is_hopeless) continue;
+    const bool is_new =
+        writer_.propose_once("cancel " + std::to_string(to.uid.value),
+                             wire::catalog::CancelMove{where, partition.creation, to.uid});
+    if (is_new) {
+      reporter_.tell(events::kMoveFailed,
+                     {kv("broker", to.broker), kv("partition", name_of(catalog_, where))});
+    }
+  }
+}
+
+// A broker says that it has room again a while after it does: until then the rest is left alone.
+void ReplicaSupervisor::make_room() {
+  std::set<Uid> newcomers;
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    const CatalogMove& move = *catalog_.partition(where)->move;
+    if (!move.cancelled) newcomers.insert(move.to.uid);
+  }
+  refusals_.look(turn_.now, newcomers);
+  const int64_t news_ms = config_.retention_check_ms + kFullIsOldMs;
+  for (const auto& retreat : plan_retreats(catalog_, view())) {
+    BrokerId broker = catalog_.partition(retreat.where)->move->to.broker;
+    if (refusals_.is_recent(turn_.now, broker, news_ms)) continue;
+    refusals_.add(turn_.now, retreat.to, broker);
+    reporter_.tell(events::kMoveWithoutRoom,
+                   {kv("broker", broker), kv("partition", name_of(catalog_, retreat.where))});
+    writer_.propose_once("cancel " + std::to_string(retreat.to.value), retreat);
+  }
+}
+
+// Returns the first uid behind those of the moves that it proposes.
+Uid ReplicaSupervisor::move_replicas() {
+  Uid next = catalog_.next_uid();
+  for (const auto& move : plan_moves(catalog_, view(), config_.restore_concurrency)) {
+    const bool is_new = writer_.propose_once(
+        "move " + move.where.topic.text() + " " + std::to_string(move.where.partition), move);
+    if (is_new) {
+      reporter_.tell(events::kMoveBegun,
+                     {kv("partition", name_of(catalog_, move.where)), kv("broker", move.to.broker),
+                      kv("uid", move.to.uid), kv("instead_of", move.from)});
+    }
+    next = std::max(next, move.to.uid.plus(1));  // nobody comes where there are too many
+  }
+  return next;
+}
+
+// Whom this creation waits for in vain: a store that was replaced, or that is not there.
+bool ReplicaSupervisor::is_stuck(const CatalogPartition& partition) const {
+  return std::any_of(partition.replicas.begin(), partition.replicas.end(),
+                     [&](const auto& replica) {
+                       if (partition.made.contains(replica.uid)) return false;
+                       return catalog_.is_lost(replica) || !health_.is_reachable(replica.broker);
+                     });
+}
+
+// A store that was replaced or stays away never reports its replica. After create.timeout such a
+// partition begins anew on brokers that are there; its old numbers are void from then on.
+void ReplicaSupervisor::restart_creations(Uid next) {
+  std::map<uint64_t, Time> unfinished;
+  std::vector<std::pair<wire::TopicPartition, const CatalogPartition*>> stuck;
+  for (const auto& [id, topic] : catalog_.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      const CatalogPartition& partition = topic.partitions[number];
+      if (partition.created) continue;
+      auto seen = unfinished_.find(partition.creation);
+      Time since = seen == unfinished_.end() ? turn_.now : seen->second;
+      unfinished[partition.creation] = since;
+      bool late = turn_.now >= since.plus_ms(config_.create_timeout_ms);
+      if (late && stuck.size() < kRestartsPerLook && is_stuck(partition)) {
+        stuck.push_back({{id, number}, &partition});
+      }
+    }
+  }
+  unfinished_ = std::move(unfinished);
+  if (!stuck.empty()) propose_restarts(stuck, next);
+}
+
+void ReplicaSupervisor::propose_restarts(
+    const std::vector<std::pair<wire::TopicPartition, const CatalogPartition*>>& stuck, Uid uid) {
+  std::map<BrokerId, uint64_t> load = planner_.live_brokers();
+  uint64_t creation = catalog_.next_creation();
+  for (const auto& [where, partition] : stuck) {
+    auto places = place(load, 1, replicas_at_first(partition->copies, load.size()));
+    if (!places.ok()) continue;  // too few brokers: wait for more
+    const std::vector<BrokerId>& chosen = places->front();
+    wire::catalog::RestartCreation command{where.topic, where.partition, partition->creation, {}};
+    command.next = planner_.numbered(chosen, uid, creation);
+    command.next.copies = partition->copies;
+    uid = uid.plus(chosen.size());
+    ++creation;
+    for (BrokerId broker : chosen) ++load[broker];
+    writer_.propose_once("restart " + std::to_string(partition->creation), command);
+  }
+}
+
+}  // namespace strandlog::broker

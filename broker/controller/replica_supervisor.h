@@ -1,0 +1,73 @@
+// ReplicaSupervisor: the controller's decisions to replace, move and re-create replicas.
+#pragma once
+
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
+#include "broker/common/turn.h"
+#include "broker/controller/catalog_writer.h"
+#include "broker/controller/partition_planner.h"
+#include "broker/controller/reconciler.h"
+#include "broker/controller/refusals.h"
+#include "broker/replication/replicas.h"
+#include "broker/view/peer_health.h"
+
+namespace strandlog::broker {
+
+/// Gathers what the catalog does not know into a View, runs the pure plans of reconciler.h, and
+/// proposes their commands. Its timers start with the term: a new controller gives every
+/// unreachable broker the whole `replace.after`.
+class ReplicaSupervisor {
+ public:
+  ReplicaSupervisor(const BrokerConfig& config, const Turn& turn, Replicas& replicas,
+                    const Catalog& catalog, const PeerHealth& health, EventReporter& reporter,
+                    CatalogWriter& writer, PartitionPlanner& planner)
+      : config_(config),
+        turn_(turn),
+        replicas_(replicas),
+        catalog_(catalog),
+        health_(health),
+        reporter_(reporter),
+        writer_(writer),
+        planner_(planner) {}
+
+  /// Proposes new replicas for lost, faulty and leaving ones, and restarts stuck creations.
+  void replace_replicas();
+  /// Cancels moves whose target broker is gone, faulty or out of space.
+  void cancel_moves();
+  /// The store's broker is unreachable, and no partition needs the store. With `is_doubled`, the
+  /// broker must have been unreachable for `replace.after`.
+  bool can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const;
+
+ private:
+  void call_the_roll();
+  void note_damage();
+  Presence presence_of(BrokerId broker) const;
+  View view() const;
+  Uid move_replicas();
+  void cancel_hopeless_moves();
+  void make_room();
+  bool is_stuck(const CatalogPartition& partition) const;
+  void restart_creations(Uid next);
+  void propose_restarts(
+      const std::vector<std::pair<wire::TopicPartition, const CatalogPartition*>>& stuck, Uid uid);
+
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PeerHealth& health_;
+  EventReporter& reporter_;
+  CatalogWriter& writer_;
+  PartitionPlanner& planner_;
+  Refusals refusals_;
+  std::map<uint64_t, Time> unfinished_;  ///< creation numbers, and when they were first seen
+  std::map<BrokerId, Time> heard_;       ///< when each broker was last reachable
+  std::map<Uid, Time> damaged_since_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,84 @@
+#include "broker/view/partition_locator.h"
+
+#include <set>
+
+namespace strandlog::broker {
+
+PartitionLocator::Located PartitionLocator::leading(const wire::TopicPartition& where) const {
+  if (where.topic == kCatalogPartition.topic) {
+    return {nullptr, {Code::kDenied, "only brokers can read and write the catalog", {}, {}}};
+  }
+  const CatalogTopic* topic = catalog_.topic(where.topic);
+  if (!topic) {
+    return {nullptr,
+            {Code::kNotFound,
+             "no topic has the ID " + where.topic.text() +
+                 " (it was deleted, or this broker's catalog is lagging)",
+             {},
+             {}}};
+  }
+  if (where.partition >= topic->partitions.size()) {
+    return {nullptr,
+            {Code::kNotFound,
+             "topic \"" + topic->name + "\" has partitions 0 to " +
+                 std::to_string(topic->partitions.size() - 1) + ", not " +
+                 std::to_string(where.partition),
+             {},
+             {}}};
+  }
+  const GroupId& group = topic->partitions[where.partition].group;
+  Replica* replica = replicas_.find(group);
+  if (replica && replica->leads()) return {replica, {}};
+  return {nullptr, not_leader(group, topic->name + "/" + std::to_string(where.partition))};
+}
+
+PartitionLocator::Located PartitionLocator::leading_any(const wire::TopicPartition& where) const {
+  if (where != kCatalogPartition) return leading(where);
+  const CatalogPartition* own = catalog_.partition(kCatalogPartition);
+  if (!own) return {nullptr, {Code::kNoLeader, "this broker has no catalog yet: retry", {}, {}}};
+  Replica* replica = replicas_.find(own->group);
+  if (replica && replica->leads()) return {replica, {}};
+  return {nullptr, not_leader(own->group, "the catalog")};
+}
+
+PartitionLocator::Located PartitionLocator::holding(const wire::TopicPartition& where) const {
+  Located here = leading(where);
+  const bool is_elsewhere_ =
+      here.error.code == Code::kNotLeader || here.error.code == Code::kNoLeader;
+  if (here.replica || !is_elsewhere_) return here;
+  Replica* most = replicas_.fullest(catalog_.partition(where)->group);
+  return most ? Located{most, {}} : here;
+}
+
+wire::WireError PartitionLocator::not_leader(const GroupId& group, const std::string& what) const {
+  const wire::LeaderNotice* notice = leader_of(group);
+  if (notice && notice->broker != self_.address.broker) {
+    auto broker = catalog_.brokers().find(notice->broker);
+    if (broker != catalog_.brokers().end()) {
+      return {Code::kNotLeader,
+              what + " is led by broker " + std::to_string(notice->broker.value) + " at " +
+                  broker->second.address.client_address,
+              notice->broker, broker->second.address.client_address};
+    }
+  }
+  return {Code::kNoLeader,
+          what + " has no leader known to broker " + std::to_string(self_.address.broker.value) +
+              ": retry",
+          {},
+          {}};
+}
+
+void PartitionLocator::hear_of_leader(const wire::LeaderNotice& notice) {
+  leaders_.hear(notice, turn_.now);
+  if (!leaders_.crowded()) return;
+  std::set<GroupId> groups;
+  if (catalog_.founding()) groups.insert(catalog_.founding()->catalog_group);
+  for (const auto& [id, topic] : catalog_.topics()) {
+    for (const CatalogPartition& partition : topic.partitions) groups.insert(partition.group);
+  }
+  leaders_.keep_only([&](const GroupId& group) {
+    return groups.contains(group) || replicas_.find(group) != nullptr;
+  });
+}
+
+}  // namespace strandlog::broker

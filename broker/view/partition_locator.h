@@ -1,0 +1,53 @@
+// PartitionLocator: finds a partition's local replica, or the broker that leads it.
+#pragma once
+
+#include <string>
+
+#include "broker/catalog/catalog.h"
+#include "broker/catalog/leaders.h"
+#include "broker/common/turn.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+
+namespace strandlog::broker {
+
+class PartitionLocator {
+ public:
+  /// A local replica, or the error for the client, with the leader's address if it is known.
+  struct Located {
+    Replica* replica = nullptr;
+    wire::WireError error;
+  };
+
+  PartitionLocator(const Self& self, const Turn& turn, Replicas& replicas, const Catalog& catalog,
+                   Leaders& leaders)
+      : self_(self), turn_(turn), replicas_(replicas), catalog_(catalog), leaders_(leaders) {}
+
+  /// The local leader of a topic's partition. Clients are denied the catalog.
+  Located leading(const wire::TopicPartition& where) const;
+  /// Like leading(), but also finds the catalog, to describe it or to transfer its leadership.
+  Located leading_any(const wire::TopicPartition& where) const;
+  /// Like leading(), but also finds a follower. Of two local replicas, it finds the longer one.
+  Located holding(const wire::TopicPartition& where) const;
+  /// The leader of a Raft group, if it is known and reachable; otherwise null.
+  const wire::LeaderNotice* leader_of(const GroupId& group) const {
+    const wire::LeaderNotice* notice = leaders_.find(group);
+    const bool is_local = notice && notice->broker == self_.address.broker;
+    return notice && (is_local || replicas_.alive(notice->broker)) ? notice : nullptr;
+  }
+  /// kNotLeader with the leader's address if one is known, otherwise kNoLeader.
+  wire::WireError not_leader(const GroupId& group, const std::string& what) const;
+
+  /// Takes a peer's notice. The local catalog may not have the group yet, or not any more, so
+  /// notices of unknown groups are kept until there are many.
+  void hear_of_leader(const wire::LeaderNotice& notice);
+
+ private:
+  const Self& self_;
+  const Turn& turn_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  Leaders& leaders_;
+};
+
+}  // namespace strandlog::broker

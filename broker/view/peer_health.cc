@@ -1,0 +1,168 @@
+#include "broker/view/peer_health.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+namespace {
+// What a replica's own broker says of it; nullptr when it has not said anything.
+template <class Told>
+const Told* told_of(BrokerId self, BrokerId broker, const Told& here,
+                    const std::map<BrokerId, Told>& elsewhere) {
+  if (broker == self) return &here;
+  auto told = elsewhere.find(broker);
+  return told == elsewhere.end() ? nullptr : &told->second;
+}
+
+using Damaged = PeerHealth::Damaged;
+
+const wire::DamagedEntries* first_of(const Damaged* told, Uid uid) {
+  if (!told) return nullptr;
+  auto first = told->lower_bound({uid, {}, {}, {}});
+  return first != told->end() && first->uid == uid ? &*first : nullptr;
+}
+
+// What a replica cannot read with that entry among it; nullptr when it may have it.
+const wire::DamagedEntries* around(const Damaged* told, Uid uid, Index index) {
+  if (!told) return nullptr;
+  auto found = std::find_if(told->begin(), told->end(), [&](const wire::DamagedEntries& one) {
+    return one.uid == uid && one.first <= index && index < one.end;
+  });
+  return found == told->end() ? nullptr : &*found;
+}
+}  // namespace
+
+void PeerHealth::observe(const wire::PeerMessage& message) {
+  if (!message.faulty) return;
+  faulty_elsewhere_[message.from] = {message.faulty->begin(), message.faulty->end()};
+  damaged_elsewhere_[message.from] = {message.damaged.begin(), message.damaged.end()};
+  lacking_elsewhere_[message.from] = message.lacking;
+  hear_of_space(message.from, message.full, message.crowded);
+  longest_logs_[message.from] = message.longest_log;
+}
+
+void PeerHealth::set_software(BrokerId broker, const std::optional<wire::Software>& software) {
+  if (software) {
+    software_elsewhere_[broker] = *software;
+  } else {
+    software_elsewhere_.erase(broker);
+  }
+}
+
+void PeerHealth::forget_budgets_of_unreachable_brokers() {
+  std::erase_if(longest_logs_, [this](const auto& entry) { return !is_reachable(entry.first); });
+}
+
+std::optional<uint64_t> PeerHealth::longest_log(BrokerId broker) const {
+  const auto found = longest_logs_.find(broker);
+  return found == longest_logs_.end() ? std::nullopt : found->second;
+}
+
+void PeerHealth::hear_of_space(BrokerId broker, bool full, bool crowded) {
+  auto note = [broker](std::set<BrokerId>& all, bool is_one) {
+    if (is_one) all.insert(broker);
+    if (!is_one) all.erase(broker);
+  };
+  note(full_brokers_, full);
+  note(crowded_brokers_, full || crowded);
+}
+
+std::optional<wire::Software> PeerHealth::running_software(BrokerId broker) const {
+  if (broker == self_.address.broker) return self_.software;
+  const auto reported = software_elsewhere_.find(broker);
+  if (reported == software_elsewhere_.end() || !replicas_.alive(broker)) return std::nullopt;
+  return reported->second;
+}
+
+bool PeerHealth::is_faulty(const wire::CatalogReplica& replica) const {
+  const auto* told =
+      told_of(self_.address.broker, replica.broker, replicas_.faulty(), faulty_elsewhere_);
+  return told && told->contains(replica.uid);
+}
+
+bool PeerHealth::is_damaged(const wire::CatalogReplica& replica) const {
+  const auto* told =
+      told_of(self_.address.broker, replica.broker, replicas_.damaged(), damaged_elsewhere_);
+  return first_of(told, replica.uid) != nullptr;
+}
+
+bool PeerHealth::is_mendable(const wire::CatalogReplica& replica,
+                             const CatalogPartition& partition) const {
+  const auto* told =
+      told_of(self_.address.broker, replica.broker, replicas_.damaged(), damaged_elsewhere_);
+  auto may_have = [&](const wire::CatalogReplica& other, Index index) {
+    if (other.uid == replica.uid || catalog_.is_lost(other) || is_faulty(other)) return false;
+    const auto* theirs =
+        told_of(self_.address.broker, other.broker, replicas_.damaged(), damaged_elsewhere_);
+    return !around(theirs, other.uid, index);
+  };
+  if (!told) return false;
+  const auto count = std::count_if(told->begin(), told->end(),
+                                   [&](const auto& one) { return one.uid == replica.uid; });
+  return std::any_of(told->begin(), told->end(), [&](const wire::DamagedEntries& one) {
+    const auto& all = partition.replicas;
+    // The empty note counts once those are mended that are told.
+    return one.uid == replica.uid && (one.first != Index{} || count == 1) &&
+           std::any_of(all.begin(), all.end(), [&](const wire::CatalogReplica& other) {
+             return may_have(other, one.first);
+           });
+  });
+}
+
+std::optional<Offset> PeerHealth::behind_lost(const Replica& replica, Index index) const {
+  if (index > replica.commit) return std::nullopt;  // who lacks it may lead without it
+  const raft::Membership& members = replica.group->membership();
+  const raft::Status status = replica.group->status();
+  Offset next = replica.high_watermark;
+  auto lacks = [&](const raft::Member& member) {
+    const auto* told =
+        told_of(self_.address.broker, member.broker, replicas_.damaged(), damaged_elsewhere_);
+    if (const auto* damage = around(told, member.uid, index)) {
+      next = std::min(next, damage->next);
+      return true;
+    }
+    if (is_faulty({member.uid, member.broker, member.store}) || is_on_lost_disk(member))
+      return true;
+    return std::any_of(status.peers.begin(), status.peers.end(), [&](const auto& peer) {
+      return peer.member.uid == member.uid && peer.has_no_more && peer.match < index;
+    });
+  };
+  for (const raft::Member& member : members.all()) {
+    if (members.is_voter(member.uid) && !lacks(member)) return std::nullopt;
+  }
+  return next;
+}
+
+// One that this catalog has not come to yet is not lost for that.
+bool PeerHealth::is_on_lost_disk(const raft::Member& member) const {
+  return member.uid < catalog_.next_uid() &&
+         catalog_.is_lost({member.uid, member.broker, member.store});
+}
+
+bool PeerHealth::is_rotten_everywhere(const Replica& replica, Index index) const {
+  const raft::Membership& members = replica.group->membership();
+  const std::vector<raft::Member> all = members.all();
+  return index <= replica.commit && std::all_of(all.begin(), all.end(), [&](const auto& member) {
+           const auto* told = told_of(self_.address.broker, member.broker, replicas_.damaged(),
+                                      damaged_elsewhere_);
+           return !members.is_voter(member.uid) || around(told, member.uid, index) ||
+                  is_on_lost_disk(member);
+         });
+}
+
+Result<void> PeerHealth::majority_has_room(const Replica& replica) const {
+  const auto& voters = replica.group->membership().voters;
+  size_t able = 0, full = 0;
+  for (const raft::Member& voter : voters) {
+    const bool is_here = voter.broker == self_.address.broker;
+    const bool is_full = !is_here && full_brokers_.contains(voter.broker);
+    if (is_full) ++full;
+    if (is_here || (!is_full && replicas_.alive(voter.broker))) ++able;
+  }
+  if (full == 0 || 2 * able > voters.size()) return {};
+  return Error{Code::kDiskFull,
+               "no majority can accept records: " + std::to_string(full) + " of the " +
+                   std::to_string(voters.size()) +
+                   " replicas are on full disks; free space there, or trim or delete topics"};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,87 @@
+// PeerHealth: what each broker last reported about its disk, its replicas and its software.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "broker/catalog/catalog.h"
+#include "broker/replication/peers.h"
+#include "broker/replication/replicas.h"
+
+namespace strandlog::broker {
+
+/// Combines the peers' heartbeats with this broker's own replicas, so that callers need not ask
+/// where a replica is. A report stays until the same broker sends another one.
+class PeerHealth {
+ public:
+  using Damaged = std::set<wire::DamagedEntries>;
+
+  PeerHealth(const Self& self, Replicas& replicas, const Catalog& catalog)
+      : self_(self), replicas_(replicas), catalog_(catalog) {}
+
+  // ---- reports
+  /// Takes the condition from a trusted peer's message, if the message has one.
+  void observe(const wire::PeerMessage& message);
+  /// Nothing: the broker has begun a new session, and its software is not known yet.
+  void set_software(BrokerId broker, const std::optional<wire::Software>& software);
+  /// `full`: the disk takes no records. `crowded`: it has no room for more replicas.
+  void hear_of_space(BrokerId broker, bool full, bool crowded);
+  void set_longest_log(BrokerId broker, std::optional<uint64_t> bytes) {
+    longest_logs_[broker] = bytes;
+  }
+  /// An unreachable broker may return with another disk or budget.
+  void forget_budgets_of_unreachable_brokers();
+
+  // ---- brokers
+  /// True for this broker, too.
+  bool is_reachable(BrokerId broker) const {
+    return broker == self_.address.broker || replicas_.alive(broker);
+  }
+  /// Nothing if the broker is unreachable.
+  std::optional<wire::Software> running_software(BrokerId broker) const;
+  bool is_full(BrokerId broker) const { return full_brokers_.contains(broker); }
+  /// Full, or near its `disk.budget`.
+  bool is_crowded(BrokerId broker) const { return crowded_brokers_.contains(broker); }
+  /// The size to which logs must shrink to fit the broker's `disk.budget`; nothing if they fit.
+  std::optional<uint64_t> longest_log(BrokerId broker) const;
+  /// Corrupt entries of replicas that are in service on other brokers.
+  const std::map<BrokerId, Damaged>& damaged_elsewhere() const { return damaged_elsewhere_; }
+  /// Entries that other brokers lack because corruption truncated their logs.
+  const std::map<BrokerId, std::vector<wire::DamagedEntries>>& lacking_elsewhere() const {
+    return lacking_elsewhere_;
+  }
+
+  // ---- replicas
+  /// The replica is out of service.
+  bool is_faulty(const wire::CatalogReplica& replica) const;
+  /// The replica is in service, but has corrupt entries.
+  bool is_damaged(const wire::CatalogReplica& replica) const;
+  /// Another replica of the partition may have some of those entries.
+  bool is_mendable(const wire::CatalogReplica& replica, const CatalogPartition& partition) const;
+  /// For a partition that is led here: the offset where readers continue if no voter has the
+  /// committed entry `index`. Nothing while a voter may have it.
+  std::optional<Offset> behind_lost(const Replica& replica, Index index) const;
+  /// Every voter has reported the entry as corrupt, or has lost its disk.
+  bool is_rotten_everywhere(const Replica& replica, Index index) const;
+  /// kDiskFull if full disks are a reason why no majority can take records. The caller asks the
+  /// store about this broker's own disk.
+  Result<void> majority_has_room(const Replica& replica) const;
+
+ private:
+  bool is_on_lost_disk(const raft::Member& member) const;
+
+  const Self& self_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  std::map<BrokerId, std::set<Uid>> faulty_elsewhere_;
+  std::map<BrokerId, Damaged> damaged_elsewhere_;
+  std::map<BrokerId, std::vector<wire::DamagedEntries>> lacking_elsewhere_;
+  std::set<BrokerId> full_brokers_;
+  std::set<BrokerId> crowded_brokers_;
+  std::map<BrokerId, std::optional<uint64_t>> longest_logs_;
+  std::map<BrokerId, wire::Software> software_elsewhere_;
+};
+
+}  // namespace strandlog::broker
