@@ -182,11 +182,26 @@ def hurt(files):
     damage.zero(zeroed, half(zeroed))
 
 
+def wait_until_the_journal_has_let_go(k):
+    """A segment counts only once a checkpoint names it: until then the journal has its entries."""
+    checkpoints = lambda: [k.counters(broker)["checkpoints_total"] for broker in (1, 2, 3)]
+    before = checkpoints()
+    k.on_cluster("topic", "create", "filler", "-r", "3")
+    flow.lines_of_a_kibibyte(k.path("filler"), 8, 2)
+
+    def has_two_more():  # the first may have begun earlier
+        k.produced(k.start_produce("filler", k.path("filler"), "-z", "none"))
+        return all(now >= then + 2 for now, then in zip(checkpoints(), before))
+
+    c.wait_for("checkpoints name those segments", has_two_more)
+
+
 def hurt_every_replica(k, uids):
     """Each in another segment, as `log verify` says."""
     filed = lambda *one: damage.segments(k.data(one[0]), uids[one])
     c.wait_for("every replica has filled its segments",
                lambda: all(len(filed(*one)) > 6 for one in uids))
+    wait_until_the_journal_has_let_go(k)
     k.dev("kill", "all")
     hurt({broker: [filed(broker, partition)[2 * (broker - 1)] for partition in (0, 1, 2)]
           for broker in (1, 2, 3)})
