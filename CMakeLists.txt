@@ -54,6 +54,7 @@ if(STRANDLOG_CLIENT_ONLY)
 endif()
 
 find_package(RocksDB REQUIRED)
+pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 find_package(GTest REQUIRED)
 enable_testing()
 

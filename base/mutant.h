@@ -37,6 +37,7 @@ enum class Mutant {
   kOwnClockTrusted,
   kCopyVotesAtOnce,
   kLevelIgnoresOldBroker,
+  kGenerationUnchecked,
 };
 
 #ifdef STRANDLOG_MUTANTS

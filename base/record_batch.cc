@@ -408,6 +408,28 @@ Result<std::vector<uint8_t>> BatchBuilder::build(Codec codec, const ProducerStam
   return batch;
 }
 
+std::vector<uint8_t> with_max_timestamp(ByteView batch, int64_t timestamp_ms, bool is_append_time) {
+  std::vector<uint8_t> out(batch.begin(), batch.end());
+  auto attributes = load_be<uint16_t>(out.data() + kAtAttributes);
+  if (is_append_time) attributes |= BatchHeader::kLogAppendTime;
+  store_be<uint16_t>(out.data() + kAtAttributes, attributes);
+  store_be<uint64_t>(out.data() + kAtMaxTimestamp, static_cast<uint64_t>(timestamp_ms));
+  store_be<uint32_t>(out.data() + kAtCrc, crc32c(ByteView(out).subspan(kBatchCrcBegin)));
+  return out;
+}
+
+std::vector<uint8_t> empty_batch(Offset base, int32_t count) {
+  std::vector<uint8_t> out(kBatchHeaderBytes, 0xff);  // no epoch, timestamps or producer
+  store_be<uint64_t>(out.data() + kAtBaseOffset, base.value);
+  store_be<uint32_t>(out.data() + kAtBatchLength, kBatchHeaderBytes - kAtLeaderEpoch);
+  out[kAtMagic] = BatchHeader::kMagic;
+  store_be<uint16_t>(out.data() + kAtAttributes, 0);
+  store_be<uint32_t>(out.data() + kAtLastOffsetDelta, static_cast<uint32_t>(count - 1));
+  store_be<uint32_t>(out.data() + kAtRecordCount, 0);
+  store_be<uint32_t>(out.data() + kAtCrc, crc32c(ByteView(out).subspan(kBatchCrcBegin)));
+  return out;
+}
+
 std::vector<uint8_t> restamped(ByteView batch, const ProducerStamp& producer) {
   std::vector<uint8_t> out(batch.begin(), batch.end());
   store_be<uint64_t>(out.data() + kAtProducerId, static_cast<uint64_t>(producer.id));

@@ -97,6 +97,14 @@ struct ProducerStamp {
 /// The same batch of another producer, or at another place of its sequence. Needs a whole header.
 std::vector<uint8_t> restamped(ByteView batch, const ProducerStamp& producer);
 
+/// The same batch with another highest timestamp. With `is_append_time`, readers take it for the
+/// timestamp of every record. Needs a whole header.
+std::vector<uint8_t> with_max_timestamp(ByteView batch, int64_t timestamp_ms, bool is_append_time);
+
+/// A batch without records that spans `count` offsets (at least 1). A Kafka consumer moves past
+/// them.
+std::vector<uint8_t> empty_batch(Offset base, int32_t count);
+
 /// Packs records into one batch. Copies what it is given.
 class BatchBuilder {
  public:

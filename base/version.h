@@ -12,7 +12,10 @@ constexpr const char* kVersion = "0.2.0";
 constexpr uint32_t kFirstFeatureLevel = 1;
 /// The SetFeatureLevel command; stores that drop the records of deleted replicas.
 constexpr uint32_t kLevelForgetsDeletedReplicas = 2;
-constexpr uint32_t kSupportedFeatureLevel = 2;
+/// Classic groups, subscriptions by pattern, removal of offsets, the SetLogStart command, the topic
+/// setting message.timestamp.type, and requests that one broker forwards to another.
+constexpr uint32_t kLevelKafka = 3;
+constexpr uint32_t kSupportedFeatureLevel = 3;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

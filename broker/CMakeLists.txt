@@ -3,6 +3,7 @@ strandlog_library(broker
     api/admin.cc
     api/append_queue.cc
     api/dispatcher.cc
+    api/forwarder.cc
     api/native_listener.cc
     api/peer_gate.cc
     api/peer_listener.cc
@@ -39,17 +40,39 @@ strandlog_library(broker
     controller/refusals.cc
     controller/replica_supervisor.cc
     controller/store_claims.cc
+    coordinator/classic_group.cc
     coordinator/expired_groups.cc
+    coordinator/group_classic.cc
     coordinator/group_log.cc
     coordinator/group_members.cc
     coordinator/group_plan.cc
+    coordinator/group_rows.cc
     coordinator/group_table.cc
     coordinator/groups.cc
+    coordinator/staged_rows.cc
+    coordinator/subscriptions.cc
+    kafka/backend.cc
+    kafka/cluster_api.cc
+    kafka/commits_api.cc
+    kafka/configs_api.cc
+    kafka/connection.cc
+    kafka/fetch_api.cc
+    kafka/framed_stream.cc
+    kafka/groups_api.cc
+    kafka/listener.cc
+    kafka/membership_api.cc
+    kafka/offsets_api.cc
+    kafka/produce_api.cc
+    kafka/topic_configs.cc
+    kafka/topics.cc
+    kafka/topics_api.cc
     partition/fence.cc
     partition/fetch.cc
     partition/list_offsets.cc
     partition/produce.cc
     partition/retention.cc
+    partition/time_index.cc
+    partition/time_lookups.cc
     repair/cut_logs.cc
     repair/mending.cc
     repair/scrub.cc
@@ -66,7 +89,8 @@ strandlog_library(broker
     view/partition_locator.cc
     view/peer_health.cc
     shard.cc
-  DEPS raft store wire base)
+  DEPS raft store wire kafka_codec base
+  PRIVATE_DEPS PkgConfig::RE2)
 
 add_executable(strandlogd main.cc directory_labels.cc lost_space.cc settings.cc)
-target_link_libraries(strandlogd PRIVATE broker)
+target_link_libraries(strandlogd PRIVATE broker tcp_server)

@@ -24,6 +24,7 @@
 #include "store/disk/posix_disk.h"
 #include "store/state/memory_state_store.h"
 #include "store/state/rocks_state_store.h"
+#include "wire/tcp_server.h"
 #include "wire/zmq_transport.h"
 
 namespace strandlog::broker {
@@ -91,13 +92,16 @@ void handle_signal(int signals, Shard& shard) {
   LOG(kInfo, "ignoring SIGHUP: the broker reads its settings only at startup");
 }
 
-Result<int> serve(Shard& shard, wire::ZmqTransport& transport, store::PosixDisk& disk,
-                  store::DataDirectory& directory, Clock& clock, int signals) {
+Result<int> serve(Shard& shard, wire::ZmqTransport& transport, const wire::TcpServer* kafka,
+                  store::PosixDisk& disk, store::DataDirectory& directory, Clock& clock,
+                  int signals) {
   constexpr int64_t kLongestWaitUs = 1'000'000;
   std::string told;
   LostSpace lost(directory.path());
   DirectoryLabels labels(directory);
   Time publish_at;
+  std::vector<int> wake_fds = {disk.wake_fd(), signals};
+  if (kafka) wake_fds.push_back(kafka->wake_fd());
   for (;;) {
     shard.run_once();
     if (shard.failure()) {
@@ -111,6 +115,7 @@ Result<int> serve(Shard& shard, wire::ZmqTransport& transport, store::PosixDisk&
     if (now >= publish_at) {
       publish_at = now.plus_ms(100);
       publish_process_counters(shard, transport, disk);
+      if (kafka) shard.set_counter("kafka_connections_refused_total", kafka->refused_connections());
     }
     if (std::string state = shard.state(); state != told) {
       LOG(kInfo, "state", kv("now", state));
@@ -118,7 +123,7 @@ Result<int> serve(Shard& shard, wire::ZmqTransport& transport, store::PosixDisk&
     }
     handle_signal(signals, shard);
     int64_t until = shard.next_deadline().us - clock.now().us;
-    if (until > 0) transport.wait(std::min(until, kLongestWaitUs), {disk.wake_fd(), signals});
+    if (until > 0) transport.wait(std::min(until, kLongestWaitUs), wake_fds);
   }
   labels.on_stop(shard);
   LOG(kInfo, "stopped");
@@ -141,6 +146,24 @@ size_t max_connections(ListenerKind kind) {
   if (kind == ListenerKind::kPeer) return for_peers;
   const size_t reserved = for_peers + 96;
   return limit.rlim_cur > reserved + 8 ? limit.rlim_cur - reserved : 8;
+}
+
+/// Null if the broker has no Kafka port; `kafka` then advertises none.
+Result<std::unique_ptr<wire::TcpServer>> listen_for_kafka(KafkaConfig& kafka, bool is_optional) {
+  if (kafka.listen.empty()) return std::unique_ptr<wire::TcpServer>();
+  auto server = wire::TcpServer::listen(kafka.listen, [configured = kafka.max_connections] {
+    return std::min<size_t>(configured, max_connections(ListenerKind::kClient) / 2);
+  });
+  if (server.ok()) {
+    LOG(kInfo, "listening for Kafka clients", kv("listen", kafka.listen),
+        kv("advertise", kafka.advertise));
+  } else if (is_optional) {
+    LOG(kWarn, "not listening for Kafka clients: set listen.kafka to a free address",
+        kv("why", server.error().text));
+    kafka.advertise.clear();
+    return std::unique_ptr<wire::TcpServer>();
+  }
+  return server;
 }
 
 // What lies there can be computed again: whatever is wrong with it, the broker starts.
@@ -170,6 +193,8 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
   wire::ZmqTransport transport({.max_connections = max_connections});
   TRY(transport.listen(ListenerKind::kClient, settings.broker.listen));
   TRY(transport.listen(ListenerKind::kPeer, settings.broker.listen_peer));
+  BrokerConfig config = settings.broker;
+  ASSIGN(const auto kafka, listen_for_kafka(config.kafka, settings.is_kafka_optional));
   StoreId store_id = directory.identity().store;
   ASSIGN(auto opened, store::Store::open(settings.broker.store, *disk, random, store_id));
   ASSIGN(auto state, open_state(settings.data_dir + "/state", clock, told));
@@ -185,10 +210,9 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
         "this data directory is a copy: its replicas vote without verification because of "
         "--accept-copied-directory");
   }
-  BrokerConfig config = settings.broker;
   config.is_unverified_copy = directory.is_copy() && !settings.accepts_copied_directory;
-  ASSIGN(auto shard,
-         Shard::open(config, store_id, clock, random, *opened, *state, transport, told));
+  ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, *state, transport, told,
+                                 kafka.get()));
   const ClusterId& marked = directory.identity().cluster;
   if (!marked.is_nil() && shard->cluster() != marked) {
     return Error{Code::kCorruption,
@@ -196,7 +220,7 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
                      ", but its journal does not record that: the journal was lost or replaced. "
                      "Restore the journal, or start with an empty data directory"};
   }
-  ASSIGN(int code, serve(*shard, transport, *disk, directory, clock, signals));
+  ASSIGN(int code, serve(*shard, transport, kafka.get(), *disk, directory, clock, signals));
   if (code == 0) {
     if (auto kept = state->flush(); !kept.ok()) {
       LOG(kWarn, "cannot flush state/: the next startup will take longer",

@@ -66,22 +66,47 @@ Result<std::vector<wire::HostPort>> check_listener(const OptionValues& values,
 }
 
 Result<void> check_addresses(const OptionValues& values) {
-  for (const char* name : {"listen", "listen.peer", "advertise", "advertise.peer", "seeds"}) {
+  for (const char* name : {"listen", "listen.peer", "advertise", "advertise.peer", "listen.kafka",
+                           "advertise.kafka", "seeds"}) {
     for (const std::string& address : values.list(name)) {
       if (auto valid = check_address(address); !valid.ok()) {
         return located(values, name, valid.error().text);
       }
     }
   }
-  ASSIGN(const auto for_clients, check_listener(values, "listen"));
-  ASSIGN(const auto for_peers, check_listener(values, "listen.peer"));
-  for (const wire::HostPort& a : for_clients) {
-    for (const wire::HostPort& b : for_peers) {
-      if (a.port != b.port || !(a.host == b.host || is_wildcard(a.host) || is_wildcard(b.host)))
-        continue;
-      return located(values, "listen.peer", "must differ from listen: the address would be in use");
+  std::vector<std::pair<std::string, wire::HostPort>> taken;
+  for (const char* name : {"listen", "listen.peer", "listen.kafka"}) {
+    if (!values.has(name)) continue;
+    ASSIGN(const auto bound, check_listener(values, name));
+    for (const wire::HostPort& a : bound) {
+      for (const auto& [other, b] : taken) {
+        if (a.port != b.port || !(a.host == b.host || is_wildcard(a.host) || is_wildcard(b.host)))
+          continue;
+        return located(values, name, "must differ from " + other + ": the address would be in use");
+      }
     }
+    for (const wire::HostPort& a : bound) taken.emplace_back(name, a);
   }
+  return {};
+}
+
+Result<void> read_kafka_settings(const OptionValues& values, Settings& settings) {
+  KafkaConfig& kafka = settings.broker.kafka;
+  const bool dev = values.flag("dev");
+  settings.is_kafka_optional = dev && !values.has("listen.kafka");
+  if (settings.is_kafka_optional) kafka.listen = "127.0.0.1:9092";
+  if (values.has("listen.kafka")) kafka.listen = values.text("listen.kafka");
+  kafka.advertise = values.has("advertise.kafka") ? values.text("advertise.kafka") : kafka.listen;
+  if (kafka.listen.empty() && !kafka.advertise.empty())
+    return located(values, "advertise.kafka", "set listen.kafka too");
+  kafka.auto_creates_topics =
+      values.flag("auto.create.topics.enable") ||
+      (dev && values.origin("auto.create.topics.enable") == Origin::kDefault);
+  kafka.default_partitions = static_cast<uint32_t>(values.integer("num.partitions"));
+  kafka.min_session_ms = values.integer("group.min.session.timeout.ms");
+  kafka.max_request_bytes = values.bytes("socket.request.max.bytes");
+  kafka.max_connections = static_cast<uint64_t>(values.integer("max.connections"));
+  kafka.max_idle_ms = values.integer("connections.max.idle.ms");
   return {};
 }
 
@@ -144,6 +169,15 @@ OptionTable daemon_options() {
        .type = OptionType::kString,
        .unit = "HOST:PORT",
        .help = "the address advertised to other brokers (default: listen.peer)"},
+      {.name = "listen.kafka",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .help = "the address to listen on for Kafka clients (default: none; with --dev, "
+               "127.0.0.1:9092 if that is free)"},
+      {.name = "advertise.kafka",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .help = "the address advertised to Kafka clients (default: listen.kafka)"},
       {.name = "seeds",
        .type = OptionType::kList,
        .unit = "HOST:PORT,…",
@@ -164,7 +198,7 @@ OptionTable daemon_options() {
                    "the size at which the broker starts a new segment"),
       bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * 1024 * kMiB,
                    "free disk space to reserve; the broker rejects writes that would use it"),
-      bytes_option("max.message.bytes", "1MiB", 1024, kMostMessageBytes,
+      bytes_option("max.message.bytes", "1MiB", 1024, kMaxBatchBytes,
                    "maximum size of a record batch; a topic can override it"),
       bytes_option("max.unpacked.bytes", "64MiB", 1024, 1024 * kMiB,
                    "maximum size of a compressed batch's records after unpacking; once a request "
@@ -268,6 +302,43 @@ OptionTable daemon_options() {
        .help = "once per interval, the broker reads all segments to detect corruption and rewrites "
                "the journal; the reads use at most 16 MiB/s and a tenth of the disk's time; 0 "
                "disables scrubbing"},
+      {.name = "auto.create.topics.enable",
+       .type = OptionType::kBool,
+       .fallback = "false",
+       .help = "create a topic when a Kafka client first asks for it; true by default with --dev "
+               "and in dev clusters"},
+      {.name = "num.partitions",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .fallback = "1",
+       .min = 1,
+       .max = 10'000,
+       .help = "the partitions of a topic that a Kafka client creates without giving a number"},
+      {.name = "group.min.session.timeout.ms",
+       .type = OptionType::kInteger,
+       .unit = "MS",
+       .fallback = "6000",
+       .min = 100,
+       .max = 1'800'000,
+       .help = "the shortest session timeout that a member of a classic Kafka group may ask for",
+       .takes_units_of = OptionType::kDuration},
+      bytes_option("socket.request.max.bytes", "100MiB", 1024, 1024 * kMiB,
+                   "maximum size of a Kafka request; a larger one closes its connection"),
+      {.name = "max.connections",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .fallback = "10000",
+       .min = 1,
+       .max = INT32_MAX,
+       .help = "maximum number of Kafka connections; never more than half of the open-file limit"},
+      {.name = "connections.max.idle.ms",
+       .type = OptionType::kInteger,
+       .unit = "MS",
+       .fallback = "600000",
+       .min = 1000,
+       .max = INT32_MAX,
+       .help = "the broker closes a Kafka connection that has been idle for this long",
+       .takes_units_of = OptionType::kDuration},
       {.name = "log.level",
        .type = OptionType::kChoice,
        .fallback = "info",
@@ -343,8 +414,11 @@ Result<Settings> settings_from(const OptionValues& values) {
   broker.seeds = values.list("seeds");
   TRY(check_data_dir(values));
   TRY(check_addresses(values));
-  for (const auto& [name, address] :
-       {std::pair("advertise", broker.advertise), {"advertise.peer", broker.advertise_peer}}) {
+  TRY(read_kafka_settings(values, settings));
+  broker.data_dir = settings.data_dir;
+  for (const auto& [name, address] : {std::pair("advertise", broker.advertise),
+                                      {"advertise.peer", broker.advertise_peer},
+                                      {"advertise.kafka", broker.kafka.advertise}}) {
     if (!is_anywhere(address)) continue;
     return Error{Code::kInvalidArgument, "clients and brokers cannot connect to " + address +
                                              ": set " + name + " to an address of this machine"};

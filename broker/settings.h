@@ -18,6 +18,7 @@ struct Settings {
   std::string data_dir;
   LogLevel log_level = LogLevel::kInfo;
   bool accepts_copied_directory = false;
+  bool is_kafka_optional = false;  ///< the broker starts without its Kafka port if that is in use
 };
 
 /// kInvalidArgument in words for what a single option's type cannot express: addresses that are

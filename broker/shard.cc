@@ -16,7 +16,8 @@ constexpr size_t kMostFaultyTold = 1000;
 }  // namespace
 
 Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random,
-             store::Store& store, store::StateStore& state, Transport& transport, Events& told)
+             store::Store& store, store::StateStore& state, Transport& transport, Events& told,
+             StreamServer* kafka_server)
     : config_(config),
       self_(std::move(self)),
       clock_(clock),
@@ -24,19 +25,21 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
       store_(store),
       state_store_(state),
       transport_(transport),
-      events_(told) {}
+      events_(told),
+      kafka_listener_(kafka_backend_, kafka_server) {}
 
 Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId store_id,
                                            Clock& clock, Random& random, store::Store& store,
                                            store::StateStore& state_store, Transport& transport,
-                                           Events& told) {
-  Self self{{config.id, store_id, config.advertise, config.advertise_peer},
-            store.boot_epoch(),
-            store.boot_id(),
-            {kVersion, config.supported_feature_level,
-             std::min(config.supported_feature_level, config.max_feature_level)}};
+                                           Events& told, StreamServer* kafka_server) {
+  Self self{
+      {config.id, store_id, config.advertise, config.advertise_peer},
+      store.boot_epoch(),
+      store.boot_id(),
+      {kVersion, config.supported_feature_level,
+       std::min(config.supported_feature_level, config.max_feature_level), config.kafka.advertise}};
   std::unique_ptr<Shard> shard(
-      new Shard(config, self, clock, random, store, state_store, transport, told));
+      new Shard(config, self, clock, random, store, state_store, transport, told, kafka_server));
   shard->turn_.now = clock.now();
   shard->turn_.wall_ms = clock.wall_ms();
   shard->next_tick_ = shard->turn_.now;
@@ -84,6 +87,9 @@ void Shard::run_once() {
   }
   tick();
   settle();
+  time_lookups_.run();
+  kafka_listener_.respond();
+  settle();  // a Kafka request may have gone on to its next step
   send();    // before the write: the leader's disk is not on the path
   submit();  // one write, one flush
   expire();
@@ -125,6 +131,7 @@ void Shard::receive() {
     }
   }
   net_events_.clear();
+  kafka_listener_.receive();
 }
 
 void Shard::finish_disk() {
@@ -162,6 +169,7 @@ void Shard::on_read(const store::ReadDone& event) {
   if (owner == kGroupTickets) groups_.on_read(event);
   if (owner == kMendTickets) mending_.on_read(event);
   if (owner == kListTickets) list_offsets_.on_read(event);
+  if (owner == kTimeTickets) time_lookups_.on_read(event);
 }
 
 // Another replica has what this one cannot read any more; where all are damaged, each in another
@@ -207,6 +215,8 @@ void Shard::tick() {
     }
     if (machine_.is_full()) policy_.give_way_to_space();
     transfers_.tick();
+    time_index_.tick();
+    forwarder_.expire();
   }
   machine_.watch_disk();
   if (stop_deadline_) policy_.hand_over();
@@ -237,6 +247,7 @@ void Shard::act(const ReplicaEvent& event) {
     case Kind::kDurable:
       if (acts) produce_.advanced(*acts);
       if (event.kind == Kind::kCommitted) fetch_.advanced(event.uid);
+      if (event.kind == Kind::kCommitted) time_index_.advanced(event.uid);
       if (acts) groups_.advanced(*acts);
       if (catalog) control_.advanced();
       break;
@@ -378,8 +389,8 @@ bool Shard::has_ended_all() const {
 Time Shard::next_deadline() const {
   if (is_sealing_) return turn_.now.plus_ms(config_.tick_ms);  // or the disk wakes it
   Time next = std::min({next_tick_, produce_.next_deadline(), fetch_.next_deadline(),
-                        list_offsets_.next_deadline()});
-  if (appends_.is_ready()) next = turn_.now;
+                        list_offsets_.next_deadline(), kafka_listener_.next_deadline()});
+  if (appends_.is_ready() || time_lookups_.is_ready()) next = turn_.now;
   if (store_.dirty() && !store_.writing()) next = turn_.now;
   if (auto send = replicas_.next_send()) next = std::min(next, *send);
   return next;

@@ -10,6 +10,7 @@
 #include "broker/api/native_listener.h"
 #include "broker/api/peer_listener.h"
 #include "broker/cluster/machine_watch.h"
+#include "broker/kafka/listener.h"
 #include "broker/repair/scrub.h"
 #include "store/store.h"
 
@@ -23,7 +24,7 @@ class Shard {
   static Result<std::unique_ptr<Shard>> open(const BrokerConfig& config, StoreId store_id,
                                              Clock& clock, Random& random, store::Store& store,
                                              store::StateStore& state_store, Transport& transport,
-                                             Events& told);
+                                             Events& told, StreamServer* kafka_server = nullptr);
 
   /// One turn.
   void run_once();
@@ -57,7 +58,7 @@ class Shard {
 
  private:
   Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random, store::Store& store,
-        store::StateStore& state, Transport& transport, Events& told);
+        store::StateStore& state, Transport& transport, Events& told, StreamServer* kafka_server);
 
   // ---- the turn, in order
   void receive();
@@ -111,10 +112,12 @@ class Shard {
   Produce produce_{config_, self_, turn_, store_, replicas_, catalog_, locator_, health_, metrics_};
   Fetch fetch_{config_, turn_, store_, replicas_, locator_, health_, metrics_};
   ListOffsets list_offsets_{config_, turn_, store_, replicas_, locator_, health_};
+  TimeIndex time_index_{turn_, store_, state_store_, replicas_};
+  TimeLookups time_lookups_{config_, turn_, store_, replicas_, locator_, health_, time_index_};
   Retention retention_{config_,  self_,    turn_,   store_,  replicas_,
                        catalog_, locator_, health_, metrics_};
-  Groups groups_{config_,  turn_,    broker_state_, store_,   replicas_,
-                 catalog_, locator_, health_,       reporter_};
+  Groups groups_{config_,   turn_,    broker_state_, store_,  state_store_, random_,
+                 replicas_, catalog_, locator_,      health_, reporter_};
 
   // ---- repair
   Scrub scrub_{config_, self_, turn_, store_, reporter_};
@@ -125,15 +128,19 @@ class Shard {
   Admin admin_{self_,    turn_,   broker_state_, store_,  replicas_, catalog_,
                locator_, health_, metrics_,      events_, control_,  copy_guard_};
   AppendQueue appends_{config_, turn_, broker_state_, store_, replicas_, metrics_, produce_};
-  Dispatcher dispatcher_{self_,         turn_,      broker_state_, catalog_, metrics_,
-                         founding_,     control_,   appends_,      produce_, fetch_,
-                         list_offsets_, retention_, groups_,       admin_,   transfers_};
+  Dispatcher dispatcher_{
+      self_,    turn_,  broker_state_, catalog_,      metrics_,   founding_, control_, appends_,
+      produce_, fetch_, list_offsets_, time_lookups_, retention_, groups_,   admin_,   transfers_};
+  Forwarder forwarder_{self_, turn_, peers_, health_, dispatcher_};
   NativeListener native_listener_{broker_state_, transport_, metrics_, dispatcher_};
   PeerGate gate_{config_, self_,    turn_,    broker_state_, store_,    replicas_,
                  peers_,  catalog_, metrics_, reporter_,     founding_, control_};
-  PeerListener peer_listener_{self_,       turn_,      replicas_, peers_,    catalog_,
-                              locator_,    health_,    metrics_,  gate_,     control_,
-                              copy_guard_, announcer_, appends_,  cut_logs_, mending_};
+  PeerListener peer_listener_{self_,    turn_,     replicas_, peers_,    catalog_,    locator_,
+                              health_,  metrics_,  gate_,     control_,  copy_guard_, announcer_,
+                              appends_, cut_logs_, mending_,  forwarder_};
+  Backend kafka_backend_{config_,  turn_,    broker_state_, random_,   catalog_,
+                         metrics_, control_, dispatcher_,   forwarder_};
+  KafkaListener kafka_listener_;
 
   // ---- the loop's own state
   uint64_t& told_dropped_ = metrics_.counters["peer_messages_dropped_total"];

@@ -69,13 +69,15 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
     const std::map<TopicPartition, Position>& positions) {
   const int64_t timeout_ms = client_->config.request_timeout.count();
   std::map<TopicPartition, int64_t> offsets;
-  std::map<TopicPartition, int64_t> times;
+  std::map<TopicPartition, int64_t> times, record_times;
   std::vector<TopicPartition> unknown;
   want_topics(positions);
   for (const auto& [where, position] : positions) {
     if (auto exists = check_exists(where); !exists.ok()) return exists.error();
     if (position.kind == Position::Kind::kTime) {
       times[where] = position.offset;
+    } else if (position.kind == Position::Kind::kRecordTime) {
+      record_times[where] = position.offset;
     } else if (position.kind != Position::Kind::kOffset) {
       unknown.push_back(where);
     } else if (position.offset < 0) {
@@ -85,13 +87,18 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
       offsets[where] = position.offset;
     }
   }
-  if (!times.empty() && !config_.copy_at.empty()) {
+  if ((!times.empty() || !record_times.empty()) && !config_.copy_at.empty()) {
     return public_error(strandlog::Code::kInvalidArgument,
                         "only a leader can look up an offset by time: read a specific replica from "
                         "start, end or an offset");
   }
   if (!times.empty()) {
     auto at = look_up_times(runtime(), times, timeout_ms);
+    if (!at.ok()) return at.error();
+    offsets.merge(*at);
+  }
+  if (!record_times.empty()) {
+    auto at = look_up_record_times(runtime(), record_times, timeout_ms);
     if (!at.ok()) return at.error();
     offsets.merge(*at);
   }

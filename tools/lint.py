@@ -48,7 +48,8 @@ def has_interpreter(path: str, pattern: bytes) -> bool:
 @functools.cache
 def direct_includes(path: str) -> list[str]:
     """A generated header counts as its schema."""
-    names = [name.replace(".capnp.h", ".capnp") for name in INCLUDE.findall(Path(path).read_text())]
+    names = [name.replace(".capnp.h", ".capnp").replace("kafka/messages.h", "kafka/protocol.txt")
+             for name in INCLUDE.findall(Path(path).read_text())]
     candidates = [folder + name for name in names for folder in ("", "client/include/")]
     return [candidate for candidate in candidates if Path(candidate).is_file()]
 
@@ -90,6 +91,7 @@ def clang_tidy(files: list[str]) -> bool:
         folder.mkdir(parents=True, exist_ok=True)
     schemas = map(str, Path("wire/schema").glob("*.capnp"))
     subprocess.run(["capnp", "compile", f"-oc++:{generated}", *schemas], check=True)
+    subprocess.run([sys.executable, "-B", "wire/kafka/generate.py", generated / "wire/kafka"], check=True)
     version = subprocess.check_output([CLANG_TIDY, "--version"]).split(b"Host CPU")[0]
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         findings = "".join(pool.map(lambda path: tidy_one(path, set(files), version), units))

@@ -39,3 +39,8 @@ strandlog_library(wire SHAREABLE
   PRIVATE_DEPS wire_schema cppzmq)
 # What a class of a header is made of here has no name outside: that needs a file compiled alone.
 set_source_files_properties(zmq_transport.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+if(NOT STRANDLOG_CLIENT_ONLY)
+  strandlog_library(tcp_server SOURCES tcp_server.cc DEPS wire base)
+  add_subdirectory(kafka)
+endif()

@@ -119,12 +119,19 @@ struct SetFeatureLevel {
   bool operator==(const SetFeatureLevel&) const = default;
 };
 
+/// From feature level 3: readers no longer get the records below these offsets. An offset never
+/// falls.
+struct SetLogStart {
+  std::vector<LogStartOffset> items;
+  bool operator==(const SetLogStart&) const = default;
+};
+
 using wire::SnapshotPart;
 
 using Command =
     std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
-                 CancelMove, WriteOff, SnapshotPart, SetFeatureLevel>;
+                 CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart>;
 
 // The rows of the catalog as a StateStore keeps them. Each names what it is about, so that its key
 // follows from it.
@@ -174,6 +181,7 @@ struct PartitionRow {
   bool cancelled = false;
   uint32_t copies = 0;
   std::vector<Uid> written_off = {};
+  Offset deleted_below = {};
   bool operator==(const PartitionRow&) const = default;
 };
 /// A replica of a deleted topic whose store has not confirmed its destruction.

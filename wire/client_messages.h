@@ -33,6 +33,9 @@ struct MetadataRequest {
   bool operator==(const MetadataRequest&) const = default;
 };
 
+/// As ProduceRequest::Item::attempt: the producer does not count attempts, and is never fenced.
+constexpr uint32_t kNoAttempt = UINT32_MAX;
+
 struct ProduceRequest {
   uint8_t acks = 2;  ///< 0 none, 1 durable on the leader, 2 all (durable on a majority)
   struct Item {
@@ -73,6 +76,27 @@ struct ListOffsetsRequest {
   };
   std::vector<Item> items;
   bool operator==(const ListOffsetsRequest&) const = default;
+};
+
+/// As OffsetsForTimesRequest::Item::timestamp_ms: the first record with the highest timestamp.
+constexpr int64_t kMaxTimestamp = -3;
+
+/// Finds the first record whose own timestamp is at least the given one. Only a leader responds.
+struct OffsetsForTimesRequest {
+  struct Item {
+    TopicPartition where;
+    int64_t timestamp_ms = 0;
+    bool operator==(const Item&) const = default;
+  };
+  std::vector<Item> items;
+  bool operator==(const OffsetsForTimesRequest&) const = default;
+};
+
+/// For the controller: readers no longer get the records below these offsets. Only a broker may
+/// send it, after checking each offset against the partition's end.
+struct SetLogStartRequest {
+  std::vector<LogStartOffset> items;
+  bool operator==(const SetLogStartRequest&) const = default;
 };
 
 struct CreateTopicRequest {
@@ -180,7 +204,8 @@ using RequestBody =
                  FoundRequest, AlterTopicRequest, TrimRequest, WantBrokerRequest,
                  MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
                  ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
-                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest>;
+                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
+                 SetLogStartRequest>;
 
 struct Request {
   uint64_t id = 0;
@@ -303,6 +328,18 @@ struct ListOffsetsAnswer {
   bool operator==(const ListOffsetsAnswer&) const = default;
 };
 
+struct OffsetsForTimesAnswer {
+  struct Item {
+    TopicPartition where;
+    std::optional<WireError> error;
+    Offset offset;                             ///< of the record; without one, the high watermark
+    std::optional<int64_t> timestamp_ms = {};  ///< of the record; nothing: there is none
+    bool operator==(const Item&) const = default;
+  };
+  std::vector<Item> items;
+  bool operator==(const OffsetsForTimesAnswer&) const = default;
+};
+
 struct CreateTopicAnswer {
   TopicId topic;
   uint64_t catalog_index = 0;
@@ -417,7 +454,7 @@ using AnswerBody =
     std::variant<std::monostate, MetadataAnswer, ProduceAnswer, FetchAnswer, ListOffsetsAnswer,
                  CreateTopicAnswer, DeleteTopicAnswer, DescribePartitionsAnswer, StatusAnswer,
                  FoundAnswer, DoneAnswer, TrimAnswer, ProducerIdAnswer, GroupHeartbeatAnswer,
-                 CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer>;
+                 CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer>;
 
 struct Answer {
   uint64_t id = 0;

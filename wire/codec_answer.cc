@@ -101,6 +101,13 @@ static void put(const ListOffsetsAnswer::Item& item,
   builder.setEnd(item.end.value);
 }
 
+static void put(const OffsetsForTimesAnswer::Item& item, schema::TimeResult::Builder builder) {
+  put_head(item, builder);
+  builder.setOffset(item.offset.value);
+  builder.setFound(item.timestamp_ms.has_value());
+  builder.setTimestampMs(item.timestamp_ms.value_or(0));
+}
+
 static void put(const TrimAnswer::Item& item, schema::TrimAnswer::Item::Builder builder) {
   put_head(item, builder);
   builder.setStart(item.start.value);
@@ -226,11 +233,15 @@ struct PutAnswer {
     put(answer.address, builder.initAddress());
     if (answer.document) put(*answer.document, builder.initDocument());
   }
+  void operator()(const OffsetsForTimesAnswer& answer) {
+    put_all(answer.items, body.initOffsetsForTimes(count_of(answer.items)));
+  }
   void operator()(const ProducerIdAnswer& answer) { body.setProducerId(answer.id); }
   void operator()(const GroupHeartbeatAnswer& answer) {
     auto builder = body.initGroupHeartbeat();
     builder.setGeneration(answer.generation);
     put_all(answer.assigned, builder.initAssigned(count_of(answer.assigned)));
+    builder.setUnchanged(answer.is_unchanged);
   }
   void operator()(const CommitOffsetsAnswer& answer) {
     put_all(answer.refused, body.initCommitOffsets(count_of(answer.refused)));
@@ -345,6 +356,13 @@ static ListOffsetsAnswer::Item get(schema::ListOffsetsAnswer::Item::Reader reade
   return item;
 }
 
+static OffsetsForTimesAnswer::Item get(schema::TimeResult::Reader reader, Reading& reading) {
+  auto item = get_head<OffsetsForTimesAnswer::Item>(reader, reading);
+  item.offset = {reader.getOffset()};
+  if (reader.getFound()) item.timestamp_ms = reader.getTimestampMs();
+  return item;
+}
+
 static TrimAnswer::Item get(schema::TrimAnswer::Item::Reader reader, Reading& reading) {
   auto item = get_head<TrimAnswer::Item>(reader, reading);
   item.start = {reader.getStart()};
@@ -443,11 +461,14 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return get(body.getFound(), reading);
     case Which::GROUP_HEARTBEAT:
       return GroupHeartbeatAnswer{body.getGroupHeartbeat().getGeneration(),
-                                  reading.all(body.getGroupHeartbeat().getAssigned())};
+                                  reading.all(body.getGroupHeartbeat().getAssigned()),
+                                  body.getGroupHeartbeat().getUnchanged()};
     case Which::COMMIT_OFFSETS:
       return CommitOffsetsAnswer{reading.all(body.getCommitOffsets())};
     case Which::DESCRIBE_GROUPS:
       return DescribeGroupsAnswer{reading.all(body.getDescribeGroups())};
+    case Which::OFFSETS_FOR_TIMES:
+      return OffsetsForTimesAnswer{reading.all(body.getOffsetsForTimes())};
     case Which::PRODUCER_ID:
       return ProducerIdAnswer{body.getProducerId()};
     case Which::DONE:

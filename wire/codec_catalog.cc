@@ -97,6 +97,9 @@ struct PutCatalogCommand {
     builder.setBroker(command.broker.value);
     builder.setWanted(static_cast<schema::Wanted>(command.wanted));
   }
+  void operator()(const catalog::SetLogStart& command) {
+    put_all(command.items, body.initSetLogStart(count_of(command.items)));
+  }
   void operator()(const catalog::SetFeatureLevel& command) {
     body.setSetFeatureLevel(command.level);
   }
@@ -204,6 +207,8 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
     }
     case Which::SET_FEATURE_LEVEL:
       return catalog::SetFeatureLevel{body.getSetFeatureLevel()};
+    case Which::SET_LOG_START:
+      return catalog::SetLogStart{reading.all(body.getSetLogStart())};
     case Which::WRITE_OFF: {
       auto reader = body.getWriteOff();
       return catalog::WriteOff{get(reader.getWhere(), reading), reader.getCreation(),

@@ -76,6 +76,7 @@ struct PutRow {
     builder.setGoes(row.goes.value);
     builder.setCancelled(row.cancelled);
     builder.setCopies(row.copies);
+    builder.setDeletedBelow(row.deleted_below.value);
     put_uids(row.written_off, builder.initWrittenOff(count_of(row.written_off)));
   }
   void operator()(const catalog::TombstoneRow& row) {
@@ -132,6 +133,7 @@ catalog::PartitionRow get_row(schema::PartitionRow::Reader reader, Reading& read
   row.goes = {reader.getGoes()};
   row.cancelled = reader.getCancelled();
   row.copies = reader.getCopies();
+  row.deleted_below = {reader.getDeletedBelow()};
   row.written_off = get_uids(reader.getWrittenOff(), reading);
   return row;
 }

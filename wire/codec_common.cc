@@ -61,16 +61,26 @@ bool Reading::admit(size_t count) {
 
 // ------------------------------------------------------------------------------ shared structs
 
+void put(const LogStartOffset& start, schema::LogStartOffset::Builder builder) {
+  put(start.where, builder.initWhere());
+  builder.setOffset(start.offset.value);
+}
+LogStartOffset get(schema::LogStartOffset::Reader reader, Reading& reading) {
+  return {get(reader.getWhere(), reading), {reader.getOffset()}};
+}
+
 void put(const Software& software, schema::Software::Builder builder) {
   builder.setVersion(text_ptr(software.version));
   builder.setSupportedLevel(software.supported_level);
   builder.setAllowedLevel(software.allowed_level);
+  if (!software.kafka_address.empty()) builder.setKafkaAddress(text_ptr(software.kafka_address));
 }
 Software get(schema::Software::Reader reader, Reading& reading) {
   constexpr size_t kMaxVersion = 64;
+  constexpr size_t kMaxAddress = 255;
   if (reader.getSupportedLevel() == 0) return {};
   return {reading.text(reader.getVersion()).substr(0, kMaxVersion), reader.getSupportedLevel(),
-          reader.getAllowedLevel()};
+          reader.getAllowedLevel(), reading.text(reader.getKafkaAddress()).substr(0, kMaxAddress)};
 }
 
 void put(const BrokerAddress& address, schema::BrokerAddress::Builder builder) {

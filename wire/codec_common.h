@@ -49,6 +49,10 @@ unsigned count_of(const Items& items) {
 
 inline kj::StringPtr text_ptr(const std::string& text) { return {text.data(), text.size()}; }
 
+inline capnp::Data::Reader data_ptr(const std::string& bytes) {
+  return {view_of(bytes).data(), bytes.size()};
+}
+
 template <class Tag, class Builder>
 void put_uuid(const UuidOf<Tag>& id, Builder builder) {
   builder.setA(load_le<uint64_t>(id.bytes.data()));
@@ -66,6 +70,7 @@ void put(const Software& software, schema::Software::Builder builder);
 void put(const FoundingDocument& document, schema::FoundingDocument::Builder builder);
 void put(const CatalogReplica& replica, schema::CatalogReplica::Builder builder);
 void put(const GroupMembers& members, schema::GroupMembers::Builder builder);
+void put(const LogStartOffset& start, schema::LogStartOffset::Builder builder);
 void put(const std::map<std::string, std::string>& settings,
          capnp::List<schema::Setting>::Builder builder);
 void put(const std::vector<std::string>& texts, capnp::List<capnp::Text>::Builder builder);
@@ -92,6 +97,8 @@ class Reading {
   const std::optional<Error>& error() const { return error_; }
 
   std::string text(capnp::Text::Reader text);
+  /// Bounded by the reader's traversal limit only.
+  static std::string data(capnp::Data::Reader bytes) { return {bytes.begin(), bytes.end()}; }
   /// True when a list of `count` may be read.
   bool admit(size_t count);
 
@@ -149,6 +156,7 @@ Software get(schema::Software::Reader reader, Reading& reading);
 FoundingDocument get(schema::FoundingDocument::Reader reader, Reading& reading);
 CatalogReplica get(schema::CatalogReplica::Reader reader, Reading& reading);
 GroupMembers get(schema::GroupMembers::Reader reader, Reading& reading);
+LogStartOffset get(schema::LogStartOffset::Reader reader, Reading& reading);
 FoundingState get(schema::FoundingState state, Reading& reading);
 Wanted get(schema::Wanted wanted, Reading& reading);
 std::map<std::string, std::string> get(capnp::List<schema::Setting>::Reader settings,

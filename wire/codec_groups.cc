@@ -17,6 +17,29 @@ void put(const GroupMember& member, schema::GroupMember::Builder builder) {
   builder.setClient(text_ptr(member.client));
   put(member.topics, builder.initTopics(count_of(member.topics)));
   builder.setSessionMs(member.session_ms);
+  if (!member.host.empty()) builder.setHost(text_ptr(member.host));
+  if (!member.assignor.empty()) builder.setAssignor(text_ptr(member.assignor));
+  if (!member.pattern.empty()) builder.setPattern(text_ptr(member.pattern));
+  put(member.named_topics, builder.initNamedTopics(count_of(member.named_topics)));
+}
+
+static void put(const ClassicMember& member, schema::ClassicGeneration::Member::Builder builder) {
+  builder.setId(text_ptr(member.id));
+  builder.setInstance(text_ptr(member.instance));
+  builder.setClient(text_ptr(member.client));
+  builder.setHost(text_ptr(member.host));
+  builder.setSessionMs(member.session_ms);
+  builder.setRebalanceMs(member.rebalance_ms);
+  builder.setMetadata(data_ptr(member.metadata));
+  builder.setAssignment(data_ptr(member.assignment));
+}
+
+static void put(const ClassicGeneration& generation, schema::ClassicGeneration::Builder builder) {
+  builder.setNumber(generation.number);
+  builder.setProtocolType(text_ptr(generation.protocol_type));
+  builder.setProtocol(text_ptr(generation.protocol));
+  builder.setLeader(text_ptr(generation.leader));
+  put_all(generation.members, builder.initMembers(count_of(generation.members)));
 }
 
 void put(const OwnedPartition& owned, schema::OwnedPartition::Builder builder) {
@@ -41,6 +64,8 @@ void put(const GroupState& group, schema::GroupState::Builder builder) {
   put_all(group.offsets, builder.initOffsets(count_of(group.offsets)));
   builder.setUsedMs(group.used_ms);
   put_all(group.expired, builder.initExpired(count_of(group.expired)));
+  if (group.classic) put(*group.classic, builder.initClassic());
+  builder.setPhase(static_cast<uint8_t>(group.phase));
 }
 
 void put(const groups::Commit& commit, schema::GroupCommit::Builder builder) {
@@ -49,6 +74,8 @@ void put(const groups::Commit& commit, schema::GroupCommit::Builder builder) {
   put_all(commit.items, builder.initItems(count_of(commit.items)));
   builder.setGeneration(commit.generation);
   builder.setNumber(commit.number);
+  builder.setChecked(commit.is_checked);
+  builder.setRemoves(commit.removes);
 }
 
 namespace {
@@ -82,6 +109,11 @@ struct PutGroupCommand {
     builder.setGroup(text_ptr(command.group));
     builder.setUsedMs(command.used_ms);
   }
+  void operator()(const groups::SetGeneration& command) {
+    auto builder = body.initSetGeneration();
+    builder.setGroup(text_ptr(command.group));
+    put(command.generation, builder.initGeneration());
+  }
   void operator()(const SnapshotPart& part) { put(part, body.initSnapshotPart()); }
 };
 }  // namespace
@@ -89,8 +121,32 @@ struct PutGroupCommand {
 // ------------------------------------------------------------------------------------- reading
 
 GroupMember get(schema::GroupMember::Reader reader, Reading& reading) {
-  return {reading.text(reader.getId()), reading.text(reader.getInstance()),
-          reading.text(reader.getClient()), reading.all(reader.getTopics()), reader.getSessionMs()};
+  return {reading.text(reader.getId()),
+          reading.text(reader.getInstance()),
+          reading.text(reader.getClient()),
+          reading.all(reader.getTopics()),
+          reader.getSessionMs(),
+          reading.text(reader.getHost()),
+          reading.text(reader.getAssignor()),
+          reading.text(reader.getPattern()),
+          reading.all(reader.getNamedTopics())};
+}
+
+static ClassicMember get(schema::ClassicGeneration::Member::Reader reader, Reading& reading) {
+  return {reading.text(reader.getId()),
+          reading.text(reader.getInstance()),
+          reading.text(reader.getClient()),
+          reading.text(reader.getHost()),
+          reader.getSessionMs(),
+          reader.getRebalanceMs(),
+          Reading::data(reader.getMetadata()),
+          Reading::data(reader.getAssignment())};
+}
+
+static ClassicGeneration get(schema::ClassicGeneration::Reader reader, Reading& reading) {
+  return {reader.getNumber(), reading.text(reader.getProtocolType()),
+          reading.text(reader.getProtocol()), reading.text(reader.getLeader()),
+          reading.all(reader.getMembers())};
 }
 
 OwnedPartition get(schema::OwnedPartition::Reader reader, Reading& reading) {
@@ -114,12 +170,20 @@ GroupState get(schema::GroupState::Reader reader, Reading& reading) {
   group.offsets = reading.all(reader.getOffsets());
   group.used_ms = reader.getUsedMs();
   group.expired = reading.all(reader.getExpired());
+  if (reader.hasClassic()) group.classic = get(reader.getClassic(), reading);
+  group.phase =
+      reading.choice(reader.getPhase(), GroupPhase::kStable, GroupPhase::kAssigning, "group phase");
   return group;
 }
 
 groups::Commit get(schema::GroupCommit::Reader reader, Reading& reading) {
-  return {reading.text(reader.getGroup()), reading.text(reader.getMember()),
-          reading.all(reader.getItems()), reader.getGeneration(), reader.getNumber()};
+  return {reading.text(reader.getGroup()),
+          reading.text(reader.getMember()),
+          reading.all(reader.getItems()),
+          reader.getGeneration(),
+          reader.getNumber(),
+          reader.getChecked(),
+          reader.getRemoves()};
 }
 
 static groups::Give::Item get(schema::GroupGive::Item::Reader reader, Reading& reading) {
@@ -144,6 +208,9 @@ static groups::Command get_body(schema::GroupCommand::Body::Reader body, Reading
     case Which::FORGET:
       return groups::Forget{reading.text(body.getForget().getGroup()),
                             body.getForget().getUsedMs()};
+    case Which::SET_GENERATION:
+      return groups::SetGeneration{reading.text(body.getSetGeneration().getGroup()),
+                                   get(body.getSetGeneration().getGeneration(), reading)};
     case Which::SNAPSHOT_PART:
       return get(body.getSnapshotPart(), reading);
     case Which::NONE:

@@ -204,6 +204,8 @@ Bytes encode(const PeerMessage& message) {
   put_all(message.members, root.initMembers(count_of(message.members)));
   if (message.catalog_fetch) root.initCatalogFetch().setAfter(message.catalog_fetch->after.value);
   if (message.catalog_entries) put(*message.catalog_entries, root.initCatalogEntries());
+  if (!message.request.empty()) root.setRequest(data_ptr(message.request));
+  if (!message.response.empty()) root.setResponse(data_ptr(message.response));
   if (message.faulty) {
     auto condition = root.initCondition();
     put(*message.faulty, condition.initFaulty(count_of(*message.faulty)));
@@ -231,6 +233,8 @@ Result<PeerMessage> decode_peer_message(ByteView frame) {
           message.catalog_fetch = CatalogFetch{{root.getCatalogFetch().getAfter()}};
         if (root.hasCatalogEntries())
           message.catalog_entries = get(root.getCatalogEntries(), reading);
+        message.request = Reading::data(root.getRequest());
+        message.response = Reading::data(root.getResponse());
         if (root.hasCondition()) {
           message.faulty = get(root.getCondition().getFaulty(), reading);
           message.damaged = reading.all(root.getCondition().getDamaged());

@@ -25,6 +25,11 @@ static void put(const ListOffsetsRequest::Item& item, schema::ListOffsetsItem::B
   builder.setAppendedMs(item.appended_ms);
 }
 
+static void put(const OffsetsForTimesRequest::Item& item, schema::TimeQuery::Builder builder) {
+  put(item.where, builder.initWhere());
+  builder.setTimestampMs(item.timestamp_ms);
+}
+
 static void put(const TrimRequest::Item& item, schema::TrimRequest::Item::Builder builder) {
   put(item.where, builder.getWhere());
   builder.setBefore(item.before.value);
@@ -89,6 +94,12 @@ struct PutRequest {
     builder.setSeries(request.series);
     builder.setAfter(request.after);
   }
+  void operator()(const OffsetsForTimesRequest& request) {
+    put_all(request.items, body.initOffsetsForTimes(count_of(request.items)));
+  }
+  void operator()(const SetLogStartRequest& request) {
+    put_all(request.items, body.initSetLogStart(count_of(request.items)));
+  }
   void operator()(const ProducerIdRequest&) { body.setProducerId(); }
   void operator()(const GroupHeartbeatRequest& request) {
     auto builder = body.initGroupHeartbeat();
@@ -98,6 +109,10 @@ struct PutRequest {
     put_all(request.owned, builder.initOwned(count_of(request.owned)));
     builder.setWaitMs(request.wait_ms);
     builder.setLeaves(request.leaves);
+    builder.setIncremental(request.is_incremental);
+    builder.setKeepsTopics(request.keeps_topics);
+    builder.setKeepsPattern(request.keeps_pattern);
+    builder.setKeepsOwned(request.keeps_owned);
   }
   void operator()(const CommitOffsetsRequest& request) {
     put(request.commit, body.initCommitOffsets());
@@ -204,6 +219,10 @@ static ListOffsetsRequest::Item get(schema::ListOffsetsItem::Reader reader, Read
   return {get_where(reader), reader.getAppendedMs()};
 }
 
+static OffsetsForTimesRequest::Item get(schema::TimeQuery::Reader reader, Reading& reading) {
+  return {get(reader.getWhere(), reading), reader.getTimestampMs()};
+}
+
 static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading) {
   using Which = schema::Request::Body::Which;
   switch (body.which()) {
@@ -225,6 +244,10 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return StatusRequest{};
     case Which::EVENTS:
       return EventsRequest{body.getEvents().getSeries(), body.getEvents().getAfter()};
+    case Which::OFFSETS_FOR_TIMES:
+      return OffsetsForTimesRequest{reading.all(body.getOffsetsForTimes())};
+    case Which::SET_LOG_START:
+      return SetLogStartRequest{reading.all(body.getSetLogStart())};
     case Which::PRODUCER_ID:
       return ProducerIdRequest{};
     case Which::GROUP_HEARTBEAT: {
@@ -234,7 +257,11 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
                                    reader.getGeneration(),
                                    reading.all(reader.getOwned()),
                                    reader.getWaitMs(),
-                                   reader.getLeaves()};
+                                   reader.getLeaves(),
+                                   reader.getIncremental(),
+                                   reader.getKeepsTopics(),
+                                   reader.getKeepsPattern(),
+                                   reader.getKeepsOwned()};
     }
     case Which::COMMIT_OFFSETS:
       return CommitOffsetsRequest{get(body.getCommitOffsets(), reading)};

@@ -29,6 +29,7 @@ struct Software {
   std::string version = kFirstVersion;
   uint32_t supported_level = kFirstFeatureLevel;
   uint32_t allowed_level = kFirstFeatureLevel;  ///< at most feature.level.max
+  std::string kafka_address = {};  ///< "HOST:PORT" of its Kafka listener; empty: it runs none
   bool operator==(const Software&) const = default;
 };
 
@@ -62,6 +63,12 @@ struct CatalogReplica {
   BrokerId broker;
   StoreId store;
   auto operator<=>(const CatalogReplica&) const = default;
+};
+
+struct LogStartOffset {
+  TopicPartition where;
+  Offset offset;
+  bool operator==(const LogStartOffset&) const = default;
 };
 
 /// Who votes in a partition's group, as it has committed: told by its leader, kept by the catalog.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -24,6 +25,12 @@ struct GroupMember {
   std::string client;    ///< for people
   std::vector<std::string> topics;
   uint32_t session_ms = 0;  ///< silent for longer, it is taken to be gone
+  // From feature level 3, for Kafka's consumer protocol (KIP-848).
+  std::string host = {};
+  std::string assignor = {};  ///< "range"; anything else means uniform
+  /// An RE2 expression. The coordinator sets `topics` to `named_topics` and all that match.
+  std::string pattern = {};
+  std::vector<std::string> named_topics = {};
   bool operator==(const GroupMember&) const = default;
 };
 
@@ -43,6 +50,35 @@ struct CommittedOffset {
   bool operator==(const CommittedOffset&) const = default;
 };
 
+/// A member of a group of Kafka's classic protocol. The broker passes its bytes on unread.
+struct ClassicMember {
+  std::string id;
+  std::string instance;
+  std::string client;
+  std::string host;
+  uint32_t session_ms = 0;
+  uint32_t rebalance_ms = 0;
+  std::string metadata;  ///< for the group's protocol
+  std::string assignment;
+  bool operator==(const ClassicMember&) const = default;
+};
+
+/// The result of a classic group's rebalance.
+struct ClassicGeneration {
+  int32_t number = 0;
+  std::string protocol_type;
+  std::string protocol;
+  std::string leader;
+  std::vector<ClassicMember> members;
+  bool operator==(const ClassicGeneration&) const = default;
+};
+
+enum class GroupPhase : uint8_t {
+  kStable = 0,
+  kRebalancing = 1,  ///< classic: waiting for the members to join
+  kAssigning = 2     ///< classic: waiting for the leader's assignment
+};
+
 /// All there is to a group.
 struct GroupState {
   std::string name;
@@ -54,6 +90,9 @@ struct GroupState {
   /// Of each topic in which offsets of it have expired, the highest such partition. A row of a
   /// snapshot with these tells of nothing else.
   std::vector<TopicPartition> expired = {};
+  /// In a response, `members` and `owners` show these members too, as far as they are consumers.
+  std::optional<ClassicGeneration> classic = {};
+  GroupPhase phase = GroupPhase::kStable;  ///< only in a response
   bool operator==(const GroupState&) const = default;
 };
 
@@ -92,6 +131,9 @@ struct Commit {
   std::vector<CommittedOffset> items;
   uint64_t generation = 0;  ///< as the member knew it; 0: it does not say
   uint64_t number = 0;      ///< it counts its commits; 0: it does not
+  // From feature level 3.
+  bool is_checked = false;  ///< the coordinator has checked a classic member: every item counts
+  bool removes = false;     ///< removes the items' offsets; without a member, every item counts
   bool operator==(const Commit&) const = default;
 };
 /// With its offsets, if it has no members, and nobody used it since `used_ms`: it expires, which
@@ -101,9 +143,15 @@ struct Forget {
   int64_t used_ms = -1;
   bool operator==(const Forget&) const = default;
 };
+/// From feature level 3: replaces the members of a classic group. Void if the group has others.
+struct SetGeneration {
+  std::string group;
+  ClassicGeneration generation;
+  bool operator==(const SetGeneration&) const = default;
+};
 using wire::SnapshotPart;
 
-using Command = std::variant<Join, Leave, Give, Commit, Forget, SnapshotPart>;
+using Command = std::variant<Join, Leave, Give, Commit, Forget, SnapshotPart, SetGeneration>;
 
 }  // namespace groups
 
@@ -118,12 +166,20 @@ struct GroupHeartbeatRequest {
   std::vector<TopicPartition> owned;  ///< what it reads now
   uint32_t wait_ms = 0;
   bool leaves = false;
+  /// From feature level 3: the member follows KIP-848. It may take up an assignment after it has
+  /// sent its next heartbeat, and it leaves out what has not changed: an empty instance or
+  /// assignor, and what the next three fields name.
+  bool is_incremental = false;
+  bool keeps_topics = false;
+  bool keeps_pattern = false;
+  bool keeps_owned = false;
   bool operator==(const GroupHeartbeatRequest&) const = default;
 };
 struct GroupHeartbeatAnswer {
   uint64_t generation = 0;
   std::vector<TopicPartition>
-      assigned;  ///< what it is to read; it lets go of all else, then says so
+      assigned;               ///< what it is to read; it lets go of all else, then says so
+  bool is_unchanged = false;  ///< for an incremental heartbeat: the last response had the same
   bool operator==(const GroupHeartbeatAnswer&) const = default;
 };
 

@@ -155,6 +155,10 @@ struct PeerMessage {
   uint32_t supported_level = kFirstFeatureLevel;  ///< by the sender
   WallClocks clocks = {};
   CatalogReport catalog = {};
+  /// From feature level 3: an encoded Request that the sender forwards, and the encoded Answer to
+  /// one that the receiver forwarded. Empty: none.
+  std::string request = {};
+  std::string response = {};
   bool operator==(const PeerMessage&) const = default;
 };
 

@@ -154,6 +154,7 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
     inbox.next = Inbox::Next::kRoute;
     set_listener_options(inbox.socket, options_);
     const bool is_for_clients = kind == ListenerKind::kClient;
+    if (is_for_clients) inbox.socket.set(zmq::sockopt::maxmsgsize, options_.max_client_frame_bytes);
     listener.guard = std::make_unique<InboundGuard>(
         open_monitor(context_, inbox.socket, ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED),
         InboundLimits::Options{.message_bytes = kMaxMessageBytes,

@@ -10,7 +10,8 @@
 namespace strandlog::wire {
 
 struct ZmqOptions {
-  int64_t max_message_bytes = 4 << 20;        ///< one frame; a peer that sends more is dropped
+  int64_t max_message_bytes = 13 << 20;       ///< one frame; a peer that sends more is dropped
+  int64_t max_client_frame_bytes = 4 << 20;   ///< the same on the listener for clients
   int send_high_water_mark = 10000;           ///< messages; a backstop behind our own byte bounds
   size_t queued_bytes_per_link = 64u << 20;   ///< unsent bytes of one link; send() is false beyond
   size_t queued_bytes_incoming = 512u << 20;  ///< the same of all incoming links together; the last

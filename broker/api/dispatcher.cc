@@ -11,7 +11,7 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
   Result<void> allowed = check_identity(request);
   if (allowed.ok()) {
     ++metrics_.counters["requests_total"];
-    allowed = admit(request.body);
+    allowed = admit(request.body, to.principal);
   }
   if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
   const Call call{to, std::min(request.deadline_ms, kMaxDeadlineMs), frames};
@@ -37,11 +37,18 @@ Result<void> Dispatcher::check_identity(const wire::Request& request) const {
   return {};
 }
 
-Result<void> Dispatcher::admit(const wire::RequestBody& body) const {
+Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& principal) const {
   const bool needs_no_cluster = std::holds_alternative<wire::FoundRequest>(body) ||
                                 std::holds_alternative<wire::StatusRequest>(body) ||
                                 std::holds_alternative<wire::EventsRequest>(body);
   if (needs_no_cluster) return {};
+  if (std::holds_alternative<wire::SetLogStartRequest>(body) && !principal.is_via_broker) {
+    return Error{Code::kDenied, "only brokers can set a log's start: send a trim request instead"};
+  }
+  return check_in_cluster();
+}
+
+Result<void> Dispatcher::check_in_cluster() const {
   if (broker_state_.founding != wire::FoundingState::kFounded) {
     return Error{Code::kBlank,
                  "broker " + std::to_string(self_.address.broker.value) +
@@ -70,6 +77,14 @@ void Dispatcher::route(const Call& call, const wire::FetchRequest& request) {
 
 void Dispatcher::route(const Call& call, const wire::ListOffsetsRequest& request) {
   list_offsets_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::OffsetsForTimesRequest& request) {
+  time_lookups_.handle(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::SetLogStartRequest& request) {
+  control_.operate(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::ProducerIdRequest& request) {

@@ -1,6 +1,7 @@
 // Dispatcher: the one way from a listener to the request handlers.
 #pragma once
 
+#include <utility>
 #include <vector>
 
 #include "base/metrics.h"
@@ -17,6 +18,7 @@
 #include "broker/partition/list_offsets.h"
 #include "broker/partition/produce.h"
 #include "broker/partition/retention.h"
+#include "broker/partition/time_lookups.h"
 #include "broker/replication/peers.h"
 
 namespace strandlog::broker {
@@ -32,7 +34,8 @@ class Dispatcher {
   Dispatcher(const Self& self, const Turn& turn, const BrokerState& broker_state,
              const Catalog& catalog, Metrics& metrics, Founding& founding, ControlPlane& control,
              AppendQueue& appends, Produce& produce, Fetch& fetch, ListOffsets& list_offsets,
-             Retention& retention, Groups& groups, Admin& admin, LeaderTransfers& transfers)
+             TimeLookups& time_lookups, Retention& retention, Groups& groups, Admin& admin,
+             LeaderTransfers& transfers)
       : self_(self),
         turn_(turn),
         broker_state_(broker_state),
@@ -44,6 +47,7 @@ class Dispatcher {
         produce_(produce),
         fetch_(fetch),
         list_offsets_(list_offsets),
+        time_lookups_(time_lookups),
         retention_(retention),
         groups_(groups),
         admin_(admin),
@@ -51,6 +55,16 @@ class Dispatcher {
 
   /// `frames` are the record batches of a produce. The response may reach `to` during the call.
   void dispatch(const ReplyTo& to, wire::Request request, const std::vector<Bytes>& frames);
+  /// The same for a request of Kafka's classic group protocol, which has no native form.
+  template <class Request>
+  void dispatch_classic(const Request& request, const KafkaClient& client,
+                        KafkaReply<Request> reply) {
+    ++metrics_.counters["requests_total"];
+    if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka) {
+      return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});
+    }
+    groups_.handle(request, client, std::move(reply));
+  }
 
  private:
   struct Call {
@@ -60,7 +74,8 @@ class Dispatcher {
   };
 
   Result<void> check_identity(const wire::Request& request) const;
-  Result<void> admit(const wire::RequestBody& body) const;
+  Result<void> admit(const wire::RequestBody& body, const Principal& principal) const;
+  Result<void> check_in_cluster() const;
 
   // One overload per alternative of wire::RequestBody. There is no template among them, so a
   // request type without a handler does not compile.
@@ -68,6 +83,8 @@ class Dispatcher {
   void route(const Call& call, wire::ProduceRequest& request);
   void route(const Call& call, const wire::FetchRequest& request);
   void route(const Call& call, const wire::ListOffsetsRequest& request);
+  void route(const Call& call, const wire::OffsetsForTimesRequest& request);
+  void route(const Call& call, const wire::SetLogStartRequest& request);
   void route(const Call& call, const wire::ProducerIdRequest& request);
   void route(const Call& call, const wire::TrimRequest& request);
   void route(const Call& call, const wire::CreateTopicRequest& request);
@@ -98,6 +115,7 @@ class Dispatcher {
   Produce& produce_;
   Fetch& fetch_;
   ListOffsets& list_offsets_;
+  TimeLookups& time_lookups_;
   Retention& retention_;
   Groups& groups_;
   Admin& admin_;

@@ -30,6 +30,7 @@ void PeerListener::on_event(const NetEvent& event) {
     return learn_from_stranger(*message, event.message.blobs);
   on_member(*message);
   route_contents(*message, event.message.blobs);
+  forwarder_.on_message(*message);
 }
 
 // Takes what the message says about its sender.

@@ -5,6 +5,7 @@
 
 #include "base/metrics.h"
 #include "broker/api/append_queue.h"
+#include "broker/api/forwarder.h"
 #include "broker/api/peer_gate.h"
 #include "broker/catalog/catalog.h"
 #include "broker/cluster/copy_guard.h"
@@ -27,7 +28,7 @@ class PeerListener {
                const Catalog& catalog, PartitionLocator& locator, PeerHealth& health,
                Metrics& metrics, PeerGate& gate, ControlPlane& control, CopyGuard& copy_guard,
                LeaderAnnouncer& announcer, AppendQueue& appends, CutLogs& cut_logs,
-               Mending& mending)
+               Mending& mending, Forwarder& forwarder)
       : self_(self),
         turn_(turn),
         replicas_(replicas),
@@ -42,7 +43,8 @@ class PeerListener {
         announcer_(announcer),
         appends_(appends),
         cut_logs_(cut_logs),
-        mending_(mending) {}
+        mending_(mending),
+        forwarder_(forwarder) {}
 
   /// A message from the peer port, or any event of an outgoing link.
   void on_event(const NetEvent& event);
@@ -69,6 +71,7 @@ class PeerListener {
   AppendQueue& appends_;
   CutLogs& cut_logs_;
   Mending& mending_;
+  Forwarder& forwarder_;
 };
 
 }  // namespace strandlog::broker

@@ -414,6 +414,15 @@ bool Catalog::names(BrokerId broker) const {
          });
 }
 
+void Catalog::apply_one(const wire::catalog::SetLogStart& command) {
+  for (const auto& [where, offset] : command.items) {
+    CatalogPartition* partition = where == kCatalogPartition ? nullptr : find(where);
+    if (!partition || offset <= partition->deleted_below) continue;
+    partition->deleted_below = offset;
+    changes_.partitions.insert(where);
+  }
+}
+
 CatalogPartition* Catalog::find(const wire::TopicPartition& where) {
   if (where == kCatalogPartition) return &own_;
   auto found = topics_.find(where.topic);

@@ -37,6 +37,7 @@ struct CatalogPartition {
   std::optional<CatalogMove> move = {};
   uint32_t copies = 0;             ///< so many replicas it should have; the catalog's own: 0
   std::set<Uid> written_off = {};  ///< until the others have gone on without them
+  Offset deleted_below = {};       ///< readers get no record below it; see SetLogStart
   bool operator==(const CatalogPartition&) const = default;
 
   /// Every copy there is: `replicas`, and one on its way that may vote already.
@@ -176,6 +177,7 @@ class Catalog {
   void apply_one(const wire::catalog::WriteOff& command);
   void apply_one(const wire::catalog::SnapshotPart&) {}
   void apply_one(const wire::catalog::SetFeatureLevel& command);
+  void apply_one(const wire::catalog::SetLogStart& command);
   CatalogPartition* find(const wire::TopicPartition& where);
   void take_voters(const wire::GroupMembers& command, CatalogPartition& partition);
   void cancel(const wire::TopicPartition& where, CatalogPartition& partition);

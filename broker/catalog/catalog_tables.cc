@@ -75,6 +75,7 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
     row.comes = move->to, row.goes = move->from, row.cancelled = move->cancelled;
   }
   row.copies = partition.copies;
+  row.deleted_below = partition.deleted_below;
   row.written_off = {partition.written_off.begin(), partition.written_off.end()};
   return row;
 }
@@ -103,6 +104,7 @@ class Reader {
                                {}};
     if (row.comes) partition.move = {*row.comes, row.goes, row.cancelled};
     partition.copies = row.copies;
+    partition.deleted_below = row.deleted_below;
     partition.written_off = {row.written_off.begin(), row.written_off.end()};
     wire::TopicPartition where{row.topic, row.number};
     (where == kCatalogPartition ? state_.own : partitions_[where]) = std::move(partition);

@@ -13,6 +13,15 @@ Result<void> check_feature_level(uint32_t level, uint32_t supported) {
                                        std::to_string(supported)};
 }
 
+Result<void> require_feature_level(const Catalog& catalog, uint32_t level,
+                                   const std::string& feature) {
+  if (catalog.feature_level() >= level) return {};
+  return Error{Code::kUnsupported, feature + " needs feature level " + std::to_string(level) +
+                                       ", but the cluster is at level " +
+                                       std::to_string(catalog.feature_level()) +
+                                       ": upgrade all brokers"};
+}
+
 std::optional<uint32_t> next_feature_level(const Catalog& catalog, const RunningSoftware& running) {
   if (catalog.brokers().empty()) return std::nullopt;
   uint32_t level = UINT32_MAX;

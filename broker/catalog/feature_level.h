@@ -12,6 +12,10 @@ namespace strandlog::broker {
 /// kUnsupported, with the next step, if `level` is above `supported`.
 Result<void> check_feature_level(uint32_t level, uint32_t supported);
 
+/// kUnsupported, naming `feature`, until the cluster has reached `level`.
+Result<void> require_feature_level(const Catalog& catalog, uint32_t level,
+                                   const std::string& feature);
+
 /// What a broker's running process reports; nothing if it is unreachable.
 using RunningSoftware = std::function<std::optional<wire::Software>(BrokerId)>;
 

@@ -72,6 +72,8 @@ void ReplicaLifecycle::reconcile_partition(const wire::TopicPartition& where,
     reconcile_replica(
         {replica.uid, partition.group, where.topic, name, where.partition, partition.creation},
         partition);
+    if (Replica* local = replicas_.find(replica.uid))
+      local->deleted_below = partition.deleted_below;
   };
   for (const auto& replica : partition.replicas) look_at(replica);
   if (partition.move) look_at(partition.move->to);

@@ -11,6 +11,18 @@
 
 namespace strandlog::broker {
 
+struct KafkaConfig {
+  std::string listen;     ///< HOST:PORT; empty: no listener
+  std::string advertise;  ///< what Kafka clients are told
+  bool auto_creates_topics = false;
+  uint32_t default_partitions = 1;
+  int64_t min_session_ms = 6000;  ///< of classic group members
+  int64_t max_session_ms = 1'800'000;
+  uint64_t max_request_bytes = 100u << 20;
+  uint64_t max_connections = 10'000;
+  int64_t max_idle_ms = 600'000;
+};
+
 struct BrokerConfig {
   BrokerId id;
   std::string listen;              ///< client address, HOST:PORT
@@ -40,6 +52,8 @@ struct BrokerConfig {
   bool validates_compressed = true;         ///< compressed batches are unpacked before the append
   bool is_unverified_copy = false;          ///< of the data directory; see CopyGuard
   store::StoreOptions store;
+  KafkaConfig kafka;
+  std::string data_dir;  ///< only shown
 
   // ---- no settings
   uint32_t supported_feature_level = kSupportedFeatureLevel;  ///< lower: as an older build

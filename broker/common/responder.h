@@ -13,6 +13,7 @@ namespace strandlog::broker {
 /// On whose behalf a request runs. Only "anonymous" until authentication exists.
 struct Principal {
   std::string name = "anonymous";
+  bool is_via_broker = false;  ///< a broker made the request, for one of its Kafka clients
 };
 
 struct ReplyTo;

@@ -20,7 +20,7 @@ struct NumberSetting {
 };
 constexpr int64_t kMost = int64_t{1} << 60;
 constexpr std::array kNumbers = {
-    NumberSetting{kMaxMessageBytes, 1024, kMostMessageBytes},
+    NumberSetting{kMaxMessageBytes, 1024, kMaxBatchBytes},
     NumberSetting{kRetentionBytes, -1, kMost},
     NumberSetting{kRetentionMs, -1, kMost},
     NumberSetting{"segment.bytes", 1 << 20, 1 << 30},
@@ -34,6 +34,7 @@ std::optional<int64_t> number_of(const std::string& text) {
 Error unknown_setting(const std::string& name) {
   std::vector<std::string> names = {kCleanupPolicy};
   for (const NumberSetting& one : kNumbers) names.emplace_back(one.name);
+  names.emplace_back(kTimestampType);
   std::string all;
   for (const std::string& one : names) all += (all.empty() ? "" : ", ") + one;
   std::string shown = name.substr(0, 40);
@@ -51,6 +52,11 @@ Result<void> check_one(const std::string& name, const std::string& value) {
   if (name == kCleanupPolicy) {
     if (value == "delete") return {};
     return Error{Code::kInvalidArgument, "cleanup.policy supports only delete"};
+  }
+  if (name == kTimestampType) {
+    if (value == "CreateTime" || value == "LogAppendTime") return {};
+    return Error{Code::kInvalidArgument, name + " must be CreateTime or LogAppendTime, not \"" +
+                                             value.substr(0, 40) + "\""};
   }
   const NumberSetting* known = find_number(name);
   if (known == nullptr) return unknown_setting(name);
@@ -72,7 +78,8 @@ Result<void> check_setting_changes(const SettingMap& set, const std::vector<std:
   TRY(check_topic_settings(set));
   std::set<std::string> seen;
   for (const std::string& name : unset) {
-    if (name != kCleanupPolicy && find_number(name) == nullptr) return unknown_setting(name);
+    if (name != kCleanupPolicy && name != kTimestampType && find_number(name) == nullptr)
+      return unknown_setting(name);
     if (!set.contains(name) && seen.insert(name).second) continue;
     return Error{Code::kInvalidArgument, name + " is changed twice in one request"};
   }
@@ -84,9 +91,14 @@ std::optional<int64_t> setting_of(const SettingMap& settings, const std::string&
   return found == settings.end() ? std::nullopt : number_of(found->second);
 }
 
+bool uses_log_append_time(const SettingMap& settings) {
+  const auto found = settings.find(kTimestampType);
+  return found != settings.end() && found->second == "LogAppendTime";
+}
+
 std::optional<uint32_t> max_message_bytes_of(const SettingMap& settings) {
   auto number = setting_of(settings, kMaxMessageBytes);
-  if (!number || *number < 0 || *number > kMostMessageBytes) return std::nullopt;
+  if (!number || *number < 0 || *number > kMaxBatchBytes) return std::nullopt;
   return static_cast<uint32_t>(*number);
 }
 

@@ -41,7 +41,7 @@ void BrokerRegistry::on_registration(const wire::RegisterReport& report) {
 // No registration of an older broker may come between the decision and the command: so the log must
 // be applied to its end, and on_registration() honours the level from the proposal on.
 void BrokerRegistry::raise_feature_level() {
-  if (writer_.replica().group->last() != catalog_.applied()) return;
+  if (!writer_.leads() || writer_.replica().group->last() != catalog_.applied()) return;
   const auto level = next_feature_level(
       catalog_, [this](BrokerId broker) { return health_.running_software(broker); });
   if (level && writer_.propose(wire::catalog::SetFeatureLevel{*level}).ok())

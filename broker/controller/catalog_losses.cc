@@ -82,7 +82,7 @@ void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run) {
   auto losses = losses_of(health_, "the catalog", halves,
                           [this](const auto& voter) { return claims_.has_another_store(voter); });
   if (!losses.ok()) return to.fail(losses.error().code, losses.error().text);
-  if (const auto agreed = check_other_brokers(replica->group->membership().index); !agreed.ok()) {
+  if (const auto agreed = check_other_brokers(replica->group->membership()); !agreed.ok()) {
     return to.fail(agreed.error().code, agreed.error().text);
   }
   if (!dry_run) {
@@ -101,7 +101,7 @@ void CatalogRecovery::observe(const wire::PeerMessage& message) {
 
 // The local replica may be one that the group replaced while this broker was away. Any broker may
 // hold its successor, so each of them must have spoken.
-Result<void> CatalogRecovery::check_other_brokers(Index own_configuration) const {
+Result<void> CatalogRecovery::check_other_brokers(const raft::Membership& own) const {
   std::set<BrokerId> heard = {self_.address.broker};
   for (const auto& [broker, report] : reports_) {
     if (turn_.now >= report.heard.plus_ms(kReportLastsMs)) continue;
@@ -111,18 +111,21 @@ Result<void> CatalogRecovery::check_other_brokers(Index own_configuration) const
                    name_of(broker) +
                        " can reach a controller: forced recovery of the catalog is not needed"};
     }
-    if (report.catalog.configuration > own_configuration) {
+    if (report.catalog.configuration > own.index) {
       return Error{Code::kStale,
                    name_of(broker) + " has a newer replica of the catalog: try another broker"};
     }
   }
-  for (const auto& [id, broker] : catalog_.brokers()) {
+  std::set<BrokerId> known;
+  for (const raft::Member& member : own.all()) known.insert(member.broker);
+  for (const auto& [id, broker] : catalog_.brokers()) known.insert(id);
+  for (const BrokerId id : known) {
     if (heard.contains(id)) continue;
     return Error{
         Code::kConflict,
         name_of(id) +
             " is unreachable and may have a newer replica of the catalog: start the broker "
-            "normally, or with an empty data directory if its disk is lost"};
+            "normally, or with an empty data directory if its disk is lost or it is fenced"};
   }
   return {};
 }

@@ -59,7 +59,7 @@ class CatalogRecovery {
     wire::CatalogReport catalog;
     Time heard;
   };
-  Result<void> check_other_brokers(Index own_configuration) const;
+  Result<void> check_other_brokers(const raft::Membership& own) const;
 
   const Self& self_;
   const Turn& turn_;

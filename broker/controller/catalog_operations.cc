@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/feature_level.h"
 #include "broker/controller/catalog_losses.h"
 #include "broker/controller/reconciler.h"
 
@@ -202,6 +203,18 @@ OperatorRequests::Planned OperatorRequests::plan_for(
                                      partition->creation,
                                      from->uid,
                                      {catalog_.next_uid(), request.to, to->second.address.store}}};
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(
+    const wire::SetLogStartRequest& request) const {
+  TRY(require_feature_level(catalog_, kLevelKafka, "deleting records"));
+  wire::catalog::SetLogStart command;
+  for (const wire::LogStartOffset& item : request.items) {
+    const CatalogPartition* partition = catalog_.partition(item.where);
+    if (partition && item.offset > partition->deleted_below) command.items.push_back(item);
+  }
+  if (command.items.empty()) return {std::nullopt};
+  return {std::move(command)};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveRequest& request) const {

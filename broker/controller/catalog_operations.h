@@ -45,6 +45,7 @@ class OperatorRequests {
   Planned plan_for(const wire::MoveReplicaRequest& request) const;
   Planned plan_for(const wire::CancelMoveRequest& request) const;
   Planned plan_for(const wire::WriteOffRequest& request) const;
+  Planned plan_for(const wire::SetLogStartRequest& request) const;
   Result<void> may_leave(BrokerId broker) const;
 
   const Turn& turn_;

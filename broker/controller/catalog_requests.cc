@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/feature_level.h"
 #include "broker/common/topic_settings.h"
 #include "broker/controller/placement.h"
 
@@ -25,6 +26,15 @@ Result<void> check_changeable(const std::string& name) {
     return Error{Code::kNotFound, "no topic can have this name: " + named.error().text};
   }
   return {};
+}
+
+// An older broker would ignore these settings while it leads.
+Result<void> check_level_of(const SettingMap& settings, const Catalog& catalog) {
+  if (max_message_bytes_of(settings) > kMostMessageBytes) {
+    TRY(require_feature_level(catalog, kLevelKafka, "max.message.bytes above 3 MiB"));
+  }
+  if (!settings.contains(kTimestampType)) return {};
+  return require_feature_level(catalog, kLevelKafka, kTimestampType);
 }
 
 /// A request that waits keeps what it carries: 1000 may, with what a topic can have each, not a
@@ -116,6 +126,7 @@ void TopicRequests::next_topic_change() {
 }
 
 Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicRequest& request) {
+  TRY(check_level_of(request.settings, catalog_));
   if (catalog_.topic_named(request.name)) {
     return Error{Code::kConflict, "topic \"" + request.name + "\" already exists"};
   }
@@ -139,6 +150,7 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
 
 // What is so already is committed all the same: it may be asked for again because no answer came.
 Result<wire::catalog::Command> TopicRequests::plan(const wire::AlterTopicRequest& request) {
+  TRY(check_level_of(request.set, catalog_));
   const CatalogTopic* topic = catalog_.topic_named(request.name);
   if (!topic) return no_topic(request.name);
   auto present = static_cast<uint32_t>(topic->partitions.size());

@@ -49,6 +49,7 @@ void ControlPlane::tick() {
   if (!follower_.begun()) return;
   if (std::exchange(needs_reconcile_, false)) lifecycle_.reconcile();
   lifecycle_.tick();
+  if (!follower_.leads()) lost_leadership();  // a closed replica sends no event
   if (controller_) controller_->confirmed_reads().expire();
   if (!duty_.take(turn_.now)) return;
   follower_.retry();

@@ -2,10 +2,18 @@
 
 #include <algorithm>
 
+#include "base/endian.h"
+#include "base/log.h"
 #include "base/mark.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
+namespace {
+constexpr size_t kGroupsHeadBytes = 16;  // the index and the chain of the last entry
+constexpr int64_t kSaveGroupsMs = 1000;
+constexpr int64_t kFlushGroupsMs = 30'000;
+constexpr size_t kMaxUnsavedBytes = 1u << 20;
+}  // namespace
 
 LogApplier::Log GroupLog::log_of(const store::ReplicaSpec& spec) {
   return {wire::kGroupsTopic + ("/" + std::to_string(spec.partition)), spec.group, spec.uid,
@@ -15,7 +23,7 @@ LogApplier::Log GroupLog::log_of(const store::ReplicaSpec& spec) {
 // The followers may commit an entry before it is durable here. That is no reason to refuse a
 // request: the leader proposed the entry itself, and its table had all that came before.
 bool GroupLog::is_loaded(const Replica& leader) const {
-  if (!leader.group->committed_in_term()) return false;
+  if (!leader.group->committed_in_term() || table_.staged().error()) return false;
   const auto& terms = store_.replicas().at(uid_).terms;
   const Index first_of_term = terms.empty() ? leader.commit : terms.back().first;
   return applied_ >= std::max(first_of_term.previous(), LogApplier::limit(leader));
@@ -26,10 +34,12 @@ Result<void> GroupLog::apply(const EntryView& entry) {
   TRY(check_kind_is_known(header));
   if (header.kind != EntryKind::kGroups) {
     applied_ = header.index;
+    chain_ = header.chain;
     return {};
   }
   ASSIGN(const auto command, wire::decode_group_command(entry.body));
   applied_ = header.index;
+  chain_ = header.chain;
   on_applied_(header.index, command, table_.apply(command, header.append_time_ms));
   return {};
 }
@@ -42,15 +52,56 @@ std::optional<wire::SnapshotPart> GroupLog::snapshot_part(const EntryView& entry
 }
 
 Result<void> GroupLog::restore(const std::vector<std::string>& rows, const EntryHeader& last) {
-  ASSIGN(table_, GroupTable::from(rows));
+  TRY(table_.restore(rows));
   mark<"broker: groups are taken from a snapshot">();
   applied_ = last.index;
+  chain_ = last.chain;
   return {};
 }
 
 void GroupLog::reset() {
-  table_ = {};
-  applied_ = {};
+  table_.clear();
+  applied_ = saved_ = {};
+}
+
+// The saved table may be ahead of a log that corruption has truncated.
+void GroupLog::load() {
+  next_flush_ = turn_.now.plus_ms(kFlushGroupsMs);
+  const Bytes head = table_.staged().saved_head();
+  if (head.size() != kGroupsHeadBytes) return reset();
+  applied_ = saved_ = Index{load_le<uint64_t>(head.data())};
+  chain_ = load_le<uint64_t>(head.data() + 8);
+  if (applied_ > store_.replicas().at(uid_).durable || !table_.load().ok()) reset();
+}
+
+void GroupLog::save() {
+  next_save_ = turn_.now.plus_ms(kSaveGroupsMs);
+  std::vector<uint8_t> head(kGroupsHeadBytes);
+  store_le(head.data(), applied_.value);
+  store_le(head.data() + 8, chain_);
+  is_save_refused_ = !table_.save(Bytes::take(std::move(head)));
+  if (is_save_refused_) return;
+  saved_ = applied_;
+  needs_flush_ = true;
+}
+
+void GroupLog::finish_run() {
+  if (table_.staged().unsaved_bytes() >= kMaxUnsavedBytes && !is_save_refused_) save();
+}
+
+void GroupLog::tick() {
+  if (const auto& error = table_.staged().error()) {
+    LOG(kWarn,
+        "cannot read consumer groups from state/: keeping them in memory until the next startup",
+        kv("uid", uid_), kv("why", error->text));
+    table_ = {};
+    applier_.reset();
+  }
+  if (saved_ != applied_ && turn_.now >= next_save_) save();
+  if (!needs_flush_ || turn_.now < next_flush_) return;
+  needs_flush_ = false;
+  next_flush_ = turn_.now.plus_ms(kFlushGroupsMs);
+  state_store_.start_flush();
 }
 
 void GroupLog::shorten(Replica& replica) {
@@ -58,6 +109,7 @@ void GroupLog::shorten(Replica& replica) {
       store_, replicas_, replica, config_.catalog_entries, applied_,
       [this] { return table_.rows(); },
       [&](const wire::SnapshotPart& part) {
+        if (table_.staged().error()) return false;  // the snapshot may lack offsets
         const Bytes body = wire::encode(wire::groups::Command(part));
         return replicas_.propose(replica, EntryKind::kGroups, 0, body, turn_.wall_ms).ok();
       });

@@ -15,8 +15,9 @@
 
 namespace strandlog::broker {
 
-/// Every replica applies, so that a new leader has all of it at once. Nothing is kept: a start
-/// reads the log again, which begins behind a snapshot (ADR 21). Used by the shard's thread.
+/// Every replica applies, so that a new leader has all of it at once. The table is saved in
+/// the state store, and a start applies only the entries after that. If the saved table is
+/// unusable, the log is read again from its snapshot (ADR 21). Used by the shard's thread.
 class GroupLog : private StateMachine {
  public:
   /// An entry was applied; of a commit: what did not count.
@@ -24,15 +25,20 @@ class GroupLog : private StateMachine {
       std::function<void(Index, const wire::groups::Command&, std::vector<wire::TopicPartition>)>;
 
   GroupLog(const BrokerConfig& config, const Turn& turn, BrokerState& broker_state,
-           store::Store& store, Replicas& replicas, EventReporter& reporter,
-           const store::ReplicaSpec& spec, Applied on_applied)
+           store::Store& store, store::StateStore& state_store, Replicas& replicas,
+           EventReporter& reporter, const store::ReplicaSpec& spec, Applied on_applied)
       : config_(config),
         turn_(turn),
         store_(store),
+        state_store_(state_store),
         replicas_(replicas),
         uid_(spec.uid),
         on_applied_(std::move(on_applied)),
-        applier_(turn, broker_state, store, replicas, reporter, *this, log_of(spec)) {}
+        table_(StagedRows(state_store,
+                          "groups-" + spec.group.text() + "-" + std::to_string(spec.uid.value))),
+        applier_(turn, broker_state, store, replicas, reporter, *this, log_of(spec)) {
+    load();
+  }
 
   Uid uid() const { return uid_; }
   const GroupTable& table() const { return table_; }
@@ -45,24 +51,39 @@ class GroupLog : private StateMachine {
   bool on_read(const store::ReadDone& event) { return applier_.on_read(event); }
   /// Of a leader: begins its log anew behind a snapshot when it has become long.
   void shorten(Replica& replica);
+  /// Saves the table about once a second. Starts over in memory if the state store cannot be read.
+  void tick();
+  /// The replica is gone: deletes the saved table.
+  void drop() { reset(); }
 
  private:
   static LogApplier::Log log_of(const store::ReplicaSpec& spec);
-  bool continues_with(const EntryHeader&) const override { return true; }
+  void load();
+  void save();
+  bool continues_with(const EntryHeader& next) const override {
+    return applied_ == Index{} || next.chain == chain_after(chain_, next);
+  }
   Result<void> apply(const EntryView& entry) override;
   std::optional<wire::SnapshotPart> snapshot_part(const EntryView& entry) const override;
   Result<void> restore(const std::vector<std::string>& rows, const EntryHeader& last) override;
   void reset() override;
-  void finish_run() override {}
+  void finish_run() override;
 
   const BrokerConfig& config_;
   const Turn& turn_;
   store::Store& store_;
+  store::StateStore& state_store_;
   Replicas& replicas_;
   Uid uid_;
   Applied on_applied_;
   GroupTable table_;
   Index applied_;
+  uint64_t chain_ = 0;  ///< of entry applied_
+  Index saved_;
+  bool is_save_refused_ = false;
+  bool needs_flush_ = false;
+  Time next_save_;
+  Time next_flush_;
   LogApplier applier_;
 };
 

@@ -38,6 +38,11 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
   const bool is_member = group && group->members.contains(id);
   Live& live = partition.live[request.group];
   if (request.leaves) {
+    if (const auto left = live.sessions.find(id);
+        left != live.sessions.end() && left->second.waiting) {
+      left->second.waiting->to.fail(Code::kStale, "the member has left the group");
+      left->second.waiting.reset();
+    }
     if (is_member || live.proposed > partition.log.applied()) {  // it may be joining
       auto proposed = propose(*led.replica, wire::groups::Leave{request.group, id});
       if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
@@ -59,7 +64,12 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
   Session& session = live.sessions[id];
   session.heard = turn_.now;
   session.has_joined |= is_member;  // put out meanwhile, it is told
-  session.holds = {request.owned.begin(), request.owned.end()};
+  if (request.generation == 0 || !request.is_incremental) session.told.reset();
+  if (!request.keeps_owned || request.generation == 0) {
+    session.holds = {request.owned.begin(), request.owned.end()};
+    // It may still be taking up its last assignment.
+    if (session.told) session.holds->insert(session.told->begin(), session.told->end());
+  }
   if (session.waiting) {  // its member has more to say, and waits for this one
     session.waiting->to.fail(Code::kStale, "a later heartbeat superseded this one");
   }
@@ -177,10 +187,11 @@ void Groups::answer_waiting(const ConsumerGroup* group, const Live& live, const 
   }
   for (const auto& where : live.leaving) assigned.erase(where);
   if (assigned == session.holds && !is_late) return;
-  session.waiting->to.answer(
-      wire::GroupHeartbeatAnswer{group->generation, {assigned.begin(), assigned.end()}});
+  session.waiting->to.answer(wire::GroupHeartbeatAnswer{
+      group->generation, {assigned.begin(), assigned.end()}, session.told == assigned});
   session.waiting.reset();
-  session.holds->merge(assigned);
+  session.told = assigned;
+  if (session.holds) session.holds->merge(assigned);
 }
 
 void Groups::expire_sessions(Replica& replica, Partition& partition) {
@@ -199,6 +210,8 @@ void Groups::expire_sessions(Replica& replica, Partition& partition) {
             kv("member", session->first));
         live.proposed = *proposed;
       }
+      if (session->second.waiting)
+        session->second.waiting->to.fail(Code::kTimeout, "the member's session timed out");
       live.sessions.erase(session);
     }
   }

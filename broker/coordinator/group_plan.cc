@@ -114,10 +114,42 @@ class Plan {
   std::map<TopicPartition, Place> places_;
 };
 
+// Members are ordered by instance ID, if they have one, so that a restart keeps its partitions.
+std::vector<wire::groups::Give::Item> plan_ranges(const ConsumerGroup& group,
+                                                  const PartitionsOf& topics) {
+  std::map<std::string, std::map<std::string, std::string>> subscribers;
+  for (const auto& [id, member] : group.members) {
+    for (const std::string& topic : member.topics) subscribers[topic][member.instance + id] = id;
+  }
+  std::map<TopicPartition, wire::groups::Give::Item> moves;
+  for (const auto& [where, owner] : group.owners) moves[where] = {where, owner.member, ""};
+  for (const auto& [name, partitions] : topics) {
+    size_t next = 0;
+    size_t members_left = subscribers[name].size();
+    for (const auto& [order, id] : subscribers[name]) {
+      const size_t end = next + (partitions.size() - next + members_left - 1) / members_left;
+      for (; next < end; ++next) {
+        moves[partitions[next]].where = partitions[next];
+        moves[partitions[next]].to = id;
+      }
+      --members_left;
+    }
+  }
+  std::vector<wire::groups::Give::Item> items;
+  for (auto& [where, move] : moves) {
+    if (move.from != move.to) items.push_back(std::move(move));
+  }
+  return items;
+}
+
 }  // namespace
 
 std::vector<wire::groups::Give::Item> plan_group(const ConsumerGroup& group,
                                                  const PartitionsOf& topics) {
+  const auto for_range =
+      std::count_if(group.members.begin(), group.members.end(),
+                    [](const auto& member) { return member.second.assignor == "range"; });
+  if (2 * static_cast<size_t>(for_range) > group.members.size()) return plan_ranges(group, topics);
   return Plan(group, topics).make();
 }
 

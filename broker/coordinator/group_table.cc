@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "broker/coordinator/group_rows.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -18,8 +19,11 @@ void forget_member(ConsumerGroup& group, const std::string& member) {
   std::erase_if(group.owners, [&](const auto& owned) { return owned.second.member == member; });
 }
 
+}  // namespace
+
 /// What it changes of the groups.
-struct Apply {
+struct GroupTable::Apply {
+  GroupTable& table;
   std::map<std::string, ConsumerGroup>& all;
   ExpiredGroups& expired;
   int64_t now_ms;
@@ -27,6 +31,8 @@ struct Apply {
 
   void operator()(const groups::Join& command) {
     ConsumerGroup& group = all[command.group];
+    if (group.has_classic_members()) return;
+    group.classic.reset();
     const std::string& instance = command.member.instance;
     if (!instance.empty()) take_place(group, instance, command.member.id);
     group.members[command.member.id] = command.member;
@@ -74,42 +80,54 @@ struct Apply {
   }
   void operator()(const groups::Commit& command) {
     ConsumerGroup& group = all[command.group];
+    bool has_stored = false;
     for (const auto& item : command.items) {
       auto owner = group.owners.find(item.where);
       bool is_owner = owner != group.owners.end() && owner->second.member == command.member &&
                       !is_late(command, owner->second);
       if (is_owner) owner->second.commits = command.number;
-      bool may = command.member.empty() ? group.members.empty() : is_owner;
-      may |= is_mutant(Mutant::kEpochsUnchecked);
+      bool may = command.member.empty() ? command.removes || !group.has_members() : is_owner;
+      may |= command.is_checked || is_mutant(Mutant::kEpochsUnchecked);
       if (!may) {
         refused.push_back(item.where);
-      } else if (item.offset == wire::kOffsetForgotten) {  // in old logs: nobody may send it now
-        group.offsets.erase(item.where);
+      } else if (command.removes ||
+                 item.offset == wire::kOffsetForgotten) {  // the latter: old logs
+        table.rows_.erase(offset_key(command.group, item.where));
       } else {
-        group.offsets[item.where] = {item.offset, item.metadata, now_ms};
+        table.rows_.put(offset_key(command.group, item.where),
+                        encode_offset({item.where, item.offset, item.metadata, now_ms}));
+        has_stored = true;
       }
     }
     group.used_ms = now_ms;
-    bool is_empty = group.members.empty() && group.offsets.empty();
+    const bool is_empty =
+        !has_stored && !group.has_members() && table.offsets_of(command.group).empty();
     if (is_empty) all.erase(command.group);
   }
   void operator()(const groups::Forget& command) {
     auto group = all.find(command.group);
-    if (group != all.end() && !group->second.members.empty()) return;
+    if (group != all.end() && group->second.has_members()) return;
     if (command.used_ms < 0) {
-      all.erase(command.group);
       expired.erase(command.group);
     } else if (group != all.end() && command.used_ms == group->second.used_ms) {
       std::vector<TopicPartition> committed;
-      for (const auto& [where, offset] : group->second.offsets) committed.push_back(where);
+      for (const auto& offset : table.offsets_of(command.group)) committed.push_back(offset.where);
       expired.add(command.group, command.used_ms, committed);
-      all.erase(group);
+    } else {
+      return;
     }
+    all.erase(command.group);
+    table.rows_.erase_prefix(offsets_prefix(command.group));
+    table.has_expired_changed_ = true;
+  }
+  void operator()(const groups::SetGeneration& command) {
+    ConsumerGroup& group = all[command.group];
+    if (!group.members.empty()) return;
+    group.classic = command.generation;
+    group.used_ms = now_ms;
   }
   void operator()(const groups::SnapshotPart&) {}
 };
-
-}  // namespace
 
 const wire::GroupMember* ConsumerGroup::member(const std::string& id) const {
   auto found = members.find(id);
@@ -131,8 +149,13 @@ std::map<std::string, std::set<TopicPartition>> ConsumerGroup::owned() const {
 }
 
 std::vector<TopicPartition> GroupTable::apply(const groups::Command& command, int64_t time_ms) {
-  Apply apply{groups_, expired_, time_ms};
-  std::visit(apply, command);
+  Apply apply{*this, groups_, expired_, time_ms};
+  std::visit(
+      [&](const auto& one) {
+        apply(one);
+        if constexpr (requires { one.group; }) changed_.insert(one.group);
+      },
+      command);
   return std::move(apply.refused);
 }
 
@@ -144,6 +167,7 @@ const ConsumerGroup* GroupTable::find(const std::string& name) const {
 std::optional<wire::GroupState> GroupTable::describe(const std::string& name) const {
   const ConsumerGroup* group = find(name);
   wire::GroupState state = group ? state_of(name, *group) : state_of(name, {});
+  state.offsets = offsets_of(name);
   state.expired = expired_.of(name);
   if (!group && state.expired.empty()) return std::nullopt;
   return state;
@@ -155,62 +179,87 @@ wire::GroupState state_of(const std::string& name, const ConsumerGroup& group) {
   for (const auto& [where, owner] : group.owners) {
     state.owners.push_back({where, owner.member, owner.since, owner.commits});
   }
-  for (const auto& [where, one] : group.offsets) {
-    state.offsets.push_back({where, one.offset, one.metadata, one.time_ms});
-  }
+  state.classic = group.classic;
   return state;
 }
 
-// A large group takes several: each must fit into a frame.
+std::vector<wire::CommittedOffset> GroupTable::offsets_of(const std::string& name) const {
+  std::vector<wire::CommittedOffset> offsets;
+  for (const auto& [key, value] : rows_.scan(offsets_prefix(name)))
+    offsets.push_back(decode_offset(key, value));
+  return offsets;
+}
+
 std::vector<std::string> GroupTable::rows() const {
-  constexpr size_t kRowBytes = 256u << 10, kOverhead = 64;
   std::vector<std::string> rows;
   for (const auto& [name, group] : groups_) {
     wire::GroupState whole = state_of(name, group);
-    const wire::GroupState empty{name, group.generation, {}, {}, {}, group.used_ms};
-    wire::GroupState row = empty;
-    size_t bytes = 0;
-    auto add = [&](auto& to, auto& one, size_t size) {
-      if (bytes > 0 && bytes + size > kRowBytes) {
-        rows.emplace_back(wire::encode(std::exchange(row, empty)).text());
-        bytes = 0;
-      }
-      bytes += size;
-      to.push_back(std::move(one));
-    };
-    for (auto& member : whole.members) {
-      size_t size = kOverhead + member.id.size() + member.instance.size() + member.client.size();
-      for (const std::string& topic : member.topics) size += topic.size() + kOverhead;
-      add(row.members, member, size);
-    }
-    for (auto& owned : whole.owners) add(row.owners, owned, kOverhead + owned.member.size());
-    for (auto& one : whole.offsets) add(row.offsets, one, kOverhead + one.metadata.size());
-    rows.emplace_back(wire::encode(row).text());
+    whole.offsets = offsets_of(name);
+    for (const Bytes& row : in_rows(std::move(whole))) rows.emplace_back(row.text());
   }
   for (const auto& row : expired_.rows()) rows.emplace_back(wire::encode(row).text());
   return rows;
 }
 
-Result<GroupTable> GroupTable::from(const std::vector<std::string>& rows) {
-  GroupTable table;
-  for (const std::string& row : rows) {
-    ASSIGN(wire::GroupState state, wire::decode_group(view_of(row)));
-    if (!state.expired.empty()) {
-      table.expired_.add(state.name, state.used_ms, state.expired);
-      continue;
-    }
-    ConsumerGroup& group = table.groups_[state.name];
-    group.generation = state.generation;
-    group.used_ms = state.used_ms;
-    for (auto& member : state.members) group.members[member.id] = std::move(member);
-    for (auto& owned : state.owners) {
-      group.owners[owned.where] = {std::move(owned.member), owned.since, owned.commits};
-    }
-    for (auto& one : state.offsets) {
-      group.offsets[one.where] = {one.offset, std::move(one.metadata), one.time_ms};
+Result<void> GroupTable::restore(const std::vector<std::string>& rows) {
+  for (const std::string& row : rows) TRY(wire::decode_group(view_of(row)));
+  clear();
+  for (const std::string& row : rows) add(wire::decode_group(view_of(row)).value());
+  for (const auto& [name, group] : groups_) changed_.insert(name);
+  has_expired_changed_ = true;
+  return {};
+}
+
+void GroupTable::add(wire::GroupState state) {
+  if (!state.expired.empty()) return expired_.add(state.name, state.used_ms, state.expired);
+  ConsumerGroup& group = groups_[state.name];
+  group.generation = state.generation;
+  group.used_ms = state.used_ms;
+  for (auto& member : state.members) group.members[member.id] = std::move(member);
+  for (auto& owned : state.owners) {
+    group.owners[owned.where] = {std::move(owned.member), owned.since, owned.commits};
+  }
+  for (const auto& one : state.offsets)
+    rows_.put(offset_key(state.name, one.where), encode_offset(one));
+  if (state.classic && group.classic) {
+    std::ranges::move(state.classic->members, std::back_inserter(group.classic->members));
+  } else if (state.classic) {
+    group.classic = std::move(state.classic);
+  }
+}
+
+void GroupTable::clear() {
+  groups_.clear();
+  expired_ = {};
+  changed_.clear();
+  rows_.clear();
+}
+
+Result<void> GroupTable::load() {
+  for (const char* prefix : {kGroupRows, kExpiredRows}) {
+    for (const auto& [key, row] : rows_.scan(prefix)) {
+      ASSIGN(wire::GroupState state, wire::decode_group(row));
+      add(std::move(state));
     }
   }
-  return table;
+  if (rows_.error()) return *rows_.error();
+  return {};
+}
+
+bool GroupTable::save(const Bytes& head) {
+  for (const std::string& name : std::exchange(changed_, {})) {
+    rows_.erase_prefix(group_prefix(name));
+    const ConsumerGroup* group = find(name);
+    if (!group) continue;
+    uint32_t part = 0;
+    for (Bytes& row : in_rows(state_of(name, *group)))
+      rows_.put(group_key(name, part++), std::move(row));
+  }
+  if (std::exchange(has_expired_changed_, false)) {
+    rows_.erase_prefix(kExpiredRows);
+    for (const auto& row : expired_.rows()) rows_.put(kExpiredRows + row.name, wire::encode(row));
+  }
+  return rows_.save(head);
 }
 
 }  // namespace strandlog::broker

@@ -1,7 +1,7 @@
 // GroupTable: the groups in one partition of __groups, as a state machine on its log.
 //
 // A partition of a topic has one owner at every entry of this log: that alone decides whose commits
-// count, whoever coordinates and however late somebody hears of it. Pure.
+// count, whoever coordinates and however late somebody hears of it.
 #pragma once
 
 #include <map>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/coordinator/expired_groups.h"
+#include "broker/coordinator/staged_rows.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {
@@ -21,17 +22,14 @@ struct ConsumerGroup {
     uint64_t since = 0;    ///< the generation that made it one
     uint64_t commits = 0;  ///< the highest number of its commits
   };
-  struct Committed {
-    Offset offset;
-    std::string metadata;
-    int64_t time_ms = 0;
-  };
   uint64_t generation = 0;
   std::map<std::string, wire::GroupMember> members;  ///< by id
   std::map<wire::TopicPartition, Owner> owners;
-  std::map<wire::TopicPartition, Committed> offsets;
+  std::optional<wire::ClassicGeneration> classic;  ///< only while `members` is empty
   int64_t used_ms = 0;
 
+  bool has_classic_members() const { return classic && !classic->members.empty(); }
+  bool has_members() const { return !members.empty() || has_classic_members(); }
   /// nullptr: it is none.
   const wire::GroupMember* member(const std::string& id) const;
   std::set<wire::TopicPartition> owned_by(const std::string& member) const;
@@ -39,25 +37,47 @@ struct ConsumerGroup {
   std::map<std::string, std::set<wire::TopicPartition>> owned() const;
 };
 
+/// Groups and their members are in memory. Offsets are only in `rows`, so that memory does not grow
+/// with them once they are saved. Rows: store/format.md, "State".
 class GroupTable {
  public:
+  GroupTable() = default;
+  explicit GroupTable(StagedRows rows) : rows_(std::move(rows)) {}
+
   /// Applies the command of an entry appended at `time_ms`. Of a commit: what did not count.
   std::vector<wire::TopicPartition> apply(const wire::groups::Command& command, int64_t time_ms);
   const std::map<std::string, ConsumerGroup>& groups() const { return groups_; }
   /// nullptr: there is none.
   const ConsumerGroup* find(const std::string& name) const;
+  /// In the order of the partitions.
+  std::vector<wire::CommittedOffset> offsets_of(const std::string& name) const;
   /// With what has expired of it, which may be all there is. None: nothing is known of it.
   std::optional<wire::GroupState> describe(const std::string& name) const;
 
   /// Everything; a table put together from them is the same.
   std::vector<std::string> rows() const;
-  static Result<GroupTable> from(const std::vector<std::string>& rows);
+  /// Replaces everything by what rows() told. After an error nothing has changed.
+  Result<void> restore(const std::vector<std::string>& rows);
+  void clear();
+
+  /// Takes the groups that were saved. After an error the caller must clear().
+  Result<void> load();
+  /// See StagedRows::save().
+  bool save(const Bytes& head);
+  const StagedRows& staged() const { return rows_; }
 
  private:
+  struct Apply;
+  void add(wire::GroupState state);
+
   std::map<std::string, ConsumerGroup> groups_;
   ExpiredGroups expired_;
+  StagedRows rows_;
+  std::set<std::string> changed_;  ///< groups that differ from their rows
+  bool has_expired_changed_ = false;
 };
 
+/// Without its offsets.
 wire::GroupState state_of(const std::string& name, const ConsumerGroup& group);
 
 }  // namespace strandlog::broker

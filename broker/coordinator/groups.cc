@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/mutant.h"
+#include "broker/catalog/feature_level.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -28,7 +29,8 @@ Result<void> check(const std::string& group) {
 
 Result<void> check(const wire::GroupHeartbeatRequest& request) {
   const wire::GroupMember& member = request.member;
-  if (member.id.empty() || member.id.size() > kMaxName || member.instance.size() > kMaxName) {
+  if (member.id.empty() || member.id.size() > kMaxName || member.instance.size() > kMaxName ||
+      member.host.size() > kMaxName || member.assignor.size() > kMaxName) {
     return Error{Code::kInvalidArgument,
                  "a member ID must have 1 to 255 bytes, and an instance ID at most 255"};
   }
@@ -72,38 +74,54 @@ Result<void> check(const wire::groups::Commit& commit) {
 // ------------------------------------------------------------------------------------ where
 
 Groups::Led Groups::locate(const ReplyTo& to, const std::string& group) {
-  const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
-  if (auto fits = check(group); !fits.ok()) {
-    to.fail(fits.error().code, fits.error().text);
-    return {};
-  }
-  auto count = topic ? static_cast<uint32_t>(topic->partitions.size()) : 1;
-  return locate(to, wire::partition_of_group(group, count));
+  wire::WireError error;
+  const Led led = find(group, error);
+  if (!led.partition) to.fail(std::move(error));
+  return led;
 }
 
 Groups::Led Groups::locate(const ReplyTo& to, uint32_t number) {
+  wire::WireError error;
+  const Led led = find(number, error);
+  if (!led.partition) to.fail(std::move(error));
+  return led;
+}
+
+Groups::Led Groups::find(const std::string& group, wire::WireError& error) {
+  const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
+  if (auto fits = check(group); !fits.ok()) {
+    error = {fits.error().code, fits.error().text, {}, {}};
+    return {};
+  }
+  auto count = topic ? static_cast<uint32_t>(topic->partitions.size()) : 1;
+  return find(wire::partition_of_group(group, count), error);
+}
+
+Groups::Led Groups::find(uint32_t number, wire::WireError& error) {
   const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
   if (!topic) {
-    to.fail(Code::kStale, "this broker does not know the consumer groups topic yet: retry");
+    error = {
+        Code::kStale, "this broker does not know the consumer groups topic yet: retry", {}, {}};
     return {};
   }
   auto located = locator_.leading({topic->id, number});
   if (!located.replica) {
-    to.fail(located.error);
+    error = located.error;
     return {};
   }
   Partition* partition = partition_of(*located.replica);
   partition->log.advance();
   if (!partition->log.is_loaded(*located.replica) && !is_mutant(Mutant::kCoordinatorReadsLater)) {
-    to.fail(Code::kNoLeader, "the group coordinator is still loading its log: retry");
+    error = {
+        Code::kNoLeader, "the group coordinator is still loading its log: retry", config_.id, {}};
     return {};
   }
   return {located.replica, partition};
 }
 
 Groups::Partition::Partition(Groups& groups, const store::ReplicaSpec& spec)
-    : log(groups.config_, groups.turn_, groups.broker_state_, groups.store_, groups.replicas_,
-          groups.reporter_, spec, groups.applied_in(*this)) {}
+    : log(groups.config_, groups.turn_, groups.broker_state_, groups.store_, groups.state_store_,
+          groups.replicas_, groups.reporter_, spec, groups.applied_in(*this)) {}
 
 Groups::Partition* Groups::partition_of(const Replica& replica) {
   auto& partition = partitions_[replica.spec.uid];
@@ -135,9 +153,34 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
   if (auto fits = check(request); !fits.ok()) {
     return to.fail(fits.error().code, fits.error().text);
   }
+  const wire::GroupMember& member = request.member;
+  const bool is_kafka = request.is_incremental || !member.host.empty() ||
+                        !member.assignor.empty() || !member.pattern.empty() ||
+                        !member.named_topics.empty();
+  if (auto level = require_feature_level(catalog_, kLevelKafka, "Kafka's consumer protocol");
+      is_kafka && !level.ok()) {
+    return to.fail(level.error().code, level.error().text);
+  }
   const Led led = locate(to, request.group);
   if (!led.partition) return;
-  heartbeat(to, led, request, turn_.now.plus_ms(std::min(deadline_ms, request.wait_ms)));
+  if (has_classic_members(*led.partition, request.group)) {
+    return to.fail(
+        Code::kDenied,
+        "group \"" + request.group + "\" has members of Kafka's classic protocol: stop them first");
+  }
+  const Time deadline = turn_.now.plus_ms(std::min(deadline_ms, request.wait_ms));
+  if (!is_kafka || request.leaves) return heartbeat(to, led, request, deadline);
+  const ConsumerGroup* group = led.partition->log.table().find(request.group);
+  const wire::GroupMember* known = group ? group->member(member.id) : nullptr;
+  const auto& sessions = led.partition->live[request.group].sessions;
+  if (const auto session = sessions.find(member.id);
+      session != sessions.end() && session->second.wants)
+    known = &*session->second.wants;
+  auto completed = subscriptions_.complete(request, known);
+  if (!completed.ok()) return to.fail(completed.error().code, completed.error().text);
+  wire::GroupHeartbeatRequest whole = request;
+  whole.member = std::move(*completed);
+  heartbeat(to, led, whole, deadline);
 }
 
 void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request) {
@@ -146,7 +189,20 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   }
   const Led led = locate(to, request.commit.group);
   if (!led.partition) return;
-  auto proposed = propose(*led.replica, request.commit);
+  wire::groups::Commit commit = request.commit;
+  const bool is_deletion = commit.removes && commit.member.empty();  // by an administrator
+  commit.is_checked = !is_deletion && has_classic_members(*led.partition, commit.group);
+  if (commit.is_checked && commit.member.empty()) {  // from outside the group
+    wire::CommitOffsetsAnswer answer;
+    for (const wire::CommittedOffset& item : commit.items) answer.refused.push_back(item.where);
+    return to.answer(std::move(answer));
+  }
+  Result<void> allowed;
+  if (commit.is_checked) allowed = check_classic_commit(*led.partition, commit);
+  if (commit.removes && allowed.ok())
+    allowed = require_feature_level(catalog_, kLevelKafka, "removing offsets");
+  if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
+  auto proposed = propose(*led.replica, commit);
   if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
   led.partition->pending[*proposed] = to;
 }
@@ -154,7 +210,10 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
 void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) {
   const Led led = locate(to, request.group);
   if (!led.partition) return;
-  const auto group = led.partition->log.table().describe(request.group);
+  auto group = led.partition->log.table().describe(request.group);
+  if (!group && has_classic_members(*led.partition, request.group))
+    group = state_of(request.group, {});
+  if (group) describe_live(*led.partition, *group);
   if (!group) {
     return to.fail(Code::kNotFound, "there is no group \"" + request.group + "\"");
   }
@@ -212,17 +271,31 @@ void Groups::answer_questions() {
     wire::DescribeGroupsAnswer answer;
     const std::set<std::string> names(question.names.begin(), question.names.end());
     for (const std::string& name : names) {
-      if (auto group = log.table().describe(name)) answer.groups.push_back(std::move(*group));
+      auto group = log.table().describe(name);
+      if (!group && has_classic_members(*partition->second, name)) group = state_of(name, {});
+      if (group) answer.groups.push_back(std::move(*group));
     }
     if (question.names.empty()) {
-      for (const auto& [name, group] : log.table().groups()) {
+      for (const auto& [name, group] : log.table().groups())
         answer.groups.push_back(state_of(name, group));
-        answer.groups.back().offsets.clear();
-      }
     }
+    if (log.table().staged().error()) return false;  // offsets may be missing: wait for the reload
+    for (wire::GroupState& group : answer.groups) describe_live(*partition->second, group);
     question.to.answer(std::move(answer));
     return true;
   });
+}
+
+// Adds what only the coordinator knows.
+void Groups::describe_live(Partition& partition, wire::GroupState& state) const {
+  if (const auto classic = partition.classic.find(state.name);
+      classic != partition.classic.end() && state.members.empty()) {
+    state.classic = classic->second.current();
+    state.phase = classic->second.phase();
+  } else if (const auto live = partition.live.find(state.name); live != partition.live.end()) {
+    if (!live->second.leaving.empty()) state.phase = wire::GroupPhase::kRebalancing;
+  }
+  if (state.classic) show_classic_members(state);
 }
 
 // ------------------------------------------------------------------------------------ the log
@@ -243,7 +316,12 @@ GroupLog::Applied Groups::applied_in(Partition& partition) {
     auto pending = partition.pending.find(index);
     // Who was deposed may find another leader's entry there; lost_leadership() is about to follow.
     const Replica* replica = replicas_.find(partition.log.uid());
-    if (pending == partition.pending.end() || !replica || !replica->leads()) return;
+    if (!replica || !replica->leads()) return;
+    if (const auto* logged = std::get_if<wire::groups::SetGeneration>(&command)) {
+      const auto classic = partition.classic.find(logged->group);
+      if (classic != partition.classic.end()) classic->second.on_applied(index);
+    }
+    if (pending == partition.pending.end()) return;
     const ReplyTo to = pending->second;
     partition.pending.erase(pending);
     answer_applied(partition, to, command, std::move(refused));
@@ -299,6 +377,8 @@ void Groups::lost_leadership(Uid uid) {
     to.fail(Code::kStale,
             "the group coordinator changed: the request may or may not have been committed");
   }
+  for (auto& [name, classic] : std::exchange(partition.classic, {}))
+    classic.fail_waiting(kafka::ErrorCode::kNotCoordinator);
   for (const auto& [name, live] : std::exchange(partition.live, {})) {
     for (const auto& [id, session] : live.sessions) {
       if (!session.waiting) continue;
@@ -313,12 +393,19 @@ void Groups::tick() {
   answer_questions();
   const bool is_news = seen_catalog_ != catalog_.applied();
   seen_catalog_ = catalog_.applied();
-  std::erase_if(partitions_, [this](const auto& one) { return !replicas_.find(one.first); });
+  std::erase_if(partitions_, [this](const auto& one) {
+    if (replicas_.find(one.first)) return false;
+    lost_leadership(one.first);
+    one.second->log.drop();
+    return true;
+  });
   for (auto& [uid, partition] : partitions_) {
     Replica* replica = replicas_.find(uid);
+    partition->log.tick();
     partition->log.advance();
     if (!replica->leads() || !partition->log.is_loaded(*replica)) continue;
     expire_sessions(*replica, *partition);
+    tick_classic(*partition);
     for (const auto& [name, group] : partition->log.table().groups()) {
       if (!group.members.empty()) partition->live.try_emplace(name);
     }
@@ -341,7 +428,9 @@ void Groups::forget_unused(Replica& replica, Partition& partition) {
   if (!turn_.clock.is_confirmed()) return;
   for (const auto& [name, group] : partition.log.table().groups()) {
     const bool is_old = group.used_ms + config_.offsets_retention_ms < turn_.wall_ms;
-    if (!group.members.empty() || !is_old || partition.live[name].proposed != Index{}) continue;
+    if (group.has_members() || !is_old || partition.classic.contains(name) ||
+        partition.live[name].proposed != Index{})
+      continue;
     auto proposed = propose(replica, wire::groups::Forget{name, group.used_ms});
     if (proposed.ok()) partition.live[name].proposed = *proposed;
   }

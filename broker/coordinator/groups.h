@@ -17,8 +17,10 @@
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
+#include "broker/coordinator/classic_group.h"
 #include "broker/coordinator/group_log.h"
 #include "broker/coordinator/group_plan.h"
+#include "broker/coordinator/subscriptions.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
@@ -32,12 +34,15 @@ namespace strandlog::broker {
 class Groups {
  public:
   Groups(const BrokerConfig& config, const Turn& turn, BrokerState& broker_state,
-         store::Store& store, Replicas& replicas, const Catalog& catalog,
-         const PartitionLocator& locator, const PeerHealth& health, EventReporter& reporter)
+         store::Store& store, store::StateStore& state_store, Random& random, Replicas& replicas,
+         const Catalog& catalog, const PartitionLocator& locator, const PeerHealth& health,
+         EventReporter& reporter)
       : config_(config),
         turn_(turn),
         broker_state_(broker_state),
         store_(store),
+        state_store_(state_store),
+        random_(random),
         replicas_(replicas),
         catalog_(catalog),
         locator_(locator),
@@ -48,6 +53,16 @@ class Groups {
   void handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request);
   void handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::DeleteGroupRequest& request);
+
+  // Kafka's classic protocol (group_classic.cc). A group has either such members or the others.
+  void handle(const kafka::JoinGroupRequest& request, const KafkaClient& client,
+              KafkaReply<kafka::JoinGroupRequest> reply);
+  void handle(const kafka::SyncGroupRequest& request, const KafkaClient& client,
+              KafkaReply<kafka::SyncGroupRequest> reply);
+  void handle(const kafka::HeartbeatRequest& request, const KafkaClient& client,
+              const KafkaReply<kafka::HeartbeatRequest>& reply);
+  void handle(const kafka::LeaveGroupRequest& request, const KafkaClient& client,
+              const KafkaReply<kafka::LeaveGroupRequest>& reply);
 
   /// A replica's commit or durable index moved.
   void advanced(const Replica& replica);
@@ -69,6 +84,7 @@ class Groups {
     std::optional<Waiting> waiting;
     std::optional<wire::GroupMember> wants;  ///< as it last said
     bool has_joined = false;
+    std::optional<std::set<wire::TopicPartition>> told = {};  ///< in the last response
   };
   struct Live {
     std::map<std::string, Session> sessions;
@@ -80,8 +96,9 @@ class Groups {
   struct Partition {
     Partition(Groups& groups, const store::ReplicaSpec& spec);
     GroupLog log;
-    std::map<std::string, Live> live;  ///< while this replica leads
-    std::map<Index, ReplyTo> pending;  ///< commits and deletions, by their entries
+    std::map<std::string, Live> live;             ///< while this replica leads
+    std::map<std::string, ClassicGroup> classic;  ///< the same
+    std::map<Index, ReplyTo> pending;             ///< commits and deletions, by their entries
   };
   struct Question {
     ReplyTo to;
@@ -98,6 +115,9 @@ class Groups {
   /// The partition of this group if it is led and known to its end here; else `to` is told why not.
   Led locate(const ReplyTo& to, const std::string& group);
   Led locate(const ReplyTo& to, uint32_t number);
+  /// The same without responding: `error` says why the result is empty.
+  Led find(const std::string& group, wire::WireError& error);
+  Led find(uint32_t number, wire::WireError& error);
   Partition* partition_of(const Replica& replica);
   GroupLog::Applied applied_in(Partition& partition);
   static void note_end(Partition& partition, const std::string& group);
@@ -121,6 +141,15 @@ class Groups {
                       Session& session, Assigned assigned);
   void expire_sessions(Replica& replica, Partition& partition);
   void forget_unused(Replica& replica, Partition& partition);
+  void describe_live(Partition& partition, wire::GroupState& state) const;
+  /// Null, with the error set, if this broker does not coordinate the group or it is not classic.
+  /// Only a join `creates` a group.
+  ClassicGroup* find_classic(const std::string& name, bool creates, kafka::ErrorCode& error);
+  ClassicGroup& open_classic(Partition& partition, const std::string& name);
+  static bool has_classic_members(const Partition& partition, const std::string& name);
+  Result<void> check_classic_commit(Partition& partition, const wire::groups::Commit& commit);
+  void tick_classic(Partition& partition);
+  void show_classic_members(wire::GroupState& state) const;
   void answer_questions();
   PartitionsOf partitions_of(const ConsumerGroup& group) const;
 
@@ -128,6 +157,8 @@ class Groups {
   const Turn& turn_;
   BrokerState& broker_state_;
   store::Store& store_;
+  store::StateStore& state_store_;
+  Random& random_;
   Replicas& replicas_;
   const Catalog& catalog_;
   const PartitionLocator& locator_;
@@ -135,6 +166,7 @@ class Groups {
   EventReporter& reporter_;
   std::map<Uid, std::unique_ptr<Partition>> partitions_;
   std::map<uint64_t, Question> questions_;
+  Subscriptions subscriptions_{catalog_};
   uint64_t next_token_ = 0;
   Time next_look_;
   Index seen_catalog_;

@@ -104,9 +104,33 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
   const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
   uint32_t most_bytes = config_.max_message_bytes;
   if (topic) most_bytes = max_message_bytes_of(topic->settings).value_or(most_bytes);
+  if (catalog_.feature_level() < kLevelKafka) most_bytes = std::min(most_bytes, kMostMessageBytes);
   for (size_t i = first; i < first + count; ++i) TRY(split(frames[i], most_bytes, batches));
   if (batches.empty()) return Error{Code::kCorruptBatch, "the item contains no batch"};
+  const bool uses_append_time = topic && uses_log_append_time(topic->settings);
+  for (Batch& batch : batches) TRY(set_timestamp(replica, uses_append_time, batch));
   return batches;
+}
+
+// Lookups by time rely on the highest timestamp in the header. Some Kafka clients leave it at -1.
+Result<void> Produce::set_timestamp(const Replica& replica, bool uses_append_time,
+                                    Batch& batch) const {
+  int64_t timestamp_ms = INT64_MIN;
+  if (uses_append_time) {
+    timestamp_ms =
+        std::max(turn_.wall_ms, store_.replicas().at(replica.spec.uid).last_append_time_ms);
+  } else {
+    ASSIGN(const BatchHeader header, decode_batch_header(batch.bytes));
+    if (header.max_timestamp_ms >= header.base_timestamp_ms) return {};
+    std::vector<uint8_t> scratch;
+    ASSIGN(const auto records, read_records(batch.bytes, config_.max_unpacked_bytes, scratch));
+    for (const RecordView& record : records)
+      timestamp_ms = std::max(timestamp_ms, record.timestamp_ms);
+  }
+  batch.rewritten = Bytes::take(with_max_timestamp(batch.bytes, timestamp_ms, uses_append_time));
+  batch.bytes = batch.rewritten;
+  if (batch.producer) batch.producer->crc = 0;  // a retry may be rewritten differently
+  return {};
 }
 
 // True when the log has the batch already: its first attempt was written. An error when what comes
@@ -199,7 +223,7 @@ Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& a
 Sender Produce::sender_of(const wire::ProduceRequest& request,
                           const wire::ProduceRequest::Item& item, const std::vector<Bytes>& frames,
                           size_t first) {
-  if (request.acks == 0 || item.frames == 0) return {};
+  if (request.acks == 0 || item.frames == 0 || item.attempt == wire::kNoAttempt) return {};
   return {producer_of(frames[first]), item.attempt};
 }
 

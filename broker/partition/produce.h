@@ -101,6 +101,7 @@ class Produce {
     ByteView bytes;
     uint32_t records = 0;
     std::optional<store::ProducerBatch> producer;
+    Bytes rewritten = {};  ///< owns `bytes` if the broker has changed the header
   };
   /// An item whose batch does not fit what this leader has.
   struct Doubted {
@@ -119,6 +120,7 @@ class Produce {
   Result<void> check_records(const BatchHeader& header, ByteView batch);
   Result<std::vector<Batch>> batches_of(const Replica& replica, const std::vector<Bytes>& frames,
                                         size_t first, size_t count);
+  Result<void> set_timestamp(const Replica& replica, bool uses_append_time, Batch& batch) const;
   Result<bool> is_written(const Replica& replica, const Batch& batch, Accepted& accepted) const;
   Result<void> append_item(const std::vector<Batch>& batches, Accepted& accepted);
   void wait_for(std::deque<Waiter>& waiters, Waiter waiter);

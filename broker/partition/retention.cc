@@ -125,6 +125,7 @@ void Retention::tick() {
     Replica& replica = *replicas_.find(uid);
     RetentionRule rule = rule_of(known.spec);
     rule.most = longest_for_voters(replica);
+    rule.before = replica.deleted_below;
     if (!turn_.clock.is_confirmed()) rule.ms = -1;
     if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
   }

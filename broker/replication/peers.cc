@@ -109,6 +109,17 @@ void Peers::members(BrokerId to, wire::GroupMembers members) {
   if (found != peers_.end()) control_box(found->second).members.push_back(std::move(members));
 }
 
+// On the bulk lane, because a long one must not delay a heartbeat.
+void Peers::request(BrokerId to, std::string frame) {
+  auto found = peers_.find(to);
+  if (found != peers_.end()) found->second.forward_boxes.emplace_back().request = std::move(frame);
+}
+
+void Peers::response(BrokerId to, std::string frame) {
+  auto found = peers_.find(to);
+  if (found != peers_.end()) found->second.forward_boxes.emplace_back().response = std::move(frame);
+}
+
 void Peers::catalog_fetch(BrokerId to, Index after) {
   auto found = peers_.find(to);
   if (found != peers_.end()) control_box(found->second).catalog_fetch = wire::CatalogFetch{after};
@@ -161,6 +172,8 @@ void Peers::transmit(LinkId link, wire::PeerMessage message, Outbox box) {
   message.members = std::move(box.members);
   message.catalog_fetch = box.catalog_fetch;
   message.catalog_entries = box.catalog_entries;
+  message.request = std::move(box.request);
+  message.response = std::move(box.response);
   if (!transport_.send(link, Message{wire::encode(message), std::move(box.frames)})) ++dropped_;
 }
 
@@ -168,9 +181,13 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
   for (auto& [id, peer] : peers_) {
     if (announcement.outcast) {
       peer.bulk_boxes.clear();
+      peer.forward_boxes.clear();
       peer.control_boxes.clear();
     }
     for (Outbox& box : std::exchange(peer.bulk_boxes, {})) {
+      transmit(peer.bulk, envelope(&peer, announcement, now), std::move(box));
+    }
+    for (Outbox& box : std::exchange(peer.forward_boxes, {})) {
       transmit(peer.bulk, envelope(&peer, announcement, now), std::move(box));
     }
     bool due = now >= peer.last_sent.plus_ms(heartbeat_ms);

@@ -68,6 +68,9 @@ class Peers {
   void members(BrokerId to, wire::GroupMembers members);
   void catalog_fetch(BrokerId to, Index after);
   void catalog_entries(BrokerId to, wire::CatalogEntries entries, std::vector<Bytes> frames);
+  /// An encoded Request or Answer, in a message of its own. It may be lost like any message.
+  void request(BrokerId to, std::string frame);
+  void response(BrokerId to, std::string frame);
   /// What the next announcement says is news: nobody waits for a heartbeat.
   void speak_now() {
     for (auto& [id, peer] : peers_) peer.last_sent = Peer{}.last_sent;
@@ -125,6 +128,7 @@ class Peers {
     std::optional<wire::CatalogEntries> catalog_entries;
     std::vector<Bytes> frames;
     size_t bytes = 0;
+    std::string request, response;
     bool empty() const {
       return raft.empty() && leaders.empty() && replicas.empty() && members.empty() &&
              !catalog_fetch && !catalog_entries;
@@ -141,7 +145,7 @@ class Peers {
     wire::FoundingState founding = wire::FoundingState::kFounded;
     bool answer_now = false;
     Time last_sent{-1'000'000'000};
-    std::vector<Outbox> control_boxes, bulk_boxes;
+    std::vector<Outbox> control_boxes, bulk_boxes, forward_boxes;
   };
   struct Seed {
     LinkId link;

@@ -442,7 +442,7 @@ void Replicas::moved(Replica& replica) {
 
 Offset Replicas::log_start(const Replica& replica) const {
   const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
-  Offset start = state.start.offset;
+  Offset start = std::max(state.start.offset, replica.deleted_below);
   for (const store::WantedTrim& trim : state.trims) {
     if (trim.index <= replica.commit) start = std::max(start, trim.start.offset);
   }

@@ -28,6 +28,7 @@ struct Replica {
   raft::Group* group = nullptr;  ///< owned by the host; null while faulty
   Index commit;
   Offset high_watermark;  ///< after the last committed record, as far as known here
+  Offset deleted_below;   ///< CatalogPartition::deleted_below
   uint64_t uncommitted_bytes = 0;
   struct Uncommitted {
     Index index;
@@ -255,6 +256,7 @@ constexpr uint64_t kProduceTickets = 5ull << 56;  // of read_index() alone
 constexpr uint64_t kGroupTickets = 6ull << 56;
 constexpr uint64_t kMendTickets = 7ull << 56;
 constexpr uint64_t kListTickets = 8ull << 56;
+constexpr uint64_t kTimeTickets = 9ull << 56;
 constexpr uint64_t ticket_owner(uint64_t ticket) { return ticket & (0xffull << 56); }
 
 }  // namespace strandlog::broker

@@ -54,6 +54,24 @@ Result<std::map<TopicPartition, int64_t>> look_up_times(
   return offsets;
 }
 
+Result<std::map<TopicPartition, int64_t>> look_up_record_times(
+    Port& port, const std::map<TopicPartition, int64_t>& times, int64_t timeout_ms) {
+  std::map<TopicPartition, int64_t> offsets;
+  LeaderRounds<wire::OffsetsForTimesRequest, wire::OffsetsForTimesAnswer> rounds(
+      port, timeout_ms,
+      [&](auto& request, const auto& where, const TopicPartition& named) {
+        request.items.push_back({where, std::max<int64_t>(times.at(named), 0)});
+      },
+      [&](const TopicPartition& where, const auto& item) {
+        offsets[where] = static_cast<int64_t>(item.offset.value);
+        return true;
+      });
+  std::set<TopicPartition> partitions;
+  for (const auto& [where, ms] : times) partitions.insert(where);
+  if (auto missing = rounds.run(std::move(partitions))) return std::move(*missing);
+  return offsets;
+}
+
 Result<std::map<TopicPartition, Ends>> look_up_copies(
     Port& port, const std::string& address, const std::map<TopicPartition, TopicId>& partitions,
     int64_t timeout_ms) {

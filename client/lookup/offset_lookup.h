@@ -30,6 +30,10 @@ Result<std::map<TopicPartition, Ends>> look_up_ends(Port& port,
 Result<std::map<TopicPartition, int64_t>> look_up_times(
     Port& port, const std::map<TopicPartition, int64_t>& times, int64_t timeout_ms);
 
+/// The same by the records' own timestamps, exact to the record.
+Result<std::map<TopicPartition, int64_t>> look_up_record_times(
+    Port& port, const std::map<TopicPartition, int64_t>& times, int64_t timeout_ms);
+
 /// Of the copies that the broker at `address` has, whoever leads: `end` is behind its last record,
 /// which may not be committed. kNotFound where it has none.
 Result<std::map<TopicPartition, Ends>> look_up_copies(

@@ -18,9 +18,12 @@ strandlog_test(broker_test
     controller/reconciler_test.cc
     controller/refusals_test.cc
     controller/topic_changes_test.cc
+    coordinator/classic_group_test.cc
+    coordinator/consumer_protocol_test.cc
     coordinator/group_expiry_test.cc
     coordinator/group_instances_test.cc
     coordinator/group_plan_test.cc
+    coordinator/group_storage_test.cc
     coordinator/group_table_test.cc
     coordinator/groups_test.cc
     partition/disk_budget_test.cc
@@ -29,6 +32,7 @@ strandlog_test(broker_test
     partition/list_offsets_test.cc
     partition/produce_test.cc
     partition/retention_test.cc
+    partition/time_lookups_test.cc
     partition/trim_request_test.cc
     repair/scrub_test.cc
     replication/backlog_test.cc

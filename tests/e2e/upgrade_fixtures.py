@@ -3,14 +3,18 @@
 
     upgrade_fixtures.py                       opens every fixture
     upgrade_fixtures.py --make PROGRAMS NAME  writes fixtures/NAME.tar.xz with those programs
+
+A name is format-N, where N is the feature level.
 """
 import glob
 import os
+import struct
 import subprocess
 import sys
 import tarfile
 
 import cluster as c
+import kafka_wire as wire
 from daemons import Daemons
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
@@ -19,6 +23,7 @@ SETTINGS = ("--journal.file.bytes", "1MiB", "--journal.max.bytes", "20MiB", "--s
             "--retention.ms", "-1", "--offsets.retention", "3650d")
 TOPIC_SETTINGS = {"max.message.bytes": "500000", "retention.ms": "-1"}
 RECORDS, TRIMMED, COMMITTED = 6000, 1000, 2500
+DELETED, ASSIGNMENT = 7, b"all partitions"
 KEYED = [b"k%d:v%d" % (i % 7, i) for i in range(50)]
 
 
@@ -26,9 +31,37 @@ def record(offset):
     return b"%d " % offset + b"x" * 1000
 
 
+def start(k, **options):
+    k.start(1, *SETTINGS, "--listen.kafka", k.kafka_servers, **options)
+
+
+def add_kafka_state(k):
+    """Feature level 3: a log start inside a batch, and a classic group with one member."""
+    k.on_cluster("topic", "create", "cut")
+    k.produce("cut", b"\n".join(KEYED))
+    with wire.Connection(k, 1) as connection:
+        c.require(connection.delete_records("cut", DELETED) == (DELETED, 0), "DeleteRecords failed")
+        group = wire.string("classic")
+        protocols = wire.array([wire.string("own") + wire.blob(b"subscription")])
+        joined = connection.call(wire.frame(11, 0, group + struct.pack(">i", 1_800_000) + wire.string("") +
+                                            wire.string("fixture") + protocols))
+        c.require(joined[:2] == b"\0\0", joined)
+        leader = joined[11:13 + struct.unpack(">h", joined[11:13])[0]]
+        assignments = wire.array([leader + wire.blob(ASSIGNMENT)])
+        synced = connection.call(wire.frame(14, 0, group + joined[2:6] + leader + assignments))
+        c.require(synced == b"\0\0" + wire.blob(ASSIGNMENT), synced)
+
+
+def check_kafka_state(k):
+    c.require(k.lines("cut") == KEYED[DELETED:], "the records of cut differ")
+    with wire.Connection(k, 1) as connection:
+        described = connection.call(wire.frame(15, 0, wire.array([wire.string("classic")])))
+    c.require(wire.string("Stable") in described and described.endswith(ASSIGNMENT), described)
+
+
 def make(programs, name):
     with Daemons() as k:
-        k.start(1, *SETTINGS, programs=programs)
+        start(k, programs=programs)
         k.wait_healthy()
         k.on_cluster("topic", "create", "long",
                      *(f"--config={key}={value}" for key, value in TOPIC_SETTINGS.items()))
@@ -40,6 +73,7 @@ def make(programs, name):
                       "-z", "none")
         k.on_cluster("topic", "trim", "long", "--before", str(TRIMMED), "--yes")
         k.on_cluster("offsets", "set", "readers", "long", "--to", str(COMMITTED), "--yes")
+        add_kafka_state(k)
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
         subprocess.run(["tar", "-cJf", os.path.join(FIXTURES, name + ".tar.xz"), "--sort=name",
@@ -47,8 +81,10 @@ def make(programs, name):
                        check=True)
 
 
-def check_contents(k, appended):
-    c.require(k.topics(1) == ["__groups", "keyed", "long"], k.topics(1))
+def check_contents(k, appended, level):
+    c.require(k.topics(1) == ["__groups", *(["cut"] if level >= 3 else []), "keyed", "long"], k.topics(1))
+    if level >= 3:
+        check_kafka_state(k)
     c.require(k.lines("long") == [record(i) for i in range(TRIMMED, RECORDS + appended)],
               "the records of long differ")
     c.require(sorted(k.lines("keyed", "-f", r"%k:%v\n")) == sorted(KEYED), "keyed differs")
@@ -65,9 +101,9 @@ def opens(path):
             names = archive.getnames()
         c.require(sum(name.endswith(".seg") for name in names) > 1, "the fixture lacks segments")
         for appended in (0, 1):  # the second start reads what the first one wrote
-            k.start(1, *SETTINGS)
+            start(k)
             k.wait_healthy()
-            check_contents(k, appended)
+            check_contents(k, appended, level=int(path.removesuffix(".tar.xz").rsplit("-", 1)[1]))
             k.produce("long", record(RECORDS + appended) + b"\n")
             k.stop()
         k.verified(1, "long")

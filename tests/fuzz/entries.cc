@@ -20,7 +20,8 @@ const std::vector<Target>& targets() {
                                                {"journal", feed_journal},
                                                {"segment", feed_segment},
                                                {"options", feed_options},
-                                               {"text", feed_text}};
+                                               {"text", feed_text},
+                                               {"kafka_request", feed_kafka_request}};
   return kTargets;
 }
 

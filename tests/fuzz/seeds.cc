@@ -5,6 +5,7 @@
 #include "tests/fuzz/damage.h"
 #include "tests/fuzz/repairs.h"
 #include "tests/fuzz/sample_store.h"
+#include "wire/kafka/codec.h"
 
 namespace strandlog::fuzz {
 namespace {
@@ -79,6 +80,15 @@ void add_entries(std::vector<Seed>& seeds) {
     for (const auto& entry : held.entries) writer.bytes(entry);
     seeds.push_back({"entry", writer.take()});
   }
+}
+
+void add_kafka_requests(std::vector<Seed>& seeds) {
+  kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
+    for (const int16_t version : {Request::kApi.min_version, Request::kApi.max_version}) {
+      const Bytes frame = kafka::encode_request(Request{}, version, 1, "seed").at(0);
+      seeds.push_back({"kafka_request", Bytes8(frame.data() + 4, frame.data() + frame.size())});
+    }
+  });
 }
 
 void add_options(std::vector<Seed>& seeds) {
@@ -170,6 +180,7 @@ std::vector<Seed> more_seeds() {
   add_codecs(seeds);
   add_entries(seeds);
   add_options(seeds);
+  add_kafka_requests(seeds);
   add_journals(seeds);
   add_segments(seeds);
   return seeds;

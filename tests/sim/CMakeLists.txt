@@ -21,6 +21,8 @@ add_library(sim STATIC
   injector_disks.cc
   injector_machines.cc
   injector_network.cc
+  kafka_link.cc
+  kafka_workload.cc
   logs.cc
   machines.cc
   member.cc
@@ -33,6 +35,7 @@ add_library(sim STATIC
   resources.cc
   runtime.cc
   simulation.cc
+  streams.cc
   told.cc
   voters.cc
   watch.cc

@@ -132,6 +132,7 @@ class SimBroker {
   /// file of the journal takes, and none waits unused (ADR 10).
   bool is_short_of_space() const;
   const std::string& host() const { return host_; }
+  std::string kafka_address() const { return host_ + ":9092"; }
   uint64_t starts() const { return boot_; }
   const broker::BrokerConfig& config() const { return options_.config; }
   const StoreId& store_id() const { return directory_.identity.store; }
@@ -159,6 +160,7 @@ class SimBroker {
     Dice dice;
     std::unique_ptr<SimDisk> disk;
     std::unique_ptr<Transport> transport;
+    std::unique_ptr<StreamServer> kafka;
     std::unique_ptr<store::Store> store;
     std::unique_ptr<broker::Events> events;
     std::unique_ptr<broker::Shard> shard;

@@ -138,7 +138,7 @@ Findings a_cluster_is_upgraded() {
   restart_as(story, 3, 1, 1);
   story.send(0, 20);
   expect_level(story, 1, "after a rollback");
-  restart_as(story, 3, 2, 2);
+  restart_as(story, 3, kSupportedFeatureLevel, kSupportedFeatureLevel);
   expect_level(story, 2, "after the upgrade");
   restart_as(story, 3, 2, 1);
   expect_level(story, 2, "after a late hold");
@@ -158,7 +158,7 @@ Findings an_old_broker_arrives_with_an_empty_disk() {
   restart_as(story, 3, 1, 1);
   story.expect(story.refusals(1) > 0, "the old broker is not refused");
   story.expect(story.cluster.broker(3).store().replicas().empty(), "the old broker has replicas");
-  restart_as(story, 3, 2, 2);
+  restart_as(story, 3, kSupportedFeatureLevel, kSupportedFeatureLevel);
   story.cluster.expect_redundancy();
   story.read();
   return story.end(false);

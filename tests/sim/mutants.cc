@@ -134,6 +134,10 @@ const std::vector<MutantRow>& all_mutants() {
        "the feature level rises beside an old broker",
        {"I26"},
        "FeatureLevels.RiseOnlyWhenEveryBrokerSupportsAndAllowsIt"},
+      {Mutant::kGenerationUnchecked,
+       "29",
+       "a classic group takes commits of any generation",
+       {"I29"}},
   };
   return all;
 }

@@ -13,6 +13,7 @@
 #include "base/env.h"
 #include "tests/sim/remembered.h"
 #include "tests/sim/schedule.h"
+#include "tests/sim/streams.h"
 
 namespace strandlog::sim {
 
@@ -44,6 +45,9 @@ class Network {
   /// A process on `host`; `wake` is called when something arrived for it. Its connections are
   /// reset when the transport goes.
   std::unique_ptr<Transport> attach(const std::string& host, std::function<void()> wake);
+
+  /// Byte streams, for Kafka clients. The faults below do not affect them.
+  Streams& streams() { return streams_; }
 
   // ---- faults
   /// From now on nothing arrives at `to` from `from`. What is under way is kept and delivered when
@@ -144,6 +148,7 @@ class Network {
   Schedule& schedule_;
   Dice dice_;
   NetworkOptions options_;
+  Streams streams_{schedule_, Dice(Dice(dice_).next())};
   Weather weather_;
   std::map<uint64_t, Endpoint*> endpoints_;
   std::map<uint64_t, Connection> connections_;

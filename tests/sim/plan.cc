@@ -248,6 +248,7 @@ Plan draw_plan(uint64_t seed) {
   }
   draw_strikes(dice, plan);
   draw_late_knobs(seed, plan);
+  plan.has_kafka_clients = Dice(seed ^ 0xcafca).percent(30);
   draw_late_faults(seed, plan);
   draw_spare_strikes(seed, plan);
   return plan;

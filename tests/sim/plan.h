@@ -72,6 +72,7 @@ struct Plan {
   size_t record_bytes = 100;
   int64_t claimed_age_ms = 0;  ///< records say that they are so old
   bool topics_come_and_go = false;
+  bool has_kafka_clients = false;
   std::vector<Fault> drawn;
   std::vector<Strike> strikes;  ///< by time
   broker::BrokerConfig config;  ///< what all brokers have in common

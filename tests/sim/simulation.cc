@@ -2,6 +2,7 @@
 #include "tests/sim/simulation.h"
 
 #include "tests/sim/injector.h"
+#include "tests/sim/kafka_workload.h"
 #include "tests/sim/workload.h"
 
 namespace strandlog::sim {
@@ -51,6 +52,7 @@ class Life {
     if (is_well()) cluster_.go_on_with_a_core(dice_.fork());
     if (goes_on()) cluster_.heal();
     if (is_well() && workload_->has_operated()) cluster_.let_all_take_part();
+    if (is_well() && kafka_) kafka_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
     if (is_well()) cluster_.expect_redundancy();
@@ -106,7 +108,10 @@ class Life {
       cluster_.history().youngest_to_go_ms = youngest_ms;
       schedule_look_at_starts();
     }
+    if (plan_.has_kafka_clients)
+      kafka_.emplace(cluster_, plan_.seed + 3, Workload::kTopic, plan_.partitions);
     workload_->run();
+    if (kafka_) kafka_->stop_producing();
     injector_.end();
     effects_ = count_effects(cluster_);
     *looking_ = false;
@@ -172,6 +177,7 @@ class Life {
     for (const GroupCommit& commit : cluster_.group().commits) {
       out.commits_seen += commit.outcome == GroupCommit::Outcome::kTaken;
     }
+    out.kafka_checked = kafka_ ? kafka_->checked() : 0;
     out.operations = operations_of(cluster_);
     out.virtual_ms = cluster_.schedule().now().us / 1000;
     out.fingerprint = cluster_.fingerprint();
@@ -185,6 +191,7 @@ class Life {
   Injector injector_{cluster_, plan_.drawn};
   EffectCounts effects_;
   std::optional<Workload> workload_;
+  std::optional<KafkaWorkload> kafka_;
   std::shared_ptr<bool> looking_ = std::make_shared<bool>(true);
   bool is_promise_due_ = false;  ///< the next one is looked at
   uint64_t begun_ = 0;           ///< leaderships and processes, when one was looked at

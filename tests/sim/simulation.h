@@ -28,10 +28,11 @@ struct Outcome {
   uint64_t fetches_checked = 0;     ///< behind an acknowledgement
   uint64_t votes_seen = 0;          ///< between brokers
   uint64_t ends_seen = 0;
-  uint64_t trims_seen = 0;    ///< of logs whose retention is judged
-  uint64_t records_read = 0;  ///< by the clients that lived through the faults
-  uint64_t commits_seen = 0;  ///< of a group's members, that were taken
-  uint64_t operations = 0;    ///< of clients, that left them: records, and questions but polls
+  uint64_t trims_seen = 0;     ///< of logs whose retention is judged
+  uint64_t records_read = 0;   ///< by the clients that lived through the faults
+  uint64_t commits_seen = 0;   ///< of a group's members, that were taken
+  uint64_t kafka_checked = 0;  ///< see KafkaWorkload::checked()
+  uint64_t operations = 0;     ///< of clients, that left them: records, and questions but polls
   uint64_t sent = 0, acked = 0, failed = 0;
   uint64_t strikes = 0;              ///< that did something
   std::map<Fault, uint64_t> faults;  ///< drawn kinds, with how often each did something

@@ -19,3 +19,5 @@ strandlog_test(wire_transport_test
     zmq_recovery_test.cc
     zmq_transport_test.cc
   DEPS wire)
+
+strandlog_test(kafka_codec_test SOURCES kafka_codec_test.cc DEPS kafka_codec)

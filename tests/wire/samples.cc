@@ -130,6 +130,14 @@ std::vector<groups::Command> sample_group_commands() {
           groups::Give{"g", {{where(1), "", "m"}, {where(2), "m", ""}}},
           groups::Commit{"g", "m", {{where(1), {2}}}},
           groups::Forget{"g", 5},
+          groups::Commit{"g", "m", {}, 1, 2, true, true},
+          groups::Join{"g", {"m", "i", "c", {"t", "u"}, 5, "host", "range", "u.*", {"t"}}},
+          groups::SetGeneration{"g",
+                                {3,
+                                 "consumer",
+                                 "range",
+                                 "m",
+                                 {{"m", "i", "c", "host", 1, 2, std::string("\0\xff", 2), "a"}}}},
           groups::SnapshotPart{1, 2, {"row", ""}}};
 }
 
@@ -146,6 +154,9 @@ std::vector<Request> sample_requests() {
       ListOffsetsRequest{},
       ListOffsetsRequest{{{where(1)}, {where(2), 1'700'000'000'000}}},
       CreateTopicRequest{},
+      OffsetsForTimesRequest{{{{TopicId{{1}}, 2}, kMaxTimestamp}}},
+      SetLogStartRequest{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
+      GroupHeartbeatRequest{"g", {}, 1, {}, 0, false, true, true, true, true},
       create,
       DeleteTopicRequest{},
       DeleteTopicRequest{"orders"},
@@ -221,6 +232,8 @@ std::vector<Answer> sample_answers() {
       described(),
       StatusAnswer{},
       EventsAnswer{},
+      OffsetsForTimesAnswer{{{{}, std::nullopt, Offset{kBig}, 0}, {}}},
+      GroupHeartbeatAnswer{1, {}, true},
       EventsAnswer{{2}, kBig, 9, 7, {{-5, "warn", "wiped", "text", {{"was", "x"}}}, {}}},
       status(),
       FoundAnswer{},
@@ -246,6 +259,8 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.lacking = {{Uid{10}, Index{5}, Index{7}, Offset{0}}};
   full.longest_log = 12;
   full.catalog = {Index{13}, true};
+  full.request = "request";
+  full.response = "response";
   full.to_store = uuid<StoreId>(7);
   full.to_boot = {8};
   full.sent_at = {10}, full.heard_at = {-11};
@@ -310,6 +325,7 @@ std::vector<catalog::Command> sample_commands() {
           catalog::CancelMove{{uuid<TopicId>(1), 2}, 3, {4}},
           catalog::SetFeatureLevel{},
           catalog::SetFeatureLevel{7},
+          catalog::SetLogStart{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
           catalog::RegisterBroker{{}, {3}, {"9.1.0", 5, 4}},
           catalog::WriteOff{},
           catalog::WriteOff{{uuid<TopicId>(1), 2}, 3, replicas(30)},

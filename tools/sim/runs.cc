@@ -72,6 +72,7 @@ Json told(uint64_t seed, const Outcome& outcome) {
           {"trims_seen", outcome.trims_seen},
           {"records_read", outcome.records_read},
           {"commits_seen", outcome.commits_seen},
+          {"kafka_checked", outcome.kafka_checked},
           {"operations", outcome.operations},
           {"virtual_ms", outcome.virtual_ms},
           {"faults", faults},

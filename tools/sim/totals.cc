@@ -26,7 +26,8 @@ constexpr std::array kLooks = {"promises_checked",  "votes_checked",     "replic
 // One seed in ten draws no faults, one in seven retention by time, one in four a group of
 // consumers: a hundred without one of these are one chance in 37 000.
 constexpr uint64_t kSeedsForRareLooks = 100;
-constexpr std::array kRareLooks = {"undisturbed", "commits_seen", "trims_seen", "repeats_checked"};
+constexpr std::array kRareLooks = {"undisturbed", "commits_seen", "trims_seen", "repeats_checked",
+                                   "kafka_checked"};
 
 void add_all(const Json& line, const char* part, std::map<std::string, uint64_t>& into) {
   if (!line.contains(part)) return;

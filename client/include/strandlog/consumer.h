@@ -55,14 +55,19 @@ STRANDLOG_API Result<void> set(ConsumerConfig& config, const std::string& name,
 
 /// Where to read from: the log's start, its end as of now, an offset, or a time.
 struct Position {
-  enum class Kind { kStart, kEnd, kOffset, kTime } kind = Kind::kStart;
-  int64_t offset = 0;  ///< kOffset; kTime: milliseconds since 1970
+  enum class Kind { kStart, kEnd, kOffset, kTime, kRecordTime } kind = Kind::kStart;
+  int64_t offset = 0;  ///< kOffset; kTime and kRecordTime: milliseconds since 1970
   static Position start() { return {Kind::kStart, 0}; }
   static Position end() { return {Kind::kEnd, 0}; }
   static Position at(int64_t offset) { return {Kind::kOffset, offset}; }
   /// The first record that the log took at that time or later; its end if there is none. It is the
   /// leader's clock that counts, which never goes back along a log, not Record::timestamp_ms.
   static Position at_time(int64_t ms_since_1970) { return {Kind::kTime, ms_since_1970}; }
+  /// The first record whose own Record::timestamp_ms is at least that time, as in Kafka; the log's
+  /// end if there is none. Brokers of version 0.1.0 respond with an error.
+  static Position at_record_time(int64_t ms_since_1970) {
+    return {Kind::kRecordTime, ms_since_1970};
+  }
 };
 
 struct ConsumedRecord {

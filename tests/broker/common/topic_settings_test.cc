@@ -36,7 +36,7 @@ TEST(TopicSettings, RefusesValuesThatAreNoNumberOrOutOfRange) {
   for (const char* value : {"", "x", "12x", "-2", "99999999999999999999", "1e3"}) {
     EXPECT_FALSE(check_topic_settings({{"retention.ms", value}}).ok()) << value;
   }
-  EXPECT_FALSE(check_topic_settings({{"max.message.bytes", "4000000"}}).ok());
+  EXPECT_FALSE(check_topic_settings({{"max.message.bytes", "13000000"}}).ok());
   EXPECT_FALSE(check_topic_settings({{"cleanup.policy", "compact"}}).ok());
 }
 

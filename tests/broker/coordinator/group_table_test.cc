@@ -15,6 +15,20 @@ wire::GroupMember member(const std::string& id, const std::string& instance = ""
   return {id, instance, "", {"t"}, 1000};
 }
 
+GroupTable copy_of(const GroupTable& table) {
+  GroupTable copy;
+  EXPECT_TRUE(copy.restore(table.rows()).ok());
+  return copy;
+}
+
+wire::CommittedOffset offset_in(const GroupTable& table, uint32_t partition) {
+  for (const auto& offset : table.offsets_of("g")) {
+    if (offset.where.partition == partition) return offset;
+  }
+  ADD_FAILURE() << "partition " << partition << " has no offset";
+  return {};
+}
+
 class GroupTableTest : public testing::Test {
  protected:
   std::vector<TopicPartition> apply(const groups::Command& command) {
@@ -28,9 +42,7 @@ class GroupTableTest : public testing::Test {
     auto found = group->owners.find(where(number));
     return found == group->owners.end() ? "" : found->second.member;
   }
-  uint64_t offset(uint32_t number) const {
-    return table_.find("g")->offsets.at(where(number)).offset.value;
-  }
+  uint64_t offset(uint32_t number) const { return offset_in(table_, number).offset.value; }
 
   GroupTable table_;
   int64_t now_ms_ = 0;
@@ -76,7 +88,7 @@ TEST_F(GroupTableTest, ACommitThatComesLateDoesNotCount) {
   give(0, "b", "a");
   EXPECT_FALSE(commit(first, 8, 80)) << "b has read on meanwhile";
   EXPECT_TRUE(commit(table_.find("g")->generation, 9, 90));
-  EXPECT_EQ(GroupTable::from(table_.rows())->rows(), table_.rows());
+  EXPECT_EQ(copy_of(table_).rows(), table_.rows());
   EXPECT_EQ(offset(0), 90u);
 }
 
@@ -85,7 +97,7 @@ TEST_F(GroupTableTest, WithoutMembersAnybodyMovesOffsets) {
       apply(groups::Commit{"g", "", {{where(0), Offset{9}}, {where(1), Offset{3}}}}).empty());
   EXPECT_EQ(offset(0), 9u);
   apply(groups::Commit{"g", "", {{where(0), wire::kOffsetForgotten}}});
-  EXPECT_EQ(table_.find("g")->offsets.size(), 1u);
+  EXPECT_EQ(table_.offsets_of("g").size(), 1u);
   apply(groups::Forget{"g"});
   EXPECT_EQ(table_.find("g"), nullptr);
 }
@@ -118,11 +130,11 @@ TEST_F(GroupTableTest, RowsMakeTheSameTable) {
   apply(groups::Commit{"g", "a", {{where(0), Offset{5}, "note"}}});
   apply(groups::Commit{"h", "", {{where(1), Offset{7}}}});
 
-  auto again = GroupTable::from(table_.rows());
+  Result<GroupTable> again = copy_of(table_);
 
   ASSERT_TRUE(again.ok()) << again.error().text;
   EXPECT_EQ(again->rows(), table_.rows());
-  EXPECT_EQ(again->find("g")->offsets.at(where(0)).metadata, "note");
+  EXPECT_EQ(offset_in(*again, 0).metadata, "note");
 }
 
 TEST_F(GroupTableTest, RowsTellWhatExpiredOfGroupsThatAreGoneOrBack) {
@@ -132,7 +144,7 @@ TEST_F(GroupTableTest, RowsTellWhatExpiredOfGroupsThatAreGoneOrBack) {
   }
   apply(groups::Commit{"back", "", {{where(0), Offset{1}}}});
 
-  const GroupTable again = GroupTable::from(table_.rows()).value();
+  const GroupTable again = copy_of(table_);
 
   EXPECT_EQ(again.rows(), table_.rows());
   EXPECT_EQ(again.find("gone"), nullptr);

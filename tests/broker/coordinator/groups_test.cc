@@ -102,6 +102,15 @@ TEST_F(GroupsTest, AnOffsetThatNoLogHasIsRefusedAndTakesNoneBack) {
   EXPECT_EQ(described()->offsets.at(0).offset, Offset{5});
 }
 
+TEST_F(GroupsTest, AWaitingHeartbeatGetsAResponseWhenItsMemberLeaves) {
+  Member member{"a"};
+  ASSERT_EQ(beat(member), "0 1 2 3");
+  ASSERT_EQ(beat(member), "waits");
+  Member waiting = member;
+  beat(member, true);
+  EXPECT_EQ(heard(waiting), code_name(Code::kStale));
+}
+
 TEST_F(GroupsTest, WhoLeavesIsFollowedAtOnce) {
   Member a{"a"}, b{"b"};
   beat(a);
@@ -148,12 +157,13 @@ TEST_F(GroupsTest, ALongLogBeginsAnewAndAStartReadsTheSnapshot) {
   for (int i = 0; i < 50; ++i) poll();
   ASSERT_GT(store_->replicas().at(kAlone).start.index, Index{20});
 
-  GroupLog log(config_, turn_, broker_state_, *store_, replicas_, reporter_,
+  store::MemoryStateStore blank;
+  GroupLog log(config_, turn_, broker_state_, *store_, blank, replicas_, reporter_,
                replicas_.find(kAlone)->spec, [](Index, const auto&, const auto&) {});
   log.advance();
 
   ASSERT_NE(log.table().find("g"), nullptr);
-  EXPECT_EQ(log.table().find("g")->offsets.at({topic_, 0}).offset, Offset{40});
+  EXPECT_EQ(log.table().offsets_of("g").at(0).offset, Offset{40});
   EXPECT_EQ(log.table().find("g")->members.size(), 1u);
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "broker/coordinator/groups.h"
+#include "store/state/memory_state_store.h"
 #include "tests/broker/broker_one.h"
 
 namespace strandlog::broker {
@@ -135,8 +136,9 @@ class GroupsTester : public BrokerOne {
   TopicId topic_{{7}};
   uint64_t requests_ = 0;
   std::map<uint64_t, wire::Answer> told_;  ///< by request
-  Groups groups_{config_,  turn_,    broker_state_, *store_,  replicas_,
-                 catalog_, locator_, health_,       reporter_};
+  store::MemoryStateStore state_;
+  Groups groups_{config_,   turn_,    broker_state_, *store_, state_,   dice_,
+                 replicas_, catalog_, locator_,      health_, reporter_};
 };
 
 }  // namespace strandlog::broker

@@ -193,7 +193,8 @@ std::vector<Command> offsets_commands() {
                   "dry run unless --yes is given",
        .options = {{.name = "to",
                     .unit = "POS",
-                    .help = "the new position: start, end, N, +N, -N, @TIME or group:NAME, as for "
+                    .help = "the new position: start, end, N, +N, -N, @TIME, record-time:TIME or "
+                            "group:NAME, as for "
                             "consume --from"},
                    {.name = "partition",
                     .flag = 'p',

@@ -316,7 +316,8 @@ std::vector<Command> topic_commands() {
              .unit = "POS",
              .help =
                  "delete records before this position: end, N (an offset), +N (after the start), "
-                 "-N (before the end), @TIME, group:NAME (that group's committed offset)"},
+                 "-N (before the end), @TIME, record-time:TIME, group:NAME (that group's committed "
+                 "offset)"},
             {.name = "partition",
              .flag = 'p',
              .type = OptionType::kList,

@@ -70,10 +70,12 @@ Report status_report(const DevCluster& cluster, client::Admin& admin) {
   for (int broker = 1; broker <= cluster.size(); ++broker) {
     const std::string state = state_word(cluster, admin, broker);
     const Json pid = state == "stopped" ? Json() : Json(cluster.process(broker).pid);
+    const auto kafka = cluster.kafka_endpoint(broker);
     report.document.push_back({{"broker", broker},
                                {"pid", pid},
                                {"state", state},
                                {"endpoint", cluster.endpoint(broker)},
+                               {"kafka", kafka ? Json(*kafka) : Json()},
                                {"data", cluster.data_path(broker)}});
     report.names.push_back(std::to_string(broker));
     table.add({std::to_string(broker), pid.is_null() ? "-" : pid.dump(), state,
@@ -256,6 +258,10 @@ Result<Exit> up(Invocation& invocation) {
                     values.find("server")->texts.front());
   invocation.note(
       "try:  printf 'a\\nb\\n' | strandlog produce hello --create && strandlog cat hello");
+  if (const auto kafka = cluster.kafka_endpoint(1)) {
+    invocation.note("or:   printf 'a\\nb\\n' | kcat -b " + *kafka + " -P -t hello && kcat -b " +
+                    *kafka + " -C -t hello -e");
+  }
   if (invocation.format_given) invocation.print(status_report(cluster, admin));
   return Exit::kDone;
 }
@@ -358,7 +364,7 @@ std::vector<Command> dev_commands() {
       .name = "N", .help = "broker IDs, or all", .required = true, .repeated = true};
   const std::string json =
       R"([{"broker":1,"pid":4242|null,"state":"ready|stopped|paused|starting",)"
-      R"("endpoint":"127.0.0.1:17400","data":"…"},…])";
+      R"("endpoint":"127.0.0.1:17400","kafka":"127.0.0.1:17401"|null,"data":"…"},…])";
   const ExitMeanings exits = {
       {Exit::kNotFound, "no development cluster in the directory, or no such broker"},
       {Exit::kUnreachable, "timed out"},
@@ -392,7 +398,8 @@ std::vector<Command> dev_commands() {
              .min = 1024,
              .max = 65000,
              .help = "client port of broker 1 (default 17400, or that of the existing cluster); "
-                     "broker i uses this port + 10(i-1) for clients, and 100 more for peers"},
+                     "broker i uses this port + 10(i-1) for clients, 1 more for Kafka clients, and "
+                     "100 more for peers"},
             {.name = "set",
              .type = OptionType::kRepeated,
              .unit = "KEY=VALUE",

@@ -27,11 +27,13 @@ constexpr milliseconds kLockPatience{30000};
 constexpr milliseconds kKillPatience{5000};
 constexpr int kDefaultBrokers = 3;
 constexpr int kDefaultPortBase = 17400;
+constexpr int kKafkaPortOffset = 1;  // from the client port
 constexpr int kMostBrokers = 10;
 /// Meant for another broker: what a broker is here, its own file says, which these would override.
 constexpr const char* kNotInherited[] = {
-    "STRANDLOG_BROKER_ID", "STRANDLOG_DATA_DIR",       "STRANDLOG_LISTEN", "STRANDLOG_LISTEN_PEER",
-    "STRANDLOG_ADVERTISE", "STRANDLOG_ADVERTISE_PEER", "STRANDLOG_SEEDS"};
+    "STRANDLOG_BROKER_ID",   "STRANDLOG_DATA_DIR",     "STRANDLOG_LISTEN",
+    "STRANDLOG_LISTEN_PEER", "STRANDLOG_ADVERTISE",    "STRANDLOG_ADVERTISE_PEER",
+    "STRANDLOG_SEEDS",       "STRANDLOG_LISTEN_KAFKA", "STRANDLOG_ADVERTISE_KAFKA"};
 constexpr int kLowestPort = 1024;
 constexpr int kHighestPort = 65000;
 
@@ -217,6 +219,13 @@ std::string DevCluster::endpoint(int broker, int clone) const {
 std::string DevCluster::peer(int broker, int clone) const {
   return "127.0.0.1:" + std::to_string(port_base_ + 100 + 10 * (broker - 1) + clone);
 }
+std::optional<std::string> DevCluster::kafka_endpoint(int broker) const {
+  const std::string address = endpoint(broker, kKafkaPortOffset);
+  const auto config = read_file(config_path(broker));
+  if (config.ok() && config->find("listen.kafka = " + address) == std::string::npos)
+    return std::nullopt;
+  return address;
+}
 std::vector<std::string> DevCluster::endpoints() const {
   std::vector<std::string> all;
   for (int broker = 1; broker <= size(); ++broker) all.push_back(endpoint(broker));
@@ -235,9 +244,11 @@ Result<int> DevCluster::number_of(const std::string& text) const {
 std::string DevCluster::config_text(int broker, const std::string& data, int clone) const {
   std::string seeds;
   for (int other = 1; other <= size(); ++other) seeds += (other == 1 ? "" : ",") + peer(other);
+  const std::string kafka = "listen.kafka = " + endpoint(broker, kKafkaPortOffset) +
+                            "\nauto.create.topics.enable = true\n";
   return "broker.id = " + std::to_string(broker) + "\ndata.dir = " + data +
          "\nlisten = " + endpoint(broker, clone) + "\nlisten.peer = " + peer(broker, clone) +
-         "\nseeds = " + seeds + "\n";
+         "\nseeds = " + seeds + "\n" + (clone == 0 ? kafka : "");
 }
 
 Result<void> DevCluster::write_config(int broker) const {
@@ -247,8 +258,9 @@ Result<void> DevCluster::write_config(int broker) const {
 Result<void> DevCluster::check_ports(int broker) const {
   if (state(broker) != ProcessState::kGone) return {};
   for (const auto& [address, use] :
-       {std::pair(endpoint(broker), "clients"), std::pair(peer(broker), "peers")}) {
-    if (!is_taken(address)) continue;
+       {std::pair(endpoint(broker), "clients"), std::pair(peer(broker), "peers"),
+        std::pair(kafka_endpoint(broker).value_or(""), "Kafka clients")}) {
+    if (address.empty() || !is_taken(address)) continue;
     return Error{
         Code::kConflict,
         "port " + address.substr(address.rfind(':') + 1) + ", for the " + use + " of broker " +

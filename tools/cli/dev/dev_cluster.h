@@ -31,6 +31,8 @@ class DevCluster {
   /// Of the broker, or of the clone with this number of it.
   std::string endpoint(int broker, int clone = 0) const;
   std::string peer(int broker, int clone = 0) const;
+  /// Nothing if the broker's file has no Kafka listener, as in a cluster that version 0.1.0 made.
+  std::optional<std::string> kafka_endpoint(int broker) const;
   std::vector<std::string> endpoints() const;
   /// Of a text that names a broker.
   Result<int> number_of(const std::string& text) const;

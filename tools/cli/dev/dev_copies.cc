@@ -13,6 +13,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::chrono::milliseconds kStillPatience{5000};
+constexpr int kFirstClone = 2;  // the port before it is the broker's Kafka port
 constexpr int kMostClones = 9;  // of one broker: ports between it and the next one
 
 Error failed(const std::string& what, const std::error_code& why) {
@@ -150,7 +151,7 @@ Result<Exit> restore_backup(Invocation& invocation) {
 
 /// Two ports that no broker of this cluster has; peers' are 100 above.
 Result<int> free_ports(const DevCluster& cluster, int broker) {
-  for (int beside = 1; beside <= kMostClones; ++beside) {
+  for (int beside = kFirstClone; beside <= kMostClones; ++beside) {
     if (!is_taken(cluster.endpoint(broker, beside)) && !is_taken(cluster.peer(broker, beside)))
       return beside;
   }
@@ -216,7 +217,7 @@ std::vector<Command> dev_copy_commands(const Option& dir, const ExitMeanings& ex
                        {.name = "COPY",
                         .help = "directory to create; COPY.conf is created next to it"}},
        .examples = {"strandlog dev clone 2 /tmp/clone"},
-       .json = R"({"broker":2,"copy":"…","config":"….conf","endpoint":"127.0.0.1:17411",)"
+       .json = R"({"broker":2,"copy":"…","config":"….conf","endpoint":"127.0.0.1:17412",)"
                R"("command":"strandlogd --config ….conf"})",
        .exits = exits,
        .handler = clone},

@@ -16,7 +16,7 @@ namespace {
 using SettingValues = std::map<std::string, std::string>;
 
 constexpr std::array kSetByDevUp = {"broker.id", "data.dir",       "listen", "listen.peer",
-                                    "advertise", "advertise.peer", "seeds"};
+                                    "advertise", "advertise.peer", "seeds",  "listen.kafka"};
 
 Result<SettingValues> parse_set_options(const std::vector<std::string>& settings) {
   SettingValues values;

@@ -27,9 +27,11 @@ Result<Offsets> offsets_of_group(const Invocation& invocation, client::Client& c
   return offsets;
 }
 
-Result<Offsets> offsets_at(client::Client& client, int64_t time_ms, const Ends& ends) {
+Result<Offsets> offsets_at(client::Client& client, const PositionText& time, const Ends& ends) {
+  const auto position = time.is_record_time ? client::Position::at_record_time(time.count)
+                                            : client::Position::at_time(time.count);
   std::map<client::TopicPartition, client::Position> times;
-  for (const auto& [where, range] : ends) times[where] = client::Position::at_time(time_ms);
+  for (const auto& [where, range] : ends) times[where] = position;
   ASSIGN(auto consumer, lift(client.consumer({})));
   ASSIGN(auto offsets, lift(consumer.offsets(times)));
   for (auto& [where, offset] : offsets) offset = std::min(offset, ends.at(where).end);
@@ -120,7 +122,7 @@ Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,
     return offsets_of_group(invocation, client, position.group, ends);
   if (position.kind == PositionText::Kind::kTime) {
     invocation.note(option + " resolves to " + rfc3339(position.count));
-    return offsets_at(client, position.count, ends);
+    return offsets_at(client, position, ends);
   }
   Offsets offsets;
   for (const auto& [where, range] : ends) offsets[where] = position.resolve(range);

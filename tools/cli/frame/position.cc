@@ -36,6 +36,11 @@ Result<PositionText> parse_position(std::string_view text, int64_t now_ms) {
     ASSIGN(const int64_t ms, parse_moment(text.substr(1), now_ms));
     return PositionText{Kind::kTime, ms};
   }
+  constexpr std::string_view kRecordTime = "record-time:";
+  if (text.starts_with(kRecordTime)) {
+    ASSIGN(const int64_t ms, parse_moment(text.substr(kRecordTime.size()), now_ms));
+    return PositionText{Kind::kTime, ms, {}, true};
+  }
   constexpr std::string_view kOfGroup = "group:";
   if (text.starts_with(kOfGroup) && text != kOfGroup)
     return PositionText{Kind::kGroup, 0, std::string(text.substr(kOfGroup.size()))};
@@ -48,9 +53,10 @@ Result<PositionText> parse_position(std::string_view text, int64_t now_ms) {
   const auto parsed = std::from_chars(digits.data(), end, position.count);
   const bool whole = parsed.ec == std::errc{} && parsed.ptr == end && !digits.starts_with('-');
   if (whole) return position;
-  return Error{Code::kInvalidArgument, "invalid position \"" + std::string(text) +
-                                           "\"; expected start, end, N, +N (after the start), -N "
-                                           "(before the end), @TIME or group:NAME"};
+  return Error{Code::kInvalidArgument,
+               "invalid position \"" + std::string(text) +
+                   "\"; expected start, end, N, +N (after the start), -N "
+                   "(before the end), @TIME, record-time:TIME or group:NAME"};
 }
 
 }  // namespace strandlog::tools

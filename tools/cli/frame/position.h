@@ -11,12 +11,13 @@
 namespace strandlog::tools {
 
 /// "start", "end", N (an offset), +N (after the start), -N (before the end), @TIME (see
-/// tools/cli/frame/time_text.h), group:NAME (where that group goes on).
+/// tools/cli/frame/time_text.h), record-time:TIME, group:NAME (where that group goes on).
 struct PositionText {
   enum class Kind { kStart, kEnd, kOffset, kAfterStart, kBeforeEnd, kTime, kGroup };
   Kind kind = Kind::kStart;
-  int64_t count = 0;       ///< kTime: milliseconds since 1970
-  std::string group = {};  ///< kGroup
+  int64_t count = 0;            ///< kTime: milliseconds since 1970
+  std::string group = {};       ///< kGroup
+  bool is_record_time = false;  ///< kTime: by the records' own timestamps, not the append time
 
   /// The offset it means for these ends. An offset stays as it is; the relative ones stay inside.
   /// Not for times and groups: the cluster knows what those mean.

@@ -197,6 +197,7 @@ std::vector<Command> consume_commands() {
        .fallback = "start",
        .help = "where to start: start, end, N (an offset), +N (after the start), -N (before the "
                "end), @TIME (append time: 2026-05-04T10:11:12Z, seconds since 1970, or @-15m), "
+               "record-time:TIME (the same by the records' own timestamps, as in Kafka), "
                "group:NAME (that group's committed offset, or the start if it has none)"},
       {.name = "to",
        .unit = "POS",

@@ -1,0 +1,65 @@
+#include "broker/api/forwarder.h"
+
+#include <string>
+#include <utility>
+
+#include "wire/codec.h"
+
+namespace strandlog::broker {
+
+void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request request) {
+  if (waiting_.size() >= kMaxWaiting)
+    return to.fail(Code::kBusy, "10000 requests are already waiting for the controller: retry");
+  request.id = ++last_id_;
+  const Bytes frame = wire::encode(request);
+  if (frame.size() > kMaxBytes)
+    return to.fail(Code::kTooLarge, "a request for the controller can have at most 3 MiB");
+  waiting_[request.id] = {to, broker, turn_.now.plus_ms(request.deadline_ms)};
+  peers_.request(broker, std::string(frame.text()));
+}
+
+void Forwarder::on_message(const wire::PeerMessage& message) {
+  if (!message.request.empty()) {
+    const ByteView frame = view_of(message.request);
+    const ReplyTo to{
+        this, LinkId{message.from.value}, wire::request_id_of(frame), {.is_via_broker = true}};
+    auto request = wire::decode_request(frame);
+    if (request.ok()) {
+      dispatcher_.dispatch(to, std::move(*request), {});
+    } else {
+      to.fail(request.error().code, request.error().text);
+    }
+  }
+  if (message.response.empty()) return;
+  auto answer = wire::decode_answer(view_of(message.response));
+  if (!answer.ok()) return;
+  const auto waiting = waiting_.extract(answer->id);
+  if (waiting.empty()) return;
+  if (answer->error) return waiting.mapped().to.fail(std::move(*answer->error));
+  waiting.mapped().to.answer(std::move(answer->body));
+}
+
+void Forwarder::expire() {
+  std::erase_if(waiting_, [this](const auto& entry) {
+    const Waiting& waiting = entry.second;
+    const bool is_late = waiting.deadline <= turn_.now;
+    if (!is_late && health_.is_reachable(waiting.broker)) return false;
+    waiting.to.fail(is_late ? Code::kTimeout : Code::kStale,
+                    "the controller did not respond: the request may or may not have been applied");
+    return true;
+  });
+}
+
+void Forwarder::respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes>) {
+  const Bytes frame = wire::encode(wire::Answer{to.request, {}, 0, std::nullopt, std::move(body)});
+  if (frame.size() > kMaxBytes)
+    return to.fail(Code::kTooLarge, "the controller's response has more than 3 MiB: request less");
+  peers_.response(BrokerId{to.link.value}, std::string(frame.text()));
+}
+
+void Forwarder::fail(const ReplyTo& to, wire::WireError error) {
+  const Bytes frame = wire::encode(wire::Answer{to.request, {}, 0, std::move(error), {}});
+  peers_.response(BrokerId{to.link.value}, std::string(frame.text()));
+}
+
+}  // namespace strandlog::broker

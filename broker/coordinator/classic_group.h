@@ -1,0 +1,111 @@
+// ClassicGroup: one group of Kafka's classic protocol, on its coordinator.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/common/turn.h"
+#include "wire/group_messages.h"
+#include "wire/kafka/messages.h"
+
+namespace strandlog::broker {
+
+/// Receives the response to one Kafka request, once. It must not call back into its caller.
+template <class Request>
+using KafkaReply = std::function<void(typename Request::Response)>;
+
+/// Who sent a request.
+struct KafkaClient {
+  std::string id;
+  std::string host;
+  int16_t version = 0;  ///< of the request
+};
+
+/// A rebalance has three steps. All members join. One of them, the leader, sends an assignment. The
+/// coordinator logs that generation, and only then gives each member its part. So a later
+/// coordinator never gives out a second assignment for the same generation.
+///
+/// Only finished generations are logged. A new coordinator begins with the last one, and gives
+/// every member its whole session timeout. Pure: the caller supplies time, IDs and the log.
+class ClassicGroup {
+ public:
+  static constexpr size_t kMaxMembers = 1000;
+  /// Of all members' protocols together, and of one member's.
+  static constexpr size_t kMaxMetadataBytes = 8u << 20;
+  static constexpr size_t kMaxMemberBytes = 256u << 10;
+
+  /// Appends a generation to the log. on_applied() follows, unless the leadership ends first.
+  using Log = std::function<Result<Index>(wire::ClassicGeneration)>;
+
+  ClassicGroup(const Turn& turn, Log log, const wire::ClassicGeneration& last);
+
+  /// `new_id` is used if the request has no member ID.
+  void join(const kafka::JoinGroupRequest& request, const KafkaClient& client,
+            const std::string& new_id, KafkaReply<kafka::JoinGroupRequest> reply);
+  void sync(const kafka::SyncGroupRequest& request, KafkaReply<kafka::SyncGroupRequest> reply);
+  kafka::ErrorCode heartbeat(const kafka::HeartbeatRequest& request);
+  /// A static member may be named by its instance alone.
+  kafka::ErrorCode leave(const std::string& id, const std::optional<std::string>& instance);
+  /// Whether the member may commit offsets now.
+  kafka::ErrorCode check_commit(const std::string& id, int32_t generation);
+
+  /// The log is applied up to `applied`.
+  void on_applied(Index applied);
+  /// Removes members whose time is over.
+  void tick();
+  /// Responds to every waiting request with the error.
+  void fail_waiting(kafka::ErrorCode error);
+
+  bool has_members() const { return !members_.empty(); }
+  /// The object holds nothing that the log does not have.
+  bool is_idle() const {
+    return members_.empty() && invited_.empty() && !logging_ && !needs_logging_;
+  }
+  wire::GroupPhase phase() const { return phase_; }
+  wire::ClassicGeneration current() const;
+
+ private:
+  using Protocols = std::vector<kafka::JoinGroupRequest::Protocol>;
+  struct Member {
+    wire::ClassicMember logged;  ///< without metadata, which is in `protocols`
+    Protocols protocols;
+    Time expires;
+    KafkaReply<kafka::JoinGroupRequest> join;  ///< set while the request waits
+    KafkaReply<kafka::SyncGroupRequest> sync;  ///< set while the request waits
+    bool has_synced = true;                    ///< in this generation
+  };
+
+  kafka::ErrorCode check_join(const kafka::JoinGroupRequest& request, const Member* replaced) const;
+  kafka::ErrorCode check_member(const std::string& id,
+                                const std::optional<std::string>& instance) const;
+  const Member* find_instance(const std::optional<std::string>& instance) const;
+  void replace_static(const std::string& old_id, const std::string& new_id);
+  void remove(const std::string& id);
+  void renew(Member& member) const { member.expires = turn_.now.plus_ms(member.logged.session_ms); }
+  void begin_rebalance();
+  Time rebalance_deadline() const;
+  void finish_joining_if_due();
+  std::string elect_protocol() const;
+  void respond_to_join(Member& member, bool may_lead);
+  void respond_to_sync(Member& member, kafka::ErrorCode error);
+  void log_generation();
+
+  const Turn& turn_;
+  Log log_;
+  wire::GroupPhase phase_ = wire::GroupPhase::kStable;
+  int32_t generation_;
+  std::string protocol_type_;
+  std::string protocol_;
+  std::string leader_;
+  std::map<std::string, Member> members_;
+  std::map<std::string, Time>
+      invited_;                   ///< IDs given out with MEMBER_ID_REQUIRED, and their expiry
+  Time phase_ends_;               ///< members must have joined, or synced, by then
+  std::optional<Index> logging_;  ///< the entry that the waiting requests wait for
+  bool needs_logging_ = false;    ///< the group is empty, and the log refused to say so
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,97 @@
+#include "broker/coordinator/group_rows.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/endian.h"
+#include "wire/codec.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr ptrdiff_t kOffsetValueBytes = 16;  // before the metadata
+
+// The length keeps one name from being the prefix of another. A name has at most 255 bytes.
+std::string sized_name(const std::string& name) { return static_cast<char>(name.size()) + name; }
+
+std::string sortable_number(uint32_t number) {
+  std::array<uint8_t, sizeof number> bytes{};
+  store_be(bytes.data(), number);
+  return std::string(text_of(bytes));
+}
+}  // namespace
+
+std::string group_prefix(const std::string& group) { return kGroupRows + sized_name(group); }
+
+std::string group_key(const std::string& group, uint32_t part) {
+  return group_prefix(group) + sortable_number(part);
+}
+
+std::vector<Bytes> in_rows(wire::GroupState group) {
+  constexpr size_t kRowBytes = 256u << 10;
+  constexpr size_t kOverhead = 64;
+  wire::GroupState empty{group.name, group.generation, {}, {}, {}, group.used_ms};
+  std::vector<wire::ClassicMember> classic_members;
+  if (group.classic) classic_members = std::exchange(group.classic->members, {});
+  empty.classic = group.classic;
+  std::vector<Bytes> rows;
+  wire::GroupState row = empty;
+  size_t bytes = 0;
+  const auto make_room = [&](size_t size) {
+    if (bytes > 0 && bytes + size > kRowBytes) {
+      rows.push_back(wire::encode(std::exchange(row, empty)));
+      bytes = 0;
+    }
+    bytes += kOverhead + size;
+  };
+  for (auto& member : group.members) {
+    size_t size =
+        member.id.size() + member.instance.size() + member.client.size() + member.pattern.size();
+    for (const std::string& topic : member.topics) size += topic.size() + kOverhead;
+    make_room(member.named_topics.empty() ? size : 2 * size);
+    row.members.push_back(std::move(member));
+  }
+  for (auto& member : classic_members) {
+    make_room(member.id.size() + member.instance.size() + member.client.size() +
+              member.metadata.size() + member.assignment.size() + kOverhead);
+    row.classic->members.push_back(std::move(member));
+  }
+  for (auto& owned : group.owners) {
+    make_room(owned.member.size());
+    row.owners.push_back(std::move(owned));
+  }
+  for (auto& offset : group.offsets) {
+    make_room(offset.metadata.size());
+    row.offsets.push_back(std::move(offset));
+  }
+  rows.push_back(wire::encode(row));
+  return rows;
+}
+
+std::string offsets_prefix(const std::string& group) { return "o" + sized_name(group); }
+
+std::string offset_key(const std::string& group, const wire::TopicPartition& where) {
+  return offsets_prefix(group).append(text_of(where.topic.bytes)) +
+         sortable_number(where.partition);
+}
+
+Bytes encode_offset(const wire::CommittedOffset& offset) {
+  std::vector<uint8_t> value(kOffsetValueBytes + offset.metadata.size());
+  store_le(value.data(), offset.offset.value);
+  store_le(value.data() + 8, offset.time_ms);
+  std::ranges::copy(offset.metadata, value.begin() + kOffsetValueBytes);
+  return Bytes::take(std::move(value));
+}
+
+wire::CommittedOffset decode_offset(const std::string& key, ByteView value) {
+  wire::CommittedOffset offset;
+  const ByteView where = view_of(key).last(offset.where.topic.bytes.size() + sizeof(uint32_t));
+  std::ranges::copy(where.first(offset.where.topic.bytes.size()), offset.where.topic.bytes.begin());
+  offset.where.partition = load_be<uint32_t>(where.last(sizeof(uint32_t)).data());
+  offset.metadata = text_of(value.subspan(kOffsetValueBytes));
+  offset.offset = {load_le<uint64_t>(value.data())};
+  offset.time_ms = load_le<int64_t>(value.data() + 8);
+  return offset;
+}
+
+}  // namespace strandlog::broker

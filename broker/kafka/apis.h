@@ -1,0 +1,90 @@
+// The adapters: one coroutine per Kafka API, which translates it to native requests and back.
+#pragma once
+
+#include <map>
+
+#include "broker/kafka/backend.h"
+#include "store/producers.h"
+#include "wire/kafka/messages.h"
+
+namespace strandlog::broker {
+
+/// The last batch that a connection's producer was refused in a partition, with a retriable error.
+struct RefusedBatch {
+  store::ProducerBatch batch;
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;
+};
+using RefusedBatches = std::map<wire::TopicPartition, RefusedBatch>;
+
+/// One request's circumstances. It outlives the adapter's Task.
+struct KafkaCall {
+  Backend& backend;
+  KafkaClient client;
+  RefusedBatches& refused;  ///< of the connection
+  bool is_short_of_memory;  ///< many responses wait for slow clients
+};
+
+// The listener calls serve() for every type in kafka::AllRequests, so an API in the table without
+// an adapter does not compile.
+
+// produce_api.cc
+Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest request);
+Task<kafka::InitProducerIdResponse> serve(const KafkaCall& call,
+                                          kafka::InitProducerIdRequest request);
+
+// fetch_api.cc
+Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest request);
+
+// offsets_api.cc
+Task<kafka::ListOffsetsResponse> serve(const KafkaCall& call, kafka::ListOffsetsRequest request);
+Task<kafka::OffsetForLeaderEpochResponse> serve(const KafkaCall& call,
+                                                kafka::OffsetForLeaderEpochRequest request);
+Task<kafka::DeleteRecordsResponse> serve(const KafkaCall& call,
+                                         kafka::DeleteRecordsRequest request);
+
+// cluster_api.cc
+Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersionsRequest request);
+Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataRequest request);
+Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
+                                           kafka::FindCoordinatorRequest request);
+Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call,
+                                           kafka::DescribeClusterRequest request);
+Task<kafka::DescribeLogDirsResponse> serve(const KafkaCall& call,
+                                           kafka::DescribeLogDirsRequest request);
+Task<kafka::DescribeAclsResponse> serve(const KafkaCall& call, kafka::DescribeAclsRequest request);
+
+// topics_api.cc
+Task<kafka::CreateTopicsResponse> serve(const KafkaCall& call, kafka::CreateTopicsRequest request);
+Task<kafka::DeleteTopicsResponse> serve(const KafkaCall& call, kafka::DeleteTopicsRequest request);
+Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
+                                            kafka::CreatePartitionsRequest request);
+
+// configs_api.cc
+Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
+                                           kafka::DescribeConfigsRequest request);
+Task<kafka::AlterConfigsResponse> serve(const KafkaCall& call, kafka::AlterConfigsRequest request);
+Task<kafka::IncrementalAlterConfigsResponse> serve(const KafkaCall& call,
+                                                   kafka::IncrementalAlterConfigsRequest request);
+
+// membership_api.cc
+Task<kafka::JoinGroupResponse> serve(const KafkaCall& call, kafka::JoinGroupRequest request);
+Task<kafka::SyncGroupResponse> serve(const KafkaCall& call, kafka::SyncGroupRequest request);
+Task<kafka::HeartbeatResponse> serve(const KafkaCall& call, kafka::HeartbeatRequest request);
+Task<kafka::LeaveGroupResponse> serve(const KafkaCall& call, kafka::LeaveGroupRequest request);
+Task<kafka::ConsumerGroupHeartbeatResponse> serve(const KafkaCall& call,
+                                                  kafka::ConsumerGroupHeartbeatRequest request);
+
+// commits_api.cc
+Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetCommitRequest request);
+Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetchRequest request);
+Task<kafka::OffsetDeleteResponse> serve(const KafkaCall& call, kafka::OffsetDeleteRequest request);
+
+// groups_api.cc
+Task<kafka::ListGroupsResponse> serve(const KafkaCall& call, kafka::ListGroupsRequest request);
+Task<kafka::DescribeGroupsResponse> serve(const KafkaCall& call,
+                                          kafka::DescribeGroupsRequest request);
+Task<kafka::ConsumerGroupDescribeResponse> serve(const KafkaCall& call,
+                                                 kafka::ConsumerGroupDescribeRequest request);
+Task<kafka::DeleteGroupsResponse> serve(const KafkaCall& call, kafka::DeleteGroupsRequest request);
+
+}  // namespace strandlog::broker

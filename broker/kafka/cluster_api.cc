@@ -1,0 +1,239 @@
+// ApiVersions, Metadata, FindCoordinator and the requests that describe the cluster.
+#include "broker/kafka/apis.h"
+#include "broker/kafka/partitions.h"
+#include "broker/kafka/topics.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr size_t kMaxAutoCreations = 100;  // per request
+constexpr int64_t kAutoCreationMs = 5000;
+constexpr size_t kPartitionsPerDescribe = 16'384;
+
+/// Adds an error to `response` for each topic ID that is unknown.
+std::set<std::string> names_in(const Catalog& catalog,
+                               const std::vector<kafka::MetadataRequest::Topic>& topics,
+                               kafka::MetadataResponse& response) {
+  std::set<std::string> names;
+  for (const auto& [id, name] : topics) {
+    if (const CatalogTopic* topic = catalog.topic(TopicId{id})) {
+      names.insert(topic->name);
+    } else if (name && id == kafka::Uuid{}) {
+      names.insert(translate_topic_name(*name));
+    } else {
+      response.topics.push_back({ErrorCode::kUnknownTopicId, name, id});
+    }
+  }
+  return names;
+}
+
+/// Creates the topics that do not exist. True if it has tried any.
+Task<bool> create_missing(Backend& backend, const wire::MetadataAnswer& metadata) {
+  const Time deadline = backend.now().plus_ms(kAutoCreationMs);
+  std::vector<std::string> created;
+  uint64_t catalog_index = 0;
+  for (const auto& topic : metadata.topics) {
+    if (!topic.error || topic.error->code != Code::kNotFound || created.size() >= kMaxAutoCreations)
+      continue;
+    auto task = backend.call_controller<wire::CreateTopicAnswer>(
+        wire::CreateTopicRequest{topic.name, backend.config().kafka.default_partitions, 0, {}},
+        deadline);
+    const auto outcome = co_await task;
+    catalog_index = std::max(catalog_index, outcome.answer.catalog_index);
+    created.push_back(topic.name);
+  }
+  if (created.empty()) co_return false;
+  co_await wait_for_leaders(backend, created, catalog_index, deadline);
+  co_return true;
+}
+
+/// Creates the topic at its first use.
+Task<wire::MetadataAnswer> describe_groups_topic(Backend& backend) {
+  const std::set<std::string> names = {wire::kGroupsTopic};
+  wire::MetadataAnswer metadata = co_await describe_topics(backend, names);
+  const bool has_created = co_await create_missing(backend, metadata);
+  if (has_created) metadata = co_await describe_topics(backend, names);
+  co_return metadata;
+}
+
+// Any broker forwards to the controller, so this broker stands in while there is none.
+template <class Response>
+void describe_brokers(const wire::MetadataAnswer& metadata,
+                      const std::map<int32_t, KafkaNode>& nodes, BrokerId self,
+                      Response& response) {
+  response.cluster_id = metadata.cluster.text();
+  response.controller_id =
+      node_id(nodes.contains(node_id(metadata.catalog_leader)) ? metadata.catalog_leader : self);
+  for (const auto& [id, node] : nodes) response.brokers.push_back({id, node.host, node.port});
+}
+
+ErrorCode topic_error(Code code) {
+  if (code == Code::kNotFound) return ErrorCode::kUnknownTopicOrPartition;
+  return code == Code::kInvalidArgument ? ErrorCode::kInvalidTopic : ErrorCode::kLeaderNotAvailable;
+}
+
+// Only a leader knows how far its followers are. Every broker knows which replicas are in service.
+kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::Partition& partition,
+                                                   const std::map<int32_t, KafkaNode>& nodes,
+                                                   const std::set<BrokerId>& alive) {
+  kafka::MetadataResponse::Partition described;
+  described.index = static_cast<int32_t>(partition.partition);
+  for (const auto& replica : partition.replicas) {
+    const bool serves = alive.contains(replica.broker) && !replica.lost && !replica.faulty;
+    described.replicas.push_back(node_id(replica.broker));
+    (serves ? described.isr : described.offline).push_back(node_id(replica.broker));
+  }
+  // In Kafka a new partition has a leader at once, and KafkaJS fails a whole response for one
+  // partition without. A replica stands in until the first election ends, and clients retry there.
+  const bool is_new =
+      partition.term == Term{} && described.offline.empty() && !described.isr.empty();
+  const int32_t leader = is_new ? described.isr.front() : node_id(partition.leader);
+  if (!nodes.contains(leader)) {
+    described.error = ErrorCode::kLeaderNotAvailable;
+    return described;
+  }
+  described.leader = leader;
+  described.leader_epoch =
+      static_cast<int32_t>(std::min<uint64_t>(partition.term.value, INT32_MAX));
+  return described;
+}
+
+std::vector<wire::TopicPartition> local_partitions(const Backend& backend,
+                                                   const kafka::DescribeLogDirsRequest& request) {
+  std::map<std::string, std::set<int32_t>> wanted;
+  if (request.topics) {
+    for (const auto& [name, partitions] : *request.topics)
+      wanted[name].insert(partitions.begin(), partitions.end());
+  }
+  std::vector<wire::TopicPartition> local;
+  for (const auto& [id, topic] : backend.catalog().topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      const bool is_wanted = !request.topics || wanted[translate_topic_name(topic.name)].contains(
+                                                    static_cast<int32_t>(number));
+      const auto is_local = [&](const auto& replica) {
+        return replica.broker == backend.config().id;
+      };
+      if (is_wanted && std::ranges::any_of(topic.partitions[number].replicas, is_local))
+        local.push_back({id, number});
+    }
+  }
+  return local;
+}
+
+}  // namespace
+
+Task<kafka::ApiVersionsResponse> serve(const KafkaCall&, kafka::ApiVersionsRequest) {
+  kafka::ApiVersionsResponse response;
+  kafka::AllRequests::for_each([&](auto type) {
+    constexpr kafka::Api api = decltype(type)::type::kApi;
+    response.apis.push_back({api.key, api.min_version, api.max_version});
+  });
+  co_return response;
+}
+
+Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataRequest request) {
+  Backend& backend = call.backend;
+  kafka::MetadataResponse response;
+  std::optional<std::set<std::string>> names;
+  if (request.topics && (!request.topics->empty() || call.client.version > 0)) {
+    names = names_in(backend.catalog(), *request.topics, response);
+  }
+  wire::MetadataAnswer metadata = co_await describe_topics(backend, names);
+  if (request.allow_auto_creation && backend.config().kafka.auto_creates_topics) {
+    const bool has_created = co_await create_missing(backend, metadata);
+    if (has_created) metadata = co_await describe_topics(backend, names);
+  }
+  const auto nodes = kafka_nodes(metadata);
+  describe_brokers(metadata, nodes, backend.config().id, response);
+  std::set<BrokerId> alive;
+  for (const auto& broker : metadata.brokers) {
+    if (broker.alive) alive.insert(broker.address.broker);
+  }
+  for (const auto& topic : metadata.topics) {
+    auto& described = response.topics.emplace_back();
+    described.name = translate_topic_name(topic.name);
+    described.id = topic.id.bytes;
+    described.is_internal = topic.name == wire::kGroupsTopic;
+    if (topic.error) described.error = topic_error(topic.error->code);
+    for (const auto& partition : topic.partitions)
+      described.partitions.push_back(kafka_partition(partition, nodes, alive));
+  }
+  co_return response;
+}
+
+Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
+                                           kafka::FindCoordinatorRequest request) {
+  constexpr int16_t kFirstVersionWithKeys = 4;
+  constexpr int8_t kGroupKey = 0;
+  if (call.client.version < kFirstVersionWithKeys) request.keys = {request.key};
+  wire::MetadataAnswer metadata;
+  if (request.key_type == kGroupKey) metadata = co_await describe_groups_topic(call.backend);
+  const auto nodes = kafka_nodes(metadata);
+  kafka::FindCoordinatorResponse response;
+  for (const std::string& key : request.keys) {
+    auto& found = response.coordinators.emplace_back();
+    found.key = key;
+    if (request.key_type != kGroupKey) {
+      KafkaError{ErrorCode::kUnsupportedVersion,
+                 "Strandlog does not support transactions or share groups"}
+          .copy_to(found);
+      continue;
+    }
+    const auto& partitions = metadata.topics.at(0).partitions;
+    const auto count = static_cast<uint32_t>(partitions.size());
+    const auto node =
+        count == 0 ? nodes.end()
+                   : nodes.find(node_id(partitions[wire::partition_of_group(key, count)].leader));
+    if (node == nodes.end()) {
+      found.error = ErrorCode::kCoordinatorNotAvailable;
+    } else {
+      found = {key, node->first, node->second.host, node->second.port};
+    }
+  }
+  if (call.client.version >= kFirstVersionWithKeys) co_return response;
+  const auto& only = response.coordinators.front();
+  co_return kafka::FindCoordinatorResponse{0,         only.error, only.message, only.node_id,
+                                           only.host, only.port};
+}
+
+Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call, kafka::DescribeClusterRequest) {
+  auto task = describe_topics(call.backend, std::set<std::string>());
+  const wire::MetadataAnswer metadata = co_await task;
+  kafka::DescribeClusterResponse response;
+  describe_brokers(metadata, kafka_nodes(metadata), call.backend.config().id, response);
+  co_return response;
+}
+
+Task<kafka::DescribeLogDirsResponse> serve(const KafkaCall& call,
+                                           kafka::DescribeLogDirsRequest request) {
+  auto local = local_partitions(call.backend, request);
+  std::map<std::string, std::vector<kafka::DescribeLogDirsResponse::Partition>> topics;
+  for (const auto& chunk : in_chunks(local, kPartitionsPerDescribe)) {
+    wire::DescribePartitionsRequest native;
+    native.items.assign(chunk.begin(), chunk.end());
+    auto task = call.backend.call<wire::DescribePartitionsAnswer>(std::move(native),
+                                                                  call.backend.deadline_after(0));
+    const auto outcome = co_await task;
+    for (const auto& item : outcome.answer.items) {
+      const CatalogTopic* topic = call.backend.catalog().topic(item.where.topic);
+      if (topic)
+        topics[translate_topic_name(topic->name)].push_back(
+            {static_cast<int32_t>(item.where.partition), static_cast<int64_t>(item.bytes)});
+    }
+  }
+  kafka::DescribeLogDirsResponse response;
+  auto& directory = response.directories.emplace_back();
+  directory.path = call.backend.config().data_dir;
+  for (auto& [name, partitions] : topics) directory.topics.push_back({name, std::move(partitions)});
+  co_return response;
+}
+
+// Kafka responds in the same way when it has no authorizer.
+Task<kafka::DescribeAclsResponse> serve(const KafkaCall&, kafka::DescribeAclsRequest) {
+  co_return kafka::DescribeAclsResponse{0, ErrorCode::kSecurityDisabled,
+                                        "Strandlog does not support ACLs"};
+}
+
+}  // namespace strandlog::broker

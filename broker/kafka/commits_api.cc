@@ -1,0 +1,172 @@
+// OffsetCommit, OffsetFetch and OffsetDelete. Native consumers have the same offsets.
+#include "broker/kafka/apis.h"
+#include "broker/kafka/group_lookup.h"
+#include "broker/kafka/partitions.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr size_t kMaxOffsetMetadata = 4096;
+constexpr size_t kOffsetsPerCommit = 5000;
+
+Task<Outcome<wire::CommitOffsetsAnswer>> start_commit(Backend& backend,
+                                                      wire::groups::Commit commit) {
+  return backend.call<wire::CommitOffsetsAnswer>(wire::CommitOffsetsRequest{std::move(commit)},
+                                                 backend.now().plus_ms(kCoordinatorMs));
+}
+
+/// Of the partitions in `wanted`, or without it of all that have an offset.
+std::vector<kafka::OffsetFetchResponse::Topic> committed_offsets(
+    const Catalog& catalog, const FoundGroup& group,
+    const std::optional<std::vector<kafka::OffsetFetchRequest::Topic>>& wanted) {
+  using Partition = kafka::OffsetFetchResponse::Partition;
+  std::map<std::string, std::map<int32_t, Partition>> stored;
+  if (group.state) {
+    for (const wire::CommittedOffset& one : group.state->offsets) {
+      const auto index = static_cast<int32_t>(one.where.partition);
+      if (const CatalogTopic* topic = catalog.topic(one.where.topic))
+        stored[translate_topic_name(topic->name)][index] = {index, kafka_offset(one.offset), -1,
+                                                            one.metadata};
+    }
+  }
+  std::vector<kafka::OffsetFetchResponse::Topic> topics;
+  if (!wanted) {
+    for (auto& [name, partitions] : stored) {
+      topics.push_back({name});
+      for (auto& [index, partition] : partitions)
+        topics.back().partitions.push_back(std::move(partition));
+    }
+    return topics;
+  }
+  for (const auto& [name, indexes] : *wanted) {
+    topics.push_back({name});
+    auto& partitions = stored[name];
+    for (const int32_t index : std::set(indexes.begin(), indexes.end())) {
+      const auto found = partitions.find(index);
+      topics.back().partitions.push_back(found == partitions.end()
+                                             ? Partition{.index = index, .error = group.error}
+                                             : found->second);
+    }
+  }
+  return topics;
+}
+
+/// Stores the targets' offsets, or removes them, and sets their errors.
+template <class Targets>
+Task<bool> commit_all(Backend& backend, const kafka::OffsetCommitRequest& request, Targets targets,
+                      bool removes) {
+  for (const auto& chunk : in_chunks(targets, kOffsetsPerCommit)) {
+    wire::groups::Commit commit;
+    commit.group = request.group;
+    commit.member = request.member_id;
+    commit.generation = static_cast<uint64_t>(std::max(request.generation, 0));
+    commit.removes = removes;
+    for (const auto& target : chunk) {
+      const Offset offset{removes ? 0 : static_cast<uint64_t>(target.asked->offset)};
+      commit.items.push_back({target.where, offset, target.asked->metadata.value_or("")});
+    }
+    auto task = start_commit(backend, std::move(commit));
+    const auto outcome = co_await task;
+    const std::set refused(outcome.answer.refused.begin(), outcome.answer.refused.end());
+    ErrorCode refusal = ErrorCode::kUnknownMemberId;
+    if (!refused.empty()) {
+      const FoundGroup group = co_await find_group(backend, request.group);
+      if (group.state &&
+          std::ranges::count(group.state->members, request.member_id, &wire::GroupMember::id) > 0)
+        refusal = ErrorCode::kStaleMemberEpoch;
+    }
+    for (const auto& target : chunk) {
+      if (outcome.error) target.answered->error = coordinator_error(*outcome.error);
+      if (refused.contains(target.where)) target.answered->error = refusal;
+    }
+  }
+  co_return true;
+}
+
+}  // namespace
+
+Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetCommitRequest request) {
+  kafka::OffsetCommitResponse response;
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  // A negative offset means "none". KafkaJS resets a group in this way.
+  decltype(targets) stored, removed;
+  for (const auto& target : targets) {
+    if (target.asked->metadata && target.asked->metadata->size() > kMaxOffsetMetadata) {
+      target.answered->error = ErrorCode::kOffsetMetadataTooLarge;
+    } else {
+      (target.asked->offset < 0 ? removed : stored).push_back(target);
+    }
+  }
+  if (!removed.empty() && request.member_id.empty()) {
+    const FoundGroup group = co_await find_group(call.backend, request.group);
+    const bool has_members = group.state && !group.state->members.empty();
+    const ErrorCode error = has_members ? ErrorCode::kUnknownMemberId : group.error;
+    for (const auto& target : removed) target.answered->error = error;
+    if (error != ErrorCode::kNone) removed.clear();
+  }
+  auto storing = commit_all(call.backend, request, std::move(stored), false);
+  co_await storing;
+  auto removing = commit_all(call.backend, request, std::move(removed), true);
+  co_await removing;
+  co_return response;
+}
+
+Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetchRequest request) {
+  constexpr int16_t kFirstVersionWithGroups = 8;
+  constexpr int16_t kFirstVersionWithGroupError = 2;
+  if (call.client.version < kFirstVersionWithGroups)
+    request.groups.push_back({.group = request.group, .topics = std::move(request.topics)});
+  kafka::OffsetFetchResponse response;
+  std::set<std::string> seen;
+  for (const auto& asked : request.groups) {
+    if (!seen.insert(asked.group).second) continue;
+    const FoundGroup group = co_await find_group(call.backend, asked.group);
+    auto& answered = response.groups.emplace_back();
+    answered.group = asked.group;
+    answered.error = group.error;
+    if (group.error == ErrorCode::kNone || call.client.version < kFirstVersionWithGroupError) {
+      answered.topics = committed_offsets(call.backend.catalog(), group, asked.topics);
+    }
+  }
+  if (call.client.version < kFirstVersionWithGroups) {
+    response.topics = std::move(response.groups.front().topics);
+    response.error = response.groups.front().error;
+  }
+  co_return response;
+}
+
+Task<kafka::OffsetDeleteResponse> serve(const KafkaCall& call, kafka::OffsetDeleteRequest request) {
+  kafka::OffsetDeleteResponse response;
+  const FoundGroup group = co_await find_group(call.backend, request.group);
+  if (!group.state) {
+    response.error = group.error == ErrorCode::kNone ? ErrorCode::kGroupIdNotFound : group.error;
+    co_return response;
+  }
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  std::set<TopicId> subscribed;
+  for (const wire::GroupMember& member : group.state->members) {
+    for (const std::string& name : member.topics) {
+      if (const CatalogTopic* topic = call.backend.catalog().topic_named(name))
+        subscribed.insert(topic->id);
+    }
+  }
+  std::erase_if(targets, [&](const auto& target) {
+    if (subscribed.contains(target.where.topic))
+      target.answered->error = ErrorCode::kGroupSubscribedToTopic;
+    return subscribed.contains(target.where.topic);
+  });
+  for (const auto& chunk : in_chunks(targets, kOffsetsPerCommit)) {
+    wire::groups::Commit commit;
+    commit.group = request.group;
+    commit.removes = true;
+    for (const auto& target : chunk) commit.items.push_back({target.where, {}});
+    auto task = start_commit(call.backend, std::move(commit));
+    const auto outcome = co_await task;
+    if (outcome.error) response.error = coordinator_error(*outcome.error);
+  }
+  co_return response;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,137 @@
+// DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
+#include "broker/common/kafka_names.h"
+#include "broker/kafka/apis.h"
+#include "broker/kafka/topic_configs.h"
+#include "broker/kafka/topics.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr int8_t kTopicResource = 2;
+constexpr int8_t kBrokerResource = 4;
+
+size_t copies_of(const wire::MetadataAnswer::Topic& topic) {
+  const auto& first = topic.partitions.at(0);
+  return std::max<size_t>(first.copies, first.replicas.size());
+}
+
+/// The request replaces all of the topic's configs.
+Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
+                          const wire::MetadataAnswer::Topic& topic,
+                          wire::AlterTopicRequest& native) {
+  for (const auto& [name, value] : asked.configs) {
+    if (value) TRY(add_topic_config(name, *value, copies_of(topic), native.set));
+  }
+  for (const auto& [name, value] : topic.settings) {
+    if (!native.set.contains(name)) native.unset.push_back(name);
+  }
+  return {};
+}
+
+Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource& asked,
+                          const wire::MetadataAnswer::Topic& topic,
+                          wire::AlterTopicRequest& native) {
+  constexpr int8_t kSet = 0, kDelete = 1;
+  for (const auto& [name, operation, value] : asked.configs) {
+    if (operation == kSet) {
+      TRY(add_topic_config(name, value.value_or(""), copies_of(topic), native.set));
+    } else if (operation != kDelete) {
+      return Error{Code::kInvalidArgument, "a config can only be set or deleted"};
+    } else if (!is_unstored_config(name)) {
+      native.unset.push_back(name);
+    }
+  }
+  return check_setting_changes(native.set, native.unset);
+}
+
+template <class Resource>
+Task<KafkaError> alter_one(Backend& backend, const Resource& asked, bool validates_only,
+                           Time deadline) {
+  if (asked.type != kTopicResource) {
+    co_return KafkaError{
+        ErrorCode::kInvalidRequest,
+        "only topic configs can be altered; a broker reads its settings at startup"};
+  }
+  const auto topic = co_await current_topic(backend, asked.name, deadline);
+  if (topic.error)
+    co_return controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
+  wire::AlterTopicRequest native;
+  native.name = asked.name;
+  if (const auto planned = plan_changes(asked, topic, native); !planned.ok())
+    co_return KafkaError{ErrorCode::kInvalidConfig, planned.error().text};
+  if (validates_only) co_return KafkaError{};
+  auto task = backend.call_controller<wire::DoneAnswer>(std::move(native), deadline);
+  const auto outcome = co_await task;
+  if (outcome.error)
+    co_return controller_error(*outcome.error, ErrorCode::kInvalidConfig,
+                               ErrorCode::kInvalidConfig);
+  co_await backend.wait_for_catalog(outcome.answer.catalog_index, deadline);
+  co_return KafkaError{};
+}
+
+template <class Request>
+Task<typename Request::Response> alter_all(Backend& backend, Request request) {
+  constexpr int32_t kAlterMs = 25'000;  // the request has no timeout, and clients wait 30 s
+  const Time deadline = backend.deadline_after(kAlterMs);
+  typename Request::Response response;
+  for (const auto& asked : request.resources) {
+    const KafkaError error = co_await alter_one(backend, asked, request.validate_only, deadline);
+    response.resources.push_back({error.code, error.message, asked.type, asked.name});
+  }
+  co_return response;
+}
+
+}  // namespace
+
+Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
+                                           kafka::DescribeConfigsRequest request) {
+  kafka::DescribeConfigsResponse response;
+  for (const auto& asked : request.resources) {
+    auto& answered = response.resources.emplace_back();
+    answered.type = asked.type;
+    answered.name = asked.name;
+    std::vector<KafkaConfigValue> configs;
+    if (asked.type == kTopicResource) {
+      const auto topic = co_await describe_topic(call.backend, translate_topic_name(asked.name));
+      if (topic.error) {
+        controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest)
+            .copy_to(answered);
+      } else {
+        configs = topic_configs(call.backend.config(), topic.settings, copies_of(topic));
+      }
+    } else if (asked.type == kBrokerResource &&
+               asked.name == std::to_string(call.backend.config().id.value)) {
+      configs = broker_configs(call.backend.config());
+    } else if (asked.type != kBrokerResource ||
+               !asked.name.empty()) {  // empty: cluster-wide defaults
+      KafkaError{ErrorCode::kInvalidRequest, "a broker describes only topics and itself"}.copy_to(
+          answered);
+    }
+    for (const KafkaConfigValue& config : configs) {
+      if (asked.keys && !asked.keys->empty() && std::ranges::count(*asked.keys, config.name) == 0)
+        continue;
+      const auto source = static_cast<int8_t>(config.source);
+      answered.configs.push_back({.name = config.name,
+                                  .value = config.value,
+                                  .read_only = asked.type == kBrokerResource,
+                                  .source = source,
+                                  .type = static_cast<int8_t>(config.type)});
+      if (request.include_synonyms)
+        answered.configs.back().synonyms.push_back({config.name, config.value, source});
+    }
+  }
+  co_return response;
+}
+
+Task<kafka::AlterConfigsResponse> serve(const KafkaCall& call, kafka::AlterConfigsRequest request) {
+  return alter_all(call.backend, std::move(request));
+}
+
+Task<kafka::IncrementalAlterConfigsResponse> serve(const KafkaCall& call,
+                                                   kafka::IncrementalAlterConfigsRequest request) {
+  return alter_all(call.backend, std::move(request));
+}
+
+}  // namespace strandlog::broker

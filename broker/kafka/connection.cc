@@ -1,0 +1,132 @@
+#include "broker/kafka/connection.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr size_t kMaxClientId = 255;
+constexpr int64_t kWaitForBrokerMs = 5000;
+constexpr int64_t kReceiveRequestMs = 60'000;
+
+// With acks=0, only a closed connection tells the client to refresh its metadata.
+Result<std::vector<Bytes>> without_response(const kafka::ProduceResponse& response) {
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error == kafka::ErrorCode::kNone) continue;
+      return Error{Code::kInvalidArgument,
+                   "a produce with acks=0 failed: " +
+                       partition.message.value_or("unknown topic or partition")};
+    }
+  }
+  return std::vector<Bytes>();
+}
+
+// In version 0, which every client can read. The client then retries with a version in this range.
+Task<Result<std::vector<Bytes>>> refuse_api_versions(int32_t correlation_id) {
+  constexpr kafka::Api api = kafka::ApiVersionsRequest::kApi;
+  kafka::ApiVersionsResponse response;
+  response.error = kafka::ErrorCode::kUnsupportedVersion;
+  response.apis.push_back({api.key, api.min_version, api.max_version});
+  co_return kafka::encode_response<kafka::ApiVersionsRequest>(response, 0, correlation_id);
+}
+}  // namespace
+
+template <class Request>
+Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::RequestHeader header,
+                                                     bool is_short_of_memory) {
+  bool wants_response = true;
+  if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) wants_response = request.acks != 0;
+  KafkaClient client;
+  client.id = header.client_id.size() <= kMaxClientId ? header.client_id : "(too long)";
+  client.host = host_;
+  client.version = header.version;
+  const KafkaCall call{backend_, std::move(client), refused_, is_short_of_memory};
+  auto task = serve(call, std::move(request));
+  const auto response = co_await task;
+  wake_();
+  if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) {
+    if (!wants_response) co_return without_response(response);
+  }
+  co_return kafka::encode_response<Request>(response, header.version, header.correlation_id);
+}
+
+Result<Task<KafkaConnection::Response>> KafkaConnection::start(const kafka::RawRequest& raw,
+                                                               bool is_short_of_memory) {
+  constexpr kafka::Api kVersions = kafka::ApiVersionsRequest::kApi;
+  if (raw.header.key == kVersions.key && !kVersions.serves(raw.header.version)) {
+    wake_();
+    return refuse_api_versions(raw.header.correlation_id);
+  }
+  Error error{Code::kUnsupported,
+              "API key " + std::to_string(raw.header.key) + " is not supported"};
+  std::optional<Task<Response>> started;
+  kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
+    if (raw.header.key != Request::kApi.key) return;
+    auto request = kafka::decode_request<Request>(raw);
+    if (request.ok()) {
+      started.emplace(run(std::move(*request), raw.header, is_short_of_memory));
+    } else {
+      error = request.error();
+    }
+  });
+  if (!started) return error;
+  return std::move(*started);
+}
+
+bool KafkaConnection::may_read(Allowance allowance) const {
+  if (stream_.unsent_bytes() > kMaxUnsentBytes) return false;
+  if (in_flight_.empty()) return true;
+  return in_flight_.back().is_produce && allowance.may_pipeline &&
+         in_flight_.size() < kMaxInFlight && in_flight_bytes_ < kMaxInFlightBytes;
+}
+
+Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
+  if (!may_read(allowance)) {
+    if (!next_) TRY(stream_.check_open(backend_.now()));
+    return {std::nullopt};
+  }
+  if (!next_) {
+    ASSIGN(const auto frame,
+           stream_.read(backend_.now(), backend_.config().kafka.max_request_bytes));
+    if (!frame) return {std::nullopt};
+    ASSIGN(next_, kafka::decode_header(*frame));
+  }
+  const bool is_produce = next_->header.key == kafka::ProduceRequest::kApi.key;
+  if (!backend_.is_ready() || (!is_produce && !in_flight_.empty())) return {std::nullopt};
+  const kafka::RawRequest raw = *std::exchange(next_, std::nullopt);
+  ASSIGN(auto response, start(raw, allowance.is_short_of_memory));
+  const size_t bytes = raw.rest.size() + raw.header.client_id.size();
+  in_flight_.push_back({bytes, is_produce, std::move(response)});
+  in_flight_bytes_ += bytes;
+  return {bytes};
+}
+
+Result<void> KafkaConnection::flush() {
+  for (; !in_flight_.empty() && in_flight_.front().response.is_done(); in_flight_.pop_front()) {
+    in_flight_bytes_ -= in_flight_.front().bytes;
+    ASSIGN(auto pieces, in_flight_.front().response.take());
+    stream_.send(std::move(pieces), backend_.now());
+  }
+  return stream_.flush(backend_.now());
+}
+
+Result<void> KafkaConnection::check_timeouts() const {
+  const Time now = backend_.now();
+  if (waits_for_broker() && now >= stream_.reading_since().plus_ms(kWaitForBrokerMs)) {
+    return Error{Code::kBlank, "this broker is not in a cluster at feature level " +
+                                   std::to_string(kLevelKafka) +
+                                   " yet, or its data directory is stale"};
+  }
+  if (!in_flight_.empty()) return {};
+  if (stream_.buffer_bytes() > 0 && now >= stream_.reading_since().plus_ms(kReceiveRequestMs)) {
+    return Error{Code::kTimeout, "the client did not finish a request within 60 s"};
+  }
+  if (now >= stream_.active_at().plus_ms(backend_.config().kafka.max_idle_ms))
+    return Error{Code::kClosed, "the connection was idle"};
+  return {};
+}
+
+KafkaConnection::Usage KafkaConnection::usage() const {
+  return {stream_.buffer_bytes() + (next_ ? next_->rest.size() : 0), in_flight_bytes_,
+          stream_.unsent_bytes()};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,125 @@
+// Fetch: stored batches go out as slices, without the entry headers between them.
+#include "base/record_batch.h"
+#include "broker/kafka/apis.h"
+#include "broker/kafka/partitions.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+
+using FetchTarget = Target<kafka::FetchRequest::Partition, kafka::FetchResponse::Partition>;
+
+constexpr size_t kPartitionsPerFetch = 4096;
+constexpr uint32_t kMaxFetchWaitMs = 120'000;
+constexpr uint32_t kConfirmEndMs = 2000;  // for a quorum to confirm that an offset is out of range
+constexpr uint32_t kFetchBytesWhileShort = 64u << 10;
+
+uint32_t at_least_zero(int32_t value) { return static_cast<uint32_t>(std::max(value, 0)); }
+
+// OFFSET_OUT_OF_RANGE would reset the consumer to one end of the log. An empty batch moves it past
+// just the offsets whose records are lost.
+void skip_lost(Metrics& metrics, Offset from, Offset to, kafka::Records& records) {
+  ++metrics.counters["kafka_lost_ranges_skipped_total"];
+  const auto count = static_cast<int32_t>(std::min<uint64_t>(to.value - from.value, INT32_MAX));
+  records.pieces.push_back(Bytes::take(empty_batch(from, count)));
+}
+
+bool append_batches(Metrics& metrics, const Bytes& run, const GroupId& group,
+                    kafka::Records& records) {
+  for (size_t at = 0; at < run.size();) {
+    const auto header = decode_entry_header(run.view().subspan(at), group);
+    if (!header.ok()) return false;  // the partition was created again during the fetch
+    at += kEntryHeaderBytes;
+    if (header->kind == EntryKind::kData) {
+      records.pieces.push_back(run.slice(at, header->body_bytes));
+    } else if (header->record_count > 0) {
+      skip_lost(metrics, header->base_offset, header->next_offset(), records);
+    }
+    at += header->body_bytes;
+  }
+  return true;
+}
+
+void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchAnswer::Item& item,
+                 std::span<const Bytes> runs) {
+  kafka::FetchResponse::Partition& answered = *target.answered;
+  const Offset from{static_cast<uint64_t>(target.asked->offset)};
+  const bool is_lost = item.error && item.error->code == Code::kLost;
+  if (item.error && !is_lost && item.error->code != Code::kBusy) {
+    answered.error = read_error(*item.error);
+    return;
+  }
+  // A new leader's high watermark may be too low. The client must not take it for the end.
+  bool is_valid = item.error || item.is_end || item.high_watermark != from;
+  for (const Bytes& run : runs)
+    is_valid = is_valid && append_batches(metrics, run, target.group, answered.records);
+  if (!is_valid) {
+    answered.records.pieces.clear();
+    answered.error = ErrorCode::kNotLeaderOrFollower;
+    return;
+  }
+  answered.high_watermark = answered.last_stable_offset = kafka_offset(item.high_watermark);
+  if (is_lost) return skip_lost(metrics, from, item.log_start, answered.records);
+  answered.log_start_offset = kafka_offset(item.log_start);
+}
+
+}  // namespace
+
+// The broker keeps no fetch sessions. It responds with session 0, so every request is complete.
+Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest request) {
+  kafka::FetchResponse response;
+  if (request.session_id != 0 && request.session_epoch > 0) {
+    response.error = ErrorCode::kFetchSessionIdNotFound;
+    co_return response;
+  }
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  size_t asked = 0;
+  for (const auto& topic : request.topics) asked += topic.partitions.size();
+  std::erase_if(targets, [](const FetchTarget& target) {
+    if (target.asked->offset < 0) target.answered->error = ErrorCode::kOffsetOutOfRange;
+    return target.asked->offset < 0;
+  });
+  bool may_wait = targets.size() == asked && request.min_bytes > 0;
+  uint32_t bytes_left = at_least_zero(request.max_bytes);
+  if (call.is_short_of_memory) bytes_left = std::min(bytes_left, kFetchBytesWhileShort);
+  bool has_records = false;
+  for (const auto& chunk : in_chunks(targets, kPartitionsPerFetch)) {
+    const bool is_last = &chunk.back() == &targets.back();
+    wire::FetchRequest native;
+    native.max_wait_ms =
+        may_wait && is_last ? std::min(at_least_zero(request.max_wait_ms), kMaxFetchWaitMs) : 0;
+    native.min_bytes = std::max(at_least_zero(request.min_bytes), 1u);
+    native.max_bytes = bytes_left;
+    for (const FetchTarget& target : chunk) {
+      native.items.push_back({target.where, Offset{static_cast<uint64_t>(target.asked->offset)},
+                              at_least_zero(target.asked->max_bytes)});
+    }
+    const Time deadline = call.backend.now().plus_ms(native.max_wait_ms + kConfirmEndMs);
+    auto task = call.backend.call<wire::FetchAnswer>(std::move(native), deadline);
+    const auto outcome = co_await task;
+    std::span<const Bytes> runs = outcome.records;
+    for (size_t i = 0; i < chunk.size(); ++i) {
+      kafka::FetchResponse::Partition& answered = *chunk[i].answered;
+      if (outcome.error) {
+        answered.error = read_error(*outcome.error);
+        continue;
+      }
+      const wire::FetchAnswer::Item& item = outcome.answer.items[i];
+      set_fetched(call.backend.metrics(), chunk[i], item, runs.first(item.frames));
+      runs = runs.subspan(item.frames);
+      // As in Kafka, only the response's first batch may exceed the limits.
+      const size_t bytes = total_bytes(answered.records.pieces);
+      if (has_records && bytes > std::min(bytes_left, at_least_zero(chunk[i].asked->max_bytes))) {
+        answered.records.pieces.clear();
+        continue;
+      }
+      bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));
+      has_records |= bytes > 0;
+      may_wait &= bytes == 0 && answered.error == ErrorCode::kNone;
+    }
+  }
+  co_return response;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,152 @@
+#include "broker/kafka/listener.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+
+namespace strandlog::broker {
+namespace {
+// Bounds on one turn's work, so that Raft's heartbeats leave in time.
+constexpr size_t kConnectionsPerTurn = 512;
+constexpr size_t kBytesPerTurn = 8u << 20;
+constexpr size_t kRequestsPerVisit = 64;
+constexpr size_t kBytesPerVisit = 2u << 20;
+
+constexpr int64_t kSweepConnectionsMs = 1000;
+constexpr int64_t kStalledReaderMs = 5000;
+constexpr int64_t kLogClosedMs = 1000;
+}  // namespace
+
+void KafkaListener::receive() {
+  if (!server_) return;
+  server_->poll(events_);
+  for (const StreamEvent& event : events_) {
+    const StreamId stream = event.stream;
+    if (event.kind == StreamEvent::Kind::kOpened) {
+      connections_[stream].connection = std::make_unique<KafkaConnection>(
+          backend_, *server_, event, [this, stream] { responding_.insert(stream); });
+    }
+    const auto entry = connections_.find(stream);
+    if (entry == connections_.end()) continue;
+    entry->second.connection->on_event(event.kind);
+    if (event.kind == StreamEvent::Kind::kWritable && entry->second.counted.unsent > 0)
+      responding_.insert(stream);
+    enqueue(stream);
+  }
+  events_.clear();
+  if (std::exchange(was_ready_, backend_.is_ready()) != backend_.is_ready()) {
+    for (const auto& [stream, entry] : connections_) enqueue(stream);
+  }
+  if (backend_.now() >= next_sweep_) sweep();
+  size_t bytes = 0;
+  for (size_t left = std::min(queue_.size(), kConnectionsPerTurn);
+       left > 0 && bytes < kBytesPerTurn; --left) {
+    const StreamId stream = queue_.front();
+    queue_.pop_front();
+    bytes += start_requests(stream);
+    shed_slow_senders();
+  }
+}
+
+void KafkaListener::enqueue(StreamId stream) {
+  if (!std::exchange(connections_.at(stream).is_queued, true)) queue_.push_back(stream);
+}
+
+size_t KafkaListener::start_requests(StreamId stream) {
+  const auto found = connections_.find(stream);
+  if (found == connections_.end()) return 0;
+  Entry& entry = found->second;
+  entry.is_queued = false;
+  size_t bytes = 0;
+  for (size_t count = 0; count < kRequestsPerVisit && bytes < kBytesPerVisit; ++count) {
+    const auto started = entry.connection->start_next(
+        {total_.in_flight<kMaxPipelinedBytes, total_.unsent> kMaxUnsentBytes});
+    if (!started.ok()) {
+      close(stream, started.error());
+      return bytes;
+    }
+    recount(entry, entry.connection->usage());
+    if (!*started) return bytes;
+    ++backend_.metrics().counters["kafka_requests_total"];
+    bytes += **started;
+  }
+  enqueue(stream);
+  return bytes;
+}
+
+void KafkaListener::respond() {
+  if (!server_) return;
+  backend_.scheduler().run(backend_.now());
+  for (const StreamId stream : std::exchange(responding_, {})) {
+    const auto found = connections_.find(stream);
+    if (found == connections_.end()) continue;
+    Entry& entry = found->second;
+    if (const auto flushed = entry.connection->flush(); !flushed.ok()) {
+      close(stream, flushed.error());
+      continue;
+    }
+    recount(entry, entry.connection->usage());
+    if (entry.connection->has_input()) enqueue(stream);
+  }
+}
+
+Time KafkaListener::next_deadline() const {
+  return queue_.empty() && responding_.empty() ? backend_.scheduler().next_deadline() : Time{};
+}
+
+void KafkaListener::recount(Entry& entry, KafkaConnection::Usage usage) {
+  total_.receiving += usage.receiving - entry.counted.receiving;
+  total_.in_flight += usage.in_flight - entry.counted.in_flight;
+  total_.unsent += usage.unsent - entry.counted.unsent;
+  entry.counted = usage;
+}
+
+void KafkaListener::close(StreamId stream, const Error& why) {
+  Entry& entry = connections_.at(stream);
+  if (why.code != Code::kClosed) {
+    ++backend_.metrics().counters["kafka_connections_dropped_total"];
+    if (backend_.now() >= next_log_) {
+      next_log_ = backend_.now().plus_ms(kLogClosedMs);
+      LOG(kWarn, "closing a Kafka connection", kv("client", entry.connection->host()),
+          kv("why", why.text));
+    }
+  }
+  recount(entry, {});
+  connections_.erase(stream);
+}
+
+// A well-behaved client sends a request at once, so it is never the one that has taken longest.
+void KafkaListener::shed_slow_senders() {
+  const size_t limit =
+      std::max<size_t>(kMaxReceivingBytes, 2 * backend_.config().kafka.max_request_bytes);
+  while (total_.receiving > limit) {
+    const auto slowest = std::ranges::min_element(connections_, {}, [](const auto& entry) {
+      return entry.second.counted.receiving > 0 ? entry.second.connection->receiving_since()
+                                                : Time{INT64_MAX};
+    });
+    close(slowest->first,
+          {Code::kBusy, "incomplete requests use too much memory, and this one is the oldest"});
+  }
+}
+
+void KafkaListener::sweep() {
+  next_sweep_ = backend_.now().plus_ms(kSweepConnectionsMs);
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    const auto& [stream, entry] = *next++;
+    const bool is_stalled =
+        entry.counted.unsent > 0 &&
+        backend_.now() >= entry.connection->written_at().plus_ms(kStalledReaderMs);
+    if (is_stalled && total_.unsent > kMaxUnsentBytes) {
+      close(stream,
+            {Code::kBusy, "unsent responses use too much memory, and this client is not reading"});
+    } else if (const auto in_time = entry.connection->check_timeouts(); !in_time.ok()) {
+      close(stream, in_time.error());
+    }
+  }
+  backend_.metrics().counters["kafka_connections"] = connections_.size();
+  backend_.metrics().counters["kafka_buffered_bytes"] =
+      total_.receiving + total_.in_flight + total_.unsent;
+}
+
+}  // namespace strandlog::broker

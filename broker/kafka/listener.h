@@ -1,0 +1,62 @@
+// KafkaListener: all Kafka connections of a broker, and the limits that they share.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "broker/kafka/connection.h"
+
+namespace strandlog::broker {
+
+/// Runs inside the event loop. A connection that has nothing to do costs no work in a turn. A
+/// client that breaks a limit or sends a malformed request loses its own connection only.
+class KafkaListener {
+ public:
+  /// Above this, the connection that has been sending its request for longest is closed.
+  static constexpr size_t kMaxReceivingBytes = 256u << 20;
+  /// Above this, each connection has only one produce in flight. It is below the size at which a
+  /// partition refuses records, so producers are held back instead of getting errors.
+  static constexpr size_t kMaxPipelinedBytes = 24u << 20;
+  /// Above this, fetches return little, and connections that have not read for 5 s are closed.
+  static constexpr size_t kMaxUnsentBytes = 256u << 20;
+
+  /// `server` is null if the broker has no Kafka port.
+  KafkaListener(Backend& backend, StreamServer* server) : backend_(backend), server_(server) {}
+
+  /// Takes new connections and requests. Call at the start of a turn.
+  void receive();
+  /// Continues the requests whose handlers have responded, and writes responses.
+  void respond();
+  Time next_deadline() const;
+
+ private:
+  struct Entry {
+    std::unique_ptr<KafkaConnection> connection;
+    KafkaConnection::Usage counted = {};  ///< its part of total_
+    bool is_queued = false;
+  };
+
+  void enqueue(StreamId stream);
+  /// Returns the bytes of the requests that it has started.
+  size_t start_requests(StreamId stream);
+  void recount(Entry& entry, KafkaConnection::Usage usage);
+  void close(StreamId stream, const Error& why);
+  void shed_slow_senders();
+  void sweep();
+
+  Backend& backend_;
+  StreamServer* server_;
+  std::vector<StreamEvent> events_;
+  std::deque<StreamId> queue_;     ///< connections that may be able to start a request
+  std::set<StreamId> responding_;  ///< connections that may have something to write
+  std::map<StreamId, Entry> connections_;
+  KafkaConnection::Usage total_;
+  bool was_ready_ = false;
+  Time next_sweep_;
+  Time next_log_;
+};
+
+}  // namespace strandlog::broker

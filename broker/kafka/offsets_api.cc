@@ -1,0 +1,127 @@
+// ListOffsets, OffsetForLeaderEpoch and DeleteRecords: the ends of partitions.
+#include "broker/kafka/apis.h"
+#include "broker/kafka/partitions.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr int64_t kLatestTimestamp = -1;
+constexpr int64_t kEarliestTimestamp = -2;
+constexpr size_t kPartitionsPerLookup = 4096;
+constexpr int64_t kConfirmEndsMs = 5000;
+constexpr int64_t kTimeLookupMs = 20'000;  // clients give up after 30 s
+
+/// Asks for quorum-confirmed ends. Sets the error of each target that has none, and removes that
+/// target. Returns the ends of the others.
+template <class Target>
+Task<std::vector<wire::ListOffsetsAnswer::Item>> confirmed_ends(Backend& backend,
+                                                                std::vector<Target>& targets) {
+  std::vector<wire::ListOffsetsAnswer::Item> ends;
+  const Time deadline = backend.now().plus_ms(kConfirmEndsMs);
+  for (const auto& chunk : in_chunks(targets, kPartitionsPerLookup)) {
+    wire::ListOffsetsRequest native;
+    for (const Target& target : chunk) native.items.push_back({target.where});
+    auto task = backend.call<wire::ListOffsetsAnswer>(std::move(native), deadline);
+    const auto outcome = co_await task;
+    for (size_t i = 0; i < chunk.size(); ++i) {
+      if (const wire::WireError* error = error_at(outcome, i)) {
+        chunk[i].answered->error = read_error(*error);
+      } else {
+        ends.push_back(outcome.answer.items[i]);
+      }
+    }
+  }
+  std::erase_if(targets,
+                [](const Target& target) { return target.answered->error != ErrorCode::kNone; });
+  co_return ends;
+}
+
+}  // namespace
+
+Task<kafka::ListOffsetsResponse> serve(const KafkaCall& call, kafka::ListOffsetsRequest request) {
+  kafka::ListOffsetsResponse response;
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  const auto ends = co_await confirmed_ends(call.backend, targets);
+  decltype(targets) by_time;
+  for (size_t i = 0; i < targets.size(); ++i) {
+    const int64_t timestamp = targets[i].asked->timestamp;
+    if (timestamp == kLatestTimestamp || timestamp == kEarliestTimestamp) {
+      targets[i].answered->offset =
+          kafka_offset(timestamp == kLatestTimestamp ? ends[i].end : ends[i].start);
+    } else if (timestamp >= 0 || timestamp == wire::kMaxTimestamp) {
+      by_time.push_back(targets[i]);
+    } else {
+      targets[i].answered->error = ErrorCode::kUnsupportedVersion;
+    }
+  }
+  const Time deadline = call.backend.now().plus_ms(kTimeLookupMs);
+  for (const auto& chunk : in_chunks(by_time, kPartitionsPerLookup)) {
+    wire::OffsetsForTimesRequest native;
+    for (const auto& target : chunk)
+      native.items.push_back({target.where, target.asked->timestamp});
+    auto task = call.backend.call<wire::OffsetsForTimesAnswer>(std::move(native), deadline);
+    const auto outcome = co_await task;
+    for (size_t i = 0; i < chunk.size(); ++i) {
+      if (const wire::WireError* error = error_at(outcome, i)) {
+        chunk[i].answered->error = read_error(*error);
+      } else if (const auto& item = outcome.answer.items[i]; item.timestamp_ms) {
+        chunk[i].answered->offset = kafka_offset(item.offset);
+        chunk[i].answered->timestamp = *item.timestamp_ms;
+      }
+    }
+  }
+  co_return response;
+}
+
+// A consumer asks this to find out whether records that it has read were truncated. It reads only
+// committed records, and Raft never truncates those, so the confirmed end serves for every epoch.
+Task<kafka::OffsetForLeaderEpochResponse> serve(const KafkaCall& call,
+                                                kafka::OffsetForLeaderEpochRequest request) {
+  kafka::OffsetForLeaderEpochResponse response;
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  const auto ends = co_await confirmed_ends(call.backend, targets);
+  for (size_t i = 0; i < targets.size(); ++i) {
+    targets[i].answered->leader_epoch = targets[i].asked->leader_epoch;
+    targets[i].answered->end_offset = kafka_offset(ends[i].end);
+  }
+  co_return response;
+}
+
+Task<kafka::DeleteRecordsResponse> serve(const KafkaCall& call,
+                                         kafka::DeleteRecordsRequest request) {
+  kafka::DeleteRecordsResponse response;
+  const Time deadline = call.backend.deadline_after(request.timeout_ms);
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  const auto ends = co_await confirmed_ends(call.backend, targets);
+  const CatalogTopic* groups = call.backend.catalog().topic_named(wire::kGroupsTopic);
+  wire::SetLogStartRequest native;
+  decltype(targets) deleting;
+  for (size_t i = 0; i < targets.size(); ++i) {
+    const int64_t asked = targets[i].asked->offset;
+    const Offset before =
+        asked == kLatestTimestamp ? ends[i].end : Offset{static_cast<uint64_t>(asked)};
+    if (groups && targets[i].where.topic == groups->id) {
+      targets[i].answered->error = ErrorCode::kInvalidTopic;
+    } else if (before > ends[i].end) {
+      targets[i].answered->error = ErrorCode::kOffsetOutOfRange;
+    } else {
+      targets[i].answered->low_watermark = kafka_offset(std::max(before, ends[i].start));
+      if (before <= ends[i].start) continue;
+      native.items.push_back({targets[i].where, before});
+      deleting.push_back(targets[i]);
+    }
+  }
+  if (deleting.empty()) co_return response;
+  auto task = call.backend.call_controller<wire::DoneAnswer>(std::move(native), deadline);
+  const auto outcome = co_await task;
+  const bool is_applied =
+      co_await call.backend.wait_for_catalog(outcome.answer.catalog_index, deadline);
+  if (!outcome.error && is_applied) co_return response;
+  for (const auto& target : deleting)
+    *target.answered = {target.asked->index, -1, ErrorCode::kRequestTimedOut};
+  co_return response;
+}
+
+}  // namespace strandlog::broker

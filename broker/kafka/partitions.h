@@ -1,0 +1,79 @@
+// What the adapters of per-partition requests share.
+#pragma once
+
+#include <algorithm>
+#include <span>
+#include <vector>
+
+#include "broker/common/kafka_names.h"
+#include "broker/kafka/backend.h"
+#include "wire/kafka/types.h"
+
+namespace strandlog::broker {
+
+/// A partition of a request that exists, and its place in the response.
+template <class Asked, class Answered>
+struct Target {
+  wire::TopicPartition where;
+  GroupId group;
+  Asked* asked;
+  Answered* answered;
+};
+
+/// Gives `response` the topics and partitions of `request`. Those that this broker's catalog does
+/// not have get UNKNOWN_TOPIC_OR_PARTITION, and the others are returned.
+template <class Request, class Response>
+auto resolve_partitions(const Catalog& catalog, Request& request, Response& response) {
+  std::vector<Target<typename Request::Partition, typename Response::Partition>> targets;
+  response.topics.reserve(request.topics.size());
+  for (auto& asked : request.topics) {
+    const CatalogTopic* topic = catalog.topic_named(translate_topic_name(asked.name));
+    auto& answered = response.topics.emplace_back();
+    answered.name = asked.name;
+    answered.partitions.resize(asked.partitions.size());
+    for (size_t i = 0; i < asked.partitions.size(); ++i) {
+      answered.partitions[i].index = asked.partitions[i].index;
+      const auto number = static_cast<uint32_t>(asked.partitions[i].index);
+      if (topic && number < topic->partitions.size()) {
+        targets.push_back({{topic->id, number},
+                           topic->partitions[number].group,
+                           &asked.partitions[i],
+                           &answered.partitions[i]});
+      } else {
+        answered.partitions[i].error = kafka::ErrorCode::kUnknownTopicOrPartition;
+      }
+    }
+  }
+  return targets;
+}
+
+/// A native request names fewer partitions than a Kafka request may.
+template <class T>
+std::vector<std::span<T>> in_chunks(std::vector<T>& all, size_t size) {
+  std::vector<std::span<T>> chunks;
+  for (size_t first = 0; first < all.size(); first += size) {
+    chunks.push_back(std::span(all).subspan(first, std::min(size, all.size() - first)));
+  }
+  return chunks;
+}
+
+/// The error of the whole request, or else of its item `i`; null if there is none.
+template <class Answer>
+const wire::WireError* error_at(const Outcome<Answer>& outcome, size_t i) {
+  const auto& error = outcome.error ? outcome.error : outcome.answer.items.at(i).error;
+  return error ? &*error : nullptr;
+}
+
+/// For reads. Every client refreshes its metadata and retries after NOT_LEADER_OR_FOLLOWER.
+inline kafka::ErrorCode read_error(const wire::WireError& error) {
+  if (error.code == Code::kNotFound) return kafka::ErrorCode::kUnknownTopicOrPartition;
+  if (error.code == Code::kOutOfRange || error.code == Code::kExpired)
+    return kafka::ErrorCode::kOffsetOutOfRange;
+  if (error.code == Code::kCorruptBatch) return kafka::ErrorCode::kCorruptMessage;
+  return kafka::ErrorCode::kNotLeaderOrFollower;
+}
+
+/// wire::kOffsetForgotten becomes -1.
+inline int64_t kafka_offset(Offset offset) { return static_cast<int64_t>(offset.value); }
+
+}  // namespace strandlog::broker

@@ -1,0 +1,179 @@
+// Produce and InitProducerId.
+#include "base/crc32c.h"
+#include "base/record_batch.h"
+#include "broker/common/topic_settings.h"
+#include "broker/kafka/apis.h"
+#include "broker/kafka/partitions.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+
+using ProduceTarget = Target<kafka::ProduceRequest::Partition, kafka::ProduceResponse::Partition>;
+
+constexpr int16_t kFirstVersionWithBatches = 3;
+constexpr size_t kMaxRefusedBatches = 4096;  // per connection
+
+ErrorCode check_produce(const kafka::ProduceRequest& request, int16_t version) {
+  if (version < kFirstVersionWithBatches) return ErrorCode::kUnsupportedVersion;
+  if (request.acks < -1 || request.acks > 1) return ErrorCode::kInvalidRequiredAcks;
+  return ErrorCode::kNone;
+}
+
+Bytes batches_in(const ProduceTarget& target) {
+  const auto& pieces = target.asked->records.pieces;
+  return pieces.empty() ? Bytes() : pieces.front();
+}
+
+/// The journal is sized for native requests, which are smaller than a Kafka request may be.
+std::vector<std::span<ProduceTarget>> in_appends(std::span<ProduceTarget> rest) {
+  std::vector<std::span<ProduceTarget>> appends;
+  while (!rest.empty()) {
+    size_t count = 1;
+    for (size_t bytes = batches_in(rest[0]).size();
+         count < std::min(rest.size(), wire::kMaxBlobFrames); ++count) {
+      bytes += batches_in(rest[count]).size();
+      if (bytes > kMaxBatchBytes) break;
+    }
+    appends.push_back(rest.first(count));
+    rest = rest.subspan(count);
+  }
+  return appends;
+}
+
+// With acks=0 the listener still needs the outcome, to close the connection after an error.
+Task<Outcome<wire::ProduceAnswer>> start_append(Backend& backend,
+                                                const kafka::ProduceRequest& request,
+                                                std::span<ProduceTarget> targets) {
+  wire::ProduceRequest native;
+  native.acks = request.acks == -1 ? 2 : 1;
+  std::vector<Bytes> frames;
+  for (const ProduceTarget& target : targets) {
+    native.items.push_back({target.where, 1, wire::kNoAttempt});
+    frames.push_back(batches_in(target));
+  }
+  return backend.call<wire::ProduceAnswer>(
+      std::move(native), backend.deadline_after(request.timeout_ms), std::move(frames));
+}
+
+bool has_wrong_crc(ByteView batch) {
+  const auto header = decode_batch_header(batch);
+  return header.ok() && header->crc != crc32c(batch.subspan(kBatchCrcBegin));
+}
+
+ErrorCode produce_error(Code code, ByteView batch) {
+  if (code == Code::kCorruptBatch && has_wrong_crc(batch)) return ErrorCode::kCorruptMessage;
+  static const std::map<Code, ErrorCode> kErrors = {
+      {Code::kNotFound, ErrorCode::kUnknownTopicOrPartition},
+      {Code::kDenied, ErrorCode::kInvalidTopic},
+      {Code::kTimeout, ErrorCode::kRequestTimedOut},
+      {Code::kStale, ErrorCode::kRequestTimedOut},  // the records may be stored
+      {Code::kBusy, ErrorCode::kNotEnoughReplicas},
+      {Code::kDiskFull, ErrorCode::kKafkaStorageError},
+      {Code::kTooLarge, ErrorCode::kMessageTooLarge},
+      {Code::kCorruptBatch, ErrorCode::kInvalidRecord},
+      {Code::kUnsupported, ErrorCode::kInvalidRecord},
+      {Code::kOutOfSequence, ErrorCode::kOutOfOrderSequenceNumber},
+      {Code::kFenced, ErrorCode::kInvalidProducerEpoch},
+      {Code::kUnknownProducer, ErrorCode::kUnknownProducerId},
+  };
+  const auto found = kErrors.find(code);
+  return found == kErrors.end() ? ErrorCode::kNotLeaderOrFollower : found->second;
+}
+
+// The batches that were in flight behind a refused one are out of sequence. Some clients take that
+// error as fatal, so those batches get the retriable error of the refused one.
+void set_produce_error(RefusedBatches& refused, const ProduceTarget& target,
+                       const wire::WireError& error) {
+  const Bytes bytes = batches_in(target);
+  target.answered->error = produce_error(error.code, bytes);
+  target.answered->message = error.text;
+  const auto batch =
+      bytes.size() >= kBatchHeaderBytes ? store::producer_batch_of(bytes) : std::nullopt;
+  if (!batch) return;
+  const auto earlier = refused.find(target.where);
+  const bool is_behind =
+      earlier != refused.end() && earlier->second.batch.producer == batch->producer &&
+      earlier->second.batch.epoch == batch->epoch && earlier->second.batch.first < batch->first;
+  if (error.code == Code::kOutOfSequence || error.code == Code::kUnknownProducer) {
+    if (is_behind) target.answered->error = earlier->second.error;
+  } else if (!is_behind && (is_retriable(error.code) || error.code == Code::kNotFound ||
+                            error.code == Code::kFaulty)) {
+    if (refused.size() >= kMaxRefusedBatches) refused.erase(refused.begin());
+    refused[target.where] = {*batch, target.answered->error};
+  } else if (!is_behind) {
+    refused.erase(target.where);
+  }
+}
+
+void set_appended(const KafkaCall& call, const ProduceTarget& target,
+                  const wire::ProduceAnswer::Item& item) {
+  call.refused.erase(target.where);
+  target.answered->base_offset = kafka_offset(item.base_offset);
+  const CatalogTopic* topic = call.backend.catalog().topic(target.where.topic);
+  if (topic && uses_log_append_time(topic->settings) && item.append_time_ms != 0) {
+    target.answered->log_append_time_ms = item.append_time_ms;
+  }
+}
+
+}  // namespace
+
+Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest request) {
+  kafka::ProduceResponse response;
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  const ErrorCode refusal = check_produce(request, call.client.version);
+  if (refusal != ErrorCode::kNone) {
+    for (const ProduceTarget& target : targets) target.answered->error = refusal;
+    co_return response;
+  }
+  std::erase_if(targets, [&](const ProduceTarget& target) {
+    const size_t bytes = batches_in(target).size();
+    if (bytes <= kMaxBatchBytes) return false;
+    set_produce_error(call.refused, target,
+                      {Code::kTooLarge,
+                       "a batch of " + std::to_string(bytes) + " bytes exceeds max.message.bytes",
+                       {},
+                       {}});
+    return true;
+  });
+  // Every append starts before the first wait, so that the next request's appends come after them.
+  const auto chunks = in_appends(targets);
+  std::vector<Task<Outcome<wire::ProduceAnswer>>> appends;
+  appends.reserve(chunks.size());
+  for (const auto& chunk : chunks) appends.push_back(start_append(call.backend, request, chunk));
+  for (size_t c = 0; c < chunks.size(); ++c) {
+    const auto outcome = co_await appends[c];
+    for (size_t i = 0; i < chunks[c].size(); ++i) {
+      const ProduceTarget& target = chunks[c][i];
+      if (const wire::WireError* error = error_at(outcome, i)) {
+        set_produce_error(call.refused, target, *error);
+      } else {
+        set_appended(call, target, outcome.answer.items[i]);
+      }
+    }
+  }
+  co_return response;
+}
+
+// Like Kafka, it gives a producer without a transactional ID a new ID instead of a new epoch.
+Task<kafka::InitProducerIdResponse> serve(const KafkaCall& call,
+                                          kafka::InitProducerIdRequest request) {
+  kafka::InitProducerIdResponse response;
+  if (request.transactional_id) {
+    response.error = ErrorCode::kUnsupportedVersion;
+    co_return response;
+  }
+  auto task = call.backend.call<wire::ProducerIdAnswer>(wire::ProducerIdRequest{},
+                                                        call.backend.deadline_after(0));
+  const auto outcome = co_await task;
+  if (outcome.error) {
+    response.error = ErrorCode::kCoordinatorLoadInProgress;
+    co_return response;
+  }
+  response.producer_id = outcome.answer.id;
+  response.producer_epoch = 0;
+  co_return response;
+}
+
+}  // namespace strandlog::broker

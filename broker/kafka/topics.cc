@@ -1,0 +1,128 @@
+#include "broker/kafka/topics.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/kafka/partitions.h"
+#include "wire/host_address.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kDescribeTopicsMs = 2000;
+constexpr int64_t kWaitForLeadersMs = 5000;
+
+wire::MetadataAnswer::Topic failed_topic(const std::string& name, Code code,
+                                         const std::string& text) {
+  return {name, {}, wire::WireError{code, text, {}, {}}, {}, {}};
+}
+
+void add_topics(Outcome<wire::MetadataAnswer>& outcome, std::span<const std::string> names,
+                wire::MetadataAnswer& metadata) {
+  std::ranges::move(outcome.answer.topics, std::back_inserter(metadata.topics));
+  if (!outcome.error) return;
+  for (const std::string& name : names)
+    metadata.topics.push_back(failed_topic(name, Code::kNoLeader, outcome.error->text));
+}
+}  // namespace
+
+KafkaError controller_error(const wire::WireError& error, kafka::ErrorCode invalid,
+                            kafka::ErrorCode conflict) {
+  const std::map<Code, kafka::ErrorCode> codes = {
+      {Code::kInvalidArgument, invalid},
+      {Code::kConflict, conflict},
+      {Code::kNotFound, kafka::ErrorCode::kUnknownTopicOrPartition},
+      {Code::kBusy, kafka::ErrorCode::kPolicyViolation},  // a limit, or too few brokers
+      {Code::kTooLarge, kafka::ErrorCode::kPolicyViolation},
+      {Code::kDiskFull, kafka::ErrorCode::kKafkaStorageError},
+  };
+  const auto found = codes.find(error.code);
+  return {found == codes.end() ? kafka::ErrorCode::kRequestTimedOut : found->second, error.text};
+}
+
+Task<wire::MetadataAnswer> describe_topics(Backend& backend,
+                                           std::optional<std::set<std::string>> names) {
+  const Time deadline = backend.now().plus_ms(kDescribeTopicsMs);
+  wire::MetadataRequest request;
+  request.all = !names;
+  auto task = backend.call<wire::MetadataAnswer>(request, deadline);
+  auto outcome = co_await task;
+  wire::MetadataAnswer metadata = std::move(outcome.answer);
+  if (!names) co_return metadata;
+
+  std::vector<std::string> known, unknown;
+  for (const std::string& name : *names) {
+    if (backend.catalog().topic_named(name)) {
+      known.push_back(name);
+    } else if (const auto valid = check_topic_name(name);
+               valid.ok() || name == wire::kGroupsTopic) {
+      unknown.push_back(name);
+    } else {
+      metadata.topics.push_back(failed_topic(name, Code::kInvalidArgument, valid.error().text));
+    }
+  }
+  for (const auto& chunk : in_chunks(known, wire::kMaxTopicsAsked)) {
+    request.topics.assign(chunk.begin(), chunk.end());
+    auto local = backend.call<wire::MetadataAnswer>(request, deadline);
+    outcome = co_await local;
+    add_topics(outcome, chunk, metadata);
+  }
+  for (const auto& chunk : in_chunks(unknown, wire::kMaxTopicsAsked)) {
+    request.topics.assign(chunk.begin(), chunk.end());
+    auto confirmed = backend.call_controller<wire::MetadataAnswer>(
+        request, backend.has_controller() ? deadline : Time{});
+    outcome = co_await confirmed;
+    add_topics(outcome, chunk, metadata);
+  }
+  std::ranges::sort(metadata.topics, {}, &wire::MetadataAnswer::Topic::name);
+  co_return metadata;
+}
+
+Task<wire::MetadataAnswer::Topic> describe_topic(Backend& backend, std::string name) {
+  auto task = describe_topics(backend, std::set<std::string>{std::move(name)});
+  wire::MetadataAnswer metadata = co_await task;
+  co_return std::move(metadata.topics.at(0));
+}
+
+Task<wire::MetadataAnswer::Topic> current_topic(Backend& backend, std::string name, Time deadline) {
+  if (const auto valid = check_topic_name(name); !valid.ok())
+    co_return failed_topic(name, Code::kInvalidArgument, valid.error().text);
+  wire::MetadataRequest request;
+  request.topics = {name};
+  auto task = backend.call_controller<wire::MetadataAnswer>(std::move(request), deadline);
+  auto outcome = co_await task;
+  if (outcome.error) co_return failed_topic(name, outcome.error->code, outcome.error->text);
+  co_return std::move(outcome.answer.topics.at(0));
+}
+
+Task<bool> wait_for_leaders(Backend& backend, std::vector<std::string> names,
+                            uint64_t catalog_index, Time deadline) {
+  deadline = std::min(deadline, backend.now().plus_ms(kWaitForLeadersMs));
+  const bool is_applied = co_await backend.wait_for_catalog(catalog_index, deadline);
+  if (!is_applied) co_return false;
+  while (!names.empty()) {
+    const auto topic = co_await describe_topic(backend, names.back());
+    if (std::ranges::none_of(topic.partitions, [](const auto& partition) {
+          return partition.leader == BrokerId{};
+        })) {
+      names.pop_back();
+      continue;
+    }
+    const bool may_retry = co_await backend.pause(deadline);
+    if (!may_retry) co_return false;
+  }
+  co_return true;
+}
+
+std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata) {
+  std::map<int32_t, KafkaNode> nodes;
+  for (const auto& broker : metadata.brokers) {
+    const auto address = wire::parse_host_port(broker.software.kafka_address);
+    if (!broker.alive || !address.ok()) continue;
+    const std::string& host = address->host;
+    nodes[node_id(broker.address.broker)] = {
+        host.starts_with('[') ? host.substr(1, host.size() - 2) : host, address->port};
+  }
+  return nodes;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,170 @@
+// CreateTopics, DeleteTopics and CreatePartitions.
+#include "broker/kafka/apis.h"
+#include "broker/kafka/topic_configs.h"
+#include "broker/kafka/topics.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+
+KafkaError no_assignments() {
+  return {ErrorCode::kInvalidReplicaAssignment,
+          "the controller places replicas; to move one afterwards, use `strandlog partition move`"};
+}
+
+size_t replica_count(const Catalog& catalog, const wire::CreateTopicRequest& request) {
+  constexpr size_t kDefaultReplicas = 3;
+  return request.replication != 0 ? request.replication
+                                  : std::min(kDefaultReplicas, catalog.brokers().size());
+}
+
+/// Fills `native`, and checks what needs no controller. -1 means the default count.
+KafkaError plan_topic(const Backend& backend, const kafka::CreateTopicsRequest::Topic& asked,
+                      wire::CreateTopicRequest& native) {
+  const BrokerConfig& config = backend.config();
+  if (const auto valid = check_topic_name(asked.name); !valid.ok())
+    return {ErrorCode::kInvalidTopic, valid.error().text};
+  if (!asked.assignments.empty()) return no_assignments();
+  native.name = asked.name;
+  native.partitions = asked.partitions == -1 ? config.kafka.default_partitions
+                                             : static_cast<uint32_t>(asked.partitions);
+  if (native.partitions == 0 || native.partitions > config.max_partitions) {
+    return {ErrorCode::kInvalidPartitions,
+            "a topic must have 1 to " + std::to_string(config.max_partitions) + " partitions"};
+  }
+  const auto brokers = std::ssize(backend.catalog().brokers());
+  if (asked.replication_factor != -1 &&
+      (asked.replication_factor < 1 || asked.replication_factor > brokers)) {
+    return {ErrorCode::kInvalidReplicationFactor, "the replication factor must be 1 to " +
+                                                      std::to_string(brokers) +
+                                                      ", the number of brokers"};
+  }
+  native.replication = static_cast<uint32_t>(std::max<int16_t>(asked.replication_factor, 0));
+  for (const auto& [name, value] : asked.configs) {
+    const auto added = add_topic_config(name, value.value_or(""),
+                                        replica_count(backend.catalog(), native), native.settings);
+    if (!added.ok()) return {ErrorCode::kInvalidConfig, added.error().text};
+  }
+  return {};
+}
+
+}  // namespace
+
+Task<kafka::CreateTopicsResponse> serve(const KafkaCall& call, kafka::CreateTopicsRequest request) {
+  const Time deadline = call.backend.deadline_after(request.timeout_ms);
+  kafka::CreateTopicsResponse response;
+  std::vector<std::string> created;
+  uint64_t catalog_index = 0;
+  for (const auto& asked : request.topics) {
+    auto& answered = response.topics.emplace_back();
+    answered.name = asked.name;
+    wire::CreateTopicRequest native;
+    KafkaError error = plan_topic(call.backend, asked, native);
+    size_t replicas = replica_count(call.backend.catalog(), native);
+    if (!error.is_error() && request.validate_only) {
+      const auto existing = co_await current_topic(call.backend, asked.name, deadline);
+      if (!existing.error) {
+        error = {ErrorCode::kTopicAlreadyExists, "topic \"" + asked.name + "\" already exists"};
+      } else if (existing.error->code != Code::kNotFound) {
+        error = {ErrorCode::kRequestTimedOut, existing.error->text};
+      }
+    } else if (!error.is_error()) {
+      auto task = call.backend.call_controller<wire::CreateTopicAnswer>(native, deadline);
+      const auto outcome = co_await task;
+      if (outcome.error) {
+        error = controller_error(*outcome.error, ErrorCode::kInvalidReplicationFactor,
+                                 ErrorCode::kTopicAlreadyExists);
+      } else {
+        answered.id = outcome.answer.topic.bytes;
+        replicas = outcome.answer.replication;
+        catalog_index = outcome.answer.catalog_index;
+        created.push_back(asked.name);
+      }
+    }
+    error.copy_to(answered);
+    if (error.is_error()) continue;
+    answered.partitions = static_cast<int32_t>(native.partitions);
+    answered.replication_factor = static_cast<int16_t>(replicas);
+    for (const auto& config : topic_configs(call.backend.config(), native.settings, replicas)) {
+      answered.configs.push_back(
+          {config.name, config.value, false, static_cast<int8_t>(config.source)});
+    }
+  }
+  if (request.timeout_ms > 0)
+    co_await wait_for_leaders(call.backend, created, catalog_index, deadline);
+  co_return response;
+}
+
+Task<kafka::DeleteTopicsResponse> serve(const KafkaCall& call, kafka::DeleteTopicsRequest request) {
+  const Time deadline = call.backend.deadline_after(request.timeout_ms);
+  for (std::string& name : request.names) request.topics.push_back({std::move(name)});
+  kafka::DeleteTopicsResponse response;
+  uint64_t catalog_index = 0;
+  for (const auto& asked : request.topics) {
+    auto& answered = response.topics.emplace_back();
+    answered.name = asked.name;
+    answered.id = asked.id;
+    wire::DeleteTopicRequest native{asked.name.value_or("")};
+    if (!asked.name) {
+      // This broker's catalog may lag. The name must still belong to that ID on the controller.
+      const CatalogTopic* known = call.backend.catalog().topic(TopicId{asked.id});
+      if (known) native.name = known->name;
+      const auto current = co_await current_topic(call.backend, native.name, deadline);
+      if (current.id != TopicId{asked.id} || current.error) {
+        answered.error = current.error && is_retriable(current.error->code)
+                             ? ErrorCode::kRequestTimedOut
+                             : ErrorCode::kUnknownTopicId;
+        continue;
+      }
+      answered.name = native.name;
+    }
+    auto task = call.backend.call_controller<wire::DeleteTopicAnswer>(std::move(native), deadline);
+    const auto outcome = co_await task;
+    if (outcome.error)
+      controller_error(*outcome.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest)
+          .copy_to(answered);
+    catalog_index = std::max(catalog_index, outcome.answer.catalog_index);
+  }
+  co_await call.backend.wait_for_catalog(catalog_index, deadline);
+  co_return response;
+}
+
+Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
+                                            kafka::CreatePartitionsRequest request) {
+  const Time deadline = call.backend.deadline_after(request.timeout_ms);
+  kafka::CreatePartitionsResponse response;
+  std::vector<std::string> grown;
+  uint64_t catalog_index = 0;
+  for (const auto& asked : request.topics) {
+    auto& answered = response.topics.emplace_back();
+    answered.name = asked.name;
+    const auto topic = co_await current_topic(call.backend, asked.name, deadline);
+    KafkaError error;
+    if (topic.error) {
+      error = controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
+    } else if (asked.assignments && !asked.assignments->empty()) {
+      error = no_assignments();
+    } else if (asked.count <= std::ssize(topic.partitions)) {
+      error = {ErrorCode::kInvalidPartitions, "the topic already has " +
+                                                  std::to_string(topic.partitions.size()) +
+                                                  " partitions; the count can only increase"};
+    } else if (!request.validate_only) {
+      auto task = call.backend.call_controller<wire::DoneAnswer>(
+          wire::AlterTopicRequest{asked.name, {}, {}, static_cast<uint32_t>(asked.count)},
+          deadline);
+      const auto outcome = co_await task;
+      if (outcome.error)
+        error = controller_error(*outcome.error, ErrorCode::kInvalidPartitions,
+                                 ErrorCode::kInvalidPartitions);
+      catalog_index = std::max(catalog_index, outcome.answer.catalog_index);
+      grown.push_back(asked.name);
+    }
+    error.copy_to(answered);
+  }
+  if (request.timeout_ms > 0)
+    co_await wait_for_leaders(call.backend, grown, catalog_index, deadline);
+  co_return response;
+}
+
+}  // namespace strandlog::broker

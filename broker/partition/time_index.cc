@@ -1,0 +1,133 @@
+#include "broker/partition/time_index.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/endian.h"
+#include "base/record_batch.h"
+
+namespace strandlog::broker {
+namespace {
+// Rows: store/format.md, "State".
+constexpr std::string_view kTimesMachine = "times";
+constexpr size_t kStretchKeyBytes = 24;
+constexpr size_t kStretchValueBytes = 24;
+constexpr int64_t kSaveTimesMs = 30'000;
+constexpr uint64_t kFollowBytes = 1u << 20;
+}  // namespace
+
+void TimeIndex::load() {
+  for (std::string after;;) {
+    const auto page = state_store_.scan(kTimesMachine, {}, after, 1u << 20);
+    if (!page.ok()) return;
+    for (const auto& [key, value] : page->rows) {
+      after = key;
+      if (key.size() != kStretchKeyBytes || value.size() != kStretchValueBytes) continue;
+      GroupId group;
+      std::copy_n(key.begin(), group.bytes.size(), group.bytes.begin());
+      const Offset first{load_be<uint64_t>(view_of(key).data() + group.bytes.size())};
+      logs_[group].stretches[first] = {Offset{load_le<uint64_t>(value.data())},
+                                       load_le<int64_t>(value.data() + 8),
+                                       load_le<uint64_t>(value.data() + 16)};
+    }
+    if (!page->more) return;
+  }
+}
+
+void TimeIndex::tick() {
+  for (const Uid uid : std::exchange(grown_, {})) {
+    const Replica* replica = replicas_.find(uid);
+    if (replica && replica->group && !replica->spec.topic_name.starts_with("__")) follow(*replica);
+  }
+  if (turn_.now < next_save_) return;
+  next_save_ = turn_.now.plus_ms(kSaveTimesMs);
+  prune();
+  save();
+}
+
+// Never reads the disk: entries that have left memory become a gap.
+void TimeIndex::follow(const Replica& replica) {
+  const Uid uid = replica.spec.uid;
+  const GroupId& group = replica.spec.group;
+  Index& followed_to = logs_[group].followed_to;
+  const Index from = std::max(followed_to, store_.replicas().at(uid).start.index).plus(1);
+  followed_to = replica.commit;
+  store::ReadResult result;
+  for (Index next = from; next <= replica.commit && store_.is_in_memory(uid, next);
+       next = result.last.plus(1)) {
+    const auto ready = store_.read({uid, next, replica.commit, kFollowBytes}, 0, result);
+    if (!ready.ok() || !*ready || result.last < next) return;
+    for_each_entry(result.pieces, group, [&](const EntryView& entry) {
+      add(group, entry);
+      return true;
+    });
+  }
+}
+
+void TimeIndex::add(const GroupId& group, const EntryView& entry) {
+  const Offset first = entry.header.base_offset;
+  if (entry.header.record_count == 0) return;
+  auto& stretches = logs_[group].stretches;
+  auto at = stretches.upper_bound(first);
+  const bool has_previous = at != stretches.begin();
+  if (has_previous && (--at)->second.end > first) return;
+  if (!has_previous || at->second.end < first || at->second.bytes >= kStretchBytes) {
+    at = stretches.emplace(first, Stretch{}).first;
+  }
+  Stretch& stretch = at->second;
+  stretch.end = entry.header.next_offset();
+  stretch.bytes += entry.whole.size();
+  if (const auto batch = decode_batch_header(entry.body); batch.ok()) {
+    stretch.max_timestamp_ms = std::max(stretch.max_timestamp_ms, batch->max_timestamp_ms);
+  }
+  unsaved_.insert({group, at->first});
+}
+
+std::optional<std::pair<Offset, TimeIndex::Stretch>> TimeIndex::find(const GroupId& group,
+                                                                     Offset offset) const {
+  const auto log = logs_.find(group);
+  if (log == logs_.end()) return std::nullopt;
+  auto at = log->second.stretches.upper_bound(offset);
+  if (at == log->second.stretches.begin() || (--at)->second.end <= offset) return std::nullopt;
+  return *at;
+}
+
+void TimeIndex::prune() {
+  for (auto log = logs_.begin(); log != logs_.end();) {
+    const Replica* replica = replicas_.find(log->first);
+    const Offset start = replica ? replicas_.log_start(*replica) : Offset{UINT64_MAX};
+    auto& stretches = log->second.stretches;
+    while (!stretches.empty() && stretches.begin()->second.end <= start) {
+      unsaved_.insert({log->first, stretches.begin()->first});
+      stretches.erase(stretches.begin());
+    }
+    log = replica ? std::next(log) : logs_.erase(log);
+  }
+}
+
+// A change that is not saved costs only a read after the next restart.
+void TimeIndex::save() {
+  store::StateBatch batch;
+  while (!unsaved_.empty() && batch.byte_count() < store::kMaxStateBatch / 2) {
+    const auto [group, first] = unsaved_.extract(unsaved_.begin()).value();
+    std::array<uint8_t, kStretchKeyBytes> key{};
+    std::ranges::copy(group.bytes, key.begin());
+    store_be(key.data() + group.bytes.size(), first.value);
+    const auto found = find(group, first);
+    if (!found || found->first != first) {
+      batch.erase(std::string(text_of(key)));
+      continue;
+    }
+    std::vector<uint8_t> value(kStretchValueBytes);
+    store_le(value.data(), found->second.end.value);
+    store_le(value.data() + 8, found->second.max_timestamp_ms);
+    store_le(value.data() + 16, found->second.bytes);
+    batch.put(std::string(text_of(key)), Bytes::take(std::move(value)));
+  }
+  if (batch.changes().empty()) return;
+  const auto saves = state_store_.applied(kTimesMachine);
+  if (saves.ok() && state_store_.apply(kTimesMachine, saves->plus(1), batch).ok())
+    state_store_.start_flush();
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,83 @@
+// TimeIndex: the highest record timestamp in each stretch of each local log.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "broker/common/turn.h"
+#include "broker/replication/replicas.h"
+#include "store/state/state_store.h"
+#include "store/store.h"
+
+namespace strandlog::broker {
+
+/// Lets a lookup by record time skip stretches without reading them. The index has no format in the
+/// log: it is computed from committed entries while they are in memory, and kept in the state
+/// store. It may have gaps, for example after a replica was rebuilt. A lookup reads a gap and add()
+/// fills it. Committed records never change, so a stretch never becomes wrong.
+class TimeIndex {
+ public:
+  /// A stretch is complete at this size.
+  static constexpr uint64_t kStretchBytes = 4u << 20;
+
+  struct Stretch {
+    Offset end;
+    int64_t max_timestamp_ms = INT64_MIN;
+    uint64_t bytes = 0;
+  };
+
+  /// Loads the index. Waits for the disk.
+  TimeIndex(const Turn& turn, store::Store& store, store::StateStore& state_store,
+            Replicas& replicas)
+      : turn_(turn), store_(store), state_store_(state_store), replicas_(replicas) {
+    load();
+  }
+
+  /// The replica's commit index has moved.
+  void advanced(Uid uid) { grown_.insert(uid); }
+  /// Indexes new entries, drops stretches of deleted records, and saves the changes.
+  void tick();
+  /// Indexes a committed entry, unless a stretch has it already.
+  void add(const GroupId& group, const EntryView& entry);
+  /// The stretch that holds `offset`, with its first offset.
+  std::optional<std::pair<Offset, Stretch>> find(const GroupId& group, Offset offset) const;
+
+ private:
+  struct Log {
+    std::map<Offset, Stretch> stretches;  ///< by first offset; they do not overlap
+    Index followed_to;
+  };
+
+  void load();
+  void follow(const Replica& replica);
+  void prune();
+  void save();
+
+  const Turn& turn_;
+  store::Store& store_;
+  store::StateStore& state_store_;
+  Replicas& replicas_;
+  std::map<GroupId, Log> logs_;
+  std::set<Uid> grown_;
+  std::set<std::pair<GroupId, Offset>> unsaved_;
+  Time next_save_;
+};
+
+/// Calls `visit` for each entry that the store has read, until it returns false. The store has
+/// verified the entries.
+template <class Visit>
+void for_each_entry(const std::vector<Bytes>& pieces, const GroupId& group, Visit visit) {
+  for (const Bytes& piece : pieces) {
+    for (ByteView rest = piece; !rest.empty();) {
+      const EntryHeader header = decode_entry_header(rest, group).value();
+      const ByteView whole = rest.first(kEntryHeaderBytes + header.body_bytes);
+      if (!visit(EntryView{header, whole.subspan(kEntryHeaderBytes), whole})) return;
+      rest = rest.subspan(whole.size());
+    }
+  }
+}
+
+}  // namespace strandlog::broker

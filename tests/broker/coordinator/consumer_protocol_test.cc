@@ -1,0 +1,74 @@
+// Groups: the incremental heartbeats, patterns and range assignor of KIP-848.
+#include <gtest/gtest.h>
+
+#include "tests/broker/coordinator/groups_tester.h"
+
+namespace strandlog::broker {
+namespace {
+
+class ConsumerProtocolTest : public GroupsTester {
+ protected:
+  ConsumerProtocolTest() {
+    catalog_.apply(catalog_.applied().plus(1), wire::catalog::SetFeatureLevel{kLevelKafka});
+  }
+
+  /// Without a `pattern` it keeps its subscription. It reports its partitions only if `reports`.
+  std::string send(Member& member, const std::optional<std::string>& pattern, bool reports,
+                   const std::string& assignor = "") {
+    wire::GroupHeartbeatRequest request;
+    request.group = "g";
+    request.member = {.id = member.id,
+                      .instance = "",
+                      .client = "",
+                      .topics = {},
+                      .session_ms = 10'000,
+                      .assignor = assignor,
+                      .pattern = pattern.value_or("")};
+    request.generation = member.generation;
+    request.is_incremental = true;
+    request.keeps_topics = request.keeps_pattern = !pattern;
+    request.keeps_owned = !reports;
+    if (reports) request.owned = member.reads;
+    member.asked = ++requests_;
+    groups_.handle(client(member.asked), request, 60'000);
+    act();
+    return heard(member);
+  }
+  std::string keep(Member& member, bool reports) { return send(member, std::nullopt, reports); }
+};
+
+TEST_F(ConsumerProtocolTest, APartitionMovesOnlyAfterItsOwnerReportsItRevoked) {
+  Member a{"a"}, b{"b"};
+  send(a, "t.*", true, "range");
+  ASSERT_EQ(keep(a, false), "0 1 2 3");
+  send(b, "t", true, "range");
+  const auto all = a.reads;
+
+  a.reads.clear();  // it has not taken them up yet
+  EXPECT_EQ(keep(a, true), "0 1");
+  EXPECT_EQ(keep(b, false), "");
+  EXPECT_EQ(keep(a, false), "0 1");
+  EXPECT_EQ(keep(b, false), "");
+  a.reads = all;
+  keep(a, true);
+  EXPECT_EQ(keep(b, false), "");
+
+  keep(a, true);
+  EXPECT_EQ(keep(b, false), "2 3");
+}
+
+TEST_F(ConsumerProtocolTest, APatternMustBeValidAndMatchWholeNames) {
+  Member a{"a"};
+  EXPECT_EQ(send(a, "(", true), "invalid-argument");
+  send(a, ".*groups|consumer|x?", true);
+  EXPECT_TRUE(described().value().members.at(0).topics.empty());
+}
+
+TEST_F(ConsumerProtocolTest, WaitsForTheFeatureLevel) {
+  have_partitions(4);  // a catalog at the first level
+  Member a{"a"};
+  EXPECT_EQ(send(a, "t", true), "unsupported");
+}
+
+}  // namespace
+}  // namespace strandlog::broker

@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+"""Generates the Kafka message structs and their codec from protocol.txt.
+
+generate.py OUTPUT_DIRECTORY        writes messages.h and messages.cc there
+"""
+
+import re
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+
+TABLE = Path(__file__).with_name("protocol.txt")
+NEVER = 32767  # a version that no message has
+PRIMITIVES = {
+    "bool": "bool",
+    "int8": "int8_t",
+    "int16": "int16_t",
+    "int32": "int32_t",
+    "int64": "int64_t",
+    "uuid": "Uuid",
+    "error": "ErrorCode",
+    "string": "std::string",
+    "bytes": "std::string",
+    "records": "Records",
+}
+FIELD = re.compile(r"( +)(\w+) (\w+)(\[\])?(\?)?(?: (\d+)(?:\+|-(\d+)))?(?: = (\S+))?")
+API = re.compile(r"api (\w+) (\d+) (\d+)-(\d+) flexible (\w+) elements (\d+)")
+
+
+@dataclass
+class Field:
+    name: str
+    type: str
+    is_array: bool
+    is_nullable: bool
+    first: int
+    last: int
+    default: str
+
+
+@dataclass
+class Message:
+    """`structs` has the fields of each nested structure, and those of the message under ""."""
+
+    name: str
+    structs: dict[str, list[Field]] = field(default_factory=lambda: {"": []})
+
+    def in_dependency_order(self, name: str = "") -> list[str]:
+        inner = [
+            other
+            for one in self.structs[name]
+            if one.type in self.structs
+            for other in self.in_dependency_order(one.type)
+        ]
+        return list(dict.fromkeys([*inner, name]))
+
+
+@dataclass
+class Api:
+    name: str
+    key: int
+    first: int
+    last: int
+    flexible: int
+    elements: int
+
+
+def parse(text: str) -> tuple[list[Api], list[Message]]:
+    apis: list[Api] = []
+    messages: list[Message] = []
+    enclosing = [""]  # the structure at each depth of indentation
+    for number, line in enumerate(text.splitlines(), 1):
+        if not line or line.startswith("#"):
+            continue
+        if match := API.fullmatch(line):
+            flexible = NEVER if match[5] == "none" else int(match[5])
+            apis.append(Api(match[1], int(match[2]), int(match[3]), int(match[4]), flexible, int(match[6])))
+        elif line in ("request", "response"):
+            messages.append(Message(apis[-1].name + line.capitalize()))
+        elif line.startswith("message "):
+            messages.append(Message(line.split()[1]))
+        elif match := FIELD.fullmatch(line):
+            indent, name, kind, array, nullable, first, last, default = match.groups()
+            del enclosing[len(indent) // 2 :]
+            structs = messages[-1].structs
+            structs[enclosing[-1]].append(
+                Field(
+                    name,
+                    kind,
+                    bool(array),
+                    bool(nullable),
+                    int(first or 0),
+                    int(last or NEVER),
+                    default or "",
+                )
+            )
+            if kind not in PRIMITIVES:
+                structs.setdefault(kind, [])
+                enclosing.append(kind)
+        else:
+            raise SystemExit(f"{TABLE}:{number}: cannot parse this line")
+    return apis, messages
+
+
+def member(one: Field) -> str:
+    kind = PRIMITIVES.get(one.type, one.type)
+    kind = f"std::vector<{kind}>" if one.is_array else kind
+    kind = f"std::optional<{kind}>" if one.is_nullable else kind
+    return f"{kind} {one.name}{{{one.default}}};"
+
+
+def declaration(message: Message, apis: list[Api]) -> list[str]:
+    lines = [f"struct {message.name} {{"]
+    for api in apis:
+        if message.name == api.name + "Request":
+            lines += [
+                f"  using Response = {api.name}Response;",
+                f'  static constexpr Api kApi{{"{api.name}", {api.key}, {api.first}, {api.last}, '
+                f"{api.flexible}, {api.elements}}};",
+            ]
+    for name in message.in_dependency_order()[:-1]:
+        lines += [f"  struct {name} {{", *(f"    {member(one)}" for one in message.structs[name]), "  };"]
+    lines += [*(f"  {member(one)}" for one in message.structs[""]), "};"]
+    return [
+        *lines,
+        f"void read(Reader& io, {message.name}& value);",
+        f"void write(Writer& io, const {message.name}& value);",
+    ]
+
+
+def transfer(one: Field) -> str:
+    """One statement that is the same for a Reader and a Writer."""
+    bounds = [f"io.version() >= {one.first}"] if one.first > 0 else []
+    bounds += [f"io.version() <= {one.last}"] if one.last < NEVER else []
+    call = f"io.{'bytes' if one.type == 'bytes' else 'field'}(value.{one.name});"
+    return f"  if ({' && '.join(bounds)}) {call}" if bounds else f"  {call}"
+
+
+def definitions(message: Message) -> list[str]:
+    lines = []
+    for name in message.in_dependency_order():
+        kind = f"{message.name}::{name}" if name else message.name
+        for head in (f"read(Reader& io, {kind}& value)", f"write(Writer& io, const {kind}& value)"):
+            lines += [
+                f"{'static ' if name else ''}void {head} {{",
+                *map(transfer, message.structs[name]),
+                "  io.tagged_fields();",
+                "}",
+            ]
+    return lines
+
+
+def source_file(includes: list[str], lines: list[str]) -> str:
+    return "\n".join(
+        [
+            "// Generated from wire/kafka/protocol.txt.",
+            *includes,
+            "namespace strandlog::kafka {",
+            *lines,
+            "}  // namespace strandlog::kafka",
+            "",
+        ]
+    )
+
+
+def main() -> int:
+    if len(sys.argv) != 2:
+        print(__doc__, file=sys.stderr)
+        return 2
+    apis, messages = parse(TABLE.read_text())
+    header = [f"struct {api.name}Response;" for api in apis]
+    header += [line for message in messages for line in declaration(message, apis)]
+    header.append(f"using AllRequests = TypeList<{', '.join(api.name + 'Request' for api in apis)}>;")
+    output = Path(sys.argv[1])
+    output.mkdir(parents=True, exist_ok=True)
+    (output / "messages.h").write_text(source_file(["#pragma once", '#include "wire/kafka/types.h"'], header))
+    includes = [f'#include "wire/kafka/{name}.h"' for name in ("messages", "reader", "writer")]
+    (output / "messages.cc").write_text(
+        source_file(includes, [line for message in messages for line in definitions(message)])
+    )
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,100 @@
+// The types that Kafka messages are made of. The messages are generated from protocol.txt.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace strandlog::kafka {
+
+class Reader;
+class Writer;
+
+using Uuid = std::array<uint8_t, 16>;
+
+/// Record batches, back to back. The codec never copies them; it reads null as none.
+struct Records {
+  std::vector<Bytes> pieces;
+};
+
+/// The Kafka error codes that the broker uses.
+enum class ErrorCode : int16_t {
+  kUnknownServerError = -1,
+  kNone = 0,
+  kOffsetOutOfRange = 1,
+  kCorruptMessage = 2,
+  kUnknownTopicOrPartition = 3,
+  kLeaderNotAvailable = 5,
+  kNotLeaderOrFollower = 6,
+  kRequestTimedOut = 7,
+  kMessageTooLarge = 10,
+  kOffsetMetadataTooLarge = 12,
+  kCoordinatorLoadInProgress = 14,
+  kCoordinatorNotAvailable = 15,
+  kNotCoordinator = 16,
+  kInvalidTopic = 17,
+  kNotEnoughReplicas = 19,
+  kInvalidRequiredAcks = 21,
+  kIllegalGeneration = 22,
+  kInconsistentGroupProtocol = 23,
+  kInvalidGroupId = 24,
+  kUnknownMemberId = 25,
+  kInvalidSessionTimeout = 26,
+  kRebalanceInProgress = 27,
+  kInvalidCommitOffsetSize = 28,
+  kUnsupportedVersion = 35,
+  kTopicAlreadyExists = 36,
+  kInvalidPartitions = 37,
+  kInvalidReplicationFactor = 38,
+  kInvalidReplicaAssignment = 39,
+  kInvalidConfig = 40,
+  kInvalidRequest = 42,
+  kPolicyViolation = 44,
+  kOutOfOrderSequenceNumber = 45,
+  kInvalidProducerEpoch = 47,
+  kSecurityDisabled = 54,
+  kKafkaStorageError = 56,
+  kUnknownProducerId = 59,
+  kNonEmptyGroup = 68,
+  kGroupIdNotFound = 69,
+  kFetchSessionIdNotFound = 70,
+  kMemberIdRequired = 79,
+  kGroupMaxSizeReached = 81,
+  kFencedInstanceId = 82,
+  kGroupSubscribedToTopic = 86,
+  kInvalidRecord = 87,
+  kUnknownTopicId = 100,
+  kUnsupportedAssignor = 112,
+  kStaleMemberEpoch = 113,
+  kInvalidRegularExpression = 128,
+};
+
+struct Api {
+  const char* name;
+  int16_t key;
+  int16_t min_version;
+  int16_t max_version;
+  int16_t first_flexible_version;
+  uint32_t max_elements;  ///< in all arrays of one request
+
+  constexpr bool serves(int16_t version) const {
+    return version >= min_version && version <= max_version;
+  }
+  constexpr bool is_flexible(int16_t version) const { return version >= first_flexible_version; }
+};
+
+template <class... Types>
+struct TypeList {
+  /// Calls `visit(std::type_identity<T>{})` for each type, in order.
+  template <class Visit>
+  static void for_each(Visit&& visit) {
+    (visit(std::type_identity<Types>{}), ...);
+  }
+};
+
+}  // namespace strandlog::kafka

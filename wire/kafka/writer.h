@@ -1,0 +1,66 @@
+// Writer: encodes the fields of one Kafka message.
+#pragma once
+
+#include <concepts>
+#include <utility>
+
+#include "wire/kafka/types.h"
+
+namespace strandlog::kafka {
+
+/// The output is a list of slices. Record batches stay where they are, between the encoded fields.
+class Writer {
+ public:
+  Writer(int16_t version, bool is_flexible) : version_(version), is_flexible_(is_flexible) {}
+
+  int16_t version() const { return version_; }
+  /// A request's header has a string of the old kind even in flexible versions.
+  void set_flexible(bool is_flexible) { is_flexible_ = is_flexible; }
+  /// What was written, after the size field that frames a message.
+  std::vector<Bytes> finish() &&;
+
+  template <std::integral Number>
+  void field(Number value) {
+    for (size_t i = sizeof value; i-- > 0;) {
+      fields_.push_back(static_cast<uint8_t>(static_cast<uint64_t>(value) >> (8 * i)));
+    }
+  }
+  void field(ErrorCode value) { field(static_cast<int16_t>(value)); }
+  void field(const Uuid& value) { append(value); }
+  /// Only the first 32767 bytes, which is the protocol's limit.
+  void field(const std::string& value);
+  void field(const std::optional<std::string>& value);
+  void field(const Records& value);
+  void bytes(const std::string& value);
+  template <class Element>
+  void field(const std::vector<Element>& value) {
+    length(std::ssize(value), sizeof(int32_t));
+    for (const Element& element : value) field(element);
+  }
+  template <class Element>
+  void field(const std::optional<std::vector<Element>>& value) {
+    if (value) return field(*value);
+    length(-1, sizeof(int32_t));
+  }
+  template <class Struct>
+  void field(const std::optional<Struct>& value) {
+    field(static_cast<int8_t>(value ? 1 : -1));
+    if (value) field(*value);
+  }
+  template <class Struct>
+  requires std::is_class_v<Struct>
+  void field(const Struct& value) { write(*this, value); }
+  void tagged_fields();
+
+ private:
+  void append(ByteView bytes) { fields_.insert(fields_.end(), bytes.begin(), bytes.end()); }
+  /// -1 is null. `width` is the size in versions that are not flexible.
+  void length(int64_t value, size_t width);
+
+  int16_t version_;
+  bool is_flexible_;
+  std::vector<uint8_t> fields_ = std::vector<uint8_t>(sizeof(int32_t));
+  std::vector<std::pair<size_t, Bytes>> records_;  ///< each goes before that position in fields_
+};
+
+}  // namespace strandlog::kafka

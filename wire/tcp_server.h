@@ -1,0 +1,46 @@
+// TcpServer: the StreamServer on TCP sockets and epoll.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "base/stream_server.h"
+
+namespace strandlog::wire {
+
+class TcpServer : public StreamServer {
+ public:
+  /// Listens on every local address of "HOST:PORT". kConflict if the port is in use.
+  /// `max_connections` is asked at each accept; a connection above it is closed at once.
+  static Result<std::unique_ptr<TcpServer>> listen(const std::string& address,
+                                                   std::function<size_t()> max_connections);
+  ~TcpServer() override;
+  TcpServer(const TcpServer&) = delete;
+  TcpServer& operator=(const TcpServer&) = delete;
+
+  void poll(std::vector<StreamEvent>& events) override;
+  Result<size_t> read(StreamId stream, MutableByteView into) override;
+  Result<size_t> write(StreamId stream, std::span<const ByteView> pieces) override;
+  void close(StreamId stream) override;
+
+  /// Readable while poll() has something to report.
+  int wake_fd() const { return epoll_; }
+  /// Connections that were closed because of `max_connections`.
+  uint64_t refused_connections() const { return refused_; }
+
+ private:
+  explicit TcpServer(std::function<size_t()> max_connections);
+  Result<void> bind_to(const std::string& ip, uint16_t port);
+  void accept_from(int listener, std::vector<StreamEvent>& events);
+
+  std::function<size_t()> max_connections_;
+  int epoll_;
+  std::vector<int> listeners_;
+  bool may_accept_ = false;  ///< a listener's queue may have connections
+  std::map<StreamId, int> sockets_;
+  StreamId last_stream_;
+  uint64_t refused_ = 0;
+};
+
+}  // namespace strandlog::wire
