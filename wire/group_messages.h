@@ -196,6 +196,8 @@ struct CommitOffsetsAnswer {
 struct DescribeGroupsRequest {
   uint32_t partition = 0;          ///< of kGroupsTopic
   std::vector<std::string> names;  ///< none: all that are there, without their offsets
+  /// Only inside a broker, never encoded: the response has these offsets and nothing else.
+  std::optional<std::vector<TopicPartition>> only_offsets = {};
   bool operator==(const DescribeGroupsRequest&) const = default;
 };
 struct DescribeGroupsAnswer {

@@ -19,7 +19,9 @@ void AppendQueue::add_produce(const ReplyTo& to, wire::ProduceRequest request, T
                            : half + " bytes are waiting for the journal, which is the limit: retry";
     return produce_.refuse(to, request, frames, {Code::kBusy, std::move(text), {}, {}});
   }
-  backlog_.add({to, deadline, std::move(request), {}, std::nullopt, frames});
+  Backlog::Item item{to, deadline, std::move(request), {}, std::nullopt, frames};
+  produce_bytes_ += item.bytes();
+  backlog_.add(std::move(item));
   run();
 }
 
@@ -72,6 +74,7 @@ void AppendQueue::run() {
       replicas_.receive(next->from, *next->append, next->frames);
     }
     if (!next->produce) continue;
+    produce_bytes_ -= next->bytes();
     if (next->deadline > turn_.now) {
       produce_.handle(next->to, *next->produce, next->deadline, next->frames);
     } else {

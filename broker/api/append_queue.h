@@ -34,6 +34,10 @@ class AppendQueue {
   /// Takes an append from `sender`. Drops it if the backlog is full; the leader sends it again.
   void add_append(const wire::PeerMessage& sender, const wire::RaftMessage& append,
                   std::vector<Bytes> frames);
+  /// A produce to this partition might get kBusy now, and would not after a wait.
+  bool is_backlogged(const wire::TopicPartition& where) const {
+    return !backlog_.takes_records() || produce_.is_backlogged(where, produce_bytes_);
+  }
   /// Runs waiting work while there is room for it.
   void run();
   /// run() would make progress.
@@ -51,6 +55,7 @@ class AppendQueue {
   Metrics& metrics_;
   Produce& produce_;
   Backlog backlog_;
+  size_t produce_bytes_ = 0;  ///< in backlog_
 };
 
 }  // namespace strandlog::broker

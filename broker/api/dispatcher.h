@@ -55,7 +55,11 @@ class Dispatcher {
 
   /// `frames` are the record batches of a produce. The response may reach `to` during the call.
   void dispatch(const ReplyTo& to, wire::Request request, const std::vector<Bytes>& frames);
-  /// The same for a request of Kafka's classic group protocol, which has no native form.
+  /// For a protocol whose producers must wait instead of getting kBusy.
+  bool is_backlogged(const wire::TopicPartition& where) const {
+    return appends_.is_backlogged(where);
+  }
+  /// Like dispatch(), for a request of Kafka's classic group protocol, which has no native form.
   template <class Request>
   void dispatch_classic(const Request& request, const KafkaClient& client,
                         KafkaReply<Request> reply) {

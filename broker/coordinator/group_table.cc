@@ -190,6 +190,16 @@ std::vector<wire::CommittedOffset> GroupTable::offsets_of(const std::string& nam
   return offsets;
 }
 
+std::vector<wire::CommittedOffset> GroupTable::offsets_of(
+    const std::string& name, const std::vector<wire::TopicPartition>& partitions) const {
+  std::vector<wire::CommittedOffset> offsets;
+  for (const wire::TopicPartition& where : partitions) {
+    for (const auto& [key, value] : rows_.scan(offset_key(name, where)))
+      offsets.push_back(decode_offset(key, value));
+  }
+  return offsets;
+}
+
 std::vector<std::string> GroupTable::rows() const {
   std::vector<std::string> rows;
   for (const auto& [name, group] : groups_) {

@@ -51,6 +51,8 @@ class GroupTable {
   const ConsumerGroup* find(const std::string& name) const;
   /// In the order of the partitions.
   std::vector<wire::CommittedOffset> offsets_of(const std::string& name) const;
+  std::vector<wire::CommittedOffset> offsets_of(
+      const std::string& name, const std::vector<wire::TopicPartition>& partitions) const;
   /// With what has expired of it, which may be all there is. None: nothing is known of it.
   std::optional<wire::GroupState> describe(const std::string& name) const;
 

@@ -242,8 +242,12 @@ void Groups::handle(const ReplyTo& to, const wire::DescribeGroupsRequest& reques
                    "too many requests are waiting for quorum confirmation (limit 1000): retry");
   }
   const uint64_t token = kGroupTickets | ++next_token_;
-  questions_[token] = {
-      to, turn_.now.plus_ms(deadline_ms), led.replica->spec.uid, request.names, {}};
+  questions_[token] = {to,
+                       turn_.now.plus_ms(deadline_ms),
+                       led.replica->spec.uid,
+                       request.names,
+                       {},
+                       request.only_offsets};
   if (is_mutant(Mutant::kCoordinatorReadsLater)) return on_read_index({token, Index{}});
   replicas_.read_index(*led.replica, token);
 }
@@ -271,6 +275,11 @@ void Groups::answer_questions() {
     wire::DescribeGroupsAnswer answer;
     const std::set<std::string> names(question.names.begin(), question.names.end());
     for (const std::string& name : names) {
+      if (question.only_offsets) {
+        answer.groups.push_back(state_of(name, {}));
+        answer.groups.back().offsets = log.table().offsets_of(name, *question.only_offsets);
+        continue;
+      }
       auto group = log.table().describe(name);
       if (!group && has_classic_members(*partition->second, name)) group = state_of(name, {});
       if (group) answer.groups.push_back(std::move(*group));
@@ -280,7 +289,9 @@ void Groups::answer_questions() {
         answer.groups.push_back(state_of(name, group));
     }
     if (log.table().staged().error()) return false;  // offsets may be missing: wait for the reload
-    for (wire::GroupState& group : answer.groups) describe_live(*partition->second, group);
+    for (wire::GroupState& group : answer.groups) {
+      if (!question.only_offsets) describe_live(*partition->second, group);
+    }
     question.to.answer(std::move(answer));
     return true;
   });

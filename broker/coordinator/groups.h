@@ -106,6 +106,7 @@ class Groups {
     Uid uid;
     std::vector<std::string> names;
     std::optional<Index> confirmed;
+    std::optional<std::vector<wire::TopicPartition>> only_offsets;
   };
   struct Led {
     Replica* replica = nullptr;

@@ -22,6 +22,8 @@ struct KafkaCall {
   KafkaClient client;
   RefusedBatches& refused;  ///< of the connection
   bool is_short_of_memory;  ///< many responses wait for slow clients
+  /// Of the connection. A produce sets it while its appends have not started.
+  bool& is_held_back;
 };
 
 // The listener calls serve() for every type in kafka::AllRequests, so an API in the table without

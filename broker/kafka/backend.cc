@@ -5,7 +5,9 @@
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kDefaultTimeoutMs = 30'000;
-constexpr int64_t kRetryPauseMs = 20;
+constexpr int64_t kRetryPauseMs = 10;
+// One request may make thousands of calls. After this many, each caller waits for the next turn.
+constexpr size_t kImmediateCallsPerTurn = 64;
 // A handler responds at the deadline, or when a disk read ends. Its error is the better one.
 constexpr int64_t kResponseGraceMs = 2000;
 }  // namespace
@@ -36,6 +38,11 @@ Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Ti
     forwarder_.forward(broker, to, std::move(request));
   }
   frames.clear();
+  if (std::exchange(counted_turn_, turn_.now) != turn_.now) immediate_calls_ = 0;
+  if (response.is_over() && ++immediate_calls_ > kImmediateCallsPerTurn) {
+    Scheduler::Pending<bool> next_turn(scheduler_, Time{turn_.now.us + 1});
+    co_await next_turn;
+  }
   std::optional<Untyped> received = co_await response;
   if (!received)
     received.emplace().error = wire::WireError{Code::kTimeout, "the request timed out", {}, {}};

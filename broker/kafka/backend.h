@@ -69,6 +69,9 @@ class Backend : private Responder {
   Task<Outcome<Answer>> call_controller(wire::RequestBody body, Time deadline) {
     return typed<Answer>(send_to_controller(std::move(body), deadline));
   }
+  bool is_backlogged(const wire::TopicPartition& where) const {
+    return dispatcher_.is_backlogged(where);
+  }
   bool has_controller() const { return control_.leader() != nullptr; }
   /// Has no deadline of its own: the group's timeouts bound the wait.
   template <class Request>
@@ -129,6 +132,8 @@ class Backend : private Responder {
   Forwarder& forwarder_;
   Scheduler scheduler_;
   uint64_t last_request_ = 0;
+  Time counted_turn_;
+  size_t immediate_calls_ = 0;  ///< in that turn
   std::map<uint64_t, std::function<void(Untyped)>> waiting_;
 };
 

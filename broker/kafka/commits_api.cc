@@ -2,6 +2,7 @@
 #include "broker/kafka/apis.h"
 #include "broker/kafka/group_lookup.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/topics.h"
 
 namespace strandlog::broker {
 namespace {
@@ -53,6 +54,49 @@ std::vector<kafka::OffsetFetchResponse::Topic> committed_offsets(
   return topics;
 }
 
+/// The offsets in `wanted`, or without it the whole group.
+Task<FoundGroup> read_offsets(
+    Backend& backend, std::string group,
+    const std::optional<std::vector<kafka::OffsetFetchRequest::Topic>>& wanted) {
+  std::optional<std::vector<wire::TopicPartition>> only_offsets;
+  std::set<std::string> unknown;
+  if (wanted) {
+    std::set<wire::TopicPartition> known;
+    for (const auto& [name, indexes] : *wanted) {
+      const CatalogTopic* topic = backend.catalog().topic_named(translate_topic_name(name));
+      if (!topic) unknown.insert(translate_topic_name(name));
+      for (const int32_t index : indexes) {
+        if (topic && static_cast<uint32_t>(index) < topic->partitions.size())
+          known.insert({topic->id, static_cast<uint32_t>(index)});
+      }
+    }
+    only_offsets.emplace(known.begin(), known.end());
+  }
+  // This broker's catalog may lag. "No offset" would make the consumer skip or repeat records.
+  if (!unknown.empty()) {
+    auto task = describe_topics(backend, std::move(unknown));
+    const wire::MetadataAnswer metadata = co_await task;
+    for (const auto& topic : metadata.topics) {
+      const bool is_missing = topic.error && (topic.error->code == Code::kNotFound ||
+                                              topic.error->code == Code::kInvalidArgument);
+      if (!is_missing) co_return FoundGroup{ErrorCode::kCoordinatorLoadInProgress, {}};
+    }
+  }
+  auto task = find_group(backend, std::move(group), std::move(only_offsets));
+  co_return co_await task;
+}
+
+// A static member that hears UNKNOWN_MEMBER_ID would join again and replace its successor.
+ErrorCode why_refused(const wire::GroupState& group, const kafka::OffsetCommitRequest& request) {
+  if (std::ranges::count(group.members, request.member_id, &wire::GroupMember::id) > 0)
+    return ErrorCode::kStaleMemberEpoch;
+  const std::string instance = request.instance_id.value_or("");
+  if (!instance.empty() &&
+      std::ranges::count(group.members, instance, &wire::GroupMember::instance) > 0)
+    return ErrorCode::kFencedInstanceId;
+  return ErrorCode::kUnknownMemberId;
+}
+
 /// Stores the targets' offsets, or removes them, and sets their errors.
 template <class Targets>
 Task<bool> commit_all(Backend& backend, const kafka::OffsetCommitRequest& request, Targets targets,
@@ -70,16 +114,14 @@ Task<bool> commit_all(Backend& backend, const kafka::OffsetCommitRequest& reques
     auto task = start_commit(backend, std::move(commit));
     const auto outcome = co_await task;
     const std::set refused(outcome.answer.refused.begin(), outcome.answer.refused.end());
-    ErrorCode refusal = ErrorCode::kUnknownMemberId;
-    if (!refused.empty()) {
+    ErrorCode error =
+        outcome.error ? coordinator_error(*outcome.error) : ErrorCode::kUnknownMemberId;
+    if (error == ErrorCode::kUnknownMemberId && (outcome.error || !refused.empty())) {
       const FoundGroup group = co_await find_group(backend, request.group);
-      if (group.state &&
-          std::ranges::count(group.state->members, request.member_id, &wire::GroupMember::id) > 0)
-        refusal = ErrorCode::kStaleMemberEpoch;
+      if (group.state) error = why_refused(*group.state, request);
     }
     for (const auto& target : chunk) {
-      if (outcome.error) target.answered->error = coordinator_error(*outcome.error);
-      if (refused.contains(target.where)) target.answered->error = refusal;
+      if (outcome.error || refused.contains(target.where)) target.answered->error = error;
     }
   }
   co_return true;
@@ -122,7 +164,7 @@ Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetch
   std::set<std::string> seen;
   for (const auto& asked : request.groups) {
     if (!seen.insert(asked.group).second) continue;
-    const FoundGroup group = co_await find_group(call.backend, asked.group);
+    const FoundGroup group = co_await read_offsets(call.backend, asked.group, asked.topics);
     auto& answered = response.groups.emplace_back();
     answered.group = asked.group;
     answered.error = group.error;

@@ -38,7 +38,7 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   client.id = header.client_id.size() <= kMaxClientId ? header.client_id : "(too long)";
   client.host = host_;
   client.version = header.version;
-  const KafkaCall call{backend_, std::move(client), refused_, is_short_of_memory};
+  const KafkaCall call{backend_, std::move(client), refused_, is_short_of_memory, is_held_back_};
   auto task = serve(call, std::move(request));
   const auto response = co_await task;
   wake_();
@@ -72,7 +72,7 @@ Result<Task<KafkaConnection::Response>> KafkaConnection::start(const kafka::RawR
 }
 
 bool KafkaConnection::may_read(Allowance allowance) const {
-  if (stream_.unsent_bytes() > kMaxUnsentBytes) return false;
+  if (is_held_back_ || stream_.unsent_bytes() > kMaxUnsentBytes) return false;
   if (in_flight_.empty()) return true;
   return in_flight_.back().is_produce && allowance.may_pipeline &&
          in_flight_.size() < kMaxInFlight && in_flight_bytes_ < kMaxInFlightBytes;

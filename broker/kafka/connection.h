@@ -82,6 +82,7 @@ class KafkaConnection {
   std::string host_;
   std::function<void()> wake_;
   RefusedBatches refused_;
+  bool is_held_back_ = false;
   std::optional<kafka::RawRequest> next_;  ///< read, and waiting for its turn
   std::list<InFlight> in_flight_;
   size_t in_flight_bytes_ = 0;

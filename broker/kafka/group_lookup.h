@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/coordinator/coordinator_errors.h"
 #include "broker/kafka/backend.h"
@@ -18,9 +19,12 @@ struct FoundGroup {
   std::optional<wire::GroupState> state;  ///< nothing: an error, or there is no such group
 };
 
-inline Task<FoundGroup> find_group(Backend& backend, std::string name) {
+/// With `only_offsets`, the state has just these offsets, which is cheap for a group of any size.
+inline Task<FoundGroup> find_group(Backend& backend, std::string name,
+                                   std::optional<std::vector<wire::TopicPartition>> only_offsets) {
   auto task = backend.call<wire::DescribeGroupsAnswer>(
-      wire::DescribeGroupsRequest{0, {std::move(name)}}, backend.now().plus_ms(kCoordinatorMs));
+      wire::DescribeGroupsRequest{0, {std::move(name)}, std::move(only_offsets)},
+      backend.now().plus_ms(kCoordinatorMs));
   auto outcome = co_await task;
   FoundGroup found;
   if (outcome.error) found.error = coordinator_error(*outcome.error);
@@ -30,6 +34,10 @@ inline Task<FoundGroup> find_group(Backend& backend, std::string name) {
       found.state = std::move(state);
   }
   co_return found;
+}
+
+inline Task<FoundGroup> find_group(Backend& backend, std::string name) {
+  return find_group(backend, std::move(name), std::nullopt);
 }
 
 }  // namespace strandlog::broker

@@ -119,7 +119,8 @@ Task<kafka::ConsumerGroupHeartbeatResponse> serve(const KafkaCall& call,
   // A client sends every field again after an error, for example when it has missed a response.
   const bool is_full_request = request.rebalance_timeout_ms != -1;
   if (outcome.answer.is_unchanged && !is_full_request) co_return response;
-  auto& topics = response.assignment.emplace().topics;
+  response.assignment = kafka::ConsumerGroupHeartbeatResponse::Assignment{};
+  auto& topics = response.assignment->topics;
   for (const wire::TopicPartition& where : outcome.answer.assigned) {
     if (topics.empty() || topics.back().id != where.topic.bytes)
       topics.push_back({where.topic.bytes});

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -21,10 +22,12 @@ struct Target {
 };
 
 /// Gives `response` the topics and partitions of `request`. Those that this broker's catalog does
-/// not have get UNKNOWN_TOPIC_OR_PARTITION, and the others are returned.
+/// not have get UNKNOWN_TOPIC_OR_PARTITION, repeats get INVALID_REQUEST, and the others are
+/// returned.
 template <class Request, class Response>
 auto resolve_partitions(const Catalog& catalog, Request& request, Response& response) {
   std::vector<Target<typename Request::Partition, typename Response::Partition>> targets;
+  std::set<wire::TopicPartition> seen;
   response.topics.reserve(request.topics.size());
   for (auto& asked : request.topics) {
     const CatalogTopic* topic = catalog.topic_named(translate_topic_name(asked.name));
@@ -34,13 +37,15 @@ auto resolve_partitions(const Catalog& catalog, Request& request, Response& resp
     for (size_t i = 0; i < asked.partitions.size(); ++i) {
       answered.partitions[i].index = asked.partitions[i].index;
       const auto number = static_cast<uint32_t>(asked.partitions[i].index);
-      if (topic && number < topic->partitions.size()) {
+      if (!topic || number >= topic->partitions.size()) {
+        answered.partitions[i].error = kafka::ErrorCode::kUnknownTopicOrPartition;
+      } else if (!seen.insert({topic->id, number}).second) {
+        answered.partitions[i].error = kafka::ErrorCode::kInvalidRequest;
+      } else {
         targets.push_back({{topic->id, number},
                            topic->partitions[number].group,
                            &asked.partitions[i],
                            &answered.partitions[i]});
-      } else {
-        answered.partitions[i].error = kafka::ErrorCode::kUnknownTopicOrPartition;
       }
     }
   }

@@ -45,7 +45,7 @@ std::vector<std::span<ProduceTarget>> in_appends(std::span<ProduceTarget> rest) 
 // With acks=0 the listener still needs the outcome, to close the connection after an error.
 Task<Outcome<wire::ProduceAnswer>> start_append(Backend& backend,
                                                 const kafka::ProduceRequest& request,
-                                                std::span<ProduceTarget> targets) {
+                                                std::span<ProduceTarget> targets, Time deadline) {
   wire::ProduceRequest native;
   native.acks = request.acks == -1 ? 2 : 1;
   std::vector<Bytes> frames;
@@ -53,8 +53,12 @@ Task<Outcome<wire::ProduceAnswer>> start_append(Backend& backend,
     native.items.push_back({target.where, 1, wire::kNoAttempt});
     frames.push_back(batches_in(target));
   }
-  return backend.call<wire::ProduceAnswer>(
-      std::move(native), backend.deadline_after(request.timeout_ms), std::move(frames));
+  return backend.call<wire::ProduceAnswer>(std::move(native), deadline, std::move(frames));
+}
+
+bool is_backlogged(const Backend& backend, const std::vector<ProduceTarget>& targets) {
+  return std::ranges::any_of(
+      targets, [&](const ProduceTarget& target) { return backend.is_backlogged(target.where); });
 }
 
 bool has_wrong_crc(ByteView batch) {
@@ -82,6 +86,10 @@ ErrorCode produce_error(Code code, ByteView batch) {
   return found == kErrors.end() ? ErrorCode::kNotLeaderOrFollower : found->second;
 }
 
+bool comes_before(const store::ProducerBatch& a, const store::ProducerBatch& b) {
+  return a.producer == b.producer && a.epoch == b.epoch && a.first < b.first;
+}
+
 // The batches that were in flight behind a refused one are out of sequence. Some clients take that
 // error as fatal, so those batches get the retriable error of the refused one.
 void set_produce_error(RefusedBatches& refused, const ProduceTarget& target,
@@ -93,9 +101,7 @@ void set_produce_error(RefusedBatches& refused, const ProduceTarget& target,
       bytes.size() >= kBatchHeaderBytes ? store::producer_batch_of(bytes) : std::nullopt;
   if (!batch) return;
   const auto earlier = refused.find(target.where);
-  const bool is_behind =
-      earlier != refused.end() && earlier->second.batch.producer == batch->producer &&
-      earlier->second.batch.epoch == batch->epoch && earlier->second.batch.first < batch->first;
+  const bool is_behind = earlier != refused.end() && comes_before(earlier->second.batch, *batch);
   if (error.code == Code::kOutOfSequence || error.code == Code::kUnknownProducer) {
     if (is_behind) target.answered->error = earlier->second.error;
   } else if (!is_behind && (is_retriable(error.code) || error.code == Code::kNotFound ||
@@ -107,9 +113,21 @@ void set_produce_error(RefusedBatches& refused, const ProduceTarget& target,
   }
 }
 
+// After UNKNOWN_PRODUCER_ID, Java's producer starts a new epoch only if it gets a log start offset.
+// A lower bound serves for that.
+void set_log_start(const Catalog& catalog, const ProduceTarget& target) {
+  if (const CatalogTopic* topic = catalog.topic(target.where.topic)) {
+    target.answered->log_start_offset =
+        kafka_offset(topic->partitions.at(target.where.partition).deleted_below);
+  }
+}
+
 void set_appended(const KafkaCall& call, const ProduceTarget& target,
                   const wire::ProduceAnswer::Item& item) {
-  call.refused.erase(target.where);
+  if (const auto refused = call.refused.find(target.where); refused != call.refused.end()) {
+    const auto batch = store::producer_batch_of(batches_in(target));
+    if (!batch || !comes_before(*batch, refused->second.batch)) call.refused.erase(refused);
+  }
   target.answered->base_offset = kafka_offset(item.base_offset);
   const CatalogTopic* topic = call.backend.catalog().topic(target.where.topic);
   if (topic && uses_log_append_time(topic->settings) && item.append_time_ms != 0) {
@@ -137,17 +155,27 @@ Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest 
                        {}});
     return true;
   });
-  // Every append starts before the first wait, so that the next request's appends come after them.
+  // Kafka slows producers down instead of refusing them, and many clients give up after a few
+  // errors.
+  const Time deadline = call.backend.deadline_after(request.timeout_ms);
+  for (bool may_wait = true; may_wait && is_backlogged(call.backend, targets);) {
+    call.is_held_back = true;
+    may_wait = co_await call.backend.pause(deadline);
+  }
+  call.is_held_back = false;
+  // Every append starts before the next wait, so that the next request's appends come after them.
   const auto chunks = in_appends(targets);
   std::vector<Task<Outcome<wire::ProduceAnswer>>> appends;
   appends.reserve(chunks.size());
-  for (const auto& chunk : chunks) appends.push_back(start_append(call.backend, request, chunk));
+  for (const auto& chunk : chunks)
+    appends.push_back(start_append(call.backend, request, chunk, deadline));
   for (size_t c = 0; c < chunks.size(); ++c) {
     const auto outcome = co_await appends[c];
     for (size_t i = 0; i < chunks[c].size(); ++i) {
       const ProduceTarget& target = chunks[c][i];
       if (const wire::WireError* error = error_at(outcome, i)) {
         set_produce_error(call.refused, target, *error);
+        set_log_start(call.backend.catalog(), target);
       } else {
         set_appended(call, target, outcome.answer.items[i]);
       }

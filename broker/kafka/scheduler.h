@@ -53,6 +53,8 @@ class Scheduler {
       };
     }
 
+    bool is_over() const { return !state_->timer; }
+
     struct Awaiter {
       State& state;
       bool await_ready() const { return !state.timer; }

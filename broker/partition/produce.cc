@@ -219,6 +219,11 @@ Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& a
   return {};
 }
 
+bool Produce::is_backlogged(const wire::TopicPartition& where, uint64_t waiting_bytes) const {
+  const Replica* replica = locator_.leading(where).replica;
+  return replica && !replicas_.room_for_more(*replica, waiting_bytes).ok();
+}
+
 // Nobody sends again what nobody answers: such a producer is not fenced.
 Sender Produce::sender_of(const wire::ProduceRequest& request,
                           const wire::ProduceRequest::Item& item, const std::vector<Bytes>& frames,

@@ -56,6 +56,8 @@ class Produce {
   /// Raft's heartbeats leave only at the end of a turn.
   bool has_time_left() const { return unpacked_in_turn_ < (8u << 20); }
   /// Ends a turn.
+  /// The partition might refuse records with kBusy once `waiting_bytes` more have been appended.
+  bool is_backlogged(const wire::TopicPartition& where, uint64_t waiting_bytes) const;
   void expire();
   Time next_deadline() const;
   size_t waiting() const { return by_deadline_.size(); }

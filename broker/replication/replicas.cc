@@ -135,14 +135,14 @@ bool Replicas::in_service(Replica& replica) {
 }
 
 // The bound is not asked of the sum: an item longer than it would be told to retry for ever.
-Result<void> Replicas::room_for_more(const Replica& replica) const {
-  if (replica.uncommitted_bytes >= config_.uncommitted_bytes_group) {
+Result<void> Replicas::room_for_more(const Replica& replica, uint64_t expected_bytes) const {
+  if (replica.uncommitted_bytes + expected_bytes >= config_.uncommitted_bytes_group) {
     return Error{Code::kBusy,
                  std::to_string(replica.uncommitted_bytes) +
                      " bytes of this partition are waiting for a majority; the limit is " +
                      std::to_string(config_.uncommitted_bytes_group) + ": retry"};
   }
-  if (uncommitted_bytes_ >= config_.uncommitted_bytes_broker) {
+  if (uncommitted_bytes_ + expected_bytes >= config_.uncommitted_bytes_broker) {
     return Error{Code::kBusy,
                  std::to_string(uncommitted_bytes_) +
                      " bytes on this broker are waiting for a majority; the limit is " +

@@ -84,7 +84,7 @@ class Replicas {
 
   /// kBusy while as much as the bounds allow waits for a majority. What is begun below them may go
   /// beyond: an item is taken as a whole, however long it is.
-  Result<void> room_for_more(const Replica& replica) const;
+  Result<void> room_for_more(const Replica& replica, uint64_t expected_bytes = 0) const;
   /// Appends as leader. kNotLeader, kBusy (transfer), kFaulty.
   Result<EntryHeader> propose(Replica& replica, EntryKind kind, uint32_t records, ByteView body,
                               int64_t wall_ms);

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import resource
+import select
 import struct
 import time
 
@@ -47,6 +48,8 @@ def bad_requests_cost_only_their_connection():
         same(bystander.produce("t", good[:-1] + b"!"), (2, -1))
         same(bystander.produce("t", good[:30]), (87, -1))
         same(bystander.produce("t", batch(b"x", producer=5, sequence=3)), (59, -1))
+        forgotten = kafka_wire.produce("t", batch(b"x", producer=5, sequence=3), version=5)
+        same(struct.unpack(">q", bystander.call(forgotten)[-12:-4]), (0,))  # Java needs the log start
         same(bystander.produce("__consumer_offsets", good)[1], -1)
         same(bystander.produce("t", good), (0, 1))
         same(kcat(k, "-C", "-t", "t", "-e"), "first\nsecond\n")
@@ -67,6 +70,56 @@ def pipelined_produces_share_flushes_and_keep_their_order():
         c.require(responses[200][1].endswith(b"x\0"), "the fetch did not wait for the produces before it")
         flushes = k.counters(1)["journal_rounds_total"] - before
         c.require(flushes <= 40, f"200 produces took {flushes} flushes")
+
+
+def producers_wait_for_slow_followers():
+    """With acks=1 the leader runs ahead of its followers by more than a partition may hold."""
+    with c.Cluster(slow_disk=True) as k:
+        k.on_cluster("topic", "create", "t", "-r", "3")
+        leader = c.wait_for("a leader", lambda: k.leader("t"), quietly=True)
+        k.env["SLOW_DISK_FILE"] = k.path("slow_followers")
+        for follower in {1, 2, 3} - {leader}:
+            k.dev("stop", follower)
+            k.dev("start", follower)
+            c.wait_for("it is in sync", lambda f=follower: k.in_sync("t", f), quietly=True)
+        if k.leader("t") != leader:
+            raise c.Skipped("leadership has moved")
+        with open(k.path("slow_followers"), "w", encoding="ascii") as file:
+            file.write("300")
+        requests = kafka_wire.produce("t", batch(b"x" * 900_000), acks=1) * 60
+        with kafka_wire.Connection(k, leader) as connection:
+            connection.socket.sendall(requests)
+            responses = [connection.response()[1] for _ in range(60)]
+        os.remove(k.path("slow_followers"))
+        same([struct.unpack(">hq", body[-22:-12]) for body in responses], [(0, n) for n in range(60)])
+
+
+def repeated_names_do_not_block_the_broker():
+    with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as busy, kafka_wire.Connection(k, 1) as other:
+        k.on_cluster("topic", "create", "t")
+        topic = b"\2" + kafka_wire.string("t") + kafka_wire.array([kafka_wire.string("none")])
+        busy.socket.sendall(kafka_wire.frame(32, 1, kafka_wire.array([topic] * 4000) + b"\0"))
+        served = 0
+        while not select.select([busy.socket], [], [], 0)[0]:
+            other.call(API_VERSIONS)
+            served += 1
+        c.require(served > 3, f"only {served} requests were served meanwhile")
+        ends = kafka_wire.array([kafka_wire.string("t") + kafka_wire.array([struct.pack(">iq", 0, -1)] * 2)])
+        same(other.call(kafka_wire.frame(2, 1, struct.pack(">i", -1) + ends))[-18:-16], b"\0\x2a")
+
+
+def a_replaced_static_member_is_fenced_when_it_commits():
+    with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t")
+        group, instance = kafka_wire.string("g"), kafka_wire.string("instance")
+        connection.call(kafka_wire.frame(10, 0, group))
+        protocols = kafka_wire.array([kafka_wire.string("own") + kafka_wire.blob(b"")])
+        member = struct.pack(">ii", 30_000, 30_000) + kafka_wire.string("") + instance
+        join = kafka_wire.frame(11, 5, group + member + kafka_wire.string("test") + protocols)
+        c.wait_for("it has joined", lambda: connection.call(join)[4:6] == b"\0\0", quietly=True)
+        offsets = kafka_wire.one_partition("t", 0, struct.pack(">qih", 1, -1, 0))
+        commit = group + struct.pack(">i", 1) + kafka_wire.string("predecessor") + instance + offsets
+        same(connection.call(kafka_wire.frame(8, 7, commit))[-2:], b"\0\x52")
 
 
 def slow_clients_are_held_back_or_dropped():
@@ -167,6 +220,9 @@ if __name__ == "__main__":
             for f in (
                 bad_requests_cost_only_their_connection,
                 pipelined_produces_share_flushes_and_keep_their_order,
+                producers_wait_for_slow_followers,
+                repeated_names_do_not_block_the_broker,
+                a_replaced_static_member_is_fenced_when_it_commits,
                 slow_clients_are_held_back_or_dropped,
                 idle_connections_are_cheap,
                 offsets_do_not_stay_in_memory,

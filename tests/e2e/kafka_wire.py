@@ -32,9 +32,9 @@ def fetch(topic, offset, correlation_id=1, wait_ms=0):
     return frame(1, 4, body + one_partition(topic, 0, struct.pack(">qi", offset, 1 << 23)), correlation_id)
 
 
-def produce(topic, batch, correlation_id=1, acks=-1):
+def produce(topic, batch, correlation_id=1, acks=-1, version=3):
     body = struct.pack(">hhi", -1, acks, 10_000)
-    return frame(0, 3, body + one_partition(topic, 0, blob(batch)), correlation_id)
+    return frame(0, version, body + one_partition(topic, 0, blob(batch)), correlation_id)
 
 
 class Connection:

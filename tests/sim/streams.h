@@ -42,7 +42,7 @@ class Streams {
   };
   using Notify = std::function<void(StreamEvent::Kind)>;
 
-  Streams(Schedule& schedule, Dice dice) : schedule_(schedule), dice_(dice) {}
+  Streams(Schedule& schedule, Dice dice) : schedule_(schedule), dice_(std::move(dice)) {}
 
   /// `wake` is called when the server has an event.
   std::unique_ptr<StreamServer> listen(const std::string& address, std::function<void()> wake);
