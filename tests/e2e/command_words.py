@@ -62,7 +62,7 @@ def described_as_documented():
         return [r["state"] for r in rows] == ["ready"] * 3 and rows
 
     rows = c.wait_for("all ready", all_ready)
-    same([list(r) for r in rows], [["broker", "pid", "state", "endpoint", "data"]] * 3)
+    same([list(r) for r in rows], [["broker", "pid", "state", "endpoint", "data", "kafka"]] * 3)
     same(rows[1]["endpoint"], k.servers.split(",")[1])
     same(rows[1]["data"], k.data(2))
 

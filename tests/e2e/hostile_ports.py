@@ -31,7 +31,7 @@ def garbage_after_the_handshake(noise):
     return {
         "4 EiB announced": b"\x02" + struct.pack(">Q", 1 << 62) + noise.randbytes(1000),
         "2^64-1 announced": b"\x02" + b"\xff" * 8 + noise.randbytes(1000),
-        "5 MiB announced": b"\x02" + struct.pack(">Q", 5 * MIB) + noise.randbytes(1000),
+        "14 MiB announced": b"\x02" + struct.pack(">Q", 14 * MIB) + noise.randbytes(1000),
         "an empty frame": frame(b""),
         "random control frames": b"".join(
             frame(noise.randbytes(noise.randrange(600))) for _ in range(500)),
@@ -59,7 +59,7 @@ def garbage_after_the_handshake(noise):
 
 
 # Not even a whole message of frames that could be answered.
-UNANSWERED = ("4 EiB announced", "2^64-1 announced", "5 MiB announced", "random commands",
+UNANSWERED = ("4 EiB announced", "2^64-1 announced", "14 MiB announced", "random commands",
               "5000 frames in a message", "half a message")
 
 

@@ -113,7 +113,7 @@ def any_broker_administers_topics():
             connection.call(kafka_wire.frame(19, 2, create))
             listed = c.wait_for("the topic is listed", lambda: '"new"' in (text := kcat(k, "-L")) and text)
         c.require("leader -1" not in listed, listed)
-        k.on_cluster("topic", "delete", "new", "--yes")
+        k.on_cluster("topic", "delete", "new")
         admin = kafka.KafkaAdminClient(bootstrap_servers=k.kafka_servers)
         resource = kafka.admin.ConfigResource(
             "topic", "t0", {"retention.ms": "7200000", "min.insync.replicas": "2"}

@@ -75,8 +75,8 @@ Report status_report(const DevCluster& cluster, client::Admin& admin) {
                                {"pid", pid},
                                {"state", state},
                                {"endpoint", cluster.endpoint(broker)},
-                               {"kafka", kafka ? Json(*kafka) : Json()},
-                               {"data", cluster.data_path(broker)}});
+                               {"data", cluster.data_path(broker)},
+                               {"kafka", kafka ? Json(*kafka) : Json()}});
     report.names.push_back(std::to_string(broker));
     table.add({std::to_string(broker), pid.is_null() ? "-" : pid.dump(), state,
                cluster.endpoint(broker), cluster.data_path(broker)});
@@ -364,7 +364,7 @@ std::vector<Command> dev_commands() {
       .name = "N", .help = "broker IDs, or all", .required = true, .repeated = true};
   const std::string json =
       R"([{"broker":1,"pid":4242|null,"state":"ready|stopped|paused|starting",)"
-      R"("endpoint":"127.0.0.1:17400","kafka":"127.0.0.1:17401"|null,"data":"…"},…])";
+      R"("endpoint":"127.0.0.1:17400","data":"…","kafka":"127.0.0.1:17401"|null},…])";
   const ExitMeanings exits = {
       {Exit::kNotFound, "no development cluster in the directory, or no such broker"},
       {Exit::kUnreachable, "timed out"},
