@@ -195,7 +195,7 @@ def offsets_do_not_stay_in_memory():
     with c.Cluster(1, settings={"tail.cache.bytes": "1MiB"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "1000")
         figures = []
-        for groups in (range(32), range(32, OFFSETS // 1000)):
+        for groups in (range(OFFSETS // 3000), range(OFFSETS // 3000, OFFSETS // 1000)):
             with kafka_wire.Connection(k, 1) as connection:
                 connection.call(kafka_wire.frame(10, 0, kafka_wire.string("g")))
                 for group in groups:
@@ -207,6 +207,7 @@ def offsets_do_not_stay_in_memory():
                     c.wait_for(
                         "a commit", lambda r=request: connection.call(r).endswith(b"\0\0"), quietly=True
                     )
+            restart_and_measure(k, range(32))  # the first start holds the journal's last entries
             figures.append(restart_and_measure(k, range(32)))
             c.report(f"start with {groups.stop * 1000} offsets", figures[-1][0], "s")
             c.report("memory afterwards", figures[-1][1], "MiB")

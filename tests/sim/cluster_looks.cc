@@ -80,7 +80,12 @@ void SimCluster::check_durable(const Promise& promise) {
       if (runs && !one.store().replicas().contains(uid)) continue;  // dead, and forgotten there
       told[uid] = runs ? one.store().replicas().at(uid).durable : Index{UINT64_MAX};
     }
-    if (runs) expect_as_told(one, *seen);
+    if (!runs) return;
+    // Corruption may hide a whole replica from the inspection while its broker still runs it.
+    for (const auto& [uid, state] : one.store().replicas()) {
+      if (directory.rots && is_there(state.spec)) told.try_emplace(uid, state.durable);
+    }
+    expect_as_told(one, *seen);
   };
   auto is_kept = [&](const auto& at) {
     const auto& [offset, copies] = at;
