@@ -2,7 +2,7 @@
 import subprocess
 import sys
 
-MUTANT, SEED = "13", "24"
+MUTANT, SEED = "13", "29"
 
 
 def run(*words):
