@@ -104,8 +104,9 @@ Task<kafka::ListGroupsResponse> serve(const KafkaCall& call, kafka::ListGroupsRe
   const size_t partitions = topic ? topic->partitions.size() : 0;
   const Time deadline = call.backend.now().plus_ms(kCoordinatorMs);
   for (uint32_t number = 0; number < partitions; ++number) {
-    auto task = call.backend.call<wire::DescribeGroupsAnswer>(
-        wire::DescribeGroupsRequest{number, {}}, deadline);
+    wire::DescribeGroupsRequest native;
+    native.partition = number;
+    auto task = call.backend.call<wire::DescribeGroupsAnswer>(native, deadline);
     const auto outcome = co_await task;
     if (outcome.error && coordinator_error(*outcome.error) != ErrorCode::kNotCoordinator) {
       co_return kafka::ListGroupsResponse{.error = ErrorCode::kCoordinatorLoadInProgress};
