@@ -61,7 +61,7 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
         (catalog_.removed().contains(message.store) ? " was removed"
                                                     : " is already running with another store ID");
   } else if (is_heard && peers_.is_another_boot(message)) {
-    // One that began anew is heard once its earlier process is known to be gone, a second at most.
+    // A restarted broker is accepted once its earlier process is gone, after a second at most.
     why = "broker " + std::to_string(message.from.value) + " is already running as another process";
   } else {
     verdict = peers_.judge(message, broker_state_.cluster, why);
@@ -73,8 +73,8 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   bool same_cluster = !broker_state_.cluster.is_nil() && message.cluster == broker_state_.cluster;
   introduce(message);
   if (verdict != Peers::Verdict::kConfirmed || !same_cluster) return Sender::kRejected;
-  if (const auto* newcomer = introduction(message)) {
-    control_.on_registration(*newcomer, message.heard_at);
+  if (const auto* report = introduction(message)) {
+    control_.on_registration(*report, message.heard_at);
   }
   if (!is_current_store(message)) return Sender::kStranger;
   if (message.from != self_.address.broker) peers_.trust(message);
@@ -163,9 +163,9 @@ void PeerGate::compare_past(const wire::PeerMessage& message) {
   }
 }
 
-// A newcomer is answered at the address it names; its document may make a cluster of us.
+// Connects to the address that a new broker registers. Its document may initialize this broker.
 void PeerGate::introduce(const wire::PeerMessage& message) {
-  if (const auto* newcomer = introduction(message)) peers_.meet(newcomer->address);
+  if (const auto* report = introduction(message)) peers_.meet(report->address);
   if (message.document && message.founding == wire::FoundingState::kFounded) {
     founding_.on_peer_document(*message.document);
     control_.join_if_founded(founding_);
@@ -182,12 +182,12 @@ void PeerGate::look_for_silent_brokers() {
 
 // Nobody takes the place of a broker that is still heard from.
 const wire::RegisterReport* PeerGate::introduction(const wire::PeerMessage& message) const {
-  const auto& newcomer = message.registration;
-  bool consistent = newcomer && newcomer->address.broker == message.from &&
-                    newcomer->address.store == message.store &&
-                    newcomer->boot_epoch == message.boot_epoch;
+  const auto& report = message.registration;
+  bool consistent = report && report->address.broker == message.from &&
+                    report->address.store == message.store &&
+                    report->boot_epoch == message.boot_epoch;
   bool free = is_current_store(message) || !replicas_.alive(message.from);
-  return consistent && free && check_address(newcomer->address).ok() ? &*newcomer : nullptr;
+  return consistent && free && check_address(report->address).ok() ? &*report : nullptr;
 }
 
 // A replaced broker speaks with a new store while the catalog still names the old one: until the

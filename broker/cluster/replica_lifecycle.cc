@@ -145,7 +145,7 @@ void ReplicaLifecycle::retire(Uid uid) {
 }
 
 // A topic may have been deleted by mistake: its records lie here for a while, unless they are in
-// the way. A start begins this anew.
+// the way. A restart repeats this step.
 bool ReplicaLifecycle::is_spared(const store::ReplicaState& state) {
   bool is_empty = state.next_offset == state.start.offset;
   bool is_moved = catalog_.topic(state.spec.topic) != nullptr;

@@ -234,7 +234,7 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::WriteOffRequest
   if (!partition->created) return Error{Code::kConflict, name + " is still being created: retry"};
   std::vector<Copies> halves = {partition->replicas};
   if (partition->copies_made().size() > partition->replicas.size()) {
-    halves.push_back(partition->copies_made());  // the newcomer may have its place already
+    halves.push_back(partition->copies_made());  // the learner may be a voter already
     std::erase_if(halves[1], [&](const auto& one) { return one.uid == partition->move->from; });
   }
   ASSIGN(Losses losses, losses_of(health_, name, halves, [this](const auto& replica) {

@@ -31,7 +31,7 @@ void ReplicaSupervisor::call_the_roll() {
   }
 }
 
-// Most of it is mended from another copy at once (Mending): a replica is made anew when it is not.
+// Mending repairs most corruption from another replica at once. Otherwise the replica is rebuilt.
 void ReplicaSupervisor::note_damage() {
   std::map<Uid, Time> since;
   auto note = [&](const std::set<wire::DamagedEntries>& told) {
@@ -73,7 +73,7 @@ bool ReplicaSupervisor::can_spare(BrokerId broker, const StoreId& store, bool is
   return is_silent && broker::can_spare(catalog_, view(), store);
 }
 
-// A newcomer that is out of service, or whose broker does not come back or is to leave, holds up
+// A learner that is out of service, or whose broker does not come back or is to leave, holds up
 // its partition.
 void ReplicaSupervisor::cancel_hopeless_moves() {
   for (const wire::TopicPartition& where : catalog_.moving()) {
@@ -139,7 +139,7 @@ bool ReplicaSupervisor::is_stuck(const CatalogPartition& partition) const {
 }
 
 // A store that was replaced or stays away never reports its replica. After create.timeout such a
-// partition begins anew on brokers that are there; its old numbers are void from then on.
+// partition is created again on reachable brokers; its old numbers are void from then on.
 void ReplicaSupervisor::restart_creations(Uid next) {
   std::map<uint64_t, Time> unfinished;
   std::vector<std::pair<wire::TopicPartition, const CatalogPartition*>> stuck;

@@ -103,7 +103,7 @@ void Groups::handle(const kafka::HeartbeatRequest& request, const KafkaClient&,
   ErrorCode error = ErrorCode::kNone;
   if (ClassicGroup* group = find_classic(request.group, false, error))
     error = group->heartbeat(request);
-  // The same holds for a heartbeat. The session starts anew when the log is loaded.
+  // The same holds for a heartbeat. The session restarts when the log is loaded.
   reply({.error = error == ErrorCode::kCoordinatorLoadInProgress ? ErrorCode::kNone : error});
 }
 

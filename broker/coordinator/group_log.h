@@ -49,7 +49,7 @@ class GroupLog : private StateMachine {
   void advance() { applier_.advance(); }
   /// False: nothing of it could be applied; a later advance() tries again.
   bool on_read(const store::ReadDone& event) { return applier_.on_read(event); }
-  /// Of a leader: begins its log anew behind a snapshot when it has become long.
+  /// On the leader: compacts the log with a snapshot when it has become long.
   void shorten(Replica& replica);
   /// Saves the table about once a second. Starts over in memory if the state store cannot be read.
   void tick();

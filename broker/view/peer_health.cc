@@ -100,7 +100,7 @@ bool PeerHealth::is_mendable(const wire::CatalogReplica& replica,
                                    [&](const auto& one) { return one.uid == replica.uid; });
   return std::any_of(told->begin(), told->end(), [&](const wire::DamagedEntries& one) {
     const auto& all = partition.replicas;
-    // The empty note counts once those are mended that are told.
+    // The empty note counts once the reported replicas are repaired.
     return one.uid == replica.uid && (one.first != Index{} || count == 1) &&
            std::any_of(all.begin(), all.end(), [&](const wire::CatalogReplica& other) {
              return may_have(other, one.first);
