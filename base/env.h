@@ -68,9 +68,14 @@ constexpr bool is_direct(OpenMode mode) {
 struct DiskOp {
   enum class Kind { kWrite, kRead, kAllocate, kFlush, kRemove, kFlushDirectory };
   /// Each lane runs in order and beside the others. kJournal: what an ack waits for. kRead: what a
-  /// reader waits for. kBackground: the rest.
-  enum class Lane { kJournal, kRead, kBackground };
-  static constexpr size_t kLanes = 3;
+  /// reader waits for. kBackground: what nobody waits for. kDirect, and the lanes that follow it:
+  /// segment writes that an ack waits for.
+  enum class Lane { kJournal, kRead, kBackground, kDirect };
+  static constexpr size_t kDirectLanes = 4;
+  static constexpr size_t kLanes = 3 + kDirectLanes;
+  static constexpr Lane direct_lane(size_t number) {
+    return static_cast<Lane>(static_cast<size_t>(Lane::kDirect) + number % kDirectLanes);
+  }
   Kind kind = Kind::kWrite;
   Lane lane = Lane::kJournal;
   uint64_t ticket = 0;        ///< the caller's name for it

@@ -38,6 +38,8 @@ enum class Mutant {
   kCopyVotesAtOnce,
   kLevelIgnoresOldBroker,
   kGenerationUnchecked,
+  kReferenceBeforeFlush,
+  kReferenceOmitsProducers,
 };
 
 #ifdef STRANDLOG_MUTANTS

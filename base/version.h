@@ -15,7 +15,9 @@ constexpr uint32_t kLevelForgetsDeletedReplicas = 2;
 /// Classic groups, subscriptions by pattern, removal of offsets, the SetLogStart command, the topic
 /// setting message.timestamp.type, and requests that one broker forwards to another.
 constexpr uint32_t kLevelKafka = 3;
-constexpr uint32_t kSupportedFeatureLevel = 3;
+/// Large appends that go straight to their segment, with a reference in the journal.
+constexpr uint32_t kLevelDirectWrites = 4;
+constexpr uint32_t kSupportedFeatureLevel = 4;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

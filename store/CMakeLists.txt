@@ -9,6 +9,7 @@ strandlog_library(store
     disk/open_files.cc
     disk/posix_disk.cc
     engine/checkpoint.cc
+    engine/direct_writes.cc
     engine/inspect.cc
     engine/recovery.cc
     engine/redo.cc
@@ -28,6 +29,7 @@ strandlog_library(store
     memory/replica_log.cc
     memory/replica_table.cc
     memory/round_buffer.cc
+    memory/segment_reference.cc
     pages.cc
     producers.cc
     segment/index_pages.cc
@@ -38,6 +40,7 @@ strandlog_library(store
     segment/segment_index.cc
     segment/segment_mend.cc
     segment/segment_reads.cc
+    segment/segment_summary.cc
     segment/segment_walk.cc
     segment/segment_writer.cc
     state/memory_state_store.cc

@@ -31,6 +31,8 @@ struct StoreOptions {
   uint64_t reserve_bytes = 64u << 20;       ///< free space that appends may not touch
   uint64_t settled_bytes = 16u << 20;       ///< append_settled(): so many are worth a flush
   uint64_t producer_bytes = 64u << 20;      ///< for what all logs remember of their producers
+  uint64_t direct_bytes = 64u << 10;  ///< a replica's entries in one round go straight to their
+                                      ///< segment if that keeps this much out of the journal
 };
 
 enum class Life : uint8_t {
@@ -250,6 +252,9 @@ class Store {
   /// From now on the store drops all memory of a dead replica once its files are gone, except of
   /// the one with the highest uid. Version 0.1.0 must not open the store afterwards.
   virtual void forget_dead_replicas() = 0;
+  /// From now on the store writes large appends once, to their segment. A build below
+  /// kLevelDirectWrites must not open the store afterwards.
+  virtual void enable_direct_writes() = 0;
   /// True if `uid` may be that of a dead replica, remembered or not: it must not be made.
   virtual bool may_have_died(Uid uid) const = 0;
   /// Ends the replica's segments at this size, if it is below `segment_bytes`. Not stored.
@@ -367,6 +372,7 @@ class Store {
              segment_bytes_written = 0, checkpoints = 0, tail_cache_bytes = 0, disk_reads = 0,
              free_bytes = 0, disk_full = 0;  ///< disk_full: 1 while appends are refused for it
     uint64_t last_write_us = 0;
+    uint64_t direct_bytes = 0;  ///< of entries that were written once
   };
   virtual Figures figures() const = 0;
 };

@@ -303,6 +303,7 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   answer.counters["journal_bytes"] = figures.journal_bytes;
   answer.counters["unsegmented_bytes"] = figures.unsegmented_bytes;
   answer.counters["segment_bytes_written_total"] = figures.segment_bytes_written;
+  answer.counters["direct_bytes_written_total"] = figures.direct_bytes;
   answer.counters["checkpoints_total"] = figures.checkpoints;
   answer.counters["tail_cache_bytes"] = figures.tail_cache_bytes;
   answer.counters["disk_reads_total"] = figures.disk_reads;

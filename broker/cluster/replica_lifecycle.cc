@@ -23,6 +23,7 @@ void ReplicaLifecycle::reconcile() {
   if (catalog_.feature_level() >= kLevelForgetsDeletedReplicas) {
     store_.forget_dead_replicas();
   }
+  if (catalog_.feature_level() >= kLevelDirectWrites) store_.enable_direct_writes();
   for (const auto& [id, broker] : catalog_.brokers()) {
     if (id != self_.address.broker) peers_.meet(broker.address);
   }

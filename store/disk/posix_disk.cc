@@ -431,10 +431,12 @@ void PosixDisk::serve(Lane& lane) {
     lane.done.push_back({task.op.ticket, std::move(result)});
     Task finished = std::move(lane.queue.front());
     lane.queue.pop_front();
+    // A group commit needs all operations of a direct lane, so only the last one wakes the loop.
+    const bool wakes = lane.queue.empty() || finished.op.lane < DiskOp::Lane::kDirect;
     lane.changed.notify_all();
     lock.unlock();
     uint64_t one = 1;
-    [[maybe_unused]] ssize_t told = ::write(wake_fd_, &one, sizeof one);
+    if (wakes) (void)!::write(wake_fd_, &one, sizeof one);
     finished = {};  // its buffers are released outside the lock
     lock.lock();
   }

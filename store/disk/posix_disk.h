@@ -1,4 +1,4 @@
-// PosixDisk: the real Disk, a directory served by three threads.
+// PosixDisk: the real Disk, a directory served by one thread per lane.
 #pragma once
 
 #include <sys/types.h>

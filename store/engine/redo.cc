@@ -6,9 +6,12 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/log.h"
+#include "base/mark.h"
 #include "store/format/boots.h"
 #include "store/format/segment_format.h"
+#include "store/memory/segment_reference.h"
 #include "store/segment/segment_cut.h"
+#include "store/segment/segment_summary.h"
 
 namespace strandlog::store {
 namespace {
@@ -28,7 +31,8 @@ constexpr uint32_t bit_of(ItemKind kind) { return 1u << static_cast<unsigned>(ki
 // truncation comes before entries, which tell where it began.
 constexpr bool others_know(const RepeatedItem& item) {
   constexpr uint32_t kKnown = bit_of(ItemKind::kEntries) | bit_of(ItemKind::kHardState) |
-                              bit_of(ItemKind::kTruncation) | bit_of(ItemKind::kTrim);
+                              bit_of(ItemKind::kTruncation) | bit_of(ItemKind::kTrim) |
+                              bit_of(ItemKind::kSegmentReference);
   const bool cuts = (item.kinds & bit_of(ItemKind::kTruncation)) != 0;
   return (item.kinds & ~kKnown) == 0 && (!cuts || item.last.value != 0);
 }
@@ -49,6 +53,10 @@ Result<void> Redo::apply(const RoundHead& head, ByteView bytes) {
     ReplicaLog* log = table_.find(item.uid);
     if (item.kind == ItemKind::kEntries && log && log->in_service()) {
       apply_damaged(*log, item, item_payload(item, head.fixed, bytes));
+      continue;
+    }
+    if (item.kind == ItemKind::kSegmentReference && log && log->in_service()) {
+      lose(*log, item.first, {item.term, item.last});
       continue;
     }
     std::string what = "journal: group commit " + std::to_string(head.fixed.number.value) + ": " +
@@ -107,6 +115,7 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kLife:
     case ItemKind::kInstalledSegments:
     case ItemKind::kProducers:
+    case ItemKind::kSegmentReference:
       break;
   }
   ReplicaLog* log = table_.find(item.uid);
@@ -122,6 +131,9 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
   switch (item.kind) {
     case ItemKind::kEntries:
       apply_entries(*log, item, payload);
+      return {};
+    case ItemKind::kSegmentReference:
+      apply_reference(*log, item, payload);
       return {};
     case ItemKind::kInstalledSegments:
       apply_installed(*log, item, payload);
@@ -199,6 +211,32 @@ void Redo::apply_entries(ReplicaLog& log, const Item& item, ByteView run) {
     return;
   }
   table_.add_run(log, run, headers_, false);
+}
+
+void Redo::apply_reference(ReplicaLog& log, const Item& item, ByteView payload) {
+  if (!log.in_service()) return;
+  auto reference = decode_segment_reference(payload);
+  if (!reference.ok()) return table_.set_fault(item.uid, "journal: " + reference.error().text);
+  std::optional<std::vector<uint8_t>> scanned;
+  if (log.beyond || item.first > log.state().last.plus(1)) {
+    log.beyond = item.last;
+    if (!log.state().is_short()) return;  // a truncation follows, as in apply_entries()
+    log.state().had = std::max(log.state().had, {item.term, item.last});
+    // The journal lost earlier entries, but the segments may have them.
+    scanned = summarize_segments(disk_, log, reference->segments);
+    if (!scanned) return;
+    mark<"store: segments replace entries that the journal lost">();
+    reference->summaries = *scanned;
+    log.beyond.reset();
+  }
+  auto applied = apply_segment_reference(*reference, log);
+  if (applied.ok() && log.state().last != item.last) {
+    applied = Error{Code::kCorruption, "its last entry is not " + std::to_string(item.last.value)};
+  }
+  if (!applied.ok()) {
+    table_.set_fault(item.uid,
+                     "journal: a segment reference does not fit the log: " + applied.error().text);
+  }
 }
 
 // Its entries up to the first one that has lost its header, or a body that this process itself

@@ -29,6 +29,7 @@ class Redo {
   Result<void> apply_item(const Item& item, ByteView payload);
   Result<void> apply_made(const Item& item, ByteView payload);
   void apply_entries(ReplicaLog& log, const Item& item, ByteView run);
+  void apply_reference(ReplicaLog& log, const Item& item, ByteView payload);
   void apply_damaged(ReplicaLog& log, Item item, ByteView run);
   void mark_damaged(ReplicaLog& log, ProducerTable producers);
   /// What is whole of a run behind damage.

@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "base/record_batch.h"
 #include "store/format/boots.h"
+#include "store/memory/segment_reference.h"
 #include "store/segment/segment_cut.h"
 
 namespace strandlog::store {
@@ -247,6 +248,7 @@ void ShardStore::truncate(Uid uid, Index from) {
   if (from > log.state().last) return;
   touch(uid);
   log.cut_in = gathering();
+  log.referenced = {};
   draft_.add({.kind = ItemKind::kTruncation, .uid = uid, .first = from});
   // No byte of a segment is written twice: what comes instead begins a new one. The last entry that
   // stays may be known to the writer of its segment alone.
@@ -348,7 +350,9 @@ void ShardStore::put_into_round(Uid uid, const RoundBuffer::Place& place,
   Item item{.kind = ItemKind::kEntries, .uid = uid, .term = headers.back().term};
   item.crc = draft_.crc_before(uid, place);
   const uint8_t* at = place.data;
+  ReplicaLog& log = *table_.find(uid);
   for (const EntryHeader& header : headers) {
+    log.direct_savings += kEntryHeaderBytes + header.body_bytes - summary_bytes(header);
     item.crc = crc32c({at, kEntryHeaderBytes}, item.crc);
     at += kEntryHeaderBytes + header.body_bytes;
   }
@@ -408,6 +412,7 @@ void ShardStore::poll(std::vector<StoreEvent>& events) {
       on_disk_done(done);
     }
   }
+  finish_direct_writes();
   if (!failed_) background();
   seal_when_idle();
   std::move(events_.begin(), events_.end(), std::back_inserter(events));

@@ -8,6 +8,7 @@
 
 #include "store/disk/counting_disk.h"
 #include "store/engine/checkpoint.h"
+#include "store/engine/direct_writes.h"
 #include "store/engine/recovery.h"
 #include "store/journal/journal.h"
 #include "store/journal/round_draft.h"
@@ -34,6 +35,7 @@ class ShardStore final : public Store {
   void make(const ReplicaSpec& spec, Bytes configuration) override;
   void set_life(Uid uid, Life life) override;
   void forget_dead_replicas() override { forgets_dead_ = true; }
+  void enable_direct_writes() override { writes_directly_ = true; }
   bool may_have_died(Uid uid) const override { return uid <= highest_dead_; }
   void limit_segments(Uid uid, uint64_t bytes) override;
   void set_hard_state(Uid uid, Term term, Uid vote) override;
@@ -133,6 +135,10 @@ class ShardStore final : public Store {
                       const std::vector<EntryHeader>& headers);
   RoundContent take_content();
   void send(RoundContent content, bool seal);
+  bool wants_direct_write(const ReplicaLog& log, RoundNumber round) const;
+  void begin_direct_writes();
+  void finish_direct_writes();
+  void place_round(bool with_image);
   Result<RoundWrite> place_with_image();
   void give_place(Result<RoundWrite> write);
   void finish_round(const DiskDone& done);
@@ -201,6 +207,8 @@ class ShardStore final : public Store {
   ReplicaTable table_;
   Journal journal_;
   SegmentFiler filer_;
+  DirectWrites direct_{filer_};  ///< of the round in flight, which has no place until they are done
+  bool writes_directly_ = false;
   SegmentReads reads_;
   SegmentHeaders segment_headers_;
   Checkpoint checkpoint_;

@@ -104,7 +104,7 @@ void ShardStore::background() {
     measure_free_space();
   }
   if (polls_ % kRetryPolls == 0) keep_spare_files();
-  if (unplaced_ && polls_ % kRetryPolls == 0) {
+  if (unplaced_ && direct_.empty() && polls_ % kRetryPolls == 0) {
     auto write = journal_.place(*unplaced_);
     if (write.ok() || !passes(write.error())) give_place(std::move(write));
   }
@@ -133,6 +133,8 @@ void ShardStore::file_ready() {
     Uid uid = *next++;
     if (checkpoint_.files(uid)) continue;
     ReplicaLog& log = *table_.find(uid);
+    // A write on the background lane would keep the next round from going straight to the segment.
+    if (wants_direct_write(log, gathering()) && !in_flight_) continue;
     auto filed = filer_.file(log, log.state().durable);
     if (!filed.ok()) return check(filed.error());
     if (!*filed) return;

@@ -48,7 +48,7 @@ void ShardStore::submit() {
   if (failed_) return;
   send(take_content(), false);
   // Not right behind another: in between a turn must find logs that may be trimmed.
-  if (!unplaced_ && !in_flight_->image_shows && checkpoint_due()) begin_checkpoint();
+  if (!failed_ && !unplaced_ && !in_flight_->image_shows && checkpoint_due()) begin_checkpoint();
 }
 
 void ShardStore::send(RoundContent content, bool seal) {
@@ -58,9 +58,60 @@ void ShardStore::send(RoundContent content, bool seal) {
   flight.seal = seal;
   in_flight_ = std::move(flight);
   unplaced_ = std::move(content);
-  auto write = image_is_due() ? place_with_image() : journal_.place(*unplaced_);
+  begin_direct_writes();
+  if (direct_.empty() && !failed_) place_round(image_is_due());
+}
+
+// Not in the round of a truncation: a segment that was cut may be started again under its name, and
+// the journal counts on the old file until that round is durable.
+bool ShardStore::wants_direct_write(const ReplicaLog& log, RoundNumber round) const {
+  return writes_directly_ && log.touched_round == round && log.cut_in < round &&
+         log.direct_savings >= std::max<uint64_t>(options_.direct_bytes, 1) &&
+         log.unfiled_bytes() <= DirectWrites::kMaxReplicaBytes;
+}
+
+// A checkpoint begins and ends with a round that is placed at once.
+void ShardStore::begin_direct_writes() {
+  if (!writes_directly_ || image_is_due() || checkpoint_due()) return;
+  std::map<Uid, Index> first_entries;
+  for (const RoundDurable::Touched& touched : in_flight_->touched) {
+    const ReplicaLog& log = *table_.find(touched.uid);
+    const bool is_free =
+        log.in_service() && !settled_.contains(touched.uid) && !checkpoint_.files(touched.uid);
+    if (is_free && wants_direct_write(log, in_flight_->number) && filer_.idle(touched.uid)) {
+      first_entries[touched.uid] = log.state().last;
+    }
+  }
+  if (first_entries.empty()) return;
+  for (const Item& item : unplaced_->items) {
+    const auto found = first_entries.find(item.uid);
+    if (found == first_entries.end() || item.kind == ItemKind::kHardState) continue;
+    if (item.kind == ItemKind::kEntries) {
+      found->second = std::min(found->second, item.first);
+    } else {
+      first_entries.erase(found);  // the order of its items matters
+    }
+  }
+  for (const auto& [uid, first] : first_entries) {
+    ReplicaLog& log = *table_.find(uid);
+    if (direct_.has_room_for(log) && !failed_) check(direct_.add(log, first));
+  }
+}
+
+void ShardStore::finish_direct_writes() {
+  if (direct_.empty() || failed_ || !direct_.is_done()) return;
+  const uint64_t bytes = direct_.finish(*unplaced_, table_);
+  figures_.direct_bytes += bytes;
+  // Trimmed segments stay on the disk until two checkpoints have passed.
+  if (!dropped_.empty()) bytes_since_checkpoint_ += bytes;
+  place_round(false);
+}
+
+void ShardStore::place_round(bool with_image) {
+  auto write = with_image ? place_with_image() : journal_.place(*unplaced_);
   if (write.ok() || !passes(write.error())) return give_place(std::move(write));
-  if (seal) {  // nobody waits for it: another one is tried when the store has been idle again
+  if (in_flight_
+          ->seal) {  // nobody waits for it: another one is tried when the store has been idle again
     unplaced_.reset();
     in_flight_.reset();
     idle_polls_ = 0;

@@ -339,7 +339,7 @@ std::vector<RepeatedItem> repeat_of(const std::vector<Item>& items) {
     r.uid = item.uid;
     r.kinds |= 1u << std::min(static_cast<unsigned>(item.kind), kLastKindBit);
     r.term = std::max(r.term, item.term);
-    if (item.kind == ItemKind::kEntries) {
+    if (item.kind == ItemKind::kEntries || item.kind == ItemKind::kSegmentReference) {
       r.first = r.last.value == 0 ? item.first : std::min(r.first, item.first);
       r.last = std::max(r.last, item.last);
       r.last_term = std::max(r.last_term, item.term);

@@ -58,6 +58,7 @@ enum class ItemKind : uint8_t {
   kSeal = 14,              ///< nothing: makes the round before it provable
   kProducers = 16,         ///< payload: what is known of producers as of entry `first`
   kReminder = 17,          ///< as kNote; damaged, the one before it counts
+  kSegmentReference = 18,  ///< as kEntries, but segments hold them; payload: segment_reference.h
 };
 
 /// One thing a round holds.

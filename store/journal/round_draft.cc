@@ -8,6 +8,7 @@ namespace strandlog::store {
 void RoundDraft::touch(ReplicaLog& log, RoundNumber round) {
   if (log.touched_round == round) return;
   log.touched_round = round;
+  log.direct_savings = 0;
   touched_.push_back(log.state().spec.uid);
 }
 

@@ -62,38 +62,6 @@ LogPoint get_point(FieldReader& r) {
   return point;
 }
 
-void put_segments(FieldWriter& w, const std::vector<SegmentRange>& segments) {
-  w.number<uint32_t>(static_cast<uint32_t>(segments.size()));
-  for (const SegmentRange& s : segments) {
-    w.number<uint8_t>(kKindLog).number<uint8_t>(kLocationLocal);
-    w.id(s.first).id(s.term).id(s.base_offset);
-    put_point(w, s.end);
-    w.number<uint64_t>(s.end_position).number<uint64_t>(s.bytes);
-  }
-}
-
-Result<std::vector<SegmentRange>> get_segments(FieldReader& r) {
-  std::vector<SegmentRange> segments;
-  uint32_t count = r.number<uint32_t>();
-  for (uint32_t i = 0; i < count && r.ok(); ++i) {
-    uint8_t kind = r.number<uint8_t>();
-    uint8_t location = r.number<uint8_t>();
-    if (r.ok() && (kind != kKindLog || location != kLocationLocal)) {
-      return Error{Code::kUnsupported, "journal: segment of kind " + std::to_string(kind) +
-                                           " at location " + std::to_string(location)};
-    }
-    SegmentRange s;
-    s.first = r.id<Index>();
-    s.term = r.id<Term>();
-    s.base_offset = r.id<Offset>();
-    s.end = get_point(r);
-    s.end_position = r.number<uint64_t>();
-    s.bytes = r.number<uint64_t>();
-    segments.push_back(s);
-  }
-  return segments;
-}
-
 void put_trims(FieldWriter& w, const std::deque<WantedTrim>& trims) {
   w.number<uint32_t>(static_cast<uint32_t>(trims.size()));
   for (const WantedTrim& trim : trims) {
@@ -157,6 +125,40 @@ bool terms_fit(const ReplicaState& s) {
   return before.first <= s.last;
 }
 
+}  // namespace
+
+void put_segments(FieldWriter& w, const std::vector<SegmentRange>& segments) {
+  w.number<uint32_t>(static_cast<uint32_t>(segments.size()));
+  for (const SegmentRange& s : segments) {
+    w.number<uint8_t>(kKindLog).number<uint8_t>(kLocationLocal);
+    w.id(s.first).id(s.term).id(s.base_offset);
+    put_point(w, s.end);
+    w.number<uint64_t>(s.end_position).number<uint64_t>(s.bytes);
+  }
+}
+
+Result<std::vector<SegmentRange>> get_segments(FieldReader& r) {
+  std::vector<SegmentRange> segments;
+  uint32_t count = r.number<uint32_t>();
+  for (uint32_t i = 0; i < count && r.ok(); ++i) {
+    uint8_t kind = r.number<uint8_t>();
+    uint8_t location = r.number<uint8_t>();
+    if (r.ok() && (kind != kKindLog || location != kLocationLocal)) {
+      return Error{Code::kUnsupported, "journal: segment of kind " + std::to_string(kind) +
+                                           " at location " + std::to_string(location)};
+    }
+    SegmentRange s;
+    s.first = r.id<Index>();
+    s.term = r.id<Term>();
+    s.base_offset = r.id<Offset>();
+    s.end = get_point(r);
+    s.end_position = r.number<uint64_t>();
+    s.bytes = r.number<uint64_t>();
+    segments.push_back(s);
+  }
+  return segments;
+}
+
 bool segments_fit(const ReplicaState& s, const std::vector<SegmentRange>& segments) {
   LogPoint end{s.start.index, s.start.term, s.start.offset, s.start.chain, 0};
   for (const SegmentRange& range : segments) {
@@ -170,8 +172,6 @@ bool segments_fit(const ReplicaState& s, const std::vector<SegmentRange>& segmen
   }
   return end.index == s.last && end.next_offset == s.next_offset && end.chain == s.chain;
 }
-
-}  // namespace
 
 std::optional<std::string> contradiction_of(const ImageReplica& replica) {
   const ReplicaState& s = replica.state;

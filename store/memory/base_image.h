@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "store/codec.h"
 #include "store/memory/replica_log.h"
 
 namespace strandlog::store {
@@ -18,6 +19,11 @@ Result<ImageReplica> decode_image_replica(ByteView payload);
 /// Why a store in good order cannot have written this part, if so: start, terms, segments and end
 /// do not make one log. Of a faulty replica nothing is asked.
 std::optional<std::string> contradiction_of(const ImageReplica& replica);
+/// Whether `segments` hold the log from its start to its end, without a gap.
+bool segments_fit(const ReplicaState& s, const std::vector<SegmentRange>& segments);
+
+void put_segments(FieldWriter& w, const std::vector<SegmentRange>& segments);
+Result<std::vector<SegmentRange>> get_segments(FieldReader& r);
 
 /// Whether a number that was read is one of Life.
 constexpr bool is_life(uint16_t number) { return number == 1 || number == 2 || number == 4; }

@@ -47,6 +47,22 @@ EntryHeader ReplicaLog::next_header(const NewEntry& entry) const {
   return h;
 }
 
+Result<void> ReplicaLog::check_next(const LogPoint& at, const EntryHeader& h) const {
+  if (h.index != at.index.plus(1)) {
+    return broken(state_, h, "follows entry " + std::to_string(at.index.value));
+  }
+  if (h.term < at.term) {
+    return broken(state_, h, "follows term " + std::to_string(at.term.value));
+  }
+  if (h.base_offset != at.next_offset) {
+    return broken(state_, h,
+                  "has offset " + std::to_string(h.base_offset.value) + ", expected " +
+                      std::to_string(at.next_offset.value));
+  }
+  if (h.chain != chain_after(at.chain, h)) return broken(state_, h, "does not continue the chain");
+  return {};
+}
+
 Result<void> ReplicaLog::check_run(ByteView run, std::vector<EntryHeader>& headers) const {
   headers.clear();
   LogPoint at = end();
@@ -58,20 +74,7 @@ Result<void> ReplicaLog::check_run(ByteView run, std::vector<EntryHeader>& heade
                         " bytes of body, the run has " +
                         std::to_string(run.size() - kEntryHeaderBytes));
     }
-    if (h.index != at.index.plus(1)) {
-      return broken(state_, h, "follows entry " + std::to_string(at.index.value));
-    }
-    if (h.term < at.term) {
-      return broken(state_, h, "follows term " + std::to_string(at.term.value));
-    }
-    if (h.base_offset != at.next_offset) {
-      return broken(state_, h,
-                    "has offset " + std::to_string(h.base_offset.value) + ", expected " +
-                        std::to_string(at.next_offset.value));
-    }
-    if (h.chain != chain_after(at.chain, h)) {
-      return broken(state_, h, "does not continue the chain");
-    }
+    TRY(check_next(at, h));
     at = {h.index, h.term, h.next_offset(), h.chain, h.append_time_ms};
     headers.push_back(h);
     run = run.subspan(kEntryHeaderBytes + h.body_bytes);
@@ -83,6 +86,22 @@ void ReplicaLog::add(const EntryHeader& h, const uint8_t* data, uint64_t chunk) 
   uint32_t bytes = static_cast<uint32_t>(kEntryHeaderBytes + h.body_bytes);
   entries_.push_back({data, chunk, h.base_offset, bytes, h.record_count});
   unfiled_bytes_ += bytes;
+  advance(h, ByteView(data + kEntryHeaderBytes, h.body_bytes));
+}
+
+void ReplicaLog::add_filed(const EntryHeader& header, ByteView body) {
+  CHECK(entries_.empty());
+  advance(header, body);
+  filed_to_ = header.index;
+}
+
+void ReplicaLog::forget_memory() {
+  entries_.clear();
+  unfiled_bytes_ = 0;
+  filed_to_ = state_.last;
+}
+
+void ReplicaLog::advance(const EntryHeader& h, ByteView body) {
   if (state_.terms.empty() || state_.terms.back().term != h.term) {
     state_.terms.push_back({h.index, h.term});
   }
@@ -90,16 +109,10 @@ void ReplicaLog::add(const EntryHeader& h, const uint8_t* data, uint64_t chunk) 
   state_.next_offset = h.next_offset();
   state_.chain = h.chain;
   state_.last_append_time_ms = h.append_time_ms;
-  state_.bytes += bytes;
-  if (h.kind == EntryKind::kData) {
-    state_.producers.add(h, ByteView(data + kEntryHeaderBytes, h.body_bytes));
-  }
-  if (h.kind == EntryKind::kConfiguration) {
-    set_configuration(h.index, Bytes::copy(ByteView(data + kEntryHeaderBytes, h.body_bytes)));
-  }
-  if (h.kind == EntryKind::kTrim) {
-    want_trim(h.index, ByteView(data + kEntryHeaderBytes, h.body_bytes));
-  }
+  state_.bytes += kEntryHeaderBytes + h.body_bytes;
+  if (h.kind == EntryKind::kData) state_.producers.add(h, body);
+  if (h.kind == EntryKind::kConfiguration) set_configuration(h.index, Bytes::copy(body));
+  if (h.kind == EntryKind::kTrim) want_trim(h.index, body);
   if (state_.had != LogEnd{}) forget_cut();
 }
 

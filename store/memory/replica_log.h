@@ -1,6 +1,7 @@
 // ReplicaLog: one replica in memory: its state, and where its recent entries lie.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <map>
 #include <optional>
@@ -62,10 +63,17 @@ class ReplicaLog {
   LogPoint end() const;
   /// The header the next entry of this log has. `body_crc` is left to the caller, then chain.
   EntryHeader next_header(const NewEntry& entry) const;
+  /// kCorruption unless the entry with this header may follow `at`.
+  Result<void> check_next(const LogPoint& at, const EntryHeader& header) const;
   /// kCorruption unless `run` continues this log by index, term, offset and chain; fills `headers`.
   Result<void> check_run(ByteView run, std::vector<EntryHeader>& headers) const;
   /// Attaches an entry that continues the log and lies at `data`.
   void add(const EntryHeader& header, const uint8_t* data, uint64_t chunk);
+  /// Attaches an entry that is in a segment only. `body` is that of its summary. No entry may be in
+  /// memory.
+  void add_filed(const EntryHeader& header, ByteView body);
+  /// All entries are in segments: drops them from memory.
+  void forget_memory();
   /// Drops all entries after `point`, which is an entry of this log or its start.
   void cut_to(const LogPoint& point);
   /// Moves the log start up to `start`; a log that ends below it is empty then. What is left of
@@ -114,11 +122,16 @@ class ReplicaLog {
   uint64_t segment_limit = UINT64_MAX;  ///< a segment that has reached it is ended
   uint64_t noted_chunk = 0;             ///< chunk that knows of this replica
   RoundNumber touched_round;            ///< gathering round that knows of it
-  RoundNumber cut_in;                   ///< the round that tells of its last truncation
-  std::optional<Index> beyond;          ///< redo alone: last entry as journalled, past what is here
+  uint64_t direct_savings = 0;  ///< journal bytes that a direct write of that round would save
+  /// The last entries of the two newest segment references, the older one first. Zero if the next
+  /// reference must list all segments.
+  std::array<Index, 2> referenced = {};
+  RoundNumber cut_in;               ///< the round that tells of its last truncation
+  std::optional<Index> beyond;      ///< redo alone: last entry as journalled, past what is here
   std::map<Index, Bytes> remnants;  ///< whole entries behind damage, until the log is as long again
 
  private:
+  void advance(const EntryHeader& header, ByteView body);
   void forget_configuration();
   void forget_cut();
 

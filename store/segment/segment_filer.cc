@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
+
 namespace strandlog::store {
 
 uint64_t SegmentFiler::take(Uid owner) {
@@ -32,11 +34,30 @@ Result<SegmentWriter*> SegmentFiler::writer_for(Files& files, ReplicaLog& log,
 }
 
 Result<bool> SegmentFiler::file(ReplicaLog& log, Index upto) {
+  return file_on(DiskOp::Lane::kBackground, log, upto);
+}
+
+Result<void> SegmentFiler::write_through(ReplicaLog& log, DiskOp::Lane lane) {
+  const Uid uid = log.state().spec.uid;
+  CHECK(idle(uid) && log.filed_to() < log.state().last);
+  ASSIGN(const bool is_filed, file_on(lane, log, log.state().last));
+  CHECK(is_filed);
+  if (!is_mutant(Mutant::kReferenceBeforeFlush)) files_[uid].writer->flush();
+  return {};
+}
+
+bool SegmentFiler::is_refused(Uid uid) const {
+  return std::find(refused_.begin(), refused_.end(), uid) != refused_.end();
+}
+
+Result<bool> SegmentFiler::file_on(DiskOp::Lane lane, ReplicaLog& log, Index upto) {
   if (log.filed_to() >= upto) return true;
   Files& files = files_[log.state().spec.uid];
+  if (files.writer) files.writer->use_lane(lane);
   while (log.filed_to() < upto) {
     const EntryRef& entry = log.entry(log.filed_to().plus(1));
     ASSIGN(SegmentWriter * writer, writer_for(files, log, entry));
+    writer->use_lane(lane);
     ASSIGN(uint64_t taken, writer->append({entry.data, entry.bytes}));
     if (taken == 0) return false;
     filed_bytes_ += taken;
@@ -51,6 +72,7 @@ void SegmentFiler::flush(Uid uid) {
   auto found = files_.find(uid);
   if (found == files_.end() || !found->second.writer) return;
   SegmentWriter& writer = *found->second.writer;
+  writer.use_lane(DiskOp::Lane::kBackground);
   writer.flush_partial();
   if (writer.durable().end.index != writer.taken().end.index) writer.flush();
 }
@@ -70,6 +92,7 @@ void SegmentFiler::drain(Files& files, ReplicaLog& log) {
 void SegmentFiler::end_segment(ReplicaLog& log) {
   auto found = files_.find(log.state().spec.uid);
   if (found == files_.end() || !found->second.writer) return;
+  found->second.writer->use_lane(DiskOp::Lane::kBackground);
   drain(found->second, log);
 }
 
@@ -101,8 +124,11 @@ Index SegmentFiler::written_to(const ReplicaLog& log) const {
   return writer ? std::min(writer->written().end.index, log.filed_to()) : log.filed_to();
 }
 
-std::vector<SegmentRange> SegmentFiler::ranges(const ReplicaLog& log) const {
-  std::vector<SegmentRange> all = log.segments();
+std::vector<SegmentRange> SegmentFiler::ranges(const ReplicaLog& log, Index after) const {
+  const std::vector<SegmentRange>& ended = log.segments();
+  const auto is_older = [after](const SegmentRange& range) { return range.end.index <= after; };
+  std::vector<SegmentRange> all(std::partition_point(ended.begin(), ended.end(), is_older),
+                                ended.end());
   const SegmentWriter* filling = writer(log.state().spec.uid);
   if (filling && filling->taken().bytes > 0) all.push_back(filling->taken());
   return all;

@@ -32,6 +32,11 @@ class SegmentFiler : private TicketSource {
   /// Hands entries up to `upto` (in memory, durable) to the replica's writer, in pieces. False: no
   /// piece is free; again after a completion.
   Result<bool> file(ReplicaLog& log, Index upto);
+  /// Writes all entries that are not filed yet on `lane`, and flushes them. The replica must be
+  /// idle(). After an error some of them may be under way.
+  Result<void> write_through(ReplicaLog& log, DiskOp::Lane lane);
+  /// The disk had no room for a piece of the replica.
+  bool is_refused(Uid uid) const;
   /// Makes what was handed over durable, in a while.
   void flush(Uid uid);
   /// Entries up to `last`, all handed over, survive a power cut where they were put.
@@ -41,8 +46,9 @@ class SegmentFiler : private TicketSource {
   /// Ends the segment being filled: its range joins log.segments(); the next entry begins a new
   /// one.
   void end_segment(ReplicaLog& log);
-  /// All segments and their ranges as handed over, the one being filled last.
-  std::vector<SegmentRange> ranges(const ReplicaLog& log) const;
+  /// The segments that end after entry `after`, and their ranges as handed over, the one being
+  /// filled last.
+  std::vector<SegmentRange> ranges(const ReplicaLog& log, Index after = {}) const;
   /// A segment as far as it can be read now.
   struct Readable {
     SegmentFile file;
@@ -75,6 +81,7 @@ class SegmentFiler : private TicketSource {
   };
 
   uint64_t take(Uid owner) override;
+  Result<bool> file_on(DiskOp::Lane lane, ReplicaLog& log, Index upto);
   Result<SegmentWriter*> writer_for(Files& files, ReplicaLog& log, const EntryRef& next);
   void drain(Files& files, ReplicaLog& log);
   void sweep(Files& files);

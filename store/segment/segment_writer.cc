@@ -9,8 +9,8 @@
 
 namespace strandlog::store {
 
-std::shared_ptr<Pages> PiecePool::take(uint64_t bytes) {
-  if (out_ >= max_pieces_) return nullptr;
+std::shared_ptr<Pages> PiecePool::take(uint64_t bytes, bool has_own_limit) {
+  if (out_ >= max_pieces_ && !has_own_limit) return nullptr;
   ++out_;
   if (bytes <= piece_bytes_ && !spare_.empty()) {
     std::shared_ptr<Pages> piece = std::move(spare_.back());
@@ -23,7 +23,8 @@ std::shared_ptr<Pages> PiecePool::take(uint64_t bytes) {
 void PiecePool::give_back(std::shared_ptr<Pages> piece) {
   CHECK(out_ > 0);
   --out_;
-  if (piece->size() == piece_bytes_) spare_.push_back(std::move(piece));
+  if (piece->size() == piece_bytes_ && spare_.size() < 2 * max_pieces_)
+    spare_.push_back(std::move(piece));
 }
 
 SegmentWriter::SegmentWriter(Seams seams, SegmentHeader header, uint64_t segment_bytes)
@@ -62,7 +63,7 @@ SegmentWriter::~SegmentWriter() {
 
 bool SegmentWriter::open_piece(uint64_t entry_bytes) {
   uint64_t begin = header_due_ ? kSegmentHeaderBytes : 0;
-  piece_ = seams_.pool.take(begin + entry_bytes);
+  piece_ = seams_.pool.take(begin + entry_bytes, lane_ >= DiskOp::Lane::kDirect);
   if (!piece_) return false;
   piece_used_ = begin;
   if (header_due_) encode_segment_header(header_, piece_->view().first(kSegmentHeaderBytes));
@@ -122,7 +123,7 @@ void SegmentWriter::submit_write(uint64_t ticket, uint64_t position,
                                  const std::shared_ptr<Pages>& memory, uint64_t bytes) {
   DiskOp op;
   op.kind = DiskOp::Kind::kWrite;
-  op.lane = DiskOp::Lane::kBackground;
+  op.lane = lane_;
   op.ticket = ticket;
   op.file = handle_;
   op.position = position;
@@ -155,7 +156,7 @@ SegmentHeader SegmentWriter::next_header(Term term) const {
 void SegmentWriter::submit_flush(DiskOp::Kind kind, const std::string& path) {
   DiskOp op;
   op.kind = kind;
-  op.lane = DiskOp::Lane::kBackground;
+  op.lane = lane_;
   op.ticket = seams_.tickets.take(header_.uid);
   if (kind == DiskOp::Kind::kFlush) op.file = handle_;
   op.path = path;

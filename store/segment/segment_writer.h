@@ -18,8 +18,9 @@ class PiecePool {
  public:
   explicit PiecePool(size_t max_pieces, uint64_t piece_bytes = 1u << 20)
       : max_pieces_(max_pieces), piece_bytes_(page_up(piece_bytes)) {}
-  /// Memory of at least `bytes`; null while max_pieces are out. Not cleared.
-  std::shared_ptr<Pages> take(uint64_t bytes);
+  /// Memory of at least `bytes`; null while max_pieces are out, unless the caller has its own
+  /// limit. Not cleared.
+  std::shared_ptr<Pages> take(uint64_t bytes, bool has_own_limit = false);
   void give_back(std::shared_ptr<Pages> piece);
   uint64_t piece_bytes() const { return piece_bytes_; }
   size_t out() const { return out_; }
@@ -39,7 +40,7 @@ class TicketSource {
 };
 
 /// Entries go from memory into pieces (the one copy made here) and from there to the file, in
-/// order, on the background lane. A piece holds whole entries and is padded with zeroes to a page;
+/// order, on one lane at a time. A piece holds whole entries and is padded with zeroes to a page;
 /// an entry longer than a piece has one of its own. No byte before an announced end is written
 /// again.
 ///
@@ -63,6 +64,11 @@ class SegmentWriter {
   SegmentWriter(const SegmentWriter&) = delete;
   SegmentWriter& operator=(const SegmentWriter&) = delete;
 
+  /// Later operations run on `lane`. Has no effect unless the writer is idle(), because a flush
+  /// must run after the writes that it covers. On a direct lane the pool sets no limit.
+  void use_lane(DiskOp::Lane lane) {
+    if (idle()) lane_ = lane;
+  }
   /// Takes whole entries off the front of `run`, which continues taken(). Returns their bytes:
   /// fewer than all when the pool is empty (offer the rest after on_done) or the segment is full().
   /// kCorruption when an entry in memory fails its header CRC.
@@ -125,6 +131,7 @@ class SegmentWriter {
   std::string path_;
   uint64_t segment_bytes_;
   FileHandle handle_;
+  DiskOp::Lane lane_ = DiskOp::Lane::kBackground;
   bool header_due_ = false;  ///< the header page goes with the first piece
   bool name_due_ = false;    ///< the file's name is not durable yet
 

@@ -138,6 +138,14 @@ const std::vector<MutantRow>& all_mutants() {
        "29",
        "a classic group takes commits of any generation",
        {"I29"}},
+      {Mutant::kReferenceBeforeFlush,
+       "30",
+       "the journal refers to a segment that is not flushed",
+       {"I18", "I1"}},
+      {Mutant::kReferenceOmitsProducers,
+       "31",
+       "recovery ignores the producers in a segment reference",
+       {"I2", "I17"}},
   };
   return all;
 }

@@ -20,6 +20,7 @@ strandlog_test(store_test
     segment_format_test.cc
     segment_headers_test.cc
     segment_mend_test.cc
+    segment_reference_test.cc
     segment_test.cc
     segment_writer_test.cc
     index_pages_test.cc
@@ -28,6 +29,7 @@ strandlog_test(store_test
     store_crash_test.cc
     store_cut_test.cc
     store_damage_test.cc
+    store_direct_test.cc
     store_journal_test.cc
     store_segments_test.cc
     store_space_start_test.cc

@@ -206,7 +206,9 @@ TEST_P(DiskConformance, RunsALaneInOrder) {
     EXPECT_LT(last[d.ticket % DiskOp::kLanes], d.ticket);
     last[d.ticket % DiskOp::kLanes] = d.ticket;
   }
-  EXPECT_EQ(text("journal/a"), std::string({char(198), char(199), char(200)}));
+  std::string expected(DiskOp::kLanes, 0);
+  for (const uint64_t ticket : last) expected[ticket % DiskOp::kLanes] = static_cast<char>(ticket);
+  EXPECT_EQ(text("journal/a"), expected);
 }
 
 TEST_P(DiskConformance, ReadsFlushesAndRemovesInTheBackground) {

@@ -79,6 +79,9 @@ void FakeDisk::crash(uint64_t seed, Harm harm) {
   forget_faults();
   crash_lane(DiskOp::Lane::kJournal, dice, was_stopped);
   crash_lane(DiskOp::Lane::kBackground, dice, was_stopped);
+  for (size_t i = 0; i < DiskOp::kDirectLanes; ++i) {
+    crash_lane(DiskOp::direct_lane(i), dice, was_stopped);
+  }
   crash_names(dice, harm);
   for (auto& [id, file] : files_) {
     if (harm.tears) {
@@ -110,6 +113,7 @@ void FakeDisk::end_process(uint64_t seed) {
   Dice dice(seed);
   crash_lane(DiskOp::Lane::kJournal, dice, false);
   crash_lane(DiskOp::Lane::kBackground, dice, false);
+  for (size_t i = 0; i < DiskOp::kDirectLanes; ++i) crash_lane(DiskOp::direct_lane(i), dice, false);
   forget_faults();
   for (auto& [id, file] : files_) file.handles = 0;
   forget_process();

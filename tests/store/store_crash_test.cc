@@ -16,6 +16,7 @@ struct CrashPlan {
   uint64_t tear_seeds = 3;
   uint64_t min_checkpoints = 0;  ///< after the restart in the middle
   uint64_t min_disk_reads = 0;
+  uint64_t min_direct_bytes = 0;
   size_t poll_limit = SIZE_MAX;  ///< disk operations done per poll
 };
 
@@ -28,6 +29,7 @@ uint64_t operations_of(const CrashPlan& plan) {
   EXPECT_GT(tested.durable, static_cast<uint64_t>(plan.rounds) / 2);
   EXPECT_GE(tested.store().figures().checkpoints, plan.min_checkpoints);
   EXPECT_GE(tested.store().figures().disk_reads, plan.min_disk_reads);
+  EXPECT_GE(tested.store().figures().direct_bytes, plan.min_direct_bytes);
   return disk.operation_count();
 }
 
@@ -165,6 +167,24 @@ TEST(StoreCrash, KeepsWholeRoundsWhenOperationsFinishLate) {
   crash_everywhere(plan);
 }
 
+CrashPlan direct(uint64_t workload_seed) {
+  CrashPlan plan = tiny(workload_seed);
+  plan.options.direct_bytes = 1000;
+  plan.rounds = 50;
+  plan.min_checkpoints = 1;
+  plan.min_direct_bytes = 20'000;
+  return plan;
+}
+
+TEST(StoreCrash, KeepsWholeRoundsAtEveryOperationOfDirectWrites) { crash_everywhere(direct(11)); }
+
+TEST(StoreCrash, KeepsWholeRoundsWhenDirectWritesFinishLate) {
+  CrashPlan plan = direct(12);
+  plan.poll_limit = 1;
+  plan.step = 3;
+  crash_everywhere(plan);
+}
+
 // A process ends alone, the next one goes on for a while, and then the power goes.
 void end_alone(const CrashPlan& plan, FakeDisk disk, uint64_t seed) {
   disk.end_process(seed);
@@ -190,10 +210,9 @@ void end_alone(const CrashPlan& plan, FakeDisk disk, uint64_t seed) {
   }
 }
 
-TEST(StoreCrash, KeepsWholeRoundsWhenTheNextProcessLosesThePower) {
-  CrashPlan plan = tiny(8);
+void end_alone_everywhere(const CrashPlan& plan, uint64_t step) {
   uint64_t operations = operations_of(plan);
-  for (uint64_t k = 10; k <= operations; k += 3) {
+  for (uint64_t k = 10; k <= operations; k += step) {
     SCOPED_TRACE("the process ends after " + std::to_string(k) + " operations");
     FakeDisk disk;
     ModelledStore before(disk, plan.options);
@@ -201,6 +220,14 @@ TEST(StoreCrash, KeepsWholeRoundsWhenTheNextProcessLosesThePower) {
     end_alone(plan, disk, k);
     if (testing::Test::HasFailure()) return;
   }
+}
+
+TEST(StoreCrash, KeepsWholeRoundsWhenTheNextProcessLosesThePower) {
+  end_alone_everywhere(tiny(8), 3);
+}
+
+TEST(StoreCrash, KeepsDirectWritesWhenTheNextProcessLosesThePower) {
+  end_alone_everywhere(direct(13), 11);
 }
 
 // A start writes too: it may be cut short at each of its own operations, after a power cut or after
@@ -278,6 +305,15 @@ void forget_a_flush(const CrashPlan& plan, uint64_t nth) {
 
 TEST(StoreCrash, KeepsWholeRoundsWhenAFlushIsForgotten) {
   CrashPlan plan = tiny(7);
+  for (uint64_t nth = 1; nth <= 200; ++nth) {
+    SCOPED_TRACE("flush " + std::to_string(nth));
+    forget_a_flush(plan, nth);
+    if (testing::Test::HasFailure()) return;
+  }
+}
+
+TEST(StoreCrash, KeepsDirectWritesWhenAFlushIsForgotten) {
+  const CrashPlan plan = direct(14);
   for (uint64_t nth = 1; nth <= 200; ++nth) {
     SCOPED_TRACE("flush " + std::to_string(nth));
     forget_a_flush(plan, nth);

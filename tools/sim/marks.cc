@@ -27,6 +27,10 @@ const Reasons& matters_of_luck() {
        "SmallDiskStart.GoesWithoutTheLastRoundWhenTheSpaceForItIsNone"},
       {"store: a torn repetition leaves the round it repeats",
        "StoreCrash.KeepsWholeRoundsWhenStartsAreCutShort"},
+      {"store: a direct write falls back to the journal",
+       "DirectWrite.FallsBackToTheJournalOnAFullDisk"},
+      {"store: segments replace entries that the journal lost",
+       "DirectWrite.WhoseReferenceIsLostIsReadBackThroughTheNextOne"},
       {"store: a torn round is cut", "StoreDamage.OfTheLastRoundIsATornWriteAndIsCut"},
   };
   return all;
