@@ -66,7 +66,9 @@ constexpr bool is_direct(OpenMode mode) {
 
 /// One asynchronous operation. Buffers stay alive until its DiskDone is polled.
 struct DiskOp {
-  enum class Kind { kWrite, kRead, kAllocate, kFlush, kRemove, kFlushDirectory };
+  /// kFlushAll makes all files and names durable. It takes neither file nor path, and requires
+  /// Disk::can_flush_all().
+  enum class Kind { kWrite, kRead, kAllocate, kFlush, kRemove, kFlushDirectory, kFlushAll };
   /// Each lane runs in order and beside the others. kJournal: what an ack waits for. kRead: what a
   /// reader waits for. kBackground: what nobody waits for. kDirect, and the lanes that follow it:
   /// segment writes that an ack waits for.
@@ -114,6 +116,7 @@ class Disk {
   virtual Result<std::vector<std::string>> list(const std::string& path) = 0;  ///< sorted names
   virtual Result<void> remove(const std::string& path) = 0;
   virtual Result<uint64_t> free_bytes() = 0;
+  virtual bool can_flush_all() const { return false; }
 
   /// Starts `op`; its DiskDone comes out of a later poll().
   virtual void submit(DiskOp op) = 0;

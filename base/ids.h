@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -41,7 +42,16 @@ struct LogEnd {
 template <class Tag>
 struct UuidOf {
   std::array<uint8_t, 16> bytes{};
-  constexpr auto operator<=>(const UuidOf&) const = default;
+  constexpr bool operator==(const UuidOf&) const = default;
+  /// In the order of the bytes, without a call of memcmp: maps compare these very often.
+  constexpr std::strong_ordering operator<=>(const UuidOf& other) const {
+    using Words = std::array<uint64_t, 2>;
+    const auto a = std::bit_cast<Words>(bytes);
+    const auto b = std::bit_cast<Words>(other.bytes);
+    const size_t word = a[0] == b[0] ? 1 : 0;
+    static_assert(std::endian::native == std::endian::little);
+    return __builtin_bswap64(a[word]) <=> __builtin_bswap64(b[word]);
+  }
   bool is_nil() const { return *this == UuidOf{}; }
   /// 32 lower-case hexadecimal digits.
   std::string text() const {

@@ -15,7 +15,8 @@ constexpr uint32_t kLevelForgetsDeletedReplicas = 2;
 /// Classic groups, subscriptions by pattern, removal of offsets, the SetLogStart command, the topic
 /// setting message.timestamp.type, and requests that one broker forwards to another.
 constexpr uint32_t kLevelKafka = 3;
-/// Large appends that go straight to their segment, with a reference in the journal.
+/// Large appends that go straight to their segment, with a reference in the journal; more than
+/// 10,000 partitions.
 constexpr uint32_t kLevelDirectWrites = 4;
 constexpr uint32_t kSupportedFeatureLevel = 4;
 

@@ -25,6 +25,7 @@ strandlog_library(broker
     common/cluster_clock.cc
     common/event_reporter.cc
     common/events.cc
+    common/memory_budget.cc
     common/topic_settings.cc
     controller/broker_registry.cc
     controller/catalog_losses.cc

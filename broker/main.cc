@@ -148,6 +148,16 @@ size_t max_connections(ListenerKind kind) {
   return limit.rlim_cur > reserved + 8 ? limit.rlim_cur - reserved : 8;
 }
 
+wire::ZmqOptions transport_options(const TransportLimits& limits) {
+  wire::ZmqOptions options;
+  options.queued_bytes_per_link = limits.unsent_per_link;
+  options.queued_bytes_incoming = limits.unsent_to_clients;
+  options.listener_backlog = limits.received_per_listener;
+  options.client_backlog = limits.received_per_listener / 2;
+  options.max_connections = max_connections;
+  return options;
+}
+
 /// Null if the broker has no Kafka port; `kafka` then advertises none.
 Result<std::unique_ptr<wire::TcpServer>> listen_for_kafka(KafkaConfig& kafka, bool is_optional) {
   if (kafka.listen.empty()) return std::unique_ptr<wire::TcpServer>();
@@ -190,7 +200,7 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
   ASSIGN(auto directory,
          store::DataDirectory::open_or_format(settings.data_dir, settings.broker.id, random));
   ASSIGN(auto disk, store::PosixDisk::open(settings.data_dir));
-  wire::ZmqTransport transport({.max_connections = max_connections});
+  wire::ZmqTransport transport(transport_options(settings.broker.transport));
   TRY(transport.listen(ListenerKind::kClient, settings.broker.listen));
   TRY(transport.listen(ListenerKind::kPeer, settings.broker.listen_peer));
   BrokerConfig config = settings.broker;

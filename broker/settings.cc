@@ -8,6 +8,7 @@
 
 #include "base/option_types.h"
 #include "broker/common/address.h"
+#include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
 #include "wire/host_address.h"
 
@@ -188,11 +189,22 @@ OptionTable daemon_options() {
        .fallback = "false",
        .help = "allow listening on non-loopback addresses; traffic is neither encrypted nor "
                "authenticated"},
+      {.name = "max.partitions",
+       .type = OptionType::kInteger,
+       .fallback = "100000",
+       .min = 1,
+       .max = 250'000,
+       .help = "the number of partitions that all topics together can have; the controller's "
+               "value applies"},
+      bytes_option("memory.budget", "4GiB", kMinMemoryBudget, 1024 * 1024 * kMiB,
+                   "the most memory that the cache, queues and replica rebuilds use together; the "
+                   "state of partitions and consumer groups comes on top"),
       bytes_option("tail.cache.bytes", "64MiB", kMiB, 64 * 1024 * kMiB,
-                   "size of the in-memory cache of recent entries for readers"),
+                   "size of the in-memory cache of recent entries for readers; the default is at "
+                   "most an eighth of memory.budget"),
       bytes_option("journal.file.bytes", "16MiB", 1 * kMiB, 1024 * kMiB, "size of a journal file"),
       bytes_option(
-          "journal.max.bytes", "256MiB", 4 * kMiB + kLargestRequest, 64 * 1024 * kMiB,
+          "journal.max.bytes", "512MiB", 4 * kMiB + kLargestRequest, 64 * 1024 * kMiB,
           "total size of all journal files; at least four times journal.file.bytes plus 16MiB"),
       bytes_option("segment.bytes", "64MiB", 1 * kMiB, 1024 * kMiB,
                    "the size at which the broker starts a new segment"),
@@ -447,9 +459,16 @@ Result<Settings> settings_from(const OptionValues& values) {
   broker.retention_bytes = values.integer("retention.bytes");
   broker.retention_check_ms = values.duration("retention.check.interval").count();
   broker.disk_budget = values.bytes("disk.budget");
+  broker.max_cluster_partitions = static_cast<uint32_t>(values.integer("max.partitions"));
   broker.scrub_interval_ms = values.duration("scrub.interval").count();
-  broker.store.tail_cache_bytes = values.bytes("tail.cache.bytes");
+  apply_memory_budget(values.bytes("memory.budget"), broker);
+  if (values.origin("tail.cache.bytes") != Origin::kDefault) {
+    broker.store.tail_cache_bytes = values.bytes("tail.cache.bytes");
+  }
   broker.store.journal_file_bytes = values.bytes("journal.file.bytes");
+  broker.store.journal_prewrite_bytes = kMiB / 2;
+  broker.store.round_bytes =
+      std::clamp<uint64_t>(broker.store.journal_file_bytes / 4, kMiB, 4 * kMiB);
   broker.store.journal_max_bytes = values.bytes("journal.max.bytes");
   broker.store.segment_bytes = values.bytes("segment.bytes");
   const uint64_t reserve = values.bytes("disk.reserve.bytes");

@@ -318,7 +318,8 @@ bool Shard::is_led_everywhere() const {
   }
   auto is_led = [&](const GroupId& group) {
     const bool was_heard =
-        leaders_.heard_at(group) >= turn_.now.plus_ms(-2 * LeaderAnnouncer::kRepeatMs);
+        leaders_.heard_at(group) >=
+        turn_.now.plus_ms(-2 * LeaderAnnouncer::repeat_ms(leaders_.all().size()));
     return led_here.contains(group) || (was_heard && locator_.leader_of(group) != nullptr);
   };
   const CatalogFollower& follower = control_.follower();
@@ -390,7 +391,7 @@ Time Shard::next_deadline() const {
   if (is_sealing_) return turn_.now.plus_ms(config_.tick_ms);  // or the disk wakes it
   Time next = std::min({next_tick_, produce_.next_deadline(), fetch_.next_deadline(),
                         list_offsets_.next_deadline(), kafka_listener_.next_deadline()});
-  if (appends_.is_ready() || time_lookups_.is_ready()) next = turn_.now;
+  if (appends_.is_ready() || time_lookups_.is_ready() || store_.is_ready()) next = turn_.now;
   if (store_.dirty() && !store_.writing()) next = turn_.now;
   if (auto send = replicas_.next_send()) next = std::min(next, *send);
   return next;

@@ -166,7 +166,8 @@ Status Group::Impl::status() const {
            .match = progress.match(),
            .probing = progress.pace() == Pace::kProbe,
            .recently_active = progress.reachable && progress.silent_ticks < config_.election_ticks,
-           .has_no_more = progress.pace() == Pace::kReplicate && !progress.has_unanswered()});
+           .has_no_more = progress.pace() == Pace::kReplicate && !progress.has_unanswered(),
+           .unanswered_bytes = progress.unanswered_bytes()});
     }
   }
   return status;

@@ -68,6 +68,7 @@ struct Send {
   uint64_t max_bytes;  ///< stop before exceeding it, but never before the first entry
   Index commit;
   uint64_t read_round;
+  bool quiet = false;  ///< as in Append
   bool operator==(const Send&) const = default;
 };
 
@@ -136,6 +137,7 @@ struct Status {
     bool probing = false;
     bool recently_active = false;
     bool has_no_more = false;  ///< of this log than `match`, as its answers say
+    uint64_t unanswered_bytes = 0;
   };
   std::vector<Peer> peers;  ///< of a leader: every member but itself
 };

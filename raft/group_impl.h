@@ -48,9 +48,12 @@ struct Leader {
   Index noop;                         ///< first entry of the term
   std::map<Uid, Progress> followers;  ///< every member but itself
   uint32_t heartbeat_ticks = 0;
-  uint32_t check_ticks = 0;    ///< while quiet: since sessions were counted
-  uint32_t settled_ticks = 0;  ///< how long nobody lacked anything
+  uint32_t check_ticks = 0;   ///< while quiet: since sessions were counted
+  uint32_t steady_ticks = 0;  ///< since anything but a proposal stirred it
   bool quiet = false;
+  /// Since it was last quiet, only proposals came. Its appends tell followers to go on relying on
+  /// its session. A group with occasional writes can then sleep between them.
+  bool is_steady = false;
   uint64_t read_round = 0;
   std::vector<uint64_t> waiting_reads;  ///< no round of theirs has begun
   uint32_t waiting_ticks = 0;           ///< of the oldest of those
@@ -186,6 +189,8 @@ class Group::Impl {
   void maybe_commit();
   /// Ends being quiet and tells everybody.
   void stir(Leader& leader);
+  void leave_quiet(Leader& leader);
+  void go_quiet(Leader& leader);
   void on_append_answer(const Message& message, const AppendAnswer& answer);
   void on_refusal(Progress& progress, const AppendAnswer& answer);
   void advance_transfer(Leader& leader);

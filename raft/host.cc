@@ -2,6 +2,7 @@
 #include "raft/host.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 
@@ -12,24 +13,34 @@ Group& Host::add(GroupConfig config, Restored restored, uint64_t seed) {
   auto [local, is_new] = groups_.try_emplace(uid);
   CHECK(is_new);
   local->second.group = std::make_unique<Group>(config, std::move(restored), seed);
-  touch(uid);
+  local->second.uid = uid;
+  by_uid_[uid.value] = &local->second;
+  touch(local->second);
   return *local->second.group;
 }
 
 void Host::remove(Uid uid) {
-  awake_.erase(uid);
-  touched_.erase(uid);
+  Local* local = local_of(uid);
+  if (local == nullptr) return;
+  if (local->is_listed) std::erase(awake_, local);
+  if (local->is_touched) std::erase(touched_, local);
+  by_uid_.erase(uid.value);
   groups_.erase(uid);
 }
 
+Host::Local* Host::local_of(Uid uid) const {
+  const auto found = by_uid_.find(uid.value);
+  return found == by_uid_.end() ? nullptr : found->second;
+}
+
 Group* Host::find(Uid uid) {
-  auto found = groups_.find(uid);
-  return found == groups_.end() ? nullptr : found->second.group.get();
+  Local* local = local_of(uid);
+  return local == nullptr ? nullptr : local->group.get();
 }
 
 const Group* Host::find(Uid uid) const {
-  auto found = groups_.find(uid);
-  return found == groups_.end() ? nullptr : found->second.group.get();
+  const Local* local = local_of(uid);
+  return local == nullptr ? nullptr : local->group.get();
 }
 
 bool Host::alive(BrokerId broker) const {
@@ -63,7 +74,7 @@ void Host::for_groups_with(BrokerId broker, Call call) {
     }
     if (!has_member) continue;
     call(*local.group);
-    touch(uid);
+    touch(local);
   }
 }
 
@@ -111,9 +122,9 @@ void Host::stir_leaders() {
   if (stirred_for_ == leaderships_lost_) return;
   stirred_for_ = leaderships_lost_;
   for (auto& [uid, local] : groups_) {
-    if (local.group->role() != Role::kLeader || !local.group->quiet()) continue;
+    if (local.group->role() != Role::kLeader) continue;
     local.group->wake();
-    touch(uid);
+    touch(local);
   }
 }
 
@@ -125,10 +136,10 @@ void Host::tick() {
     session.alive = false;
     session_ended(broker);
   }
-  // touch() keeps the awake and the touched in step, so nothing here changes what is iterated.
-  for (auto& [uid, group] : awake_) {
-    group->tick(*this);
-    touched_.insert(uid);
+  std::erase_if(awake_, [](Local* local) { return !(local->is_listed = local->is_awake); });
+  for (Local* local : awake_) {
+    local->group->tick(*this);
+    touch(*local);  // it is listed already
   }
 }
 
@@ -145,28 +156,38 @@ void Host::step(const Message& message) {
 }
 
 void Host::touch(Uid uid) {
-  Group* group = find(uid);
-  if (group == nullptr) return;
-  touched_.insert(uid);
-  awake_.emplace(uid, group);
+  if (Local* local = local_of(uid)) touch(*local);
+}
+
+void Host::touch(Local& local) {
+  local.is_awake = true;
+  if (!std::exchange(local.is_touched, true)) touched_.push_back(&local);
+  if (!std::exchange(local.is_listed, true)) awake_.push_back(&local);
 }
 
 Output Host::take(Uid uid) {
-  Output output = groups_.at(uid).group->take();
+  Local* local = local_of(uid);
+  CHECK(local != nullptr);
+  return take(*local);
+}
+
+Output Host::take(Local& local) {
+  Output output = local.group->take();
   if (output.lost_leadership) ++leaderships_lost_;
   return output;
 }
 
 std::vector<GroupOutput> Host::take() {
   std::vector<GroupOutput> outputs;
-  for (Uid uid : touched_) {
-    Output output = take(uid);
-    Local& local = groups_.at(uid);
-    if (!output.empty() || output.commit != local.taken_commit) {
-      local.taken_commit = output.commit;
-      outputs.push_back({.uid = uid, .output = std::move(output)});
+  std::ranges::sort(touched_, {}, &Local::uid);
+  for (Local* local : touched_) {
+    local->is_touched = false;
+    Output output = take(*local);
+    if (!output.empty() || output.commit != local->taken_commit) {
+      local->taken_commit = output.commit;
+      outputs.push_back({.uid = local->uid, .output = std::move(output)});
     }
-    if (may_sleep(*local.group)) awake_.erase(uid);
+    local->is_awake = !may_sleep(*local->group);
   }
   touched_.clear();
   return outputs;

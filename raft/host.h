@@ -3,7 +3,7 @@
 
 #include <map>
 #include <memory>
-#include <set>
+#include <unordered_map>
 #include <vector>
 
 #include "raft/group.h"
@@ -70,8 +70,14 @@ class Host : public Liveness {
   struct Local {
     std::unique_ptr<Group> group;
     Index taken_commit;
+    Uid uid;
+    bool is_touched = false, is_awake = false;
+    bool is_listed = false;  ///< in awake_
   };
 
+  Local* local_of(Uid uid) const;
+  void touch(Local& local);
+  Output take(Local& local);
   void session_ended(BrokerId broker);
   void stir_leaders();
   /// The broker of the member that leads `group` as far as it knows; 0 when unknown.
@@ -86,8 +92,9 @@ class Host : public Liveness {
   uint64_t stirred_for_ = 0;  ///< leaderships_lost_ when the other leaders last spoke because of it
   std::map<BrokerId, Session> sessions_;
   std::map<Uid, Local> groups_;
-  std::set<Uid> touched_;
-  std::map<Uid, Group*> awake_;
+  std::unordered_map<uint64_t, Local*> by_uid_;  // order never escapes
+  std::vector<Local*> touched_;
+  std::vector<Local*> awake_;  ///< and some that have fallen asleep since the last tick
 };
 
 }  // namespace strandlog::raft

@@ -1,6 +1,7 @@
 // A leader: proposals, commit, heartbeats, silence, check-quorum (Raft thesis 6.2), transfer
 // (3.10).
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/mark.h"
@@ -10,8 +11,8 @@
 namespace strandlog::raft {
 namespace {
 
-// How many heartbeat intervals nothing may be lacking before a leader falls silent: long enough
-// not to flap under a slow trickle of proposals, whose cost a heartbeat hardly adds to.
+// After so many heartbeat intervals without an election, a read or a change of sessions, a leader's
+// followers may rely on its session alone.
 constexpr uint32_t kSettleHeartbeats = 2;
 
 }  // namespace
@@ -42,7 +43,7 @@ Result<Index> Group::Impl::propose() {
   Leader* leader = leading();
   if (leader == nullptr) return not_leading();
   if (leader->transfer) return transferring();
-  stir(*leader);
+  leave_quiet(*leader);
   return append_own();
 }
 
@@ -112,6 +113,9 @@ void Group::Impl::tick_busy(Leader& leader, const Liveness& liveness) {
     mark<"raft 14: a transfer is given up">();
     leader.transfer.reset();
   }
+  const uint32_t enough = kSettleHeartbeats * config_.heartbeat_ticks;
+  leader.steady_ticks = std::min(leader.steady_ticks + 1, enough);
+  if (leader.steady_ticks == enough && is_settled(leader, liveness)) return go_quiet(leader);
   if (++leader.heartbeat_ticks >= config_.heartbeat_ticks) {
     leader.heartbeat_ticks = 0;
     const bool checks = !is_mutant(Mutant::kNoPreVoteNoCheckQuorum);
@@ -122,23 +126,29 @@ void Group::Impl::tick_busy(Leader& leader, const Liveness& liveness) {
     for (auto& [uid, progress] : leader.followers) progress.heartbeat_passed();
     tell_all(leader);
   }
-  leader.settled_ticks = is_settled(leader, liveness) ? leader.settled_ticks + 1 : 0;
-  if (leader.settled_ticks >= kSettleHeartbeats * config_.heartbeat_ticks) {
-    mark<"raft 26: a leader falls silent">();
-    leader.quiet = true;
-    leader.check_ticks = 0;
-    tell_all(leader);
+}
+
+void Group::Impl::go_quiet(Leader& leader) {
+  mark<"raft 26: a leader falls silent">();
+  leader.quiet = leader.is_steady = true;
+  leader.check_ticks = 0;
+  for (auto& [uid, progress] : leader.followers) progress.tell |= !progress.told_quiet;
+}
+
+void Group::Impl::leave_quiet(Leader& leader) {
+  if (!std::exchange(leader.quiet, false)) return;
+  mark<"raft 26: a silent leader is stirred">();
+  leader.heartbeat_ticks = 0;
+  for (auto& [uid, progress] : leader.followers) {
+    progress.silent_ticks = 0;
+    progress.commits_told = 0;
   }
 }
 
 void Group::Impl::stir(Leader& leader) {
-  leader.settled_ticks = 0;
-  if (!leader.quiet) return;
-  mark<"raft 26: a silent leader is stirred">();
-  leader.quiet = false;
-  leader.heartbeat_ticks = 0;
-  for (auto& [uid, progress] : leader.followers) progress.silent_ticks = 0;
-  tell_all(leader);
+  leave_quiet(leader);
+  leader.steady_ticks = 0;
+  if (std::exchange(leader.is_steady, false)) tell_all(leader);
 }
 
 void Group::Impl::maybe_commit() {

@@ -64,10 +64,11 @@ bool Progress::accepted(Index match) {
     match_ = match;
     stalled_ticks_ = 0;
     take_longer();
-    while (!flight_.empty() && flight_.front().last <= match) {
-      unanswered_bytes_ -= flight_.front().bytes;
-      flight_.pop_front();
+    auto answered = flight_.begin();
+    for (; answered != flight_.end() && answered->last <= match; ++answered) {
+      unanswered_bytes_ -= answered->bytes;
     }
+    flight_.erase(flight_.begin(), answered);
   }
   const bool snapshot_done = pace_ == Pace::kSnapshot && match_ >= snapshot_index_;
   if (snapshot_done) mark<"raft 22: an answer reaches the snapshot">();

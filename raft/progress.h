@@ -3,8 +3,8 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <optional>
+#include <vector>
 
 #include "raft/group.h"
 
@@ -69,6 +69,7 @@ class Progress {
   // Written by the leader, without rules of their own.
   BrokerId broker;
   bool tell = false;          ///< an empty append is due
+  bool told_quiet = false;    ///< the last append told it to rely on the session
   uint32_t silent_ticks = 0;  ///< since its last answer; counts while the group is not quiet
   bool reachable = true;      ///< its broker's session stands
   Index told_commit;          ///< highest commit sent to it that it could take
@@ -108,7 +109,7 @@ class Progress {
   uint32_t last_round_ticks_ = kNever;
   std::optional<Send> asked_;
   bool asked_void_ = false;  ///< the pace changed since asked_: its answer moves nothing
-  std::deque<Sent> flight_;
+  std::vector<Sent> flight_;
   uint64_t unanswered_bytes_ = 0;
 };
 

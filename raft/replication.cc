@@ -56,7 +56,9 @@ void Group::Impl::fill_send(Leader& leader, Uid to, Progress& progress) {
                   .last = log_.last(),
                   .max_bytes = progress.append_bytes(config_.max_append_bytes),
                   .commit = commit_,
-                  .read_round = leader.read_round};
+                  .read_round = leader.read_round,
+                  .quiet = leader.is_steady};
+  progress.told_quiet = progress.told_quiet && leader.is_steady;
   progress.ask(send);
   out_.sends.push_back(send);
 }
@@ -91,7 +93,8 @@ void Group::Impl::tell(Leader& leader, Uid to, Progress& progress) {
                       .runs = {},
                       .commit = commit,
                       .read_round = leader.read_round,
-                      .quiet = leader.quiet});
+                      .quiet = leader.is_steady});
+  progress.told_quiet = leader.is_steady;
 }
 
 void Group::Impl::tell_all(Leader& leader) {

@@ -33,6 +33,14 @@ struct StoreOptions {
   uint64_t producer_bytes = 64u << 20;      ///< for what all logs remember of their producers
   uint64_t direct_bytes = 64u << 10;  ///< a replica's entries in one round go straight to their
                                       ///< segment if that keeps this much out of the journal
+  /// A small round in a new journal file writes this many zeroes after itself; see
+  /// Journal::place().
+  uint64_t journal_prewrite_bytes = 0;
+  size_t checkpoint_step = 512;  ///< replicas whose state a checkpoint takes in one poll
+  size_t single_flushes = 64;    ///< a checkpoint flushes more segments than this all at once
+  /// Appends get kBusy while memory holds this much more than `tail_cache_bytes`.
+  uint64_t cache_overflow_bytes = 64u << 20;
+  uint64_t read_bytes = 256u << 20;  ///< being read from segments; from here on reads get kBusy
 };
 
 enum class Life : uint8_t {
@@ -113,10 +121,10 @@ struct ReplicaState {
   Offset next_offset;            ///< of the next record
   uint64_t chain = 0;            ///< of entry `last`
   int64_t last_append_time_ms = 0;
-  std::deque<KeptConfiguration> configurations;  ///< the last of the log, oldest first
+  std::vector<KeptConfiguration> configurations;  ///< the last of the log, oldest first
   Index forgotten;  ///< the last configuration that was in the log and is not in `configurations`
   /// The last few trim entries that trim() has not carried out, oldest first.
-  std::deque<WantedTrim> trims;
+  std::vector<WantedTrim> trims;
   ProducerTable producers;  ///< of the whole log, what was trimmed included
   /// Where the log ended when a start found the journal damaged, and cut it; zero once it is as
   /// long again. Raft must know: what was acknowledged of that counts.
@@ -329,6 +337,8 @@ class Store {
   virtual std::vector<std::string> find_deleted_journal_files() = 0;
   /// That image is not durable yet: a start would not trust this store.
   virtual bool lacks_journal() const = 0;
+  /// poll() has work to do now, without a completion of the disk.
+  virtual bool is_ready() const = 0;
   /// Finished work, oldest first; also moves entries into segments and takes checkpoints.
   virtual void poll(std::vector<StoreEvent>& events) = 0;
 

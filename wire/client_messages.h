@@ -30,6 +30,10 @@ struct MetadataRequest {
   /// Somebody looks for so many partitions in each of these topics. A broker that knows of fewer
   /// denies the others no sooner than a topic that it does not know.
   uint32_t partitions = 0;
+  /// With `all`: whole topics in the order of their names, from the first after `after`, until the
+  /// response has this many partitions. 0: no limit.
+  uint32_t page_partitions = 0;
+  std::string after = {};
   bool operator==(const MetadataRequest&) const = default;
 };
 
@@ -279,6 +283,7 @@ struct MetadataAnswer {
   };
   std::vector<Topic> topics;
   uint32_t feature_level = kFirstFeatureLevel;  ///< of the cluster
+  std::string continue_after = {};  ///< `after` for the next page; empty: this is the last
   bool operator==(const MetadataAnswer&) const = default;
 };
 

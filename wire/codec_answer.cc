@@ -175,6 +175,7 @@ struct PutAnswer {
     put_uuid(answer.cluster, builder.getCluster());
     builder.setCatalogLeader(answer.catalog_leader.value);
     builder.setFeatureLevel(answer.feature_level);
+    if (!answer.continue_after.empty()) builder.setContinueAfter(answer.continue_after);
     builder.setCatalogIndex(answer.catalog_index);
     put_all(answer.brokers, builder.initBrokers(count_of(answer.brokers)));
     put_all(answer.topics, builder.initTopics(count_of(answer.topics)));
@@ -324,6 +325,7 @@ static MetadataAnswer get(schema::MetadataAnswer::Reader reader, Reading& readin
   answer.cluster = get_uuid<ClusterId>(reader.getCluster());
   answer.catalog_leader = {reader.getCatalogLeader()};
   answer.feature_level = reader.getFeatureLevel();
+  answer.continue_after = reading.text(reader.getContinueAfter());
   answer.catalog_index = reader.getCatalogIndex();
   answer.brokers = reading.all(reader.getBrokers());
   answer.topics = reading.all(reader.getTopics());

@@ -45,6 +45,8 @@ struct PutRequest {
     put(request.topics, builder.initTopics(count_of(request.topics)));
     builder.setAll(request.all);
     builder.setComplete(request.complete);
+    builder.setPagePartitions(request.page_partitions);
+    if (!request.after.empty()) builder.setAfter(request.after);
     builder.setPartitions(request.partitions);
   }
   void operator()(const ProduceRequest& request) {
@@ -171,8 +173,12 @@ static TrimRequest::Item get(schema::TrimRequest::Item::Reader reader, Reading&)
 }
 
 static MetadataRequest get(schema::MetadataRequest::Reader reader, Reading& reading) {
-  return {reading.all(reader.getTopics()), reader.getAll(), reader.getComplete(),
-          reader.getPartitions()};
+  return {reading.all(reader.getTopics()),
+          reader.getAll(),
+          reader.getComplete(),
+          reader.getPartitions(),
+          reader.getPagePartitions(),
+          reading.text(reader.getAfter())};
 }
 
 static ProduceRequest get(schema::ProduceRequest::Reader reader, Reading& reading) {

@@ -20,12 +20,26 @@ Result<void> check_bounds(const wire::MetadataRequest& request) {
                  "a metadata request can name at most " + std::to_string(wire::kMaxTopicsAsked) +
                      " topics; this one names " + std::to_string(request.topics.size())};
   }
-  size_t bytes = 0;
+  size_t bytes = request.after.size();
   for (const std::string& name : request.topics) bytes += name.size();
   if (bytes > kMaxNameBytes) {
     return Error{Code::kTooLarge, "the topic names in a metadata request can total at most " +
                                       std::to_string(kMaxNameBytes) + " bytes; these total " +
                                       std::to_string(bytes)};
+  }
+  return {};
+}
+
+/// Returns the name after which the next page begins; empty if there is none.
+std::string add_page(const Catalog& catalog, const wire::MetadataRequest& request,
+                     std::set<std::string>& names) {
+  const auto& all = catalog.topic_names();
+  size_t partitions = 0;
+  for (auto at = all.upper_bound(request.after); at != all.end(); ++at) {
+    const bool is_full = request.page_partitions != 0 && partitions >= request.page_partitions;
+    if (is_full) return std::prev(at)->first;
+    names.insert(at->first);
+    partitions += catalog.topic(at->second)->partitions.size();
   }
   return {};
 }
@@ -118,9 +132,7 @@ void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
                               health_.running_software(id).value_or(broker.software)});
   }
   std::set<std::string> names(request.topics.begin(), request.topics.end());
-  if (request.all) {
-    for (const auto& [id, topic] : catalog_.topics()) names.insert(topic.name);
-  }
+  if (request.all) answer.continue_after = add_page(catalog_, request, names);
   for (const std::string& name : names) {
     if (const CatalogTopic* topic = catalog_.topic_named(name)) {
       answer.topics.push_back(describe(*topic));

@@ -54,6 +54,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   for (const auto& [id, topic] : catalog.topics_) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
       catalog.note_move({id, number}, topic.partitions[number]);
+      catalog.index({id, number}, topic.partitions[number]);
     }
   }
   catalog.forget_changes();  // all of it is kept
@@ -168,6 +169,7 @@ void Catalog::add_partitions(CatalogTopic& topic,
     auto number = static_cast<uint32_t>(topic.partitions.size());
     changes_.partitions.insert({topic.id, number});
     topic.partitions.push_back(begun(partition));
+    index({topic.id, number}, topic.partitions.back());
     take_numbers(partition);
   }
 }
@@ -192,7 +194,9 @@ void Catalog::apply_one(const wire::catalog::RestartCreation& command) {
   CatalogPartition& partition = topic->second.partitions[command.partition];
   if (partition.created || partition.creation != command.creation) return;
   if (!has_fresh_numbers(command.next)) return;
+  unindex({command.topic, command.partition}, partition);
   partition = begun(command.next);
+  index({command.topic, command.partition}, partition);
   take_numbers(command.next);
   changes_.partitions.insert({command.topic, command.partition});
 }
@@ -205,14 +209,26 @@ void Catalog::apply_one(const wire::catalog::ReplicaCreated& command) {
     changes_.partitions.insert(where);
     partition.made.insert(command.uid);
     partition.created = partition.created || partition.made.size() == partition.replicas.size();
+    if (partition.created) creating_.erase(where);
     return true;
   };
   if (made(kCatalogPartition, own_)) return;
-  for (auto& [id, topic] : topics_) {
-    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-      if (made({id, number}, topic.partitions[number])) return;
-    }
+  const auto [begin, end] = by_creation_.equal_range(command.creation);
+  for (auto at = begin; at != end; ++at) {
+    if (made(at->second, *find(at->second))) return;
   }
+}
+
+void Catalog::index(const wire::TopicPartition& where, const CatalogPartition& partition) {
+  by_creation_.emplace(partition.creation, where);
+  if (!partition.created) creating_.insert(where);
+}
+
+void Catalog::unindex(const wire::TopicPartition& where, const CatalogPartition& partition) {
+  auto at = by_creation_.lower_bound(partition.creation);
+  while (at->second != where) ++at;
+  by_creation_.erase(at);
+  creating_.erase(where);
 }
 
 // One at a time for a partition.
@@ -329,6 +345,7 @@ void Catalog::apply_one(const wire::catalog::DeleteTopic& command) {
     if (partition.move) doom(command.topic, partition.move->to);
     partition.move.reset();
     note_move({command.topic, number}, partition);
+    unindex({command.topic, number}, partition);
   }
   by_name_.erase(found->second.name);
   topics_.erase(found);

@@ -128,6 +128,7 @@ class Catalog {
   const std::map<BrokerId, CatalogBroker>& brokers() const { return brokers_; }
   const std::map<TopicId, CatalogTopic>& topics() const { return topics_; }
   const std::map<TopicId, Tombstone>& tombstones() const { return tombstones_; }
+  const std::map<std::string, TopicId>& topic_names() const { return by_name_; }
   const CatalogTopic* topic_named(const std::string& name) const;
   const CatalogTopic* topic(const TopicId& id) const;
   const CatalogPartition* partition(const wire::TopicPartition& where) const;
@@ -143,6 +144,10 @@ class Catalog {
   wire::Wanted wanted(BrokerId broker) const;
   /// Whether a replica is, or comes, or was lost there.
   bool names(BrokerId broker) const;
+  /// Of all topics.
+  size_t partition_count() const { return by_creation_.size(); }
+  /// Partitions that wait for some of their first replicas.
+  const std::set<wire::TopicPartition>& creating() const { return creating_; }
   /// Where a replica is on its way.
   const std::set<wire::TopicPartition>& moving() const { return moving_; }
   /// Whether a replica of this topic, or of any when it is nil, is to be destroyed.
@@ -186,6 +191,8 @@ class Catalog {
   void end_move(const TopicId& topic, CatalogPartition& partition);
   void doom(const TopicId& topic, const wire::CatalogReplica& replica);
   void note_move(const wire::TopicPartition& where, const CatalogPartition& partition);
+  void index(const wire::TopicPartition& where, const CatalogPartition& partition);
+  void unindex(const wire::TopicPartition& where, const CatalogPartition& partition);
   bool has_fresh_numbers(const wire::catalog::CreateTopic::Partition& partition) const;
   bool have_fresh_numbers(const std::vector<wire::catalog::CreateTopic::Partition>& all) const;
   void take_numbers(const wire::catalog::CreateTopic::Partition& partition);
@@ -200,6 +207,8 @@ class Catalog {
   std::map<std::string, TopicId> by_name_;
   CatalogPartition own_;
   std::set<wire::TopicPartition> moving_;
+  std::set<wire::TopicPartition> creating_;
+  std::multimap<uint64_t, wire::TopicPartition> by_creation_;
   std::map<TopicId, Tombstone> tombstones_;
   std::set<StoreId> removed_;
   std::set<StoreId> written_off_;

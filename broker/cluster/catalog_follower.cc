@@ -98,6 +98,7 @@ Result<void> CatalogFollower::restore(const std::vector<std::string>& rows,
                                       const EntryHeader& last) {
   ASSIGN(catalog_, tables_.restore(rows, last.index));
   catalog_.note_chain(last.chain);
+  ++replacements_;
   mark<"broker: the catalog is taken from a snapshot">();
   LOG(kInfo, "loaded the catalog from a snapshot", kv("index", last.index));
   return {};
@@ -107,12 +108,13 @@ Result<void> CatalogFollower::restore(const std::vector<std::string>& rows,
 void CatalogFollower::reset() {
   catalog_ = tables_.drop("entry " + std::to_string(catalog_.applied().value) +
                           " was replaced after the catalog lost its majority");
+  ++replacements_;
   duty_.wake();
 }
 
 void CatalogFollower::finish_run() {
+  observer_.on_catalog_changed();  // first, because saving forgets what has changed
   tables_.save(catalog_);
-  observer_.on_catalog_changed();
   if (registration()) duty_.wake();
 }
 

@@ -59,6 +59,8 @@ class CatalogFollower : private StateMachine {
   const GroupId& group() const { return document_->catalog_group; }
   /// The local replica of the catalog, or null.
   Replica* own() const { return begun() ? replicas_.find(group()) : nullptr; }
+  /// How often a snapshot or a reset has replaced the whole catalog.
+  uint64_t replacements() const { return replacements_; }
   bool leads() const;
   /// The follower has met an entry that this build does not understand.
   bool is_stopped() const { return applier_ && applier_->is_stopped(); }
@@ -115,6 +117,7 @@ class CatalogFollower : private StateMachine {
   std::optional<LogApplier> applier_;
   Index known_at_start_;            ///< the end of the catalog's log when this broker started
   std::map<BrokerId, Time> asked_;  ///< when ask_for_news() may ask each broker again
+  uint64_t replacements_ = 0;
 };
 
 }  // namespace strandlog::broker

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "broker/catalog/catalog.h"
+#include "broker/common/sweep.h"
 #include "broker/replication/replicas.h"
 
 namespace strandlog::broker {
@@ -20,12 +21,15 @@ class GroupChanges {
   /// Takes the next step of every move in a group that is led here. Returns what the catalog does
   /// not know yet; repeat it until it does.
   std::vector<wire::GroupMembers> step();
-  /// Looks at every group: those that lost a majority for good are told who is left. Where one is
-  /// led here, learners whose move was given up leave, and what the catalog does not know of its
-  /// voters is returned, as by step().
-  std::vector<wire::GroupMembers> tidy();
+  /// Looks at every group once a second, or in steps if there are many: those that lost a majority
+  /// for good are told who is left. Where one is led here, learners whose move was given up leave,
+  /// and what the catalog does not know of its voters is returned, as by step().
+  std::vector<wire::GroupMembers> tidy(Time now);
+  /// The next tidy() does not wait for its second.
+  void hurry() { tidying_.hurry(); }
 
  private:
+  void tidy(const Replica& replica, std::vector<wire::GroupMembers>& news);
   bool knows_more(const Replica& replica) const;
   void advance(Replica& replica, const CatalogPartition& partition);
   void change(Replica& replica, std::vector<raft::Member> voters,
@@ -33,6 +37,7 @@ class GroupChanges {
 
   Replicas& replicas_;
   const Catalog& catalog_;
+  Sweep<Uid> tidying_;
 };
 
 }  // namespace strandlog::broker

@@ -34,16 +34,17 @@ void LeaderAnnouncer::announce_leader(Uid uid) {
 std::vector<wire::LeaderNotice> LeaderAnnouncer::own_notices() const {
   std::vector<wire::LeaderNotice> own;
   for (const auto& [group, notice] : leaders_.all()) {
-    if (notice.broker == self_.address.broker && notice.leader != Uid{}) own.push_back(notice);
+    if (is_own(notice)) own.push_back(notice);
   }
   return own;
 }
 
 void LeaderAnnouncer::flush() {
-  if (turn_.now >= repeat_at_) {
-    repeat_at_ = turn_.now.plus_ms(kRepeatMs);
-    for (const auto& notice : own_notices()) notices_.push_back(notice);
-  }
+  repeating_.start(turn_.now, kRepeatMs);
+  repeating_.step(turn_.now, leaders_.all(),
+                  [this](const GroupId&, const wire::LeaderNotice& notice) {
+                    if (is_own(notice)) notices_.push_back(notice);
+                  });
   if (!notices_.empty()) peers_.leaders(std::exchange(notices_, {}));
 }
 

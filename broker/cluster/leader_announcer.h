@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "broker/catalog/leaders.h"
+#include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
@@ -14,6 +15,10 @@ class LeaderAnnouncer {
  public:
   /// Each leadership is announced again at this interval, because a notice may be lost.
   static constexpr int64_t kRepeatMs = 5000;
+  /// The interval in a cluster with this many Raft groups.
+  static constexpr int64_t repeat_ms(size_t groups) {
+    return kRepeatMs + Sweep<GroupId>::pass_ms(groups);
+  }
 
   LeaderAnnouncer(const Self& self, const Turn& turn, Replicas& replicas, Peers& peers,
                   Leaders& leaders)
@@ -27,6 +32,9 @@ class LeaderAnnouncer {
   void flush();
 
  private:
+  bool is_own(const wire::LeaderNotice& notice) const {
+    return notice.broker == self_.address.broker && notice.leader != Uid{};
+  }
   std::vector<wire::LeaderNotice> own_notices() const;
 
   const Self& self_;
@@ -35,7 +43,7 @@ class LeaderAnnouncer {
   Peers& peers_;
   Leaders& leaders_;
   std::vector<wire::LeaderNotice> notices_;
-  Time repeat_at_;
+  Sweep<GroupId> repeating_;
 };
 
 }  // namespace strandlog::broker

@@ -1,16 +1,20 @@
 // The local replicas made to match the catalog.
 #include "broker/cluster/replica_lifecycle.h"
 
+#include <optional>
+
 #include "base/mutant.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kDestroyedLookMs = 1000;  // at what is to be destroyed later
+constexpr size_t kMaxReports = 4096;
 constexpr uint64_t kScarce = 16;  // times what appends may not touch: so little free space is
 }  // namespace
 
 void ReplicaLifecycle::reconcile() {
+  for (const auto& [uid, state] : store_.replicas()) watched_.insert(watched_.end(), uid);
   if (const auto* own = catalog_.partition(kCatalogPartition)) {
     reconcile_partition(kCatalogPartition, kCatalogName, *own);
   }
@@ -20,6 +24,25 @@ void ReplicaLifecycle::reconcile() {
     }
   }
   destroy_deleted();
+  follow_cluster();
+}
+
+void ReplicaLifecycle::reconcile(const CatalogChanges& changes) {
+  if (catalog_.removed().contains(self_.address.store) || is_mutant(Mutant::kAbsentMeansDeleted)) {
+    return reconcile();
+  }
+  for (const wire::TopicPartition& where : changes.partitions) {
+    const CatalogPartition* partition = catalog_.partition(where);
+    if (partition == nullptr) continue;
+    const CatalogTopic* topic = catalog_.topic(where.topic);
+    reconcile_partition(where, topic != nullptr ? topic->name : kCatalogName, *partition);
+  }
+  for (const auto& [topic, replica] : changes.tombstones) watched_.insert(replica.uid);
+  destroy_deleted();
+  follow_cluster();
+}
+
+void ReplicaLifecycle::follow_cluster() {
   if (catalog_.feature_level() >= kLevelForgetsDeletedReplicas) {
     store_.forget_dead_replicas();
   }
@@ -43,7 +66,11 @@ std::vector<wire::ReplicaReport> ReplicaLifecycle::open_reports() const {
     return round == made_in_.end() || round->second <= store_.durable();
   };
   const StoreId& own = self_.address.store;
-  for (const auto& [uid, state] : store_.replicas()) {
+  for (const Uid uid : unreported_) {
+    if (out.size() >= kMaxReports) return out;
+    const auto local = store_.replicas().find(uid);
+    if (local == store_.replicas().end()) continue;
+    const store::ReplicaState& state = local->second;
     if (state.life == store::Life::kDead || !durable(uid)) continue;
     const CatalogPartition* partition =
         catalog_.partition({state.spec.topic, state.spec.partition});
@@ -54,6 +81,7 @@ std::vector<wire::ReplicaReport> ReplicaLifecycle::open_reports() const {
   }
   for (const auto& [topic, tombstone] : catalog_.tombstones()) {
     for (const auto& replica : tombstone.waiting) {
+      if (out.size() >= kMaxReports) return out;
       if (replica.store != own || !durable(replica.uid)) continue;
       auto local = store_.replicas().find(replica.uid);
       bool is_there = local != store_.replicas().end() && local->second.life != store::Life::kDead;
@@ -73,6 +101,11 @@ void ReplicaLifecycle::reconcile_partition(const wire::TopicPartition& where,
     reconcile_replica(
         {replica.uid, partition.group, where.topic, name, where.partition, partition.creation},
         partition);
+    if (partition.made.contains(replica.uid)) {
+      unreported_.erase(replica.uid);
+    } else if (store_.replicas().contains(replica.uid)) {
+      unreported_.insert(replica.uid);
+    }
     if (Replica* local = replicas_.find(replica.uid))
       local->deleted_below = partition.deleted_below;
   };
@@ -107,6 +140,7 @@ void ReplicaLifecycle::make_replica(const store::ReplicaSpec& spec,
   if (partition.move) configuration.learners = {partition.move->to};
   store_.make(spec, wire::encode(configuration));
   made_in_[spec.uid] = store_.gathering();
+  watched_.insert(spec.uid);
   replicas_.open(spec.uid, false);
   duty_.wake();
 }
@@ -115,24 +149,29 @@ void ReplicaLifecycle::make_replica(const store::ReplicaSpec& spec,
 // or that this store was removed, which waits for no tombstones of a broker that is silent.
 void ReplicaLifecycle::destroy_deleted() {
   bool removed = catalog_.removed().contains(self_.address.store);
-  bool is_kept = !removed && has_room_for_deleted();
+  std::optional<bool> is_kept;
   std::vector<Uid> doomed, spared;
-  for (const auto& [uid, state] : store_.replicas()) {
-    if (state.life == store::Life::kDead) continue;
+  std::erase_if(watched_, [&](Uid uid) {
+    const auto local = store_.replicas().find(uid);
+    if (local == store_.replicas().end() || local->second.life == store::Life::kDead) return true;
+    const store::ReplicaState& state = local->second;
     bool deleted = removed || catalog_.is_doomed(state.spec.topic, uid);
     // The catalog's own group is in no topic.
     if (is_mutant(Mutant::kAbsentMeansDeleted) && state.spec.group != follower_.group()) {
       deleted |= !catalog_.topic(state.spec.topic);
     }
-    if (!deleted && !is_superseded(state)) continue;
-    (is_kept && is_spared(state) ? spared : doomed).push_back(uid);
-  }
+    if (!deleted && !is_superseded(state)) return state.life != store::Life::kMade;
+    if (!is_kept) is_kept = !removed && has_room_for_deleted();
+    (*is_kept && is_spared(state) ? spared : doomed).push_back(uid);
+    return false;
+  });
   next_destruction_ = spared.empty() ? Time{INT64_MAX} : turn_.now.plus_ms(kDestroyedLookMs);
   std::erase_if(deleted_at_, [this](const auto& topic) { return is_over(topic.second); });
   for (Uid uid : spared) retire(uid);
   for (Uid uid : doomed) {
     retire(uid);
     store_.set_life(uid, store::Life::kDead);
+    unreported_.erase(uid);
     made_in_[uid] = store_.gathering();
     duty_.wake();
   }
@@ -157,13 +196,13 @@ bool ReplicaLifecycle::is_spared(const store::ReplicaState& state) {
 
 bool ReplicaLifecycle::has_room_for_deleted() const {
   const auto figures = store_.figures();
+  if (figures.free_bytes < kScarce * config_.store.reserve_bytes) return false;
+  if (config_.disk_budget == 0) return true;
   uint64_t used = 0;
   for (const auto& [uid, state] : store_.replicas()) {
     if (state.life != store::Life::kDead) used += state.bytes;
   }
-  uint64_t budget = config_.disk_budget;
-  return figures.free_bytes >= kScarce * config_.store.reserve_bytes &&
-         (budget == 0 || used <= budget);
+  return used <= config_.disk_budget;
 }
 
 bool ReplicaLifecycle::is_over(Time deleted) const {

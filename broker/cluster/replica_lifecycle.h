@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,9 +38,11 @@ class ReplicaLifecycle {
 
   /// Makes the local replicas and the links to peers match the catalog.
   void reconcile();
+  /// The same after a run of commands, at a cost that depends only on `changes`.
+  void reconcile(const CatalogChanges& changes);
   /// Deletes replicas whose `delete.grace` has ended.
   void tick();
-  /// Durable creations and deletions that the catalog does not know yet.
+  /// Durable creations and deletions that the catalog does not know yet, up to a limit.
   std::vector<wire::ReplicaReport> open_reports() const;
 
  private:
@@ -47,6 +50,8 @@ class ReplicaLifecycle {
                            const CatalogPartition& partition);
   void reconcile_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
   void make_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
+  void follow_cluster();
+  /// Examines watched_.
   void destroy_deleted();
   /// Stops the replica and keeps its data.
   void retire(Uid uid);
@@ -68,6 +73,8 @@ class ReplicaLifecycle {
   DutyTimer& duty_;
   std::map<TopicId, Time> deleted_at_;  ///< when this process learned of the deletion
   Time next_destruction_{INT64_MAX};
+  std::set<Uid> unreported_;  ///< the catalog names them, and does not know that they exist
+  std::set<Uid> watched_;     ///< not yet confirmed, or deleted and not yet destroyed
   std::map<Uid, RoundNumber> made_in_;  ///< the group commit that creates or deletes the replica
   RoundNumber forgotten_to_;            ///< made_in_ has no group commit up to this one
 };

@@ -2,6 +2,7 @@
 // tests move, which no setting names (see settings.cc).
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,15 @@ struct KafkaConfig {
   uint64_t max_request_bytes = 100u << 20;
   uint64_t max_connections = 10'000;
   int64_t max_idle_ms = 600'000;
+  /// Above this, fetches return little, and connections that have not read for 5 s are closed.
+  uint64_t max_unsent_bytes = 256u << 20;
+};
+
+/// The memory of the ZeroMQ transport; see wire::ZmqOptions.
+struct TransportLimits {
+  uint64_t unsent_per_link = 64u << 20;
+  uint64_t unsent_to_clients = 512u << 20;
+  uint64_t received_per_listener = 256u << 20;
 };
 
 struct BrokerConfig {
@@ -50,7 +60,8 @@ struct BrokerConfig {
   int64_t max_clock_skew_ms = 5000;         ///< a clock further from the cluster's time is not used
   uint64_t max_unpacked_bytes = 64u << 20;  ///< of one compressed batch
   bool validates_compressed = true;         ///< compressed batches are unpacked before the append
-  bool is_unverified_copy = false;          ///< of the data directory; see CopyGuard
+  uint32_t max_cluster_partitions = 100'000;  ///< of all topics
+  bool is_unverified_copy = false;            ///< of the data directory; see CopyGuard
   store::StoreOptions store;
   KafkaConfig kafka;
   std::string data_dir;  ///< only shown
@@ -64,7 +75,12 @@ struct BrokerConfig {
   int64_t heartbeat_ms = 100;                    ///< a session's silence at most
   uint64_t replication_window_bytes = 8u << 20;  ///< to one follower: sent and not yet answered
   /// The same, of entries that a majority has already.
-  uint64_t catch_up_window_bytes() const { return 4 * replication_window_bytes; }
+  uint64_t catch_up_window_bytes() const {
+    return std::min(4 * replication_window_bytes,
+                    std::max(rebuild_window_bytes, replication_window_bytes));
+  }
+  uint64_t rebuild_window_bytes = 32u << 20;  ///< the same of all rebuilds on one other broker
+  TransportLimits transport;
   uint64_t replication_append_bytes = 1u << 20;  ///< of entries in one append, unless one is longer
   uint64_t settled_append_bytes = 256u << 10;    ///< as many of what a majority has already are
                                                  ///< written to their segment alone
@@ -75,7 +91,7 @@ struct BrokerConfig {
       256u << 20;  ///< found for answers that wait for a disk read; from here on: busy
   size_t max_deferred_bytes = 128u << 20;  ///< received, waiting for the round to have room; as
                                            ///< much again of what replicas catch up with
-  uint32_t max_partitions = 10000;         ///< of one topic and of the cluster's topics
+  uint32_t max_partitions = 10000;         ///< of one topic, whose description must fit one message
   uint64_t catalog_entries = 50'000;       ///< a longer log of the catalog begins anew behind a
                                            ///< snapshot
 };

@@ -66,8 +66,8 @@ void ControlPlane::send_reports() {
   if (tidies) {
     next_tidying_ = turn_.now.plus_ms(kTidyMs);
     follower_.flush();
-    for (auto& one : changes_.tidy()) members.push_back(std::move(one));
   }
+  for (auto& one : changes_.tidy(turn_.now)) members.push_back(std::move(one));
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
   if (notice->broker == self_.address.broker) {
@@ -81,7 +81,10 @@ void ControlPlane::send_reports() {
 
 void ControlPlane::on_command(const wire::catalog::Command& command) {
   if (controller_) controller_->on_command(command);
-  if (std::holds_alternative<wire::catalog::WriteOff>(command)) next_tidying_ = turn_.now;
+  if (std::holds_alternative<wire::catalog::WriteOff>(command)) {
+    next_tidying_ = turn_.now;
+    changes_.hurry();
+  }
   // Reports become commands one at a time. The next run finds those that are still open.
   if (std::holds_alternative<wire::catalog::ReplicaCreated>(command) ||
       std::holds_alternative<wire::catalog::Found>(command)) {
@@ -91,7 +94,12 @@ void ControlPlane::on_command(const wire::catalog::Command& command) {
 
 void ControlPlane::on_catalog_changed() {
   if (controller_) controller_->confirmed_reads().applied();
-  lifecycle_.reconcile();
+  // A snapshot or a reset may have removed rows without naming them.
+  if (std::exchange(replacements_seen_, follower_.replacements()) != follower_.replacements()) {
+    needs_reconcile_ = true;
+  }
+  if (std::exchange(needs_reconcile_, false)) return lifecycle_.reconcile();
+  lifecycle_.reconcile(catalog_.changes());
 }
 
 void ControlPlane::on_read(const store::ReadDone& event) {

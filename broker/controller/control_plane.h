@@ -131,6 +131,7 @@ class ControlPlane : private CatalogFollower::Observer {
   std::optional<Controller> controller_;
   bool needs_reconcile_ = false;  ///< the catalog was loaded, and not carried out yet
   Time next_tidying_;
+  uint64_t replacements_seen_ = 0;
 };
 
 }  // namespace strandlog::broker

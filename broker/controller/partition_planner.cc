@@ -2,9 +2,13 @@
 
 #include <algorithm>
 
+#include "broker/catalog/feature_level.h"
 #include "broker/controller/placement.h"
 
 namespace strandlog::broker {
+namespace {
+constexpr size_t kMaxPartitionsOfOlderBrokers = 10'000;
+}  // namespace
 
 // Those that take replicas, with the number that each of them has.
 std::map<BrokerId, uint64_t> PartitionPlanner::live_brokers() const {
@@ -39,13 +43,17 @@ wire::catalog::CreateTopic::Partition PartitionPlanner::numbered(
 // Where there is most room, under the catalog's next numbers.
 Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::plan_partitions(
     uint32_t count, uint32_t copies, uint32_t at_first) {
-  size_t existing = 0;
-  for (const auto& [id, topic] : catalog_.topics()) existing += topic.partitions.size();
-  if (existing + count > config_.max_partitions) {
-    return Error{Code::kBusy, "partition limit: the cluster has " + std::to_string(existing) +
-                                  " partitions and can have at most " +
-                                  std::to_string(config_.max_partitions) +
-                                  "; request fewer partitions, or delete topics first"};
+  const size_t existing = catalog_.partition_count();
+  if (existing + count > config_.max_cluster_partitions) {
+    return Error{Code::kBusy,
+                 "partition limit: the cluster has " + std::to_string(existing) +
+                     " partitions and can have at most " +
+                     std::to_string(config_.max_cluster_partitions) +
+                     "; request fewer partitions, delete topics, or raise max.partitions"};
+  }
+  if (existing + count > kMaxPartitionsOfOlderBrokers) {
+    TRY(require_feature_level(catalog_, kLevelDirectWrites,
+                              "a cluster with over 10000 partitions"));
   }
   const std::map<BrokerId, uint64_t> live = live_brokers();
   const auto& brokers = catalog_.brokers();

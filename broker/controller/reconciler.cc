@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 namespace strandlog::broker {
 namespace {
@@ -258,10 +259,30 @@ void look_at_all(const Catalog& catalog, const Look& look) {
 
 std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
                                                    size_t most) {
+  PlanCursor all{.step = SIZE_MAX};
+  return plan_next_moves(catalog, view, most, all);
+}
+
+std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, const View& view,
+                                                        size_t most, PlanCursor& cursor) {
   Planner planner(catalog, view);
   for (const auto& where : catalog.moving()) planner.count(*catalog.partition(where));
-  look_at_all(catalog,
-              [&](const auto& where, const auto& partition) { planner.look_at(where, partition); });
+  if (const auto* own = catalog.partition(kCatalogPartition)) {
+    planner.look_at(kCatalogPartition, *own);
+  }
+  const wire::TopicPartition from = std::exchange(cursor.next, {});
+  size_t left = cursor.step;
+  for (auto at = catalog.topics().lower_bound(from.topic); at != catalog.topics().end(); ++at) {
+    const auto& [id, topic] = *at;
+    for (uint32_t number = id == from.topic ? from.partition : 0; number < topic.partitions.size();
+         ++number) {
+      if (left-- == 0) {
+        cursor.next = {id, number};
+        return planner.take(most);
+      }
+      planner.look_at({id, number}, topic.partitions[number]);
+    }
+  }
   return planner.take(most);
 }
 

@@ -44,6 +44,16 @@ struct View {
 std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
                                                    size_t most);
 
+/// Where plan_next_moves() continues, and how many partitions it examines in one call.
+struct PlanCursor {
+  size_t step = 4096;
+  wire::TopicPartition next = {};
+};
+/// plan_moves() for the catalog's group and the next partitions of topics. Advances `cursor`, and
+/// starts again after the last partition.
+std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, const View& view,
+                                                        size_t most, PlanCursor& cursor);
+
 /// Whether its log begins anew after a while, as those of the cluster do: who takes records at all
 /// has room for it.
 bool is_short(const Catalog& catalog, const wire::TopicPartition& where);

@@ -116,7 +116,7 @@ void ReplicaSupervisor::make_room() {
 // Returns the first uid behind those of the moves that it proposes.
 Uid ReplicaSupervisor::move_replicas() {
   Uid next = catalog_.next_uid();
-  for (const auto& move : plan_moves(catalog_, view(), config_.restore_concurrency)) {
+  for (const auto& move : plan_next_moves(catalog_, view(), config_.restore_concurrency, cursor_)) {
     const bool is_new = writer_.propose_once(
         "move " + move.where.topic.text() + " " + std::to_string(move.where.partition), move);
     if (is_new) {
@@ -143,17 +143,14 @@ bool ReplicaSupervisor::is_stuck(const CatalogPartition& partition) const {
 void ReplicaSupervisor::restart_creations(Uid next) {
   std::map<uint64_t, Time> unfinished;
   std::vector<std::pair<wire::TopicPartition, const CatalogPartition*>> stuck;
-  for (const auto& [id, topic] : catalog_.topics()) {
-    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-      const CatalogPartition& partition = topic.partitions[number];
-      if (partition.created) continue;
-      auto seen = unfinished_.find(partition.creation);
-      Time since = seen == unfinished_.end() ? turn_.now : seen->second;
-      unfinished[partition.creation] = since;
-      bool late = turn_.now >= since.plus_ms(config_.create_timeout_ms);
-      if (late && stuck.size() < kRestartsPerLook && is_stuck(partition)) {
-        stuck.push_back({{id, number}, &partition});
-      }
+  for (const wire::TopicPartition& where : catalog_.creating()) {
+    const CatalogPartition& partition = *catalog_.partition(where);
+    auto seen = unfinished_.find(partition.creation);
+    Time since = seen == unfinished_.end() ? turn_.now : seen->second;
+    unfinished[partition.creation] = since;
+    bool late = turn_.now >= since.plus_ms(config_.create_timeout_ms);
+    if (late && stuck.size() < kRestartsPerLook && is_stuck(partition)) {
+      stuck.emplace_back(where, &partition);
     }
   }
   unfinished_ = std::move(unfinished);

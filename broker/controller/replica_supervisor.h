@@ -65,6 +65,7 @@ class ReplicaSupervisor {
   CatalogWriter& writer_;
   PartitionPlanner& planner_;
   Refusals refusals_;
+  PlanCursor cursor_;
   std::map<uint64_t, Time> unfinished_;  ///< creation numbers, and when they were first seen
   std::map<BrokerId, Time> heard_;       ///< when each broker was last reachable
   std::map<Uid, Time> damaged_since_;

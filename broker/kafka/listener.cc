@@ -61,7 +61,7 @@ size_t KafkaListener::start_requests(StreamId stream) {
   size_t bytes = 0;
   for (size_t count = 0; count < kRequestsPerVisit && bytes < kBytesPerVisit; ++count) {
     const auto started = entry.connection->start_next(
-        {total_.in_flight<kMaxPipelinedBytes, total_.unsent> kMaxUnsentBytes});
+        {(total_.in_flight < kMaxPipelinedBytes), has_too_much_unsent()});
     if (!started.ok()) {
       close(stream, started.error());
       return bytes;
@@ -137,7 +137,7 @@ void KafkaListener::sweep() {
     const bool is_stalled =
         entry.counted.unsent > 0 &&
         backend_.now() >= entry.connection->written_at().plus_ms(kStalledReaderMs);
-    if (is_stalled && total_.unsent > kMaxUnsentBytes) {
+    if (is_stalled && has_too_much_unsent()) {
       close(stream,
             {Code::kBusy, "unsent responses use too much memory, and this client is not reading"});
     } else if (const auto in_time = entry.connection->check_timeouts(); !in_time.ok()) {

@@ -20,8 +20,6 @@ class KafkaListener {
   /// Above this, each connection has only one produce in flight. It is below the size at which a
   /// partition refuses records, so producers are held back instead of getting errors.
   static constexpr size_t kMaxPipelinedBytes = 24u << 20;
-  /// Above this, fetches return little, and connections that have not read for 5 s are closed.
-  static constexpr size_t kMaxUnsentBytes = 256u << 20;
 
   /// `server` is null if the broker has no Kafka port.
   KafkaListener(Backend& backend, StreamServer* server) : backend_(backend), server_(server) {}
@@ -39,6 +37,9 @@ class KafkaListener {
     bool is_queued = false;
   };
 
+  bool has_too_much_unsent() const {
+    return total_.unsent > backend_.config().kafka.max_unsent_bytes;
+  }
   void enqueue(StreamId stream);
   /// Returns the bytes of the requests that it has started.
   size_t start_requests(StreamId stream);

@@ -100,35 +100,41 @@ bool Retention::is_newcomer(const Replica& replica) const {
 
 // Retention deletes whole segments and never the newest, so a log must have several within its
 // limit. Every replica ends its own segments, whoever leads.
-void Retention::limit_segments() {
+void Retention::limit_segments(const Replica& replica) {
   constexpr int64_t kSmallestSegment = 256 << 10;
-  segments_limited_at_ = catalog_.applied();
-  for (const auto& [uid, replica] : replicas_.all()) {
-    const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
-    if (topic == nullptr) continue;
-    int64_t bytes = setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX);
-    const int64_t kept = rule_of(replica.spec).bytes;
-    if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
-    store_.limit_segments(uid, static_cast<uint64_t>(bytes));
-  }
+  const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
+  if (topic == nullptr) return;
+  int64_t bytes = setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX);
+  const int64_t kept = rule_of(replica.spec).bytes;
+  if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
+  store_.limit_segments(replica.spec.uid, static_cast<uint64_t>(bytes));
 }
 
 void Retention::tick() {
-  if (segments_limited_at_ != catalog_.applied()) limit_segments();
-  if (turn_.now < next_look_) return;
-  next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
-  health_.forget_budgets_of_unreachable_brokers();
-  health_.set_longest_log(self_.address.broker, longest_in_budget());
-  for (const auto& [uid, known] : replicas_.all()) {
-    if (!known.leads() || catalog_.topic(known.spec.topic) == nullptr) continue;
-    if (known.spec.topic_name == wire::kGroupsTopic) continue;  // it begins behind snapshots
-    Replica& replica = *replicas_.find(uid);
-    RetentionRule rule = rule_of(known.spec);
-    rule.most = longest_for_voters(replica);
-    rule.before = replica.deleted_below;
-    if (!turn_.clock.is_confirmed()) rule.ms = -1;
-    if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
+  if (segments_limited_at_ != catalog_.applied() && limiting_.start(turn_.now, 0)) {
+    segments_limited_at_ = catalog_.applied();
   }
+  limiting_.step(turn_.now, replicas_.all(),
+                 [this](Uid, const Replica& replica) { limit_segments(replica); });
+  if (turn_.now >= next_look_) {
+    next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
+    health_.forget_budgets_of_unreachable_brokers();
+    health_.set_longest_log(self_.address.broker, longest_in_budget());
+  }
+  enforcing_.start(turn_.now, config_.retention_check_ms);
+  enforcing_.step(turn_.now, replicas_.all(),
+                  [this](Uid, const Replica& replica) { enforce(replica); });
+}
+
+void Retention::enforce(const Replica& known) {
+  if (!known.leads() || catalog_.topic(known.spec.topic) == nullptr) return;
+  if (known.spec.topic_name == wire::kGroupsTopic) return;  // it begins behind snapshots
+  Replica& replica = *replicas_.find(known.spec.uid);
+  RetentionRule rule = rule_of(known.spec);
+  rule.most = longest_for_voters(replica);
+  rule.before = replica.deleted_below;
+  if (!turn_.clock.is_confirmed()) rule.ms = -1;
+  if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
 }
 
 RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {

@@ -12,6 +12,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/common/config.h"
 #include "broker/common/responder.h"
+#include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
@@ -67,7 +68,8 @@ class Retention {
 
  private:
   RetentionRule rule_of(const store::ReplicaSpec& spec) const;
-  void limit_segments();
+  void limit_segments(const Replica& replica);
+  void enforce(const Replica& known);
   /// How long a log may be for all that are here to fit `disk.budget`; none: they do. One that is
   /// still to get its vote counts for nothing: it may be given up.
   std::optional<uint64_t> longest_in_budget();
@@ -87,7 +89,8 @@ class Retention {
   const PartitionLocator& locator_;
   PeerHealth& health_;
   Metrics& metrics_;
-  Time next_look_;
+  Sweep<Uid> enforcing_, limiting_;
+  Time next_look_;             ///< at the disk budget
   Index segments_limited_at_;  ///< the catalog's index then
   bool is_near_budget_ = false;
 };

@@ -39,9 +39,13 @@ void TimeIndex::tick() {
     const Replica* replica = replicas_.find(uid);
     if (replica && replica->group && !replica->spec.topic_name.starts_with("__")) follow(*replica);
   }
+  std::vector<GroupId> groups;
+  pruning_.start(turn_.now, kSaveTimesMs);
+  pruning_.step(turn_.now, logs_,
+                [&](const GroupId& group, const Log&) { groups.push_back(group); });
+  for (const GroupId& group : groups) prune(group);
   if (turn_.now < next_save_) return;
   next_save_ = turn_.now.plus_ms(kSaveTimesMs);
-  prune();
   save();
 }
 
@@ -92,17 +96,15 @@ std::optional<std::pair<Offset, TimeIndex::Stretch>> TimeIndex::find(const Group
   return *at;
 }
 
-void TimeIndex::prune() {
-  for (auto log = logs_.begin(); log != logs_.end();) {
-    const Replica* replica = replicas_.find(log->first);
-    const Offset start = replica ? replicas_.log_start(*replica) : Offset{UINT64_MAX};
-    auto& stretches = log->second.stretches;
-    while (!stretches.empty() && stretches.begin()->second.end <= start) {
-      unsaved_.insert({log->first, stretches.begin()->first});
-      stretches.erase(stretches.begin());
-    }
-    log = replica ? std::next(log) : logs_.erase(log);
+void TimeIndex::prune(const GroupId& group) {
+  const Replica* replica = replicas_.find(group);
+  const Offset start = replica ? replicas_.log_start(*replica) : Offset{UINT64_MAX};
+  auto& stretches = logs_.at(group).stretches;
+  while (!stretches.empty() && stretches.begin()->second.end <= start) {
+    unsaved_.insert({group, stretches.begin()->first});
+    stretches.erase(stretches.begin());
   }
+  if (!replica) logs_.erase(group);
 }
 
 // A change that is not saved costs only a read after the next restart.

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/replication/replicas.h"
 #include "store/state/state_store.h"
@@ -53,7 +54,7 @@ class TimeIndex {
 
   void load();
   void follow(const Replica& replica);
-  void prune();
+  void prune(const GroupId& group);
   void save();
 
   const Turn& turn_;
@@ -64,6 +65,7 @@ class TimeIndex {
   std::set<Uid> grown_;
   std::set<std::pair<GroupId, Offset>> unsaved_;
   Time next_save_;
+  Sweep<GroupId> pruning_;
 };
 
 /// Calls `visit` for each entry that the store has read, until it returns false. The store has

@@ -2,6 +2,7 @@
 #include "broker/repair/scrub.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strandlog::broker {
 namespace {
@@ -13,6 +14,13 @@ constexpr int64_t kLeastRenewalMs = 3'600'000;  // it costs a flush of every log
 }  // namespace
 
 void Scrub::tick() {
+  measuring_.start(turn_.now, kScrubLookMs);
+  const auto add = [this](Uid, const store::ReplicaState& state) {
+    measuring_bytes_ += state.bytes;
+  };
+  if (measuring_.step(turn_.now, store_.replicas(), add)) {
+    measured_bytes_ = std::exchange(measuring_bytes_, 0);
+  }
   if (turn_.now < next_look_) return;
   if (next_look_ == Time{}) {
     choose_beginning();
@@ -23,7 +31,7 @@ void Scrub::tick() {
   if (config_.scrub_interval_ms == 0) return;
   renew_journal();
   int64_t looks = std::max(config_.scrub_interval_ms / kScrubLookMs, int64_t{1});
-  share_ = std::min(static_cast<int64_t>(all_bytes()) / looks + 1, kScrubbedBytes);
+  share_ = std::min(static_cast<int64_t>(measured_bytes_) / looks + 1, kScrubbedBytes);
   due_bytes_ = std::min(due_bytes_ + share_, share_);  // what was missed is not made up for at once
   floor_bytes_ = due_bytes_ - kScrubReadBytes;
   rests_at_ = turn_.now.plus_ms(kScrubLookMs / 10);

@@ -6,6 +6,7 @@
 
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
+#include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/replication/peers.h"
 #include "store/store.h"
@@ -43,8 +44,10 @@ class Scrub {
   store::Store& store_;
   EventReporter& reporter_;
   Time next_look_;
-  Time renewed_at_;          ///< the journal
-  int64_t share_ = 0;        ///< bytes to read in one look
+  Sweep<Uid> measuring_;
+  uint64_t measured_bytes_ = 0, measuring_bytes_ = 0;  ///< of all logs: the last pass, and this one
+  Time renewed_at_;                                    ///< the journal
+  int64_t share_ = 0;                                  ///< bytes to read in one look
   int64_t due_bytes_ = 0;    ///< to read by now; below 0 after a long read
   int64_t floor_bytes_ = 0;  ///< until no more than these are due, it reads however long that takes
   Time rests_at_;            ///< else until then

@@ -135,7 +135,7 @@ bool Replicas::regain(Replica& replica, const Bytes& run) {
   const std::vector<Bytes> frames = {run};
   take_one(replica);
   const GroupId& group = replica.spec.group;
-  const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
+  const store::ReplicaState& state = *replica.stored;
   raft::Append found;
   found.prev = state.last;
   found.prev_term = state.end().term;
@@ -240,7 +240,7 @@ void Replicas::append_received(Replica& replica, const Received& received, Index
       on_fault(replica.spec.uid, done.error().text);
       return;
     }
-    at = store_.replicas().at(replica.spec.uid).last.plus(1);
+    at = replica.stored->last.plus(1);
   }
 }
 

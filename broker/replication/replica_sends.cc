@@ -37,10 +37,17 @@ void Replicas::begin_send(Replica& replica, const raft::Send& send) {
 // Who lacks least comes first: partitions get their redundancy back one after the other, and one
 // into which much is written is not outrun. How long an append is shows once it is read.
 void Replicas::send_paced() {
-  auto lacks = [](const PendingSend& one) { return one.send.last.value - one.send.prev.value; };
+  are_windows_full_ = false;
   while (!paced_sends_.empty() && paced_read_ == 0 && pace_.next() <= now_) {
-    auto least = std::min_element(paced_sends_.begin(), paced_sends_.end(),
-                                  [&](auto& a, auto& b) { return lacks(a) < lacks(b); });
+    const std::set<BrokerId> full = brokers_with_full_window();
+    const auto rank = [&](const PendingSend& one) {
+      const Replica* leader = full.empty() ? nullptr : find(one.uid);
+      const auto broker = leader != nullptr ? broker_of(*leader, one.send.to) : std::nullopt;
+      return std::pair(broker && full.contains(*broker), one.send.last.value - one.send.prev.value);
+    };
+    const auto least = std::ranges::min_element(paced_sends_, {}, rank);
+    are_windows_full_ = rank(*least).first;
+    if (are_windows_full_) return;
     PendingSend next = std::move(*least);
     paced_sends_.erase(least);
     Replica* replica = find(next.uid);
@@ -48,12 +55,36 @@ void Replicas::send_paced() {
     if (pace_.is_bounded(now_)) {
       next.send.max_bytes = std::min(next.send.max_bytes, 2 * config_.settled_append_bytes);
     }
+    rebuilding_.insert(next.uid);
     read_to_send(*replica, next.send);
   }
 }
 
+std::set<BrokerId> Replicas::brokers_with_full_window() {
+  std::map<BrokerId, uint64_t> bytes;
+  std::erase_if(rebuilding_, [&](Uid uid) {
+    const Replica* replica = find(uid);
+    if (replica == nullptr || !replica->leads()) return true;
+    const raft::Membership& members = replica->group->membership();
+    for (const auto& peer : replica->group->status().peers) {
+      if (!members.is_voter(peer.member.uid)) bytes[peer.member.broker] += peer.unanswered_bytes;
+    }
+    return members.learners.empty();
+  });
+  for (const auto& [ticket, read] : pending_sends_) {
+    const Replica* replica = rebuilding_.contains(read.uid) ? find(read.uid) : nullptr;
+    const auto broker = replica != nullptr ? broker_of(*replica, read.send.to) : std::nullopt;
+    if (broker) bytes[*broker] += read.send.max_bytes;
+  }
+  std::set<BrokerId> full;
+  for (const auto& [broker, sum] : bytes) {
+    if (sum >= config_.rebuild_window_bytes) full.insert(broker);
+  }
+  return full;
+}
+
 std::optional<Time> Replicas::next_send() const {
-  if (paced_sends_.empty() || paced_read_ != 0) return std::nullopt;
+  if (paced_sends_.empty() || paced_read_ != 0 || are_windows_full_) return std::nullopt;
   return pace_.next();
 }
 
@@ -84,7 +115,7 @@ void Replicas::finish_send(Replica& replica, const raft::Send& send, store::Read
     return;
   }
   raft::Append append{send.prev,   send.prev_term,  result.last, {},
-                      send.commit, send.read_round, false};
+                      send.commit, send.read_round, send.quiet};
   raft::Message message{replica.spec.group, replica.spec.uid, send.to, replica.group->term(),
                         append};
   wire::RaftMessage flat = to_wire(message);
@@ -98,7 +129,7 @@ void Replicas::finish_send(Replica& replica, const raft::Send& send, store::Read
 // All that a follower lacks of a log which begins behind its own end is where that is: what a data
 // partition's snapshot would hold beside is nothing yet.
 void Replicas::offer_start(Replica& replica, const raft::SnapshotSend& wanted) {
-  const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
+  const store::ReplicaState& state = *replica.stored;
   const store::KeptConfiguration* configuration = nullptr;
   for (const auto& kept : state.configurations) {
     if (kept.index <= state.start.index) configuration = &kept;

@@ -34,6 +34,8 @@ void Replicas::open(Uid uid, bool active) {
   const store::ReplicaState& state = store_.replicas().at(uid);
   Replica& replica = replicas_[uid];
   replica.spec = state.spec;
+  replica.stored = &state;
+  by_uid_[uid.value] = &replica;
   by_group_[state.spec.group].insert(uid);
   if (state.fault) return on_fault(uid, *state.fault);
   raft::Restored restored;
@@ -92,7 +94,7 @@ void Replicas::close(Uid uid) {
   auto of_group = by_group_.find(found->second.spec.group);
   of_group->second.erase(uid);
   if (of_group->second.empty()) by_group_.erase(of_group);
-  known_leaders_.erase(uid);
+  by_uid_.erase(uid.value);
   faulty_.erase(uid);
   forget_damage(uid);
   if (found->second.group) host_.remove(uid);
@@ -102,8 +104,8 @@ void Replicas::close(Uid uid) {
 }
 
 Replica* Replicas::find(Uid uid) {
-  auto found = replicas_.find(uid);
-  return found == replicas_.end() ? nullptr : &found->second;
+  auto found = by_uid_.find(uid.value);
+  return found == by_uid_.end() ? nullptr : found->second;
 }
 
 Replica* Replicas::find(const GroupId& group) {
@@ -129,7 +131,7 @@ Replica* Replicas::fullest(const GroupId& group) {
 // The store may find damage in the middle of a turn; from then on it takes nothing for the replica.
 bool Replicas::in_service(Replica& replica) {
   if (!replica.group) return false;
-  const auto& fault = store_.replicas().at(replica.spec.uid).fault;
+  const auto& fault = replica.stored->fault;
   if (fault) on_fault(replica.spec.uid, *fault);
   return !fault;
 }
@@ -154,8 +156,7 @@ Result<void> Replicas::room_for_more(const Replica& replica, uint64_t expected_b
 // A fresh leader's no-op, and whatever else its group decided, comes before any proposal. What was
 // proposed in this turn leaves at its end, all in one append.
 Result<void> Replicas::catch_up_with_group(Replica& replica) {
-  const bool is_even =
-      in_service(replica) && replica.group->last() == store_.replicas().at(replica.spec.uid).last;
+  const bool is_even = in_service(replica) && replica.group->last() == replica.stored->last;
   if (!is_even) take_one(replica);
   if (replica.group) return {};
   return Error{Code::kFaulty, "this replica is out of service: " + replica.fault};
@@ -411,7 +412,7 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
 void Replicas::append_own(Replica& replica, EntryKind kind, Index index, ByteView body) {
   uint32_t records = 0;
   if (kind == EntryKind::kLossMarker) {
-    records = offsets_given_up(store_.replicas().at(replica.spec.uid).next_offset);
+    records = offsets_given_up(replica.stored->next_offset);
   }
   EntryHeader header =
       store_.append(replica.spec.uid, {kind, replica.group->term(), records, 0, body});
@@ -423,25 +424,26 @@ void Replicas::moved(Replica& replica) {
   // The store tells the offset only of what it has in memory; a leader must know it of all.
   auto end = store_.next_offset_at(replica.spec.uid, replica.commit);
   uint64_t led_bytes = 0;
-  while (!replica.uncommitted.empty() && replica.uncommitted.front().index <= replica.commit) {
-    led_bytes += replica.uncommitted.front().bytes;
-    replica.uncommitted_bytes -= replica.uncommitted.front().bytes;
-    uncommitted_bytes_ -= replica.uncommitted.front().bytes;
-    end = replica.uncommitted.front().end;
-    replica.uncommitted.pop_front();
+  auto next = replica.uncommitted.begin();
+  for (; next != replica.uncommitted.end() && next->index <= replica.commit; ++next) {
+    led_bytes += next->bytes;
+    end = next->end;
   }
+  replica.uncommitted.erase(replica.uncommitted.begin(), next);
+  replica.uncommitted_bytes -= led_bytes;
+  uncommitted_bytes_ -= led_bytes;
   if (end && *end > replica.high_watermark) {
     replica.high_watermark = *end;
     const bool catches_up = !replica.group->membership().is_voter(replica.spec.uid);
     if (!catches_up) pace_.clients_wrote(now_, led_bytes);
   }
   events_.push_back({ReplicaEvent::Kind::kCommitted, replica.spec.uid, {}});
-  const auto& trims = store_.replicas().at(replica.spec.uid).trims;
+  const auto& trims = replica.stored->trims;
   if (!trims.empty() && trims.front().index <= replica.commit) to_trim_.insert(replica.spec.uid);
 }
 
 Offset Replicas::log_start(const Replica& replica) const {
-  const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
+  const store::ReplicaState& state = *replica.stored;
   Offset start = std::max(state.start.offset, replica.deleted_below);
   for (const store::WantedTrim& trim : state.trims) {
     if (trim.index <= replica.commit) start = std::max(start, trim.start.offset);
@@ -482,7 +484,7 @@ void Replicas::trim_committed() {
 
 void Replicas::note_leader(Replica& replica) {
   std::pair<Uid, Term> now{replica.group->leader(), replica.group->term()};
-  auto& known = known_leaders_[replica.spec.uid];
+  auto& known = replica.known_leader;
   if (known == now) return;
   known = now;
   events_.push_back({ReplicaEvent::Kind::kLeaderChanged, replica.spec.uid, {}});

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <unordered_map>
 #include <vector>
 
 #include "base/env.h"
@@ -25,7 +26,9 @@ constexpr int64_t kGivesWayAgainMs = 3000;
 
 struct Replica {
   store::ReplicaSpec spec;
-  raft::Group* group = nullptr;  ///< owned by the host; null while faulty
+  raft::Group* group = nullptr;                 ///< owned by the host; null while faulty
+  const store::ReplicaState* stored = nullptr;  ///< owned by the store
+  std::pair<Uid, Term> known_leader;            ///< as of the last kLeaderChanged
   Index commit;
   Offset high_watermark;  ///< after the last committed record, as far as known here
   Offset deleted_below;   ///< CatalogPartition::deleted_below
@@ -35,7 +38,7 @@ struct Replica {
     uint64_t bytes = 0;
     Offset end;  ///< after its last record
   };
-  std::deque<Uncommitted> uncommitted;  ///< a leader's own appends
+  std::vector<Uncommitted> uncommitted;  ///< a leader's own appends
   std::string fault;
   bool is_held = false;
   std::set<Index> lost;     ///< committed, and no voter can read them
@@ -190,6 +193,8 @@ class Replicas {
   bool is_paced(const Replica& replica, const raft::Send& send) const;
   void begin_send(Replica& replica, const raft::Send& send);
   void send_paced();
+  /// The brokers whose rebuilds have `rebuild_window_bytes` being read or not yet acknowledged.
+  std::set<BrokerId> brokers_with_full_window();
   void read_to_send(Replica& replica, const raft::Send& send);
   void finish_send(Replica& replica, const raft::Send& send, store::ReadResult result);
   void offer_start(Replica& replica, const raft::SnapshotSend& wanted);
@@ -218,8 +223,8 @@ class Replicas {
   Random& random_;
   raft::Host host_;
   std::map<Uid, Replica> replicas_;
+  std::unordered_map<uint64_t, Replica*> by_uid_;  // order never escapes
   std::map<GroupId, std::set<Uid>> by_group_;
-  std::map<Uid, std::pair<Uid, Term>> known_leaders_;
   std::map<uint64_t, PendingSend> pending_sends_;
   std::vector<PendingOffer> offers_;
   struct KeptOffer {
@@ -245,6 +250,8 @@ class Replicas {
   RestorePace pace_{config_};
   std::vector<PendingSend> paced_sends_;  ///< wait for pace_
   uint64_t paced_read_ = 0;               ///< its ticket, while one is read for them
+  std::set<Uid> rebuilding_;              ///< leaders that have sent to a learner
+  bool are_windows_full_ = false;         ///< for all of paced_sends_
 };
 
 /// Tickets of store reads carry their owner in the top byte.

@@ -11,7 +11,8 @@ namespace {
 
 constexpr int64_t kTopicPollMs = 50;
 constexpr int kDescribeRounds = 3;
-constexpr int64_t kAgainMs = 500;  // for the others, once one has answered
+constexpr uint32_t kPagePartitions = 4096;  // with the largest topic on top, it fits one response
+constexpr int64_t kAgainMs = 500;           // for the others, once one has answered
 // Replicas are made, elected and announced after the catalog has answered.
 constexpr int64_t kCreationTimeouts = 4;
 
@@ -147,7 +148,20 @@ ClusterDescription cluster_of(const wire::MetadataAnswer& metadata) {
 }
 
 Result<wire::MetadataAnswer> AdminCore::metadata(wire::MetadataRequest request) {
-  return body_of<wire::MetadataAnswer>(port_.ask_any(std::move(request), timeouts_.request_ms, 0));
+  const auto ask = [&] {
+    return body_of<wire::MetadataAnswer>(port_.ask_any(request, timeouts_.request_ms, 0));
+  };
+  if (request.all) request.page_partitions = kPagePartitions;
+  auto whole = ask();
+  request.topics.clear();
+  while (whole.ok() && whole->continue_after > request.after) {
+    request.after = whole->continue_after;
+    auto page = ask();
+    if (!page.ok()) return page;
+    std::ranges::move(page->topics, std::back_inserter(whole->topics));
+    whole->continue_after = page->continue_after;
+  }
+  return whole;
 }
 
 namespace {

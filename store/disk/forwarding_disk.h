@@ -38,6 +38,7 @@ class ForwardingDisk : public Disk {
   }
   Result<void> remove(const std::string& path) override { return disk_.remove(path); }
   Result<uint64_t> free_bytes() override { return disk_.free_bytes(); }
+  bool can_flush_all() const override { return disk_.can_flush_all(); }
 
  protected:
   Disk& disk_;

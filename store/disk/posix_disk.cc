@@ -4,12 +4,15 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <sys/utsname.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -173,7 +176,25 @@ void lower_priority() {
 }
 
 bool names_a_path(DiskOp::Kind kind) {
-  return kind == DiskOp::Kind::kRemove || kind == DiskOp::Kind::kFlushDirectory;
+  return kind == DiskOp::Kind::kRemove || kind == DiskOp::Kind::kFlushDirectory ||
+         kind == DiskOp::Kind::kFlushAll;
+}
+
+bool has_reliable_syncfs(int fd) {
+  struct statfs file_system {};
+  utsname system{};
+  if (::fstatfs(fd, &file_system) != 0 || ::uname(&system) != 0) return false;
+  const bool is_known =
+      file_system.f_type == EXT4_SUPER_MAGIC || file_system.f_type == XFS_SUPER_MAGIC;
+  return is_known && ::strverscmp(system.release, "5.17") >= 0;
+}
+
+// A wake-up costs as much as a small write. A group commit needs all operations of a direct lane,
+// and the background lane only needs more work before its queue is empty.
+bool wakes_loop(DiskOp::Lane lane, size_t queued) {
+  constexpr size_t kBackgroundBatch = 8;
+  if (lane == DiskOp::Lane::kBackground) return queued % kBackgroundBatch == 0;
+  return queued == 0 || lane < DiskOp::Lane::kDirect;
 }
 
 size_t lane_number(DiskOp::Lane lane) { return static_cast<size_t>(lane); }
@@ -201,7 +222,10 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::open(const std::string& root) {
 }
 
 PosixDisk::PosixDisk(int root_fd, int wake_fd)
-    : root_fd_(root_fd), wake_fd_(wake_fd), open_files_(root_fd) {}
+    : root_fd_(root_fd),
+      wake_fd_(wake_fd),
+      can_flush_all_(has_reliable_syncfs(root_fd)),
+      open_files_(root_fd) {}
 
 PosixDisk::~PosixDisk() {
   for (Lane& lane : lanes_) {
@@ -399,6 +423,10 @@ void PosixDisk::poll(std::vector<DiskDone>& done) {
 
 Result<uint64_t> PosixDisk::run(const Task& task) {
   const DiskOp& op = task.op;
+  if (op.kind == DiskOp::Kind::kFlushAll) {
+    if (::syncfs(root_fd_) != 0) return failed_call("flush the file system", errno);
+    return uint64_t{0};
+  }
   if (names_a_path(op.kind)) {
     TRY(op.kind == DiskOp::Kind::kRemove ? remove_at(root_fd_, op.path)
                                          : flush_directory_at(open_files_, op.path));
@@ -431,8 +459,7 @@ void PosixDisk::serve(Lane& lane) {
     lane.done.push_back({task.op.ticket, std::move(result)});
     Task finished = std::move(lane.queue.front());
     lane.queue.pop_front();
-    // A group commit needs all operations of a direct lane, so only the last one wakes the loop.
-    const bool wakes = lane.queue.empty() || finished.op.lane < DiskOp::Lane::kDirect;
+    const bool wakes = wakes_loop(finished.op.lane, lane.queue.size());
     lane.changed.notify_all();
     lock.unlock();
     uint64_t one = 1;

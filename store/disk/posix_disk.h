@@ -37,7 +37,8 @@ class PosixDisk : public Disk {
   PosixDisk(const PosixDisk&) = delete;
   PosixDisk& operator=(const PosixDisk&) = delete;
 
-  /// An eventfd that is readable while completions may wait for poll(), which clears it.
+  /// An eventfd that is readable when completions wait for poll(), which clears it. A lane that has
+  /// more to do may signal later.
   int wake_fd() const { return wake_fd_; }
   /// True once a file was opened that could not be O_DIRECT: announce only after rewriting the
   /// last round, as on every buffered file system.
@@ -58,6 +59,8 @@ class PosixDisk : public Disk {
   Result<std::vector<std::string>> list(const std::string& path) override;
   Result<void> remove(const std::string& path) override;
   Result<uint64_t> free_bytes() override;
+  /// True on ext4 and XFS from Linux 5.17, where syncfs(2) flushes everything and reports failures.
+  bool can_flush_all() const override { return can_flush_all_; }
   void submit(DiskOp op) override;
   void poll(std::vector<DiskDone>& done) override;
 
@@ -91,6 +94,7 @@ class PosixDisk : public Disk {
 
   const int root_fd_;
   const int wake_fd_;
+  const bool can_flush_all_;
   OpenFiles open_files_;
   uint64_t polls_ = 0;
   bool direct_refused_ = false;

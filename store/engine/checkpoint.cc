@@ -1,63 +1,109 @@
 // Taking a checkpoint.
 #include "store/engine/checkpoint.h"
 
+#include <utility>
+
 #include "base/crc32c.h"
 #include "base/log.h"
+#include "base/mark.h"
 
 namespace strandlog::store {
 
-void Checkpoint::begin(RoundNumber shows, const ReplicaTable& table, SegmentFiler& filer) {
+void Checkpoint::begin(RoundNumber shows, ReplicaTable& table, SegmentFiler& filer) {
   CHECK(phase_ == Phase::kIdle);
   phase_ = Phase::kFiling;
   shows_ = shows;
   notes_ = table.notes;
-  for (const auto& [uid, log] : table.logs) {
-    ImageReplica& part = parts_[uid];
-    part.state = log.state();
-    if (log.in_service() && log.filed_to() < log.state().last) {
-      to_file_.insert(uid);
-    } else {
-      capture(uid, part, log, filer);
-    }
+  ++number_;
+  next_ = Uid{};
+  flushed_segments_ = 0;
+  scan(table, filer);
+}
+
+void Checkpoint::scan(ReplicaTable& table, SegmentFiler& filer) {
+  if (!next_) return;
+  auto at = table.logs.lower_bound(*next_);
+  for (size_t left = options_.checkpoint_step; left > 0 && at != table.logs.end(); --left, ++at) {
+    preserve(at->second, filer);
+  }
+  next_ = at == table.logs.end() ? std::nullopt : std::optional(at->first);
+}
+
+void Checkpoint::take(ReplicaLog& log, SegmentFiler& filer) {
+  log.checkpoint = number_;
+  const Uid uid = log.state().spec.uid;
+  if (log.in_service() && log.filed_to() < log.state().last) {
+    parts_[uid].last = log.state().last;
+    to_file_[uid].state = log.state();
+  } else {
+    capture({log.state(), {}}, log, filer);
   }
 }
 
 // Everything the image shows of this log has been handed over just now, and nothing more: the
 // ranges end where the image's log ends.
-void Checkpoint::capture(Uid uid, ImageReplica& part, const ReplicaLog& log, SegmentFiler& filer) {
+void Checkpoint::capture(ImageReplica part, const ReplicaLog& log, const SegmentFiler& filer) {
+  const Uid uid = log.state().spec.uid;
   part.segments = filer.ranges(log);
-  filer.flush(uid);
-  if (!filer.durable_through(uid, part.state.last)) to_flush_.insert(uid);
+  if (!filer.durable_through(uid, part.state.last)) {
+    to_flush_.insert(uid);
+    unflushed_.insert(uid);
+  }
+  keep(part);
+}
+
+void Checkpoint::keep(const ImageReplica& part) {
+  const bool whole = part.segments.empty() ? part.state.last == part.state.start.index
+                                           : part.segments.back().end.index == part.state.last;
+  CHECK(whole || part.state.fault);  // the journal before this image will be gone
+  Part& kept = parts_[part.state.spec.uid];
+  kept = {part.state.last, encode_image_replica(part)};
+  kept.encoded.shrink_to_fit();
+}
+
+ImageReplica Checkpoint::reopen(Uid uid) {
+  if (auto waiting = to_file_.extract(uid)) return std::move(waiting.mapped());
+  return decode_image_replica(parts_.at(uid).encoded).value();
 }
 
 Result<void> Checkpoint::advance(ReplicaTable& table, SegmentFiler& filer) {
   if (phase_ != Phase::kFiling) return {};
-  while (!to_file_.empty()) {
-    Uid uid = *to_file_.begin();
+  scan(table, filer);
+  for (size_t left = options_.checkpoint_step; left > 0 && !to_file_.empty(); --left) {
+    auto& [uid, part] = *to_file_.begin();
     ReplicaLog& log = *table.find(uid);
-    ImageReplica& part = parts_[uid];
-    Result<bool> filed = true;
     if (log.in_service()) {
-      filed = filer.file(log, part.state.last);
+      ASSIGN(const bool is_filed, filer.file(log, part.state.last));
+      if (!is_filed) return {};
     } else {
       part.state.fault = log.state().fault;
     }
-    if (!filed.ok()) return filed.error();
-    if (!*filed) return {};
-    to_file_.erase(uid);
-    capture(uid, part, log, filer);
+    capture(reopen(uid), log, filer);
   }
+  if (!next_ && to_file_.empty()) flush(filer);
   finish_if_done();
   return {};
 }
 
+void Checkpoint::flush(SegmentFiler& filer) {
+  flushed_segments_ += unflushed_.size();
+  if (unflushed_.size() > options_.single_flushes && disk_.can_flush_all()) {
+    mark<"store: a checkpoint flushes all segments at once">();
+    return filer.flush_together(std::exchange(unflushed_, {}));
+  }
+  // A long queue of flushes would block the next submit().
+  while (!unflushed_.empty() && to_flush_.size() - unflushed_.size() <= options_.single_flushes) {
+    filer.flush(unflushed_.extract(unflushed_.begin()).value());
+  }
+  flushed_segments_ -= unflushed_.size();
+}
+
 void Checkpoint::on_cut(const ReplicaLog& log, const SegmentFiler& filer) {
-  if (phase_ == Phase::kIdle) return;
-  Uid uid = log.state().spec.uid;
-  auto found = parts_.find(uid);
-  if (found == parts_.end() || found->second.state.last <= log.state().last) return;
-  ImageReplica& part = found->second;
   const ReplicaState& now = log.state();
+  const Uid uid = now.spec.uid;
+  if (last_of(uid) <= now.last) return;
+  const bool is_unfiled = to_file_.contains(uid) && log.filed_to() < now.last;
+  ImageReplica part = reopen(uid);
   part.state.last = now.last;
   part.state.next_offset = now.next_offset;
   part.state.chain = now.chain;
@@ -66,65 +112,71 @@ void Checkpoint::on_cut(const ReplicaLog& log, const SegmentFiler& filer) {
   part.state.bytes = now.bytes;
   part.state.configurations = now.configurations;
   part.state.producers = now.producers;
-  if (to_file_.contains(uid) && log.filed_to() < now.last) return;
-  part.segments = filer.ranges(log);
-  if (to_file_.erase(uid) == 0) return;
-  if (!filer.durable_through(uid, part.state.last)) to_flush_.insert(uid);
-  finish_if_done();
+  if (is_unfiled) {
+    parts_[uid].last = now.last;
+    to_file_[uid] = std::move(part);
+  } else {
+    capture(std::move(part), log, filer);
+  }
+}
+
+void Checkpoint::on_fault(Uid uid, const std::string& why) {
+  if (!parts_.contains(uid) || to_file_.contains(uid)) return;  // advance() sees the fault
+  ImageReplica part = reopen(uid);
+  part.state.fault = why;
+  keep(part);
 }
 
 void Checkpoint::on_dead(Uid uid) {
-  auto found = parts_.find(uid);
-  if (phase_ == Phase::kIdle || found == parts_.end()) return;
+  if (!parts_.contains(uid)) return;
   // Its log is no longer worth filing; the round that ends its life comes after the image.
-  ReplicaState& s = found->second.state;
-  found->second.segments.clear();
+  ImageReplica part = reopen(uid);
+  ReplicaState& s = part.state;
+  part.segments.clear();
   s.last = s.start.index;
   s.next_offset = s.start.offset;
   s.chain = s.start.chain;
   s.terms.clear();
   s.bytes = 0;
-  to_file_.erase(uid);
+  keep(part);
   to_flush_.erase(uid);
+  unflushed_.erase(uid);
   finish_if_done();
 }
 
 void Checkpoint::on_filed(Uid uid, const SegmentFiler& filer) {
-  if (phase_ != Phase::kFiling || !to_flush_.contains(uid)) return;
-  if (!filer.durable_through(uid, parts_[uid].state.last)) return;
+  if (!to_flush_.contains(uid) || !filer.durable_through(uid, last_of(uid))) return;
   to_flush_.erase(uid);
+  unflushed_.erase(uid);
   finish_if_done();
 }
 
 void Checkpoint::finish_if_done() {
-  if (phase_ == Phase::kFiling && to_file_.empty() && to_flush_.empty()) phase_ = Phase::kReady;
+  if (phase_ != Phase::kFiling || next_ || !to_file_.empty() || !to_flush_.empty()) return;
+  phase_ = Phase::kReady;
 }
 
 Checkpoint::Image Checkpoint::image() const {
   CHECK(phase_ == Phase::kReady);
   Image image;
-  std::vector<std::vector<uint8_t>> payloads;
-  auto add = [&](ItemKind kind, Uid uid, std::vector<uint8_t> payload) {
+  std::vector<ByteView> payloads;
+  auto add = [&](ItemKind kind, Uid uid, ByteView payload) {
     Item item{.kind = kind, .uid = uid};
     item.position = static_cast<uint32_t>(image.bytes);
     item.bytes = static_cast<uint32_t>(payload.size());
     item.crc = crc32c(payload);
     image.items.push_back(item);
     image.bytes += payload.size();
-    payloads.push_back(std::move(payload));
+    payloads.push_back(payload);
   };
   Item begin{.kind = ItemKind::kImageBegin};
   begin.first = Index{shows_.value};
   begin.last = Index{parts_.size() + notes_.size()};
   image.items.push_back(begin);
-  for (const auto& [uid, part] : parts_) {
-    bool whole = part.segments.empty() ? part.state.last == part.state.start.index
-                                       : part.segments.back().end.index == part.state.last;
-    CHECK(whole || part.state.fault);  // the journal before this image will be gone
-    add(ItemKind::kImageReplica, uid, encode_image_replica(part));
-  }
+  for (const auto& [uid, part] : parts_) add(ItemKind::kImageReplica, uid, part.encoded);
+  std::vector<std::vector<uint8_t>> notes;
   for (const auto& [name, value] : notes_) {
-    add(ItemKind::kImageNote, Uid{}, encode_note(name, value));
+    add(ItemKind::kImageNote, Uid{}, notes.emplace_back(encode_note(name, value)));
   }
   auto memory = std::make_shared<Pages>(image.bytes);
   uint8_t* at = memory->data();
@@ -138,6 +190,8 @@ Checkpoint::Image Checkpoint::image() const {
 }
 
 void Checkpoint::end() {
+  image_bytes_ = 0;
+  for (const auto& [uid, part] : parts_) image_bytes_ += kItemBytes + part.encoded.size();
   parts_.clear();
   notes_.clear();
   phase_ = Phase::kIdle;

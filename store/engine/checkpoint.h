@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -11,21 +12,34 @@
 
 namespace strandlog::store {
 
-/// kIdle → begin() → kFiling → kReady → end() → kIdle.
+/// kIdle → begin() → kFiling → kReady → end() → kIdle. It takes the state of a few replicas in each
+/// step, and that of any other replica before it changes.
 class Checkpoint {
  public:
   enum class Phase { kIdle, kFiling, kReady };
+  Checkpoint(const StoreOptions& options, const Disk& disk) : options_(options), disk_(disk) {}
   Phase phase() const { return phase_; }
   RoundNumber shows() const { return shows_; }
 
   /// Freezes the table, which holds what rounds up to `shows` did and nothing later.
-  void begin(RoundNumber shows, const ReplicaTable& table, SegmentFiler& filer);
+  void begin(RoundNumber shows, ReplicaTable& table, SegmentFiler& filer);
+  /// Call it before each change of a log.
+  void preserve(ReplicaLog& log, SegmentFiler& filer) {
+    if (phase_ == Phase::kFiling && log.checkpoint != number_) take(log, filer);
+  }
+  /// The log was created just now.
+  void exclude(ReplicaLog& log) const { log.checkpoint = number_; }
+  /// advance() has work that waits for nothing.
+  bool is_scanning() const { return next_.has_value(); }
+  /// The number of segments that the last checkpoint flushed, and the size of its image.
+  size_t flushed_segments() const { return flushed_segments_; }
+  uint64_t image_bytes() const { return image_bytes_; }
   /// Files and flushes what is missing, as far as pieces are free. Once round `shows` is durable.
   Result<void> advance(ReplicaTable& table, SegmentFiler& filer);
   /// Of the log as the image will show it; 0: it shows none.
   Index last_of(Uid uid) const {
     auto part = parts_.find(uid);
-    return part == parts_.end() ? Index{} : part->second.state.last;
+    return part == parts_.end() ? Index{} : part->second.last;
   }
   /// Whether entries of the replica wait to be filed for the image: until then nobody else may
   /// file any, for the ranges in the image end where its log ends.
@@ -33,10 +47,7 @@ class Checkpoint {
   /// The log was cut to its present end: later rounds tell why, so the image may show it already.
   void on_cut(const ReplicaLog& log, const SegmentFiler& filer);
   /// The replica is out of service, and the image may show entries that no round will tell of.
-  void on_fault(Uid uid, const std::string& why) {
-    auto part = parts_.find(uid);
-    if (part != parts_.end()) part->second.state.fault = why;
-  }
+  void on_fault(Uid uid, const std::string& why);
   /// The replica died.
   void on_dead(Uid uid);
   /// Something of this replica was written or flushed.
@@ -52,15 +63,33 @@ class Checkpoint {
   void end();
 
  private:
-  void capture(Uid uid, ImageReplica& part, const ReplicaLog& log, SegmentFiler& filer);
+  struct Part {
+    Index last;
+    std::vector<uint8_t> encoded;  ///< empty while the replica is in to_file_
+  };
+
+  void scan(ReplicaTable& table, SegmentFiler& filer);
+  void take(ReplicaLog& log, SegmentFiler& filer);
+  void capture(ImageReplica part, const ReplicaLog& log, const SegmentFiler& filer);
+  void keep(const ImageReplica& part);
+  /// Removes the replica from to_file_, if it is there.
+  ImageReplica reopen(Uid uid);
+  void flush(SegmentFiler& filer);
   void finish_if_done();
 
+  const StoreOptions& options_;
+  const Disk& disk_;
+  uint64_t number_ = 0;
+  std::optional<Uid> next_;  ///< where the scan of the table continues
+  size_t flushed_segments_ = 0;
+  uint64_t image_bytes_ = 0;
   Phase phase_ = Phase::kIdle;
   RoundNumber shows_;
-  std::map<Uid, ImageReplica> parts_;
+  std::map<Uid, Part> parts_;
   std::map<std::string, Bytes> notes_;
-  std::set<Uid> to_file_;   ///< entries are not all handed over
-  std::set<Uid> to_flush_;  ///< handed over, not durable yet
+  std::map<Uid, ImageReplica> to_file_;  ///< entries are not all handed over
+  std::set<Uid> to_flush_;               ///< handed over, not durable yet
+  std::set<Uid> unflushed_;              ///< of those: no flush was asked for yet
 };
 
 }  // namespace strandlog::store

@@ -28,6 +28,7 @@ uint64_t chunk_bytes(const StoreOptions& options) {
 FilerOptions filer_options(const StoreOptions& options) {
   FilerOptions filer;
   filer.segment_bytes = options.segment_bytes;
+  filer.max_pieces = 16;
   return filer;
 }
 
@@ -63,9 +64,10 @@ ShardStore::ShardStore(const StoreOptions& options, Disk& disk, Random& random, 
       random_(random),
       table_(chunk_bytes(options)),
       journal_(disk_, random,
-               {store, page_up(options.journal_file_bytes), options.journal_max_bytes}),
+               {store, page_up(options.journal_file_bytes), options.journal_max_bytes,
+                options.journal_prewrite_bytes}),
       filer_(disk_, filer_options(options)),
-      reads_(disk_),
+      reads_(disk_, options.read_bytes),
       segment_headers_(disk_) {}
 
 Result<std::unique_ptr<Store>> Store::open(StoreOptions options, Disk& disk, Random& random,
@@ -192,6 +194,7 @@ bool ShardStore::has_had(BootEpoch epoch, BootId boot, RoundNumber round) const 
 ReplicaLog& ShardStore::in_service(Uid uid) {
   ReplicaLog* log = table_.find(uid);
   CHECK(log != nullptr && log->in_service());
+  checkpoint_.preserve(*log, filer_);
   return *log;
 }
 
@@ -204,6 +207,7 @@ ReplicaLog& ShardStore::touch(Uid uid) {
 void ShardStore::make(const ReplicaSpec& spec, Bytes configuration) {
   CHECK(spec.uid.value != 0 && table_.find(spec.uid) == nullptr);
   ReplicaLog& log = table_.add(spec);
+  checkpoint_.exclude(log);
   log.set_configuration(Index{0}, configuration);
   draft_.touch(log, gathering());
   draft_.add({.kind = ItemKind::kMade, .uid = spec.uid}, encode_made(spec, configuration),
@@ -214,6 +218,7 @@ void ShardStore::set_life(Uid uid, Life life) {
   ReplicaLog* log = table_.find(uid);
   CHECK(log != nullptr && log->state().life != Life::kDead);
   CHECK(!log->state().fault || life == Life::kDead);
+  checkpoint_.preserve(*log, filer_);
   draft_.touch(*log, gathering());
   draft_.add({.kind = ItemKind::kLife, .argument = static_cast<uint16_t>(life), .uid = uid});
   log->state().life = life;
@@ -378,6 +383,12 @@ Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
                                       " for the journal and a reserve of " +
                                       std::to_string(reserve)};
   }
+  const uint64_t most_cached = options_.tail_cache_bytes + options_.cache_overflow_bytes;
+  if (table_.buffer.bytes() > most_cached && table_.buffer.chunk_count() > 1) {
+    return Error{Code::kBusy, std::to_string(most_cached) +
+                                  " bytes in memory are waiting to be written to segments, which "
+                                  "is the limit; retry"};
+  }
   uint64_t files = journal_.free_files();
   uint64_t usable = files > kKeptFiles ? (files - kKeptFiles) * journal_.capacity_of_file() : 0;
   // What is longer than all of them together would wait for ever: alone it makes one file grow.
@@ -395,6 +406,7 @@ Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
 void ShardStore::set_fault(Uid uid, const std::string& why) {
   ReplicaLog* log = table_.find(uid);
   if (!log || !log->in_service()) return;
+  checkpoint_.preserve(*log, filer_);
   table_.set_fault(uid, why);
   report_fault(uid, why);
   ready_.erase(uid);

@@ -81,6 +81,9 @@ class ShardStore final : public Store {
   void renew_journal() override { suspect_until_ = last_round(); }
   bool lacks_journal() const override { return newest_image_ < deleted_until_; }
   std::vector<std::string> find_deleted_journal_files() override;
+  bool is_ready() const override {
+    return checkpoint_.is_scanning() && durable_ >= checkpoint_.shows() && !failed_;
+  }
   void poll(std::vector<StoreEvent>& events) override;
 
   Result<bool> read(const ReadRequest& request, uint64_t ticket, ReadResult& result) override;
@@ -211,8 +214,9 @@ class ShardStore final : public Store {
   bool writes_directly_ = false;
   SegmentReads reads_;
   SegmentHeaders segment_headers_;
-  Checkpoint checkpoint_;
-  std::set<Uid> ready_;  ///< have a piece's worth of entries to file
+  Checkpoint checkpoint_{options_, disk_};
+  std::set<Uid> ready_;                       ///< have a piece's worth of entries to file
+  std::optional<std::vector<Uid>> evicting_;  ///< users of the oldest chunk that may still need it
   std::map<Uid, Settled> settled_;
   std::deque<Dead> dead_;  ///< oldest first
   /// Dead replicas, in the order of their steps: the removal of their files has begun; a flush of

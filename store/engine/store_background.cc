@@ -13,6 +13,8 @@ constexpr uint64_t kFlushRemovalsTicket = kRemoveTicket + 1;
 constexpr size_t kBurialsPerPoll = 256;
 constexpr uint64_t kForgottenWorthACheckpoint = 1000;  // a start would read them all again
 constexpr uint64_t kLookEveryPolls = 16;
+constexpr uint64_t kBytesWorthAFlush = 128u << 10;
+constexpr uint64_t kUsualInterval = 32u << 20;     // of the journal, between two checkpoints
 constexpr uint64_t kMeasureEveryBytes = 8u << 20;  // handed to the disk
 constexpr uint64_t kMeasureEveryPolls = 64;        // others write to it, too
 constexpr uint64_t kMostToRedo = 256u << 20;       // a start keeps all of it in memory
@@ -62,12 +64,9 @@ void ShardStore::keep_spare_files() {
 
 void ShardStore::on_disk_done(const DiskDone& done) {
   if ((done.ticket & SegmentFiler::kTicket) != 0) {
-    auto uid = filer_.on_done(done);
-    if (!uid.ok()) {
-      fail(uid.error());
-    } else if (*uid) {
-      checkpoint_.on_filed(**uid, filer_);
-    }
+    const auto uids = filer_.on_done(done);
+    if (!uids.ok()) return fail(uids.error());
+    for (const Uid uid : *uids) checkpoint_.on_filed(uid, filer_);
   } else if ((done.ticket & SegmentReads::kTicket) != 0) {
     auto finished = reads_.on_done(done);
     if (!finished) return;
@@ -112,8 +111,8 @@ void ShardStore::background() {
   // The checkpoint comes first: what waits for it must not go past the end that it froze.
   if (durable_ >= checkpoint_.shows()) check(checkpoint_.advance(table_, filer_));
   file_settled();
-  file_ready();
   evict();
+  file_ready();
   bury();
   if (polls_ % kLookEveryPolls == 0) look_for_dropped();
   remove_dropped();
@@ -143,17 +142,23 @@ void ShardStore::file_ready() {
 }
 
 // Memory is let go by whole chunks, oldest first, once every entry in them can be read elsewhere.
+// Each user of a chunk is asked for its entries once, and checked until it has written them.
 bool ShardStore::may_drop_oldest() {
-  bool may = true;
-  for (Uid uid : table_.buffer.users_of_oldest()) {
-    if (table_.find(uid) == nullptr) continue;  // dead and forgotten
-    ReplicaLog& log = *table_.find(uid);
-    auto last = log.last_in_chunk(table_.buffer.oldest());
-    if (!log.in_service() || !last || filer_.written_to(log) >= *last) continue;
-    may = false;
-    if (log.filed_to() < log.state().durable) ready_.insert(uid);
+  const std::vector<Uid>& users = table_.buffer.users_of_oldest();
+  const auto holds = [this](Uid uid) {
+    const ReplicaLog* log = table_.find(uid);
+    if (log == nullptr || !log->in_service()) return false;  // null: dead and forgotten
+    const auto last = log->last_in_chunk(table_.buffer.oldest());
+    if (!last || filer_.written_to(*log) >= *last) return false;
+    if (log->filed_to() < std::min(*last, log->state().durable)) ready_.insert(uid);
+    return true;
+  };
+  if (!evicting_) {
+    evicting_.emplace();
+    std::copy_if(users.rbegin(), users.rend(), std::back_inserter(*evicting_), holds);
   }
-  return may;
+  while (!evicting_->empty() && !holds(evicting_->back())) evicting_->pop_back();
+  return evicting_->empty();
 }
 
 void ShardStore::evict() {
@@ -163,6 +168,7 @@ void ShardStore::evict() {
       if (ReplicaLog* log = table_.find(uid)) log->forget_chunk(table_.buffer.oldest());
     }
     table_.buffer.drop_oldest();
+    evicting_.reset();
   }
 }
 
@@ -204,8 +210,7 @@ void ShardStore::forget_buried() {
   }
   std::erase_if(buried_, [this](Uid uid) {
     if (uid == highest_dead_) return false;
-    table_.logs.erase(uid);
-    table_.states.erase(uid);
+    table_.erase(uid);
     ++forgotten_since_checkpoint_;
     return true;
   });
@@ -234,7 +239,12 @@ bool ShardStore::image_is_due() const {
 // Due when redo would take long, or when the journal has no files left to give.
 bool ShardStore::checkpoint_due() const {
   if (checkpoint_.phase() != Checkpoint::Phase::kIdle || dirty() || failed_) return false;
-  uint64_t enough = std::min(options_.journal_max_bytes / 8, kMostToRedo);
+  // A costly checkpoint comes less often. The journal must hold two intervals, and what arrives
+  // while a checkpoint runs.
+  const uint64_t worth =
+      std::max({kUsualInterval, checkpoint_.flushed_segments() * kBytesWorthAFlush,
+                checkpoint_.image_bytes() * 4});
+  const uint64_t enough = std::min({worth, options_.journal_max_bytes / 8, kMostToRedo});
   const bool is_long = bytes_since_checkpoint_ >= std::max(options_.journal_file_bytes, enough) ||
                        (forgotten_since_checkpoint_ >= kForgottenWorthACheckpoint && dead_.empty());
   // The first image after damage leaves the next start without remnants.

@@ -42,6 +42,12 @@ void ShardStore::clip_settled(Uid uid) {
 }
 
 void ShardStore::file_settled() {
+  // A leader's window is for all replicas together.
+  uint64_t unflushed = 0;
+  for (const auto& [uid, settled] : settled_) unflushed += settled.unflushed;
+  if (unflushed >= options_.settled_bytes) {
+    for (auto& [uid, settled] : settled_) settled.is_awaited |= settled.unflushed > 0;
+  }
   for (auto next = settled_.begin(); next != settled_.end() && !failed_;) {
     auto at = next++;
     Settled& settled = at->second;
@@ -66,8 +72,7 @@ Result<void> ShardStore::flush_settled(Settled& settled) {
   const ReplicaState& state = settled.log->state();
   ImageReplica& flushing = settled.flushing;
   if (!flushing.segments.empty()) return {};
-  bool is_due = settled.unflushed >= options_.settled_bytes || settled.is_awaited;
-  if (flushing.state.last == Index{} && is_due) {
+  if (flushing.state.last == Index{} && settled.is_awaited) {
     flushing.state = state;
     settled.unflushed = 0;
     settled.is_awaited = false;

@@ -132,6 +132,7 @@ Result<void> Journal::make_header_sure() {
 Result<std::unique_ptr<Journal::File>> Journal::open_file(uint64_t bytes) {
   auto file = std::make_unique<File>();
   file->path = path_of(next_name_);
+  file->written_to = 0;
   file->bytes = page_up(std::max(bytes, options_.file_bytes));
   auto handle = disk_.open(file->path, OpenMode::kWriteDirect);
   if (!handle.ok() && lacks_directory()) handle = open_in_new_directory(file->path);
@@ -290,10 +291,26 @@ Result<RoundWrite> Journal::place(RoundContent& content) {
     std::move(content.payload.begin(), content.payload.end(), std::back_inserter(write.pieces));
   active_->last_round = next_;
   position_ += total;
+  prewrite(write);
   header_due_ = false;
   last_ = {next_, last_.number, repeat_of(head.items)};
   next_ = next_.plus(1);
   return write;
+}
+
+// The first write to an allocated block changes the file's metadata, which costs its flush another
+// disk write. Zeroes after a small round spare the following ones that cost.
+void Journal::prewrite(RoundWrite& write) {
+  if (position_ <= active_->written_to) return;
+  active_->written_to = position_;
+  const uint64_t bytes = std::min(options_.prewrite_bytes, active_->bytes - position_);
+  if (bytes < 8 * write.bytes) return;
+  if (!zeroes_) {
+    zeroes_ = std::make_shared<Pages>(options_.prewrite_bytes);
+    std::memset(zeroes_->data(), 0, zeroes_->size());
+  }
+  write.pieces.emplace_back(zeroes_, ByteView(zeroes_->data(), bytes));
+  active_->written_to += bytes;
 }
 
 // Not flushed: what the next round waits for makes the medium keep this, too.

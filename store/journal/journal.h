@@ -17,7 +17,8 @@ namespace strandlog::store {
 struct JournalOptions {
   StoreId store;
   uint64_t file_bytes = 0;
-  uint64_t max_bytes = 0;  ///< of all files; exceeded only by what was accepted before
+  uint64_t max_bytes = 0;       ///< of all files; exceeded only by what was accepted before
+  uint64_t prewrite_bytes = 0;  ///< whole pages
 };
 
 /// What a round is made of. Item positions are relative to the payload.
@@ -134,6 +135,7 @@ class Journal {
     bool is_replaced = false;  ///< nothing in it counts any more once a start has written its round
     bool is_deleted = false;   ///< or cut short, by somebody else
     RoundNumber last_round;
+    uint64_t written_to = UINT64_MAX;  ///< in a file of this process: nothing was written beyond
   };
   /// A file is fit for use once its blocks and its name are durable: two operations.
   struct Making {
@@ -167,6 +169,7 @@ class Journal {
   void forget_deleted();
   uint64_t possible_files() const;
   void remove(const File& file);
+  void prewrite(RoundWrite& write);
   std::shared_ptr<Pages> head_memory(uint64_t bytes);
 
   Disk& disk_;
@@ -188,6 +191,7 @@ class Journal {
   RoundNumber next_{1};
   LastRound last_;
   std::vector<std::shared_ptr<Pages>> heads_;  ///< memory for heads, used again
+  std::shared_ptr<Pages> zeroes_;
 };
 
 }  // namespace strandlog::store

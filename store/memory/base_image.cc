@@ -62,7 +62,7 @@ LogPoint get_point(FieldReader& r) {
   return point;
 }
 
-void put_trims(FieldWriter& w, const std::deque<WantedTrim>& trims) {
+void put_trims(FieldWriter& w, const std::vector<WantedTrim>& trims) {
   w.number<uint32_t>(static_cast<uint32_t>(trims.size()));
   for (const WantedTrim& trim : trims) {
     w.id(trim.index);
@@ -70,8 +70,8 @@ void put_trims(FieldWriter& w, const std::deque<WantedTrim>& trims) {
   }
 }
 
-std::deque<WantedTrim> get_trims(FieldReader& r) {
-  std::deque<WantedTrim> trims;
+std::vector<WantedTrim> get_trims(FieldReader& r) {
+  std::vector<WantedTrim> trims;
   uint32_t count = r.number<uint32_t>();
   for (uint32_t i = 0; i < count && r.ok(); ++i) {
     Index index = r.id<Index>();

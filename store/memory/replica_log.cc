@@ -129,7 +129,7 @@ void ReplicaLog::want_trim(Index index, ByteView body) {
   if (!start.ok() || start->index >= index) return;  // no leader writes such a one
   if (start->index <= state_.start.index) return;
   state_.trims.push_back({index, *start});
-  if (state_.trims.size() > kKeptTrims) state_.trims.pop_front();
+  if (state_.trims.size() > kKeptTrims) state_.trims.erase(state_.trims.begin());
 }
 
 void ReplicaLog::set_configuration(Index index, Bytes value) {
@@ -144,7 +144,7 @@ void ReplicaLog::set_configuration(Index index, Bytes value) {
 // The oldest that nobody can ask for. Whoever is offered the log's start needs the one that is in
 // force there, and trims that wait will be starts.
 void ReplicaLog::forget_configuration() {
-  std::deque<KeptConfiguration>& kept = state_.configurations;
+  std::vector<KeptConfiguration>& kept = state_.configurations;
   for (auto next = std::next(kept.begin()); next != kept.end(); ++next) {
     auto is_between = [&](const LogStart& start) {
       return start.index != Index{0} && start.index >= std::prev(next)->index &&
@@ -173,7 +173,7 @@ void ReplicaLog::cut_to(const LogPoint& point) {
   state_.last_append_time_ms = point.append_time_ms;
   state_.durable = std::min(state_.durable, point.index);
   while (!state_.terms.empty() && state_.terms.back().first > point.index) state_.terms.pop_back();
-  std::deque<KeptConfiguration>& kept = state_.configurations;
+  std::vector<KeptConfiguration>& kept = state_.configurations;
   while (kept.size() > 1 && kept.back().index > point.index) kept.pop_back();
   state_.forgotten = std::min(state_.forgotten, point.index);
   while (!state_.trims.empty() && state_.trims.back().index > point.index) state_.trims.pop_back();
@@ -195,8 +195,8 @@ void ReplicaLog::trim(const LogStart& start) {
   terms.erase(terms.begin(), terms.end() - std::ssize(kept));
   state_.start = start;
   // The one in force there, and what follows.
-  std::deque<KeptConfiguration>& known = state_.configurations;
-  while (known.size() > 1 && known[1].index <= start.index) known.pop_front();
+  std::vector<KeptConfiguration>& known = state_.configurations;
+  while (known.size() > 1 && known[1].index <= start.index) known.erase(known.begin());
   std::erase_if(state_.trims, [&](const WantedTrim& t) { return t.start.index <= start.index; });
   state_.bytes = unfiled_bytes_;
   for (const SegmentRange& range : segments_) state_.bytes += range.bytes;

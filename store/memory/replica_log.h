@@ -2,12 +2,12 @@
 #pragma once
 
 #include <array>
-#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
 
 #include "store/memory/round_buffer.h"
+#include "store/memory/vector_queue.h"
 #include "store/store.h"
 
 namespace strandlog::store {
@@ -121,7 +121,8 @@ class ReplicaLog {
   // ---- bookkeeping of the store
   uint64_t segment_limit = UINT64_MAX;  ///< a segment that has reached it is ended
   uint64_t noted_chunk = 0;             ///< chunk that knows of this replica
-  RoundNumber touched_round;            ///< gathering round that knows of it
+  uint64_t checkpoint = 0;      ///< the last one that has taken its state, or does not show it
+  RoundNumber touched_round;    ///< gathering round that knows of it
   uint64_t direct_savings = 0;  ///< journal bytes that a direct write of that round would save
   /// The last entries of the two newest segment references, the older one first. Zero if the next
   /// reference must list all segments.
@@ -136,7 +137,7 @@ class ReplicaLog {
   void forget_cut();
 
   ReplicaState& state_;
-  std::deque<EntryRef> entries_;
+  VectorQueue<EntryRef> entries_;
   std::vector<SegmentRange> segments_;  ///< ended ones; the one being filled is its writer's
   Index filed_to_;
   uint64_t unfiled_bytes_ = 0;

@@ -6,17 +6,25 @@ namespace strandlog::store {
 ReplicaLog& ReplicaTable::add(const ReplicaSpec& spec) {
   ReplicaState& state = states[spec.uid];
   state.spec = spec;
-  return logs.try_emplace(spec.uid, state).first->second;
+  ReplicaLog& log = logs.try_emplace(spec.uid, state).first->second;
+  by_uid_[spec.uid.value] = &log;
+  return log;
+}
+
+void ReplicaTable::erase(Uid uid) {
+  by_uid_.erase(uid.value);
+  logs.erase(uid);
+  states.erase(uid);
 }
 
 ReplicaLog* ReplicaTable::find(Uid uid) {
-  auto found = logs.find(uid);
-  return found == logs.end() ? nullptr : &found->second;
+  auto found = by_uid_.find(uid.value);
+  return found == by_uid_.end() ? nullptr : found->second;
 }
 
 const ReplicaLog* ReplicaTable::find(Uid uid) const {
-  auto found = logs.find(uid);
-  return found == logs.end() ? nullptr : &found->second;
+  auto found = by_uid_.find(uid.value);
+  return found == by_uid_.end() ? nullptr : found->second;
 }
 
 void ReplicaTable::note_chunk(ReplicaLog& log, uint64_t chunk) {

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "store/memory/base_image.h"
@@ -18,6 +19,7 @@ class ReplicaTable {
 
   /// A new replica without a log. An unknown uid.
   ReplicaLog& add(const ReplicaSpec& spec);
+  void erase(Uid uid);
   /// Null when the uid was never made.
   ReplicaLog* find(Uid uid);
   const ReplicaLog* find(Uid uid) const;
@@ -34,6 +36,9 @@ class ReplicaTable {
   std::map<Uid, ReplicaLog> logs;
   std::map<std::string, Bytes> notes;
   RoundBuffer buffer;
+
+ private:
+  std::unordered_map<uint64_t, ReplicaLog*> by_uid_;  // order never escapes
 };
 
 }  // namespace strandlog::store

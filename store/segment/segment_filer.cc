@@ -10,7 +10,7 @@ namespace strandlog::store {
 
 uint64_t SegmentFiler::take(Uid owner) {
   uint64_t ticket = kTicket | next_ticket_++;
-  owners_[ticket] = owner;
+  owners_.emplace(ticket, owner);
   return ticket;
 }
 
@@ -75,6 +75,25 @@ void SegmentFiler::flush(Uid uid) {
   writer.use_lane(DiskOp::Lane::kBackground);
   writer.flush_partial();
   if (writer.durable().end.index != writer.taken().end.index) writer.flush();
+}
+
+void SegmentFiler::flush_together(const std::set<Uid>& uids) {
+  DiskOp op;
+  op.kind = DiskOp::Kind::kFlushAll;
+  op.lane = DiskOp::Lane::kBackground;
+  op.ticket = kTicket | next_ticket_++;
+  for (const Uid uid : uids) {
+    const auto found = files_.find(uid);
+    if (found == files_.end() || !found->second.writer) continue;  // an ended one flushes itself
+    SegmentWriter& writer = *found->second.writer;
+    writer.flush_partial();
+    if (writer.join_flush(op.ticket)) {
+      owners_.emplace(op.ticket, uid);
+    } else {
+      writer.flush();
+    }
+  }
+  disk_.submit(std::move(op));
 }
 
 // The old file goes on to be written and flushed beside its successor.
@@ -175,13 +194,18 @@ void SegmentFiler::sweep(Files& files) {
   });
 }
 
-Result<std::optional<Uid>> SegmentFiler::on_done(const DiskDone& done) {
-  auto owner = owners_.find(done.ticket);
-  if (owner == owners_.end()) return std::optional<Uid>{};
-  Uid uid = owner->second;
-  owners_.erase(owner);
+Result<std::vector<Uid>> SegmentFiler::on_done(const DiskDone& done) {
+  std::vector<Uid> uids;
+  const auto [begin, end] = owners_.equal_range(done.ticket);
+  for (auto owner = begin; owner != end; ++owner) uids.push_back(owner->second);
+  owners_.erase(begin, end);
+  for (const Uid uid : uids) TRY(give(uid, done));
+  return uids;
+}
+
+Result<void> SegmentFiler::give(Uid uid, const DiskDone& done) {
   Files& files = files_[uid];
-  auto give = [&](SegmentWriter& writer) -> Result<bool> {
+  auto offer = [&](SegmentWriter& writer) -> Result<bool> {
     const uint64_t written = writer.written().bytes;
     auto mine = writer.on_done(done);
     unwritten_bytes_ -= writer.written().bytes - written;
@@ -190,13 +214,13 @@ Result<std::optional<Uid>> SegmentFiler::on_done(const DiskDone& done) {
     return true;
   };
   for (const auto& old : files.draining) {
-    ASSIGN(bool mine, give(*old));
+    ASSIGN(bool mine, offer(*old));
     if (!mine) continue;
     sweep(files);
-    return std::optional(uid);
+    return {};
   }
-  if (files.writer) TRY(give(*files.writer));
-  return std::optional(uid);
+  if (files.writer) TRY(offer(*files.writer));
+  return {};
 }
 
 void SegmentFiler::retry() {

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/env.h"
@@ -39,6 +40,8 @@ class SegmentFiler : private TicketSource {
   bool is_refused(Uid uid) const;
   /// Makes what was handed over durable, in a while.
   void flush(Uid uid);
+  /// The same for many replicas, with one flush of the file system. Requires Disk::can_flush_all().
+  void flush_together(const std::set<Uid>& uids);
   /// Entries up to `last`, all handed over, survive a power cut where they were put.
   bool durable_through(Uid uid, Index last) const;
   /// Entries up to it can be read from segments.
@@ -58,7 +61,7 @@ class SegmentFiler : private TicketSource {
   std::optional<Readable> find(const ReplicaLog& log, const ReadFrom& from) const;
 
   /// Whose operation it was; none: not one of this filer's.
-  Result<std::optional<Uid>> on_done(const DiskDone& done);
+  Result<std::vector<Uid>> on_done(const DiskDone& done);
   bool must_retry() const { return !refused_.empty(); }
   void retry();
   /// The file is one of those that are being written.
@@ -85,14 +88,15 @@ class SegmentFiler : private TicketSource {
   Result<SegmentWriter*> writer_for(Files& files, ReplicaLog& log, const EntryRef& next);
   void drain(Files& files, ReplicaLog& log);
   void sweep(Files& files);
+  Result<void> give(Uid uid, const DiskDone& done);
   const SegmentWriter* writer(Uid uid) const;
 
   Disk& disk_;
   FilerOptions options_;
   PiecePool pool_;
   std::map<Uid, Files> files_;
-  std::map<uint64_t, Uid> owners_;  ///< of tickets under way
-  std::vector<Uid> refused_;        ///< have pieces the disk had no room for
+  std::multimap<uint64_t, Uid> owners_;  ///< of tickets under way
+  std::vector<Uid> refused_;             ///< have pieces the disk had no room for
   uint64_t next_ticket_ = 1;
   uint64_t filed_bytes_ = 0;
   uint64_t unwritten_bytes_ = 0;

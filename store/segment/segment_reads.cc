@@ -21,7 +21,7 @@ SegmentReads::~SegmentReads() {
 }
 
 Result<void> SegmentReads::start(const Wanted& wanted) {
-  if (reads_.size() >= kMaxReads) {
+  if (reads_.size() >= kMaxReads || bytes_ >= max_bytes_) {
     return Error{Code::kBusy, std::to_string(reads_.size()) +
                                   " reads are in progress, which is the limit; retry"};
   }
@@ -58,6 +58,7 @@ std::shared_ptr<Pages> SegmentReads::memory_for(uint64_t bytes) {
 void SegmentReads::ask(std::unique_ptr<Read> read, const ByteRange& range) {
   uint64_t ticket = kTicket | next_ticket_++;
   read->window = memory_for(range.bytes);
+  bytes_ += read->window->size();
   DiskOp op;
   op.kind = DiskOp::Kind::kRead;
   op.lane = DiskOp::Lane::kRead;
@@ -169,6 +170,7 @@ std::optional<SegmentReads::Finished> SegmentReads::on_done(const DiskDone& done
   if (found == reads_.end()) return std::nullopt;
   std::unique_ptr<Read> read = std::move(found->second);
   reads_.erase(found);
+  bytes_ -= read->window->size();
   Result<uint64_t> got = done.result;
   if (read->reads_index) {
     take_index(*read, got);

@@ -22,8 +22,11 @@ class SegmentReads {
  public:
   static constexpr uint64_t kTicket = uint64_t{1} << 60;  ///< bit of all its disk tickets
 
-  explicit SegmentReads(Disk& disk)
-      : disk_(disk), pool_(std::make_shared<ChunkPool>(kSegmentReadBytes, kSpareWindows)) {}
+  /// No read starts while `max_bytes` are being read.
+  explicit SegmentReads(Disk& disk, uint64_t max_bytes = UINT64_MAX)
+      : disk_(disk),
+        max_bytes_(max_bytes),
+        pool_(std::make_shared<ChunkPool>(kSegmentReadBytes, kSpareWindows)) {}
 
   /// The disk reads into memory that ends here: waits for what is under way.
   ~SegmentReads();
@@ -109,6 +112,8 @@ class SegmentReads {
   Finished finish_unread(std::unique_ptr<Read> read, const Error& why);
 
   Disk& disk_;
+  uint64_t max_bytes_;
+  uint64_t bytes_ = 0;  ///< of the windows that the disk is filling
   const std::shared_ptr<ChunkPool> pool_;
   std::map<uint64_t, std::unique_ptr<Read>> reads_;  ///< by disk ticket
   std::map<Name, Remembered> indexes_;

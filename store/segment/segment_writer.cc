@@ -23,7 +23,7 @@ std::shared_ptr<Pages> PiecePool::take(uint64_t bytes, bool has_own_limit) {
 void PiecePool::give_back(std::shared_ptr<Pages> piece) {
   CHECK(out_ > 0);
   --out_;
-  if (piece->size() == piece_bytes_ && spare_.size() < 2 * max_pieces_)
+  if (piece->size() == piece_bytes_ && spare_.size() < max_pieces_)
     spare_.push_back(std::move(piece));
 }
 
@@ -176,6 +176,13 @@ void SegmentWriter::flush() {
   submit_flush(DiskOp::Kind::kFlush, "");
 }
 
+bool SegmentWriter::join_flush(uint64_t ticket) {
+  use_lane(DiskOp::Lane::kBackground);
+  if (lane_ != DiskOp::Lane::kBackground) return false;
+  flushes_.push_back({ticket, false});
+  return true;
+}
+
 // ---------------------------------------------------------------------------------- completions
 
 Result<bool> SegmentWriter::on_done(const DiskDone& done) {
@@ -208,7 +215,7 @@ Result<bool> SegmentWriter::on_piece_done(Piece& piece, const DiskDone& done) {
   // A refused piece is a hole: what lies behind it does not count until it is filled.
   while (!under_way_.empty() && under_way_.front().state == Piece::State::kWritten) {
     written_ = under_way_.front().after;
-    under_way_.pop_front();
+    under_way_.erase(under_way_.begin());
   }
   return true;
 }

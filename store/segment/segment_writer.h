@@ -1,7 +1,6 @@
 // SegmentWriter: fills one segment file in aligned pieces, off the path of an ack.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <vector>
 
@@ -79,6 +78,9 @@ class SegmentWriter {
   /// Makes everything written durable, the file's name included, once idle again. Call it after
   /// flush_partial(); a second call before the first completed is fine.
   void flush();
+  /// Like flush(), by a kFlushAll with this ticket that the caller submits next on the background
+  /// lane. False, and nothing is done, if the writer is busy on another lane.
+  bool join_flush(uint64_t ticket);
   /// Submits what is left, and the index behind it. Nothing may be appended any more.
   void end();
   /// The segment has reached its length: end() it, then begin next_header() in a new one.
@@ -142,12 +144,12 @@ class SegmentWriter {
   SegmentRange taken_, written_, durable_;
   SegmentIndex index_;
   uint64_t index_ticket_ = 0;  ///< while its pages are being written
-  std::deque<Piece> under_way_;
+  std::vector<Piece> under_way_;
   struct Flush {
     uint64_t ticket = 0;
     bool of_name = false;
   };
-  std::deque<Flush> flushes_;
+  std::vector<Flush> flushes_;
   uint64_t bytes_written_ = 0;
 };
 

@@ -6,6 +6,8 @@ Each repetition starts its own cluster for each number of partitions, lets the j
 size, then sends random records for the asked time at each window and reads the largest topic back.
 Between two measurements the brokers' disks come to rest. A program given by --beside runs between
 the clusters; its medians per window are what the ratios refer to. Nothing here judges a figure.
+
+For a comparison with NATS and Kafka, see tools/bench --peers --help.
 """
 import argparse
 import contextlib

@@ -10,6 +10,8 @@ strandlog_test(broker_test
     cluster/leader_transfers_test.cc
     common/cluster_clock_test.cc
     common/events_test.cc
+    common/memory_budget_test.cc
+    common/sweep_test.cc
     common/topic_settings_test.cc
     controller/catalog_operations_test.cc
     controller/confirmed_reads_test.cc

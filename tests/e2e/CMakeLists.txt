@@ -11,7 +11,7 @@ else()
     set_target_properties(${preloaded} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   endforeach()
   set(rows command installed one_broker three_brokers groups group_flow operations recovery returning retention resources hostile network disk_faults
-    surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow)
+    surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow scale)
 endif()
 set(port 18000)
 foreach(row ${rows})

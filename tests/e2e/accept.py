@@ -6,7 +6,8 @@ only reported by the rows; here they are compared with their limits. The exit co
 not hold, and also if a figure is beyond its limit: the last lines say which. Rows that cannot be run
 here are named, too.
 
-E2E_MEGABYTES (500) and E2E_SECONDS (60) change the size, TMPDIR the place (it needs 8 GiB).
+E2E_MEGABYTES (500), E2E_SECONDS (60) and E2E_PARTITIONS (50000) change the size, TMPDIR the place
+(it needs 8 GiB).
 """
 import argparse
 import json
@@ -20,8 +21,8 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SCRIPTS = ("one_broker", "three_brokers", "group_flow", "groups", "operations", "retention", "recovery",
-           "returning", "resources", "hostile", "network", "disk_faults", "failover")
-FULL_SIZE = {"E2E_MEGABYTES": "500", "E2E_SECONDS": "60"}
+           "returning", "resources", "hostile", "network", "disk_faults", "failover", "scale")
+FULL_SIZE = {"E2E_MEGABYTES": "500", "E2E_SECONDS": "60", "E2E_PARTITIONS": "50000"}
 NEEDED_BYTES = 8 << 30
 
 

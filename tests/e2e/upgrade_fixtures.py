@@ -25,6 +25,7 @@ TOPIC_SETTINGS = {"max.message.bytes": "500000", "retention.ms": "-1"}
 RECORDS, TRIMMED, COMMITTED = 6000, 1000, 2500
 DELETED, ASSIGNMENT = 7, b"all partitions"
 KEYED = [b"k%d:v%d" % (i % 7, i) for i in range(50)]
+LARGE = [b"%d " % i + b"y" * 200_000 for i in range(8)]
 
 
 def record(offset):
@@ -74,6 +75,9 @@ def make(programs, name):
         k.on_cluster("topic", "trim", "long", "--before", str(TRIMMED), "--yes")
         k.on_cluster("offsets", "set", "readers", "long", "--to", str(COMMITTED), "--yes")
         add_kafka_state(k)
+        k.on_cluster("topic", "create", "large")
+        for value in LARGE:  # feature level 4: the journal only refers to them
+            k.produce("large", value + b"\n", "-z", "none")
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
         subprocess.run(["tar", "-cJf", os.path.join(FIXTURES, name + ".tar.xz"), "--sort=name",
@@ -82,7 +86,10 @@ def make(programs, name):
 
 
 def check_contents(k, appended, level):
-    c.require(k.topics(1) == ["__groups", *(["cut"] if level >= 3 else []), "keyed", "long"], k.topics(1))
+    first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1}
+    c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 4:
+        c.require(k.lines("large") == LARGE, "the records of large differ")
     if level >= 3:
         check_kafka_state(k)
     c.require(k.lines("long") == [record(i) for i in range(TRIMMED, RECORDS + appended)],

@@ -21,7 +21,8 @@ const std::vector<Target>& targets() {
                                                {"segment", feed_segment},
                                                {"options", feed_options},
                                                {"text", feed_text},
-                                               {"kafka_request", feed_kafka_request}};
+                                               {"kafka_request", feed_kafka_request},
+                                               {"segment_reference", feed_segment_reference}};
   return kTargets;
 }
 

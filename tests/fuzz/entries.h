@@ -32,13 +32,14 @@ void feed_founding_document(ByteView input);
 void feed_configuration(ByteView input);
 void feed_remembered_stores(ByteView input);
 
-void feed_batch(ByteView input);          // batch.cc
-void feed_codecs(ByteView input);         // codecs.cc
-void feed_entry(ByteView input);          // entry.cc
-void feed_journal(ByteView input);        // journal.cc
-void feed_segment(ByteView input);        // segment.cc
-void feed_kafka_request(ByteView input);  // kafka.cc
-void feed_options(ByteView input);        // options.cc
-void feed_text(ByteView input);           // text.cc
+void feed_batch(ByteView input);              // batch.cc
+void feed_codecs(ByteView input);             // codecs.cc
+void feed_entry(ByteView input);              // entry.cc
+void feed_journal(ByteView input);            // journal.cc
+void feed_segment(ByteView input);            // segment.cc
+void feed_segment_reference(ByteView input);  // segment_reference.cc
+void feed_kafka_request(ByteView input);      // kafka.cc
+void feed_options(ByteView input);            // options.cc
+void feed_text(ByteView input);               // text.cc
 
 }  // namespace strandlog::fuzz

@@ -2,6 +2,8 @@
 #include "tests/fuzz/seeds.h"
 
 #include "base/record_batch.h"
+#include "store/format/segment_format.h"
+#include "store/memory/segment_reference.h"
 #include "tests/fuzz/damage.h"
 #include "tests/fuzz/repairs.h"
 #include "tests/fuzz/sample_store.h"
@@ -79,6 +81,19 @@ void add_entries(std::vector<Seed>& seeds) {
     writer.byte(uid.value).number(0, 2);
     for (const auto& entry : held.entries) writer.bytes(entry);
     seeds.push_back({"entry", writer.take()});
+  }
+}
+
+void add_segment_references(std::vector<Seed>& seeds) {
+  Bytes8 summaries;
+  store::SegmentRange range{Index{1}, Term{1}, Offset{}, {}, store::kSegmentHeaderBytes, 0};
+  for (const auto& entry : sample_store(1).snapshots.back().replicas.at(Uid{1}).entries) {
+    const EntryHeader h = decode_entry_header(entry, sample_spec(1).group).value();
+    store::append_summary(h, entry, summaries);
+    range.end = {h.index, h.term, h.next_offset(), h.chain, h.append_time_ms};
+    range.end_position += entry.size();
+    range.bytes += entry.size();
+    seeds.push_back({"segment_reference", store::encode_segment_reference({{range}, summaries})});
   }
 }
 
@@ -183,6 +198,7 @@ std::vector<Seed> more_seeds() {
   add_kafka_requests(seeds);
   add_journals(seeds);
   add_segments(seeds);
+  add_segment_references(seeds);
   return seeds;
 }
 

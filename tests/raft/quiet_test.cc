@@ -103,6 +103,46 @@ TEST(GroupQuiet, ProposalEndsIt) {
   EXPECT_THAT(group.take(), Contains("send ->2 t1 prev=1/1 last=2 commit=1"));
 }
 
+TEST(GroupQuiet, OneProposalCostsNoHeartbeat) {
+  GroupTester group({});
+  make_quiet(group);
+
+  ASSERT_TRUE(group.group.propose().ok());
+  EXPECT_THAT(group.take(), testing::Not(Contains(testing::HasSubstr("->2 t1 append prev"))));
+  ASSERT_EQ(group.out.sends.size(), 2u);
+  EXPECT_TRUE(group.out.sends[0].quiet);
+  group.answer_sends();
+  group.persist();
+  for (const uint64_t commit : {1u, 2u}) {
+    group.accept(2, 2, commit);
+    group.accept(3, 2, commit);
+  }
+
+  EXPECT_THAT(group.tick(), IsEmpty());
+  EXPECT_TRUE(group.group.quiet());
+}
+
+TEST(GroupQuiet, AProposalWithoutAnswersStillEndsTheLeadership) {
+  GroupTester group({});
+  make_quiet(group);
+
+  ASSERT_TRUE(group.group.propose().ok());
+  group.tick(200);
+
+  EXPECT_NE(group.group.role(), Role::kLeader);
+}
+
+TEST(GroupQuiet, WakeDuringAProposalBringsHeartbeatsBack) {
+  GroupTester group({});
+  make_quiet(group);
+  ASSERT_TRUE(group.group.propose().ok());
+  group.take();
+
+  group.group.wake();
+
+  EXPECT_THAT(group.take(), Contains("1->2 t1 append prev=1/1 last=1 commit=1"));
+}
+
 TEST(GroupQuiet, ReadSessionChangesAndWakeEndIt) {
   const std::vector<std::function<void(Group&)>> causes = {
       [](Group& group) { group.read_index(1); },

@@ -82,6 +82,13 @@ void draw_late_knobs(uint64_t seed, Plan& plan) {
   config.catalog_entries = Dice(seed * 0x9e3779b97f4a7c15u + 6).pick<uint64_t>({40, 400, 50'000});
   config.store.direct_bytes =
       Dice(seed * 0x9e3779b97f4a7c15u + 31).pick<uint64_t>({1, 2u << 10, 64u << 10});
+  Dice checkpoints(seed * 0x9e3779b97f4a7c15u + 32);
+  config.store.checkpoint_step = checkpoints.pick<size_t>({1, 512});
+  config.store.single_flushes = checkpoints.pick<size_t>({1, 64});
+  config.store.journal_prewrite_bytes = checkpoints.pick<uint64_t>({0, 32u << 10});
+  Dice memory(seed * 0x9e3779b97f4a7c15u + 33);
+  config.store.cache_overflow_bytes = memory.pick<uint64_t>({256u << 10, 64u << 20});
+  config.rebuild_window_bytes = memory.pick<uint64_t>({64u << 10, 32u << 20});
   config.delete_grace_ms = Dice(seed * 0x9e3779b97f4a7c15u + 7).pick<int64_t>({0, 0, 2'000});
   if (Dice groups(seed * 0x9e3779b97f4a7c15u + 8); groups.percent(25)) {
     plan.members = std::min<size_t>(plan.clients, 1 + groups.below(4));

@@ -31,6 +31,7 @@ strandlog_test(store_test
     store_damage_test.cc
     store_direct_test.cc
     store_journal_test.cc
+    store_scale_test.cc
     store_segments_test.cc
     store_space_start_test.cc
     store_settled_test.cc

@@ -2,6 +2,7 @@
 #include "tests/store/fake_disk.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strandlog::store {
 
@@ -227,6 +228,23 @@ Result<void> FakeDisk::flush_file(const Open& open) {
   }
   make_durable(file);
   ++figures_.flushes;
+  return {};
+}
+
+Result<void> FakeDisk::flush_all() {
+  if (count_operation() == Gate::kStopped) return stopped_error("");
+  if (fails(Step::kFlush, "partitions/")) {
+    for (const auto& [name, id] : names_) {
+      if (flush_forgets_ && id != kDirectory && name.starts_with("partitions/"))
+        files_.at(id).dirty.clear();
+    }
+    return Error{Code::kIo, "flush the file system: input/output error"};
+  }
+  for (auto& [id, file] : files_) make_durable(file);
+  ++figures_.flushes;
+  const std::map<std::string, uint64_t> before = std::exchange(durable_names_, names_);
+  changes_.clear();
+  for (const auto& [name, id] : before) forget_if_unused(id);
   return {};
 }
 

@@ -45,6 +45,7 @@ class FakeDisk : public Disk {
   Result<std::vector<std::string>> list(const std::string& path) override;
   Result<void> remove(const std::string& path) override;
   Result<uint64_t> free_bytes() override;
+  bool can_flush_all() const override { return true; }
   void submit(DiskOp op) override;
   void poll(std::vector<DiskDone>& done) override;
 
@@ -206,6 +207,7 @@ class FakeDisk : public Disk {
   void apply_write(File& file, uint64_t position, ByteView bytes);
   Result<uint64_t> read_from(const Open& open, uint64_t position, MutableByteView into);
   Result<void> flush_file(const Open& open);
+  Result<void> flush_all();
   static void make_durable(File& file);
   bool fails(Step step, const std::string& path);
   static bool is_next(Failing& failing, const std::string& path);

@@ -12,7 +12,8 @@ size_t lane_number(DiskOp::Lane lane) { return static_cast<size_t>(lane); }
 
 void FakeDisk::submit(DiskOp op) {
   Pending pending;
-  if (op.kind == DiskOp::Kind::kRemove || op.kind == DiskOp::Kind::kFlushDirectory) {
+  if (op.kind == DiskOp::Kind::kRemove || op.kind == DiskOp::Kind::kFlushDirectory ||
+      op.kind == DiskOp::Kind::kFlushAll) {
     pending.path = op.path;
   } else {
     const Open& open = opened(op.file);
@@ -56,6 +57,8 @@ std::optional<Result<uint64_t>> FakeDisk::run(const Pending& pending) {
       return moved(flush_file(open));
     case DiskOp::Kind::kFlushDirectory:
       return moved(flush_directory(pending.path));
+    case DiskOp::Kind::kFlushAll:
+      return moved(flush_all());
     case DiskOp::Kind::kRemove:
       return moved(remove_name(pending.path));
   }

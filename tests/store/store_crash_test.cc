@@ -167,6 +167,22 @@ TEST(StoreCrash, KeepsWholeRoundsWhenOperationsFinishLate) {
   crash_everywhere(plan);
 }
 
+TEST(StoreCrash, KeepsWholeRoundsWhenZeroesAreWrittenAhead) {
+  CrashPlan plan;
+  plan.options.journal_file_bytes = 256u << 10;
+  plan.options.journal_prewrite_bytes = 64u << 10;
+  crash_everywhere(plan);
+}
+
+TEST(StoreCrash, KeepsWholeRoundsAcrossCheckpointsInStepsWithOneFlush) {
+  CrashPlan plan = tiny(15);
+  plan.options.checkpoint_step = 1;
+  plan.options.single_flushes = 0;
+  plan.rounds = 50;
+  plan.min_checkpoints = 1;
+  crash_everywhere(plan);
+}
+
 CrashPlan direct(uint64_t workload_seed) {
   CrashPlan plan = tiny(workload_seed);
   plan.options.direct_bytes = 1000;

@@ -107,11 +107,13 @@ TEST_F(GroupChangesTest, NothingIsChangedOfAGroupThatTheCatalogDoesNotKnowYet) {
 TEST_F(GroupChangesTest, ALearnerWhoseMoveWasGivenUpLeaves) {
   step();
   ASSERT_EQ(learners(), 1u);
-  changes_.tidy();
+  changes_.hurry();
+  changes_.tidy({});
   EXPECT_EQ(learners(), 1u) << "it is still on its way";
   know(replicas_of({1, 2, 3}), std::nullopt, {});
 
-  changes_.tidy();
+  changes_.hurry();
+  changes_.tidy({});
 
   EXPECT_EQ(learners(), 0u);
 }
@@ -120,7 +122,8 @@ TEST_F(GroupChangesTest, ALearnerWhoseMoveWasGivenUpLeaves) {
 TEST_F(GroupChangesTest, WhatTheCatalogDoesNotKnowIsToldWithoutAMove) {
   know(replicas_of({1, 2, 9}), std::nullopt, {});
 
-  auto news = changes_.tidy();
+  changes_.hurry();
+  auto news = changes_.tidy({});
 
   ASSERT_EQ(news.size(), 1u);
   EXPECT_EQ(news[0].voters, replicas_of({1, 2, 3}));

@@ -61,6 +61,18 @@ TEST_F(ReconcilerTest, OneThatIsOutOfServiceIsReplacedWhereItIs) {
   EXPECT_EQ(moves[0].to, replica(8, 2));
 }
 
+TEST_F(ReconcilerTest, APlanInStepsReachesEveryPartitionAndStartsAgain) {
+  const wire::TopicPartition other = another_on({1, 2, 3});
+  faulty_ = {Uid{6}, Uid{12}};
+  PlanCursor cursor{.step = 1};
+
+  for (const wire::TopicPartition& expected : {kWhere, other, kWhere}) {
+    const auto moves = plan_next_moves(catalog_, view(), 10, cursor);
+    ASSERT_EQ(moves.size(), 1u);
+    EXPECT_EQ(moves[0].where, expected);
+  }
+}
+
 TEST_F(ReconcilerTest, OneThatCannotReadAllItHasIsReplacedAndCountsMeanwhile) {
   auto presence = [this](BrokerId id) {
     return dead_.contains(id) ? Presence::kAway : Presence::kAlive;

@@ -102,6 +102,7 @@ TEST_F(FetchTest, OfWhatHasExpiredHearsNothingOfItOnceTheReplicaIsGone) {
   ASSERT_TRUE(
       replicas_.propose(replica(), EntryKind::kTrim, 0, store::encode_log_start(start), 0).ok());
   follow();
+  for (int i = 0; i < 10; ++i) poll();
   wire::FetchRequest fetch;
   for (Offset from : {Offset{0}, start.offset}) fetch.items.push_back({partition(0), from});
   fetch_.handle(client(1), fetch, 60'000);

@@ -20,6 +20,9 @@ Json topic_json(const client::TopicDescription& topic) {
 }
 
 std::string partitions_text(const client::TopicDescription& topic) {
+  constexpr size_t kMaxListed = 100;
+  const size_t count = topic.partitions.size();
+  if (count > kMaxListed) return "  " + std::to_string(count) + " partitions";
   std::string out;
   for (const auto& partition : topic.partitions)
     out += "  p" + std::to_string(partition.partition) + " " + replicas_text(partition);

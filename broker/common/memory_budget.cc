@@ -1,0 +1,33 @@
+#include "broker/common/memory_budget.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+namespace {
+
+constexpr uint64_t kShares = 32;
+constexpr uint64_t kLargestMessageBytes = 16u << 20;
+
+}  // namespace
+
+void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
+  const auto lower = [budget](uint64_t& limit, uint64_t shares, uint64_t floor = 0) {
+    limit = std::min(limit, std::max(budget / kShares * shares, floor));
+  };
+  store::StoreOptions& store = config.store;
+  lower(store.tail_cache_bytes, 4);
+  lower(store.cache_overflow_bytes, 4);
+  lower(store.read_bytes, 2);
+  lower(config.max_deferred_bytes, 2);  // twice: for live appends and for catch-up
+  lower(config.max_fetch_bytes, 2);
+  lower(config.kafka.max_unsent_bytes, 2);
+  TransportLimits& transport = config.transport;
+  lower(transport.unsent_to_clients, 4, 2 * kLargestMessageBytes);
+  lower(transport.unsent_per_link, 1, kLargestMessageBytes);
+  lower(transport.received_per_listener, 2, 4 * kLargestMessageBytes);  // twice: clients and peers
+  lower(config.rebuild_window_bytes, 1);
+  // The receiver must flush before the sender's window is full.
+  store.settled_bytes = std::min(store.settled_bytes, config.rebuild_window_bytes / 2);
+}
+
+}  // namespace strandlog::broker

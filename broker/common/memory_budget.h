@@ -1,0 +1,16 @@
+// How `memory.budget` is divided among the caches, queues and rebuilds of a broker.
+#pragma once
+
+#include <cstdint>
+
+#include "broker/common/config.h"
+
+namespace strandlog::broker {
+
+constexpr uint64_t kMinMemoryBudget = uint64_t{128} << 20;
+
+/// Lowers each limit in `config` to its share of `budget`. The shares are fixed, so that one full
+/// queue cannot starve the work that would empty it. docs/LIMITS.md lists them.
+void apply_memory_budget(uint64_t budget, BrokerConfig& config);
+
+}  // namespace strandlog::broker

@@ -1,0 +1,45 @@
+// The shares of memory.budget.
+#include "broker/common/memory_budget.h"
+
+#include <gtest/gtest.h>
+
+namespace strandlog::broker {
+namespace {
+
+constexpr uint64_t kMiB = 1u << 20;
+
+BrokerConfig with_budget(uint64_t budget) {
+  BrokerConfig config;
+  apply_memory_budget(budget, config);
+  return config;
+}
+
+/// Of a broker with two peers.
+uint64_t sum_of_limits(const BrokerConfig& config) {
+  const TransportLimits& transport = config.transport;
+  return config.store.tail_cache_bytes + config.store.cache_overflow_bytes +
+         config.store.read_bytes + 2 * config.max_deferred_bytes + config.max_fetch_bytes +
+         config.kafka.max_unsent_bytes + transport.unsent_to_clients +
+         2 * transport.unsent_per_link + 2 * transport.received_per_listener;
+}
+
+TEST(MemoryBudget, HoldsAllLimitsTogether) {
+  for (uint64_t budget = 512 * kMiB; budget <= 8192 * kMiB; budget += 128 * kMiB) {
+    EXPECT_LE(sum_of_limits(with_budget(budget)), budget);
+  }
+}
+
+TEST(MemoryBudget, OfTheDefaultSizeLowersNoLimit) {
+  EXPECT_EQ(sum_of_limits(with_budget(4096 * kMiB)), sum_of_limits(BrokerConfig{}));
+}
+
+TEST(MemoryBudget, OfTheSmallestSizeLeavesRoomForTheLargestMessageAndForARebuild) {
+  const BrokerConfig config = with_budget(kMinMemoryBudget);
+
+  EXPECT_GE(config.transport.unsent_per_link, 16 * kMiB);
+  EXPECT_GE(config.transport.unsent_to_clients / 4 * 3, 16 * kMiB);
+  EXPECT_GE(config.rebuild_window_bytes, 2 * config.store.settled_bytes);
+}
+
+}  // namespace
+}  // namespace strandlog::broker
