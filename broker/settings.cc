@@ -196,9 +196,10 @@ OptionTable daemon_options() {
        .max = 250'000,
        .help = "the number of partitions that all topics together can have; the controller's "
                "value applies"},
-      bytes_option("memory.budget", "4GiB", kMinMemoryBudget, 1024 * 1024 * kMiB,
-                   "the most memory that the cache, queues and replica rebuilds use together; the "
-                   "state of partitions and consumer groups comes on top"),
+      bytes_option(
+          "memory.budget", "4GiB", kMinMemoryBudget, 1024 * 1024 * kMiB,
+          "memory that the broker divides among its cache, queues and replica rebuilds; the "
+          "state of partitions and consumer groups comes on top"),
       bytes_option("tail.cache.bytes", "64MiB", kMiB, 64 * 1024 * kMiB,
                    "size of the in-memory cache of recent entries for readers; the default is at "
                    "most an eighth of memory.budget"),
@@ -206,6 +207,11 @@ OptionTable daemon_options() {
       bytes_option(
           "journal.max.bytes", "512MiB", 4 * kMiB + kLargestRequest, 64 * 1024 * kMiB,
           "total size of all journal files; at least four times journal.file.bytes plus 16MiB"),
+      {.name = "checkpoint.syncfs",
+       .type = OptionType::kBool,
+       .fallback = "true",
+       .help = "a checkpoint may flush many segments with one syncfs; turn this off if other "
+               "programs write much to the same file system"},
       bytes_option("segment.bytes", "64MiB", 1 * kMiB, 1024 * kMiB,
                    "the size at which the broker starts a new segment"),
       bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * 1024 * kMiB,
@@ -467,6 +473,7 @@ Result<Settings> settings_from(const OptionValues& values) {
   }
   broker.store.journal_file_bytes = values.bytes("journal.file.bytes");
   broker.store.journal_prewrite_bytes = kMiB / 2;
+  broker.store.may_flush_all = values.flag("checkpoint.syncfs");
   broker.store.round_bytes =
       std::clamp<uint64_t>(broker.store.journal_file_bytes / 4, kMiB, 4 * kMiB);
   broker.store.journal_max_bytes = values.bytes("journal.max.bytes");

@@ -38,6 +38,7 @@ struct StoreOptions {
   uint64_t journal_prewrite_bytes = 0;
   size_t checkpoint_step = 512;  ///< replicas whose state a checkpoint takes in one poll
   size_t single_flushes = 64;    ///< a checkpoint flushes more segments than this all at once
+  bool may_flush_all = true;     ///< false: it flushes them one by one however many they are
   /// Appends get kBusy while memory holds this much more than `tail_cache_bytes`.
   uint64_t cache_overflow_bytes = 64u << 20;
   uint64_t read_bytes = 256u << 20;  ///< being read from segments; from here on reads get kBusy

@@ -18,12 +18,13 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
   lower(store.tail_cache_bytes, 4);
   lower(store.cache_overflow_bytes, 4);
   lower(store.read_bytes, 2);
-  lower(config.max_deferred_bytes, 2);  // twice: for live appends and for catch-up
-  lower(config.max_fetch_bytes, 2);
+  lower(config.max_deferred_bytes, 2,
+        2 * kLargestMessageBytes);  // twice: for live appends and for catch-up
+  lower(config.max_fetch_bytes, 2, 3 * kLargestMessageBytes);
   lower(config.kafka.max_unsent_bytes, 2);
   TransportLimits& transport = config.transport;
-  lower(transport.unsent_to_clients, 4, 2 * kLargestMessageBytes);
-  lower(transport.unsent_per_link, 1, kLargestMessageBytes);
+  lower(transport.unsent_to_clients, 4);
+  lower(transport.unsent_per_link, 1, 2 * kLargestMessageBytes);
   lower(transport.received_per_listener, 2, 4 * kLargestMessageBytes);  // twice: clients and peers
   lower(config.rebuild_window_bytes, 1);
   // The receiver must flush before the sender's window is full.

@@ -7,7 +7,7 @@
 
 namespace strandlog::broker {
 
-constexpr uint64_t kMinMemoryBudget = uint64_t{128} << 20;
+constexpr uint64_t kMinMemoryBudget = uint64_t{256} << 20;
 
 /// Lowers each limit in `config` to its share of `budget`. The shares are fixed, so that one full
 /// queue cannot starve the work that would empty it. docs/LIMITS.md lists them.

@@ -25,6 +25,7 @@
 
 #include "base/log.h"
 #include "store/format/journal_format.h"
+#include "store/format/segment_format.h"
 #include "store/pages.h"
 
 namespace strandlog::store {
@@ -184,6 +185,11 @@ bool has_reliable_syncfs(int fd) {
   struct statfs file_system {};
   utsname system{};
   if (::fstatfs(fd, &file_system) != 0 || ::uname(&system) != 0) return false;
+  struct stat root {};
+  struct stat segments {};
+  const bool has_segments =
+      ::fstat(fd, &root) == 0 && ::fstatat(fd, kSegmentsDirectory, &segments, 0) == 0;
+  if (!has_segments || root.st_dev != segments.st_dev) return false;
   const bool is_known =
       file_system.f_type == EXT4_SUPER_MAGIC || file_system.f_type == XFS_SUPER_MAGIC;
   return is_known && ::strverscmp(system.release, "5.17") >= 0;

@@ -59,7 +59,8 @@ class PosixDisk : public Disk {
   Result<std::vector<std::string>> list(const std::string& path) override;
   Result<void> remove(const std::string& path) override;
   Result<uint64_t> free_bytes() override;
-  /// True on ext4 and XFS from Linux 5.17, where syncfs(2) flushes everything and reports failures.
+  /// True on ext4 and XFS from Linux 5.17, where syncfs(2) flushes everything and reports failures,
+  /// unless the segments are on another file system.
   bool can_flush_all() const override { return can_flush_all_; }
   void submit(DiskOp op) override;
   void poll(std::vector<DiskDone>& done) override;

@@ -87,7 +87,8 @@ Result<void> Checkpoint::advance(ReplicaTable& table, SegmentFiler& filer) {
 
 void Checkpoint::flush(SegmentFiler& filer) {
   flushed_segments_ += unflushed_.size();
-  if (unflushed_.size() > options_.single_flushes && disk_.can_flush_all()) {
+  if (unflushed_.size() > options_.single_flushes && options_.may_flush_all &&
+      disk_.can_flush_all()) {
     mark<"store: a checkpoint flushes all segments at once">();
     return filer.flush_together(std::exchange(unflushed_, {}));
   }

@@ -51,8 +51,9 @@ bool DirectWrites::has_room_for(const ReplicaLog& log) const {
 
 Result<void> DirectWrites::add(ReplicaLog& log, Index first) {
   const ReplicaState& state = log.state();
-  bytes_ += log.unfiled_bytes();
+  const uint64_t bytes = log.unfiled_bytes();
   TRY(filer_.write_through(log, DiskOp::direct_lane(writes_.size())));
+  bytes_ += bytes;
   std::vector<uint8_t> summaries;
   for (Index index = first; index <= state.last; index = index.plus(1)) {
     const ByteView entry(log.entry(index).data, log.entry(index).bytes);

@@ -164,7 +164,12 @@ void ShardStore::give_place(Result<RoundWrite> write) {
 // A round that waits for space is owed like one that the disk does not write.
 DiskLanes ShardStore::disk_lanes() const {
   DiskLanes lanes = disk_.lanes();
-  if (unplaced_) ++lanes[static_cast<size_t>(DiskOp::Lane::kJournal)].open;
+  DiskLane& journal = lanes[static_cast<size_t>(DiskOp::Lane::kJournal)];
+  if (unplaced_) ++journal.open;
+  // Each direct write that completes is progress of its round.
+  for (size_t i = 0; i < DiskOp::kDirectLanes; ++i) {
+    journal.answered += lanes[static_cast<size_t>(DiskOp::direct_lane(i))].answered;
+  }
   return lanes;
 }
 

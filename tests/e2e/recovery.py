@@ -10,6 +10,8 @@ import cluster as c
 import flow
 
 MIB = 1 << 20
+# From level 4 on, large appends bypass the journal and take earlier entries along to the segment.
+ALL_IN_JOURNAL = {"feature.level.max": "3"}
 
 
 def stopped_broker_catches_up():
@@ -51,10 +53,9 @@ def stopped_broker_catches_up():
 
 
 def full_journal_is_recovered():
-    """kill -9 of everything at full speed once journals have grown to 256 MiB."""
-    # With the usual settings checkpoints keep a journal at half of its 256 MiB. They come after an
-    # eighth of the greatest size, so a greater one lets it grow past that.
-    with c.Cluster(settings={"journal.max.bytes": "1GiB"}) as k:
+    """kill -9 of everything at full speed once journals have taken 256 MiB."""
+    # A checkpoint comes after one file at the earliest, so large files make the replay long.
+    with c.Cluster(settings={**ALL_IN_JOURNAL, "journal.file.bytes": "64MiB"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
         producer = subprocess.Popen(
             [k.tool, "-s", k.servers, "bench", "produce", "-t", "t", "--duration", "120s"],
@@ -62,7 +63,7 @@ def full_journal_is_recovered():
         sizes = {}
 
         def full():
-            sizes.update({b: k.counters(b).get("journal_bytes", 0) for b in (1, 2, 3)})
+            sizes.update({b: k.counters(b).get("journal_round_bytes_total", 0) for b in (1, 2, 3)})
             c.require(producer.poll() is None, f"the producer ended; journals: {sizes}")
             return min(sizes.values()) >= 256 * MIB
 
@@ -71,7 +72,7 @@ def full_journal_is_recovered():
         k.dev("kill", "all")
         producer.kill()
         producer.wait()
-        print(f"   journals when killed: {[size // MIB for size in sizes.values()]} MiB, at least "
+        print(f"   written to the journals when killed: {[size // MIB for size in sizes.values()]} MiB, at least "
               f"{acked} records committed", flush=True)
         began = time.monotonic()
         k.run("dev", "up", "-n", "3", "--dir", k.dir)
@@ -124,7 +125,7 @@ def only_copy_that_rots_is_told_as_lost():
 def record_that_all_lost_holds_up_no_repair():
     """The same bit of each copy flips: who is made anew then lacks that record, and no other."""
     marker = b"here a bit will flip"
-    with c.Cluster() as k:
+    with c.Cluster(settings=ALL_IN_JOURNAL) as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
         for line in (b"before", marker, b"behind"):
             with open(k.path("line"), "wb") as out:
@@ -155,7 +156,7 @@ def record_that_all_lost_holds_up_no_repair():
 def damaged_entry_is_mended():
     """A flipped bit in an old round: the entry is written anew, and every replica stays."""
     marker = b"here a bit will flip"
-    with c.Cluster() as k:
+    with c.Cluster(settings=ALL_IN_JOURNAL) as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
         with open(k.path("marked"), "wb") as out:
             out.write(marker + b"\n")
@@ -209,7 +210,7 @@ def lose_the_head_of_a_round(folder, text):
 
 def rounds_lost_in_each_journal_come_from_the_others():
     """All brokers were down; each journal has lost the head of another round."""
-    with c.Cluster() as k:
+    with c.Cluster(settings=ALL_IN_JOURNAL) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
         source = k.path("lines")
         count = flow.lines_of_a_kibibyte(source, 1)

@@ -81,7 +81,7 @@ def idle_partitions_are_cheap():
 
 
 def memory_budget_holds():
-    """Under load on few and on many partitions, and while a wiped broker is rebuilt."""
+    """Under load on few and on many partitions, while a broker catches up, and while it is rebuilt."""
 
     def report_peak(when):
         peak = max(processes.peak_resident_bytes(k.pid(broker)) for broker in BROKERS)
@@ -94,6 +94,11 @@ def memory_budget_holds():
         fill(k, "few", 4 * c.MEGABYTES)
         load(k, "many", 1, inflight=4096)
         report_peak("under load")
+        k.dev("kill", 3)
+        fill(k, "few", 8 * c.MEGABYTES)
+        k.dev("start", 3)
+        c.wait_for("caught up", lambda: k.in_sync("few", 3))
+        report_peak("after catching up")
         k.dev("kill", 3)
         k.dev("wipe", 3)
         began = time.monotonic()

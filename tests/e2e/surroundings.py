@@ -144,12 +144,16 @@ def small_retention_bytes_frees_space():
         k.on_cluster("topic", "set", "t", "retention.bytes=1MiB")
         k.produce("t", (b"x" * 999 + b"\n") * 20_000, "-z", "none")
 
+        def kept():  # a consumer would report a gap if retention overtook it
+            (partition,) = k.json("topic", "describe", "t")["partitions"]
+            return partition["end"] - partition["start"]
+
         def bytes_on_disk():
             with contextlib.suppress(FileNotFoundError):
                 return sum(map(os.path.getsize, glob.glob(k.data(1) + "/partitions/*/*")))
             return 20 * MIB
 
-        c.wait_for("the space is free", lambda: len(k.lines("t")) < 4000 and bytes_on_disk() < 5 * MIB)
+        c.wait_for("the space is free", lambda: bytes_on_disk() < 5 * MIB and kept() < 4000)
         c.require(len(k.lines("t")) >= 1000, "less than retention.bytes is kept")
 
 

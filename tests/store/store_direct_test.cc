@@ -101,6 +101,22 @@ TEST_F(DirectWrite, ReachesTheJournalOnlyAfterTheSegmentIsFlushed) {
   EXPECT_EQ(store().replicas().at(Uid{1}).durable, Index{1});
 }
 
+TEST_F(DirectWrite, ShowsEachStepAsProgressOfTheJournal) {
+  const auto journal = [this] {
+    return store().disk_lanes()[static_cast<size_t>(DiskOp::Lane::kJournal)];
+  };
+  disk_.hold(DiskOp::Lane::kDirect);
+  tested_.append(1, Term{1}, kLarge);
+  tested_.submit();
+  const DiskLane before = journal();
+
+  disk_.finish_one(DiskOp::Lane::kDirect);
+  tested_.poll();
+
+  EXPECT_EQ(journal().open, 1u);
+  EXPECT_EQ(journal().answered, before.answered + 1);
+}
+
 TEST_F(DirectWrite, SurvivesATruncationWhileItIsUnderWay) {
   commit_large();
   disk_.hold(DiskOp::Lane::kDirect);

@@ -54,9 +54,9 @@ TEST_F(ManyReplicas, ShareOneFlushInACheckpoint) {
   expect_survives_power_cut();
 }
 
-TEST_F(ManyReplicas, AreFlushedOneByOneBelowTheThreshold) {
+TEST_F(ManyReplicas, AreFlushedOneByOneWithoutThatFlush) {
   StoreOptions options = small_journal();
-  options.single_flushes = kReplicas;
+  options.may_flush_all = false;
   open(options);
   const uint64_t flushes = disk_.figures().flushes;
 
