@@ -266,7 +266,7 @@ bool SimBroker::lead_astray(Dice& dice) {
 
 void SimBroker::wipe() {
   kill();
-  lost_ = directory_;
+  if (!directory_.disk.files().empty()) lost_ = directory_;  // a second wipe loses nothing
   make_blank();
 }
 
