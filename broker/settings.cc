@@ -212,6 +212,9 @@ OptionTable daemon_options() {
        .fallback = "true",
        .help = "a checkpoint may flush many segments with one syncfs; turn this off if other "
                "programs write much to the same file system"},
+      bytes_option("direct.write.bytes", "64KiB", 4096, 1024 * kMiB,
+                   "a partition's appends in one group commit bypass the journal from this size; "
+                   "raise it if the disk is fast and CPU time is scarce"),
       bytes_option("segment.bytes", "64MiB", 1 * kMiB, 1024 * kMiB,
                    "the size at which the broker starts a new segment"),
       bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * 1024 * kMiB,
@@ -474,6 +477,7 @@ Result<Settings> settings_from(const OptionValues& values) {
   broker.store.journal_file_bytes = values.bytes("journal.file.bytes");
   broker.store.journal_prewrite_bytes = kMiB / 2;
   broker.store.may_flush_all = values.flag("checkpoint.syncfs");
+  broker.store.direct_bytes = values.bytes("direct.write.bytes");
   broker.store.round_bytes =
       std::clamp<uint64_t>(broker.store.journal_file_bytes / 4, kMiB, 4 * kMiB);
   broker.store.journal_max_bytes = values.bytes("journal.max.bytes");

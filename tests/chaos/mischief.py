@@ -175,7 +175,7 @@ class Mischief:
         return True
 
     def stop(self, one, seconds):
-        if not self.k.is_up(one) or one in self.asked:
+        if not self.k.is_up(one) or one in self.asked or not self.k.handles_sigterm(one):
             return False
         self.ask(one, 0, seconds)
         self.k.signal(one, signal.SIGTERM)

@@ -41,6 +41,9 @@ class Brokers:
     def kill(self, broker):
         self.end(broker, -signal.SIGKILL)
 
+    def handles_sigterm(self, broker):
+        return True
+
     def signal(self, broker, number=None):
         pass
 

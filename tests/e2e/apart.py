@@ -112,6 +112,12 @@ class Apart(c.Cluster):
     def pid(self, broker):
         return self.processes[broker].pid
 
+    def handles_sigterm(self, broker):
+        """False while the program is still being loaded: the signal would kill it."""
+        with open(f"/proc/{self.processes[broker].pid}/status") as status:
+            blocked = next(int(line.split()[1], 16) for line in status if line.startswith("SigBlk"))
+        return bool(blocked >> (signal.SIGTERM - 1) & 1)
+
     def signal(self, broker, number):
         if self.is_up(broker):
             self.processes[broker].send_signal(number)
