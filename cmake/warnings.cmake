@@ -17,6 +17,8 @@ target_include_directories(strandlog_flags INTERFACE ${PROJECT_SOURCE_DIR})
 if(STRANDLOG_SANITIZE)
   target_compile_options(strandlog_flags INTERFACE -fsanitize=${STRANDLOG_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(strandlog_flags INTERFACE -fsanitize=${STRANDLOG_SANITIZE})
+  # With sanitizers, GCC reports this falsely for empty std::optional objects.
+  target_compile_options(strandlog_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
 
 # What libstrandlog.so is made of: it shows nothing but what its headers export.

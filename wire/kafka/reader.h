@@ -48,7 +48,8 @@ class Reader {
   void field(std::optional<Struct>& value) {
     int8_t marker = 0;
     field(marker);
-    if (marker >= 0) field(value.emplace());
+    // With emplace(), clang takes a nested struct for one without a default constructor.
+    if (marker >= 0) field(*(value = Struct{}));
   }
   template <class Struct>
   requires std::is_class_v<Struct>
