@@ -1,7 +1,7 @@
 # Short names for the scripts in tools/; nothing is decided here.
 .DEFAULT_GOAL := all
 .PHONY: all setup test demo test-asan test-tsan format tidy lint accept bench fuzz sim chaos \
-  upgrade-test test-arm64 \
+  upgrade-test test-arm64 test-deploy \
   build-mutants marks mutants install packages test-packages clean
 
 all:
@@ -46,7 +46,7 @@ format:
 tidy:
 	tests/tidy/run
 
-accept bench fuzz lint upgrade-test test-arm64:
+accept bench fuzz lint upgrade-test test-arm64 test-deploy:
 	tools/$@
 
 MINUTES ?= 10
@@ -72,7 +72,7 @@ marks: build-mutants
 	build-mutants/strandlog-sim run --marks --jobs $$(nproc) --seeds 1..200
 
 mutants: build-mutants
-	build-mutants/sim_test --gtest_filter='Damage.*:Identity.*:Coordinator.*:Clocks.*:Copies.*:FeatureLevels.*'
+	build-mutants/sim_test --gtest_filter='Damage.*:Identity.*:Coordinator.*:Clocks.*:Copies.*:FeatureLevels.*:Balance.*'
 	python3 tests/sim/shrink_test.py build-mutants/strandlog-sim
 	build-mutants/strandlog-sim mutants --jobs $$(nproc) --seeds 1..5000
 

@@ -3,12 +3,15 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
+#include <ctime>
 #include <mutex>
 
 #include "base/log_writer.h"
+#include "base/option_print.h"
 #include "base/printable.h"
 
 namespace strandlog {
@@ -16,6 +19,7 @@ namespace {
 // The threshold is the one process-wide value: a logger that had to be handed to every class would
 // be a parameter of all of them.
 std::atomic<LogLevel> threshold{LogLevel::kInfo};
+std::atomic<bool> writes_json{false};
 
 std::function<int64_t()>& log_clock() {
   static std::function<int64_t()> clock;
@@ -78,9 +82,30 @@ void append_value(std::string& line, std::string_view value) {
   }
   if (quote) line.push_back('"');
 }
+
+void write_json(LogLevel level, std::string_view event, const std::vector<LogField>& fields) {
+  constexpr std::array kLevels = {"debug", "info", "warn", "error"};
+  const auto quoted = [](std::string_view text) { return json_quoted(printable(text, "\n\r\t")); };
+  const auto now =
+      std::chrono::floor<std::chrono::milliseconds>(spdlog::log_clock::now().time_since_epoch());
+  const std::time_t seconds = now.count() / 1000;
+  std::tm parts{};
+  std::array<char, 32> time{};
+  std::strftime(time.data(), time.size(), "%FT%T", gmtime_r(&seconds, &parts));
+  std::string line =
+      fmt::format(R"({{"time":"{}.{:03}Z","level":"{}","message":{})", time.data(),
+                  now.count() % 1000, kLevels.at(static_cast<size_t>(level)), quoted(event));
+  for (const LogField& field : fields) {
+    const bool is_taken = field.key == "time" || field.key == "level" || field.key == "message";
+    line += fmt::format(R"(,"{}{}":{})", field.key, is_taken ? "_value" : "", quoted(field.value));
+  }
+  write_to_log(line + "}\n");
+}
 }  // namespace
 
 void set_log_level(LogLevel level) { threshold.store(level, std::memory_order_relaxed); }
+void set_log_json(bool is_json) { writes_json = is_json; }
+bool is_log_json() { return writes_json; }
 void set_log_clock(std::function<int64_t()> clock) { log_clock() = std::move(clock); }
 LogLevel log_level() { return threshold.load(std::memory_order_relaxed); }
 
@@ -105,6 +130,7 @@ uint64_t dropped_log_lines() {
 }
 
 void log_event(LogLevel level, std::string_view event, const std::vector<LogField>& fields) {
+  if (writes_json) return write_json(level, event, fields);
   std::string line(event);
   for (const LogField& field : fields) {
     line.push_back(' ');

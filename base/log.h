@@ -34,9 +34,12 @@ LogField kv(std::string_view key, const UuidOf<Tag>& id) {
   return {key, id.text()};
 }
 
-/// Lines below this level cost one comparison. Set once at start.
+/// Lines below this level cost one comparison. Any thread.
 void set_log_level(LogLevel level);
 LogLevel log_level();
+/// From now on each line is a JSON object with "time", "level", "message" and the event's fields.
+void set_log_json(bool is_json);
+bool is_log_json();
 /// What the lines' time is read from, in microseconds since 1970, at least a second of them; an
 /// empty one is the system's clock, as at the start. No other thread may log meanwhile.
 void set_log_clock(std::function<int64_t()> clock);

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
+#include <utility>
 
 namespace strandlog {
 
@@ -32,6 +34,12 @@ class Histogram {
     }
     return max_;
   }
+  /// The number of values up to `limit`, within the precision of the buckets.
+  uint64_t count_up_to(uint64_t limit) const {
+    uint64_t count = 0;
+    for (size_t b = 0; b <= bucket_of(limit); ++b) count += buckets_[b];
+    return count;
+  }
 
  private:
   static constexpr size_t kPerPower = 16;
@@ -49,10 +57,17 @@ class Histogram {
   uint64_t count_ = 0, sum_ = 0, max_ = 0;
 };
 
+struct RequestMetrics {
+  Histogram duration_us;
+  uint64_t failures = 0;  ///< of whole requests
+};
+
 /// Names are the contract with `strandlog status`; adding one is cheap, renaming one is not.
 struct Metrics {
   std::map<std::string, uint64_t> counters;
   std::map<std::string, Histogram> histograms;
+  /// By protocol and request type. Both are string literals.
+  std::map<std::pair<std::string_view, std::string_view>, RequestMetrics> requests;
 };
 
 }  // namespace strandlog

@@ -40,6 +40,7 @@ enum class Mutant {
   kGenerationUnchecked,
   kReferenceBeforeFlush,
   kReferenceOmitsProducers,
+  kBalancerRemovesFirst,
 };
 
 #ifdef STRANDLOG_MUTANTS

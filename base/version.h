@@ -18,7 +18,10 @@ constexpr uint32_t kLevelKafka = 3;
 /// Large appends that go straight to their segment, with a reference in the journal; more than
 /// 10,000 partitions.
 constexpr uint32_t kLevelDirectWrites = 4;
-constexpr uint32_t kSupportedFeatureLevel = 4;
+/// Balancing, reassignment and changes of the replication factor: the commands Reassign and
+/// PauseBalancing.
+constexpr uint32_t kLevelBalancing = 5;
+constexpr uint32_t kSupportedFeatureLevel = 5;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -4,10 +4,15 @@ strandlog_library(broker
     api/append_queue.cc
     api/dispatcher.cc
     api/forwarder.cc
+    api/inspector.cc
     api/native_listener.cc
     api/peer_gate.cc
     api/peer_listener.cc
+    balance/cluster_load.cc
+    balance/leader_plan.cc
+    balance/replica_plan.cc
     catalog/catalog.cc
+    catalog/catalog_assignment.cc
     catalog/catalog_tables.cc
     catalog/feature_level.cc
     cluster/catalog_follower.cc
@@ -27,6 +32,7 @@ strandlog_library(broker
     common/events.cc
     common/memory_budget.cc
     common/topic_settings.cc
+    controller/balancer.cc
     controller/broker_registry.cc
     controller/catalog_losses.cc
     controller/catalog_operations.cc
@@ -35,8 +41,10 @@ strandlog_library(broker
     controller/confirmed_reads.cc
     controller/control_plane.cc
     controller/controller.cc
+    controller/load_survey.cc
     controller/partition_planner.cc
     controller/placement.cc
+    controller/reassignment.cc
     controller/reconciler.cc
     controller/refusals.cc
     controller/replica_supervisor.cc
@@ -64,6 +72,7 @@ strandlog_library(broker
     kafka/membership_api.cc
     kafka/offsets_api.cc
     kafka/produce_api.cc
+    kafka/reassignment_api.cc
     kafka/topic_configs.cc
     kafka/topics.cc
     kafka/topics_api.cc
@@ -93,5 +102,8 @@ strandlog_library(broker
   DEPS raft store wire kafka_codec base
   PRIVATE_DEPS PkgConfig::RE2)
 
-add_executable(strandlogd main.cc directory_labels.cc lost_space.cc settings.cc)
-target_link_libraries(strandlogd PRIVATE broker tcp_server)
+add_subdirectory(http)
+
+add_executable(strandlogd main.cc daemon_options.cc directory_labels.cc lost_space.cc
+  runtime_settings.cc service_manager.cc settings.cc)
+target_link_libraries(strandlogd PRIVATE broker http tcp_server)

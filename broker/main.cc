@@ -17,7 +17,10 @@
 #include "base/text_file.h"
 #include "base/version.h"
 #include "broker/directory_labels.h"
+#include "broker/http/port.h"
 #include "broker/lost_space.h"
+#include "broker/runtime_settings.h"
+#include "broker/service_manager.h"
 #include "broker/settings.h"
 #include "broker/shard.h"
 #include "store/directory/data_directory.h"
@@ -34,6 +37,10 @@ namespace {
 constexpr int kOther = 1, kBadConfig = 2, kForeignDirectory = 6, kDamaged = 8;
 
 int complain(const Error& error, int code) {
+  if (is_log_json()) {
+    LOG(kError, error.text, kv("code", code_name(error.code)));
+    return code;
+  }
   write_to_log("strandlogd: error[" + std::string(code_name(error.code)) +
                "]: " + printable(error.text) + "\n");
   return code;
@@ -78,29 +85,55 @@ int print_config(const OptionValues& values) {
   return 0;
 }
 
+/// What outlives a data directory that is quarantined.
+struct Process {
+  const std::vector<std::string>& arguments;
+  const OptionValues& at_startup;
+  OptionValues current;  ///< as of the last reload
+  Settings settings;
+  int signals;
+  Events events;
+  http::Port& http;
+};
+
 void publish_process_counters(Shard& shard, const wire::ZmqTransport& transport,
-                              const store::PosixDisk& disk) {
+                              const store::PosixDisk& disk, const http::Port& http) {
   shard.set_counter("log_lines_dropped_total", dropped_log_lines());
   shard.set_counter("connections_closed_at_limit_total", transport.closed_connections());
   shard.set_counter("idle_files_closed_total", disk.idle_files_closed());
+  shard.set_counter("native_connections", transport.open_connections(ListenerKind::kClient));
+  shard.set_counter("http_connections", http.connections());
 }
 
-void handle_signal(int signals, Shard& shard) {
+void reload(Process& process, Shard& shard) {
+  auto wanted = read_options(process.arguments);
+  if (!wanted.ok()) {
+    LOG(kError, "cannot reload the settings: keeping the old ones", kv("why", wanted.error().text));
+    return;
+  }
+  reload_settings(process.at_startup, process.current, *wanted, shard.config());
+  apply_runtime_settings(*wanted, process.settings.broker);
+  process.current = std::move(*wanted);
+}
+
+void handle_signal(Process& process, Shard& shard) {
   signalfd_siginfo info;
-  if (read(signals, &info, sizeof info) != sizeof info) return;
-  if (info.ssi_signo != SIGHUP) return shard.begin_stop();
-  LOG(kInfo, "ignoring SIGHUP: the broker reads its settings only at startup");
+  if (read(process.signals, &info, sizeof info) != sizeof info) return;
+  if (info.ssi_signo == SIGHUP) return reload(process, shard);
+  notify_service_manager("STOPPING=1");
+  shard.begin_stop();
 }
 
-Result<int> serve(Shard& shard, wire::ZmqTransport& transport, const wire::TcpServer* kafka,
-                  store::PosixDisk& disk, store::DataDirectory& directory, Clock& clock,
-                  int signals) {
+Result<int> serve(Process& process, Shard& shard, wire::ZmqTransport& transport,
+                  const wire::TcpServer* kafka, store::PosixDisk& disk,
+                  store::DataDirectory& directory, Clock& clock) {
   constexpr int64_t kLongestWaitUs = 1'000'000;
   std::string told;
   LostSpace lost(directory.path());
   DirectoryLabels labels(directory);
   Time publish_at;
-  std::vector<int> wake_fds = {disk.wake_fd(), signals};
+  http::Gateway& gateway = process.http.gateway();
+  std::vector<int> wake_fds = {disk.wake_fd(), process.signals, gateway.wake_fd()};
   if (kafka) wake_fds.push_back(kafka->wake_fd());
   for (;;) {
     shard.run_once();
@@ -114,15 +147,17 @@ Result<int> serve(Shard& shard, wire::ZmqTransport& transport, const wire::TcpSe
     lost.look(shard, now);
     if (now >= publish_at) {
       publish_at = now.plus_ms(100);
-      publish_process_counters(shard, transport, disk);
+      publish_process_counters(shard, transport, disk, process.http);
       if (kafka) shard.set_counter("kafka_connections_refused_total", kafka->refused_connections());
     }
     if (std::string state = shard.state(); state != told) {
       LOG(kInfo, "state", kv("now", state));
+      notify_service_manager("STATUS=" + printable(state));
       told = state;
     }
-    handle_signal(signals, shard);
-    int64_t until = shard.next_deadline().us - clock.now().us;
+    handle_signal(process, shard);
+    const auto http_wait = gateway.serve(shard.inspector(), shard.internal_client());
+    const int64_t until = std::min(shard.next_deadline().us - clock.now().us, http_wait.count());
     if (until > 0) transport.wait(std::min(until, kLongestWaitUs), wake_fds);
   }
   labels.on_stop(shard);
@@ -176,6 +211,19 @@ Result<std::unique_ptr<wire::TcpServer>> listen_for_kafka(KafkaConfig& kafka, bo
   return server;
 }
 
+Result<void> listen_for_http(http::Port& port, const Settings& settings) {
+  if (settings.listen_http.empty() || port.is_listening()) return {};
+  auto listening = port.listen(settings.listen_http);
+  if (listening.ok()) {
+    LOG(kInfo, "listening for HTTP", kv("console", "http://" + settings.listen_http));
+  } else if (settings.is_http_optional) {
+    LOG(kWarn, "not listening for HTTP: set listen.http to a free address",
+        kv("why", listening.error().text));
+    return {};
+  }
+  return listening;
+}
+
 // What lies there can be computed again: whatever is wrong with it, the broker starts.
 Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path, Clock& clock,
                                                       Events& told) {
@@ -194,11 +242,14 @@ Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path, C
 
 /// A life of the process on its directory. kCorruption, kStale: which is not to be trusted, and
 /// nobody acts on it.
-Result<int> live(const Settings& settings, int signals, Events& told) {
+Result<int> live(Process& process) {
+  const Settings& settings = process.settings;
+  Events& told = process.events;
   SystemClock clock;
   SystemRandom random;
   ASSIGN(auto directory,
          store::DataDirectory::open_or_format(settings.data_dir, settings.broker.id, random));
+  TRY(listen_for_http(process.http, settings));
   ASSIGN(auto disk, store::PosixDisk::open(settings.data_dir));
   wire::ZmqTransport transport(transport_options(settings.broker.transport));
   TRY(transport.listen(ListenerKind::kClient, settings.broker.listen));
@@ -230,7 +281,12 @@ Result<int> live(const Settings& settings, int signals, Events& told) {
                      ", but its journal does not record that: the journal was lost or replaced. "
                      "Restore the journal, or start with an empty data directory"};
   }
-  ASSIGN(int code, serve(*shard, transport, kafka.get(), *disk, directory, clock, signals));
+  // Not only once caught up: a new cluster is initialized after its services have started.
+  notify_service_manager("READY=1");
+  process.http.gateway().attach();
+  const auto served = serve(process, *shard, transport, kafka.get(), *disk, directory, clock);
+  process.http.gateway().detach();
+  ASSIGN(const int code, served);
   if (code == 0) {
     if (auto kept = state->flush(); !kept.ok()) {
       LOG(kWarn, "cannot flush state/: the next startup will take longer",
@@ -267,8 +323,8 @@ bool set_aside(const Settings& settings, const Error& why, Events& told) {
   return true;
 }
 
-int run(const Settings& settings) {
-  set_log_level(settings.log_level);
+int run(const std::vector<std::string>& arguments, const OptionValues& values,
+        const Settings& settings) {
   allow_many_files();
   sigset_t stop_signals;
   sigemptyset(&stop_signals);
@@ -281,11 +337,13 @@ int run(const Settings& settings) {
   umask(077);  // RocksDB asks for 0644
   int signals = signalfd(-1, &stop_signals, SFD_NONBLOCK | SFD_CLOEXEC);
 
-  Events told(SystemRandom().next());  // they outlive a store that is set aside
-  auto code = live(settings, signals, told);
+  http::Port http(settings.is_http_loopback);
+  Process process{arguments, values, values, settings, signals, Events(SystemRandom().next()),
+                  http};
+  auto code = live(process);
   while (!code.ok() && may_begin_anew(settings.broker, code.error()) &&
-         set_aside(settings, code.error(), told)) {
-    code = live(settings, signals, told);
+         set_aside(settings, code.error(), process.events)) {
+    code = live(process);
   }
   close(signals);
   if (code.ok()) return *code;
@@ -319,6 +377,7 @@ int main_with(const std::vector<std::string>& arguments) {
   auto settings = settings_from(*values);
   if (!settings.ok()) return complain(settings.error(), kBadConfig);
   if (values->has("print-config")) return print_config(*values);
+  apply_log_settings(*values);
   for (const std::string& warning : values->warnings()) LOG(kWarn, warning);
   if (values->flag("check-config")) {
     auto usable = store::DataDirectory::check(settings->data_dir, settings->broker.id);
@@ -326,7 +385,7 @@ int main_with(const std::vector<std::string>& arguments) {
     std::printf("the configuration is valid\n");
     return 0;
   }
-  return run(*settings);
+  return run(arguments, *values, *settings);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Settings of strandlogd: the option table, and the BrokerConfig made from it.
+// Settings of strandlogd: the BrokerConfig made from its options.
 #pragma once
 
 #include <string>
@@ -7,16 +7,16 @@
 #include "base/log.h"
 #include "base/options.h"
 #include "broker/common/config.h"
+#include "broker/daemon_options.h"
 
 namespace strandlog::broker {
-
-/// Every setting of the daemon, with the command-line-only ones (config, help, …).
-OptionTable daemon_options();
 
 struct Settings {
   BrokerConfig broker;
   std::string data_dir;
-  LogLevel log_level = LogLevel::kInfo;
+  std::string listen_http;  ///< empty: no HTTP port
+  bool is_http_optional = false;
+  bool is_http_loopback = false;
   bool accepts_copied_directory = false;
   bool is_kafka_optional = false;  ///< the broker starts without its Kafka port if that is in use
 };

@@ -13,6 +13,7 @@ constexpr int64_t kStopPatienceMs = 3000;
 constexpr int64_t kSealPatienceMs = 500;       // the last of them
 constexpr int64_t kRescuePatienceMs = 30'000;  // more, where all that is stored is at stake
 constexpr size_t kMostFaultyTold = 1000;
+constexpr uint32_t kInternalRequestMs = 5000;
 }  // namespace
 
 Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random,
@@ -32,12 +33,12 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
                                            Clock& clock, Random& random, store::Store& store,
                                            store::StateStore& state_store, Transport& transport,
                                            Events& told, StreamServer* kafka_server) {
-  Self self{
-      {config.id, store_id, config.advertise, config.advertise_peer},
-      store.boot_epoch(),
-      store.boot_id(),
-      {kVersion, config.supported_feature_level,
-       std::min(config.supported_feature_level, config.max_feature_level), config.kafka.advertise}};
+  Self self{{config.id, store_id, config.advertise, config.advertise_peer},
+            store.boot_epoch(),
+            store.boot_id(),
+            {kVersion, config.supported_feature_level,
+             std::min(config.supported_feature_level, config.max_feature_level),
+             config.kafka.advertise, config.rack}};
   std::unique_ptr<Shard> shard(
       new Shard(config, self, clock, random, store, state_store, transport, told, kafka_server));
   shard->turn_.now = clock.now();
@@ -221,6 +222,8 @@ void Shard::tick() {
   machine_.watch_disk();
   if (stop_deadline_) policy_.hand_over();
   control_.tick();
+  for (auto& [broker, request] : control_.take_requests())
+    internal_client_.send(broker, std::move(request), kInternalRequestMs);
   retention_.tick();
   scrub_.tick();
   cut_logs_.tick();

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "base/env.h"
+#include "broker/api/inspector.h"
+#include "broker/api/internal_client.h"
 #include "broker/api/native_listener.h"
 #include "broker/api/peer_listener.h"
 #include "broker/cluster/machine_watch.h"
@@ -47,12 +49,18 @@ class Shard {
   bool is_led_everywhere() const;
   /// Nor is any replica on its way, nor one of a topic lost.
   bool has_all_copies() const;
+  bool has_moves() const { return !catalog_.moving().empty(); }
   uint32_t feature_level() const { return catalog_.feature_level(); }
   const ClusterClock& cluster_clock() const { return turn_.clock; }
   /// The data directory is a copy, and not every replica's voters have confirmed it yet.
   bool is_unverified_copy() const {
     return copy_guard_.held() > 0 || !broker_state_.outcast.empty();
   }
+  /// For the HTTP port. Call them between turns, and run a turn afterwards.
+  InternalClient& internal_client() { return internal_client_; }
+  const Inspector& inspector() const { return inspector_; }
+  /// Every part reads this object. Only runtime_settings.h may change it, between turns.
+  BrokerConfig& config() { return config_; }
   /// For figures of the process that `status` shows beside the shard's own.
   void set_counter(const std::string& name, uint64_t value) { metrics_.counters[name] = value; }
 
@@ -132,7 +140,10 @@ class Shard {
       self_,    turn_,  broker_state_, catalog_,      metrics_,   founding_, control_, appends_,
       produce_, fetch_, list_offsets_, time_lookups_, retention_, groups_,   admin_,   transfers_};
   Forwarder forwarder_{self_, turn_, peers_, health_, dispatcher_};
-  NativeListener native_listener_{broker_state_, transport_, metrics_, dispatcher_};
+  InternalClient internal_client_{self_, dispatcher_, forwarder_};
+  Inspector inspector_{self_,    broker_state_, replicas_, catalog_,
+                       locator_, health_,       metrics_,  admin_};
+  NativeListener native_listener_{turn_, broker_state_, transport_, metrics_, dispatcher_};
   PeerGate gate_{config_, self_,    turn_,    broker_state_, store_,    replicas_,
                  peers_,  catalog_, metrics_, reporter_,     founding_, control_};
   PeerListener peer_listener_{self_,    turn_,     replicas_, peers_,    catalog_,    locator_,

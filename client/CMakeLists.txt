@@ -1,6 +1,7 @@
 strandlog_library(client SHAREABLE
   SOURCES
     admin.cc
+    admin/admin_balance.cc
     admin/admin_core.cc
     admin/admin_groups.cc
     admin/admin_losses.cc

@@ -111,5 +111,17 @@ Result<BrokerEvents> Admin::broker_events(const std::string& address, EventCurso
 Result<ClusterDescription> Admin::found(const std::vector<std::string>& addresses) {
   return found_cluster(impl_->runtime, timeouts(impl_->config), addresses);
 }
+Result<Initialization> Admin::initialize_if_needed(const std::vector<std::string>& addresses) {
+  return client::initialize_if_needed(impl_->runtime, timeouts(impl_->config), addresses);
+}
+Result<void> Admin::set_replication(const std::string& topic, uint32_t replication) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).set_replication(topic, replication);
+}
+Result<BalanceDescription> Admin::describe_balance() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_balance();
+}
+Result<void> Admin::pause_balancing(bool is_paused) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).pause_balancing(is_paused);
+}
 
 }  // namespace strandlog::client

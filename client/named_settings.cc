@@ -98,6 +98,7 @@ const std::vector<Named<ProducerConfig>> kOfProducers = {
 
 const std::vector<Named<ConsumerConfig>> kOfConsumers = {
     {"group.id", kText, [](auto& c, const auto& text, int64_t) { c.group_id = text; }},
+    {"client.rack", kText, [](auto& c, const auto& text, int64_t) { c.client_rack = text; }},
     {"group.instance.id", kText,
      [](auto& c, const auto& text, int64_t) { c.group_instance_id = text; }},
     {"auto.offset.reset",

@@ -4,6 +4,13 @@ include(CMakePackageConfigHelpers)
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/strandlog)
 install(TARGETS strandlog strandlogd RUNTIME COMPONENT strandlog)
+# The programs write their own manual pages and completions.
+set(generated_share ${PROJECT_BINARY_DIR}/generated/share)
+install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND
+  \"${PROJECT_SOURCE_DIR}/tools/generate-manpages\" \"${PROJECT_BINARY_DIR}\" \"${generated_share}\")"
+  COMPONENT strandlog)
+install(DIRECTORY ${generated_share}/ TYPE DATA COMPONENT strandlog)
+install(DIRECTORY deploy/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/strandlog COMPONENT strandlog)
 install(TARGETS strandlog_client EXPORT strandlog
   LIBRARY COMPONENT libstrandlog NAMELINK_COMPONENT libstrandlog-dev)
 install(DIRECTORY client/include/strandlog TYPE INCLUDE COMPONENT libstrandlog-dev)
@@ -28,6 +35,11 @@ set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_STRANDLOG_PACKAGE_NAME strandlog)
+set(debian ${PROJECT_SOURCE_DIR}/deploy/debian)
+set(CPACK_DEBIAN_STRANDLOG_PACKAGE_DEPENDS passwd)
+set(CPACK_DEBIAN_STRANDLOG_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/prerm)
+set(CPACK_DEBIAN_STRANDLOG_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_PRE_BUILD_SCRIPTS ${debian}/add_service.cmake)
 get_target_property(soversion strandlog_client SOVERSION)
 set(CPACK_DEBIAN_LIBSTRANDLOG_PACKAGE_NAME libstrandlog${soversion})
 set(CPACK_DEBIAN_LIBSTRANDLOG_PACKAGE_SECTION libs)

@@ -1,5 +1,6 @@
 strandlog_library(strandlog_tools
   SOURCES
+    cli/admin/balance.cc
     cli/admin/broker.cc
     cli/admin/cluster.cc
     cli/admin/events.cc

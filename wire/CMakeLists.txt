@@ -18,6 +18,7 @@ target_link_libraries(wire_schema PUBLIC CapnProto::capnp)
 strandlog_library(wire SHAREABLE
   SOURCES
     codec_answer.cc
+    codec_balance.cc
     codec_catalog.cc
     codec_catalog_row.cc
     codec_common.cc
@@ -42,5 +43,6 @@ set_source_files_properties(zmq_transport.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSI
 
 if(NOT STRANDLOG_CLIENT_ONLY)
   strandlog_library(tcp_server SOURCES tcp_server.cc DEPS wire base)
+  strandlog_library(http_target SOURCES http/target.cc DEPS base)
   add_subdirectory(kafka)
 endif()

@@ -69,8 +69,9 @@ struct RestartCreation {
 struct MoveReplica {
   TopicPartition where;  ///< the nil topic: the catalog's own group
   uint64_t creation = 0;
-  Uid from;           ///< who goes; 0: nobody
-  CatalogReplica to;  ///< uid 0: nobody
+  Uid from;                   ///< who goes; 0: nobody
+  CatalogReplica to;          ///< uid 0: nobody
+  int64_t held_until_ms = 0;  ///< from feature level 5, of a manual move; see Reassign
   bool operator==(const MoveReplica&) const = default;
 };
 
@@ -126,12 +127,25 @@ struct SetLogStart {
   bool operator==(const SetLogStart&) const = default;
 };
 
+/// From feature level 5. The balancer leaves these partitions alone until `held_until_ms`.
+struct Reassign {
+  std::vector<Reassignment> items;
+  int64_t held_until_ms = 0;
+  bool operator==(const Reassign&) const = default;
+};
+
+/// From feature level 5.
+struct PauseBalancing {
+  bool is_paused = false;
+  bool operator==(const PauseBalancing&) const = default;
+};
+
 using wire::SnapshotPart;
 
-using Command =
-    std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
-                 RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
-                 CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart>;
+using Command = std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic,
+                             ReplicaDestroyed, RestartCreation, MoveReplica, GroupMembers,
+                             AlterTopic, WantBroker, ForgetBroker, CancelMove, WriteOff,
+                             SnapshotPart, SetFeatureLevel, SetLogStart, Reassign, PauseBalancing>;
 
 // The rows of the catalog as a StateStore keeps them. Each names what it is about, so that its key
 // follows from it.
@@ -148,6 +162,7 @@ struct TableHead {
   std::vector<StoreId> written_off = {};
   uint64_t chain = 0;  ///< of the last entry applied (base/entry.h); 0: not known
   uint32_t feature_level = kFirstFeatureLevel;
+  bool is_balancing_paused = false;
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {
@@ -182,6 +197,8 @@ struct PartitionRow {
   uint32_t copies = 0;
   std::vector<Uid> written_off = {};
   Offset deleted_below = {};
+  std::vector<BrokerId> assigned = {};
+  int64_t held_until_ms = 0;
   bool operator==(const PartitionRow&) const = default;
 };
 /// A replica of a deleted topic whose store has not confirmed its destruction.

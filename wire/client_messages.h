@@ -66,6 +66,9 @@ struct FetchRequest {
   };
   std::vector<Item> items;
   bool of_copy = false;  ///< what this broker has, whether it leads or not, and committed or not
+  /// The consumer's rack. A leader in another rack may name a follower in this one, which then
+  /// serves the fetch.
+  std::string rack = {};
   bool operator==(const FetchRequest&) const = default;
 };
 
@@ -199,7 +202,33 @@ struct WriteOffRequest {
 struct TransferLeaderRequest {
   TopicPartition where;
   BrokerId to;
+  /// The balancer asks: the transfer fails if the follower lags, and the partition is not held.
+  bool is_balancing = false;
   bool operator==(const TransferLeaderRequest&) const = default;
+};
+
+/// For the controller, which applies all items or none.
+struct ReassignRequest {
+  std::vector<Reassignment> items;
+  bool operator==(const ReassignRequest&) const = default;
+};
+
+/// For the controller. kDescribe gets a BalanceAnswer, and the others a DoneAnswer.
+struct BalanceRequest {
+  enum class Action : uint8_t { kDescribe = 0, kPause = 1, kResume = 2 };
+  Action action = Action::kDescribe;
+  bool operator==(const BalanceRequest&) const = default;
+};
+
+/// From a leader to the controller's balancer. Only a broker may send it.
+struct ReportSizesRequest {
+  struct Item {
+    TopicPartition where;
+    uint64_t bytes = 0;
+    bool operator==(const Item&) const = default;
+  };
+  std::vector<Item> items;
+  bool operator==(const ReportSizesRequest&) const = default;
 };
 
 using RequestBody =
@@ -209,7 +238,7 @@ using RequestBody =
                  MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
                  ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
                  DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
-                 SetLogStartRequest>;
+                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest>;
 
 struct Request {
   uint64_t id = 0;
@@ -269,7 +298,8 @@ struct MetadataAnswer {
     Term term;
     std::vector<Replica> replicas;
     std::optional<Move> move = {};
-    uint32_t copies = 0;  ///< so many replicas it should have; the catalog's own: 0
+    uint32_t copies = 0;                  ///< so many replicas it should have; the catalog's own: 0
+    std::vector<BrokerId> assigned = {};  ///< by the last reassignment, in its order
     bool operator==(const Partition&) const = default;
   };
   struct Topic {
@@ -312,9 +342,11 @@ struct FetchAnswer {
     std::optional<WireError> error;
     Offset high_watermark;
     Offset stable_end;
-    Offset log_start;     ///< with kExpired and kLost: where to go on
-    uint32_t frames = 0;  ///< blob frames: runs of stored entries; skip what lies below `from`
-    bool is_end = false;  ///< nothing is committed behind them
+    Offset log_start;        ///< with kExpired and kLost: where to go on
+    uint32_t frames = 0;     ///< blob frames: runs of stored entries; skip what lies below `from`
+    bool is_end = false;     ///< nothing is committed behind them
+    BrokerId follower = {};  ///< not 0: the consumer should fetch from this broker
+    std::string follower_address = {};  ///< its client address
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -455,11 +487,42 @@ struct ProducerIdAnswer {
   bool operator==(const ProducerIdAnswer&) const = default;
 };
 
+struct BalanceAnswer {
+  std::string state;   ///< balanced, balancing, waiting, paused or disabled
+  std::string reason;  ///< for people; may be empty
+  /// As of the last plan, with the running moves counted as finished.
+  struct Broker {
+    BrokerId broker;
+    std::string rack;
+    uint64_t leaders = 0;
+    uint64_t replicas = 0;
+    uint64_t bytes = 0;
+    bool operator==(const Broker&) const = default;
+  };
+  struct Step {
+    std::string topic;
+    uint32_t partition = 0;
+    BrokerId from, to;
+    uint64_t bytes = 0;
+    bool is_running = false;
+    bool operator==(const Step&) const = default;
+  };
+  std::vector<Broker> brokers = {};
+  std::vector<Step> moves = {};
+  std::vector<Step> transfers = {};
+  uint64_t held_partitions = 0;
+  /// By this controller.
+  uint64_t moves_started = 0;
+  uint64_t bytes_started = 0;
+  bool operator==(const BalanceAnswer&) const = default;
+};
+
 using AnswerBody =
     std::variant<std::monostate, MetadataAnswer, ProduceAnswer, FetchAnswer, ListOffsetsAnswer,
                  CreateTopicAnswer, DeleteTopicAnswer, DescribePartitionsAnswer, StatusAnswer,
                  FoundAnswer, DoneAnswer, TrimAnswer, ProducerIdAnswer, GroupHeartbeatAnswer,
-                 CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer>;
+                 CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer,
+                 BalanceAnswer>;
 
 struct Answer {
   uint64_t id = 0;
@@ -467,6 +530,8 @@ struct Answer {
   uint32_t throttle_ms = 0;
   std::optional<WireError> error;  ///< the request as a whole failed; then the body is empty
   AnswerBody body;
+  /// Only in a response that one broker forwards to another: the blob frames of a FetchAnswer.
+  std::vector<std::string> forwarded_frames = {};
   bool operator==(const Answer&) const = default;
 };
 

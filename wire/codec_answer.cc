@@ -1,4 +1,5 @@
 // Client answers to frames and back.
+#include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
 #include "wire/schema/client.capnp.h"
 
@@ -64,6 +65,8 @@ static void put(const MetadataAnswer::Partition& partition,
   put_all(partition.replicas, builder.initReplicas(count_of(partition.replicas)));
   if (partition.move) put(*partition.move, builder.initMove());
   builder.setCopies(partition.copies);
+  if (!partition.assigned.empty())
+    put_brokers(partition.assigned, builder.initAssigned(count_of(partition.assigned)));
 }
 
 static void put(const MetadataAnswer::Topic& topic,
@@ -92,6 +95,9 @@ static void put(const FetchAnswer::Item& item, schema::FetchAnswer::Item::Builde
   builder.setLogStart(item.log_start.value);
   builder.setFrames(item.frames);
   builder.setIsEnd(item.is_end);
+  if (item.follower == BrokerId{}) return;
+  builder.setFollower(item.follower.value);
+  builder.setFollowerAddress(text_ptr(item.follower_address));
 }
 
 static void put(const ListOffsetsAnswer::Item& item,
@@ -234,6 +240,7 @@ struct PutAnswer {
     put(answer.address, builder.initAddress());
     if (answer.document) put(*answer.document, builder.initDocument());
   }
+  void operator()(const BalanceAnswer& answer) { put(answer, body.initBalance()); }
   void operator()(const OffsetsForTimesAnswer& answer) {
     put_all(answer.items, body.initOffsetsForTimes(count_of(answer.items)));
   }
@@ -307,6 +314,7 @@ static MetadataAnswer::Partition get(schema::MetadataAnswer::Partition::Reader r
   partition.replicas = reading.all(reader.getReplicas());
   if (reader.hasMove()) partition.move = get(reader.getMove(), reading);
   partition.copies = reader.getCopies();
+  partition.assigned = get_brokers(reader.getAssigned(), reading);
   return partition;
 }
 
@@ -347,6 +355,8 @@ static FetchAnswer::Item get(schema::FetchAnswer::Item::Reader reader, Reading& 
   item.log_start = {reader.getLogStart()};
   item.frames = reader.getFrames();
   item.is_end = reader.getIsEnd();
+  item.follower = {reader.getFollower()};
+  item.follower_address = reading.text(reader.getFollowerAddress());
   return item;
 }
 
@@ -469,6 +479,8 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return CommitOffsetsAnswer{reading.all(body.getCommitOffsets())};
     case Which::DESCRIBE_GROUPS:
       return DescribeGroupsAnswer{reading.all(body.getDescribeGroups())};
+    case Which::BALANCE:
+      return get(body.getBalance(), reading);
     case Which::OFFSETS_FOR_TIMES:
       return OffsetsForTimesAnswer{reading.all(body.getOffsetsForTimes())};
     case Which::PRODUCER_ID:
@@ -491,6 +503,10 @@ static Bytes encode_whole(const Answer& answer) {
   root.setThrottleMs(answer.throttle_ms);
   if (answer.error) put(*answer.error, root.initError());
   std::visit(PutAnswer{root.getBody()}, answer.body);
+  if (!answer.forwarded_frames.empty()) {
+    auto blobs = root.initForwardedFrames(count_of(answer.forwarded_frames));
+    for (unsigned i = 0; i < blobs.size(); ++i) blobs.set(i, data_ptr(answer.forwarded_frames[i]));
+  }
   return frame.finish();
 }
 
@@ -516,6 +532,10 @@ Result<Answer> decode_answer(ByteView frame) {
                                         if (root.hasError())
                                           answer.error = get(root.getError(), reading);
                                         answer.body = get_body(root.getBody(), reading);
+                                        if (reading.admit(root.getForwardedFrames().size())) {
+                                          for (auto blob : root.getForwardedFrames())
+                                            answer.forwarded_frames.push_back(Reading::data(blob));
+                                        }
                                         return answer;
                                       });
 }

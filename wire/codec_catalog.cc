@@ -1,4 +1,5 @@
 // Catalog commands, the founding document, configurations and remembered stores.
+#include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
 
 namespace strandlog::wire {
@@ -77,6 +78,7 @@ struct PutCatalogCommand {
     builder.setCreation(command.creation);
     builder.setFrom(command.from.value);
     put(command.to, builder.initTo());
+    builder.setHeldUntilMs(command.held_until_ms);
   }
   void operator()(const catalog::AlterTopic& command) {
     auto builder = body.initAlterTopic();
@@ -99,6 +101,14 @@ struct PutCatalogCommand {
   }
   void operator()(const catalog::SetLogStart& command) {
     put_all(command.items, body.initSetLogStart(count_of(command.items)));
+  }
+  void operator()(const catalog::Reassign& command) {
+    auto builder = body.initReassign();
+    put_all(command.items, builder.initItems(count_of(command.items)));
+    builder.setHeldUntilMs(command.held_until_ms);
+  }
+  void operator()(const catalog::PauseBalancing& command) {
+    body.setPauseBalancing(command.is_paused);
   }
   void operator()(const catalog::SetFeatureLevel& command) {
     body.setSetFeatureLevel(command.level);
@@ -169,7 +179,8 @@ static catalog::MoveReplica get(schema::MoveReplica::Reader reader, Reading& rea
   return {get(reader.getWhere(), reading),
           reader.getCreation(),
           {reader.getFrom()},
-          get(reader.getTo(), reading)};
+          get(reader.getTo(), reading),
+          reader.getHeldUntilMs()};
 }
 
 static catalog::Command get_body(schema::Command::Body::Reader body, Reading& reading) {
@@ -209,6 +220,11 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
       return catalog::SetFeatureLevel{body.getSetFeatureLevel()};
     case Which::SET_LOG_START:
       return catalog::SetLogStart{reading.all(body.getSetLogStart())};
+    case Which::REASSIGN:
+      return catalog::Reassign{reading.all(body.getReassign().getItems()),
+                               body.getReassign().getHeldUntilMs()};
+    case Which::PAUSE_BALANCING:
+      return catalog::PauseBalancing{body.getPauseBalancing()};
     case Which::WRITE_OFF: {
       auto reader = body.getWriteOff();
       return catalog::WriteOff{get(reader.getWhere(), reading), reader.getCreation(),

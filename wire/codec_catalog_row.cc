@@ -1,4 +1,5 @@
 // The rows of the catalog's tables.
+#include "wire/codec_balance.h"
 #include "wire/codec_common.h"
 #include "wire/schema/catalog.capnp.h"
 
@@ -45,6 +46,7 @@ struct PutRow {
     put_stores(row.written_off, builder.initWrittenOff(count_of(row.written_off)));
     builder.setChain(row.chain);
     builder.setFeatureLevel(row.feature_level);
+    builder.setBalancingPaused(row.is_balancing_paused);
   }
   void operator()(const catalog::BrokerRow& row) {
     auto builder = body.initBroker();
@@ -77,6 +79,8 @@ struct PutRow {
     builder.setCancelled(row.cancelled);
     builder.setCopies(row.copies);
     builder.setDeletedBelow(row.deleted_below.value);
+    put_brokers(row.assigned, builder.initAssigned(count_of(row.assigned)));
+    builder.setHeldUntilMs(row.held_until_ms);
     put_uids(row.written_off, builder.initWrittenOff(count_of(row.written_off)));
   }
   void operator()(const catalog::TombstoneRow& row) {
@@ -98,6 +102,7 @@ catalog::TableHead get_row(schema::TableHead::Reader reader, Reading& reading) {
   row.written_off = get_stores(reader.getWrittenOff(), reading);
   row.chain = reader.getChain();
   row.feature_level = reader.getFeatureLevel();
+  row.is_balancing_paused = reader.getBalancingPaused();
   return row;
 }
 
@@ -134,6 +139,8 @@ catalog::PartitionRow get_row(schema::PartitionRow::Reader reader, Reading& read
   row.cancelled = reader.getCancelled();
   row.copies = reader.getCopies();
   row.deleted_below = {reader.getDeletedBelow()};
+  row.assigned = get_brokers(reader.getAssigned(), reading);
+  row.held_until_ms = reader.getHeldUntilMs();
   row.written_off = get_uids(reader.getWrittenOff(), reading);
   return row;
 }

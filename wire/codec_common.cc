@@ -74,13 +74,15 @@ void put(const Software& software, schema::Software::Builder builder) {
   builder.setSupportedLevel(software.supported_level);
   builder.setAllowedLevel(software.allowed_level);
   if (!software.kafka_address.empty()) builder.setKafkaAddress(text_ptr(software.kafka_address));
+  if (!software.rack.empty()) builder.setRack(text_ptr(software.rack));
 }
 Software get(schema::Software::Reader reader, Reading& reading) {
   constexpr size_t kMaxVersion = 64;
   constexpr size_t kMaxAddress = 255;
   if (reader.getSupportedLevel() == 0) return {};
   return {reading.text(reader.getVersion()).substr(0, kMaxVersion), reader.getSupportedLevel(),
-          reader.getAllowedLevel(), reading.text(reader.getKafkaAddress()).substr(0, kMaxAddress)};
+          reader.getAllowedLevel(), reading.text(reader.getKafkaAddress()).substr(0, kMaxAddress),
+          reading.text(reader.getRack()).substr(0, kMaxRackBytes)};
 }
 
 void put(const BrokerAddress& address, schema::BrokerAddress::Builder builder) {

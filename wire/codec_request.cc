@@ -1,4 +1,5 @@
 // Client requests to frames and back.
+#include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
 #include "wire/schema/client.capnp.h"
 
@@ -61,6 +62,7 @@ struct PutRequest {
     builder.setMaxBytes(request.max_bytes);
     put_all(request.items, builder.initItems(count_of(request.items)));
     builder.setOfCopy(request.of_copy);
+    if (!request.rack.empty()) builder.setRack(text_ptr(request.rack));
   }
   void operator()(const ListOffsetsRequest& request) {
     put_all(request.items, body.initListOffsets(count_of(request.items)));
@@ -101,6 +103,15 @@ struct PutRequest {
   }
   void operator()(const SetLogStartRequest& request) {
     put_all(request.items, body.initSetLogStart(count_of(request.items)));
+  }
+  void operator()(const ReassignRequest& request) {
+    put_all(request.items, body.initReassign(count_of(request.items)));
+  }
+  void operator()(const BalanceRequest& request) {
+    body.setBalance(static_cast<schema::BalanceAction>(request.action));
+  }
+  void operator()(const ReportSizesRequest& request) {
+    put_all(request.items, body.initReportSizes(count_of(request.items)));
   }
   void operator()(const ProducerIdRequest&) { body.setProducerId(); }
   void operator()(const GroupHeartbeatRequest& request) {
@@ -152,6 +163,7 @@ struct PutRequest {
   }
   void operator()(const TransferLeaderRequest& request) {
     auto builder = body.initTransferLeader();
+    builder.setBalancing(request.is_balancing);
     put(request.where, builder.initWhere());
     builder.setTo(request.to.value);
   }
@@ -186,8 +198,9 @@ static ProduceRequest get(schema::ProduceRequest::Reader reader, Reading& readin
 }
 
 static FetchRequest get(schema::FetchRequest::Reader reader, Reading& reading) {
-  return {reader.getMaxWaitMs(), reader.getMinBytes(), reader.getMaxBytes(),
-          reading.all(reader.getItems()), reader.getOfCopy()};
+  return {reader.getMaxWaitMs(), reader.getMinBytes(),
+          reader.getMaxBytes(),  reading.all(reader.getItems()),
+          reader.getOfCopy(),    reading.text(reader.getRack()).substr(0, kMaxRackBytes)};
 }
 
 static CreateTopicRequest get(schema::CreateTopicRequest::Reader reader, Reading& reading) {
@@ -254,6 +267,13 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return OffsetsForTimesRequest{reading.all(body.getOffsetsForTimes())};
     case Which::SET_LOG_START:
       return SetLogStartRequest{reading.all(body.getSetLogStart())};
+    case Which::REASSIGN:
+      return ReassignRequest{reading.all(body.getReassign())};
+    case Which::BALANCE:
+      return BalanceRequest{reading.choice(body.getBalance(), BalanceRequest::Action::kDescribe,
+                                           BalanceRequest::Action::kResume, "balance action")};
+    case Which::REPORT_SIZES:
+      return ReportSizesRequest{reading.all(body.getReportSizes())};
     case Which::PRODUCER_ID:
       return ProducerIdRequest{};
     case Which::GROUP_HEARTBEAT: {
@@ -296,7 +316,8 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
     }
     case Which::TRANSFER_LEADER: {
       auto reader = body.getTransferLeader();
-      return TransferLeaderRequest{get(reader.getWhere(), reading), {reader.getTo()}};
+      return TransferLeaderRequest{
+          get(reader.getWhere(), reading), {reader.getTo()}, reader.getBalancing()};
     }
   }
   reading.fail(Code::kUnsupported,

@@ -15,6 +15,7 @@ namespace strandlog::wire {
 constexpr uint16_t kWireVersion = 1;
 constexpr size_t kMaxControlFrame = 4u << 20;  ///< a longer control frame is refused unread
 constexpr size_t kMaxBlobFrames = 1024;
+constexpr size_t kMaxRackBytes = 255;
 
 struct BrokerAddress {
   BrokerId broker;
@@ -30,6 +31,7 @@ struct Software {
   uint32_t supported_level = kFirstFeatureLevel;
   uint32_t allowed_level = kFirstFeatureLevel;  ///< at most feature.level.max
   std::string kafka_address = {};  ///< "HOST:PORT" of its Kafka listener; empty: it runs none
+  std::string rack = {};           ///< broker.rack; empty: none
   bool operator==(const Software&) const = default;
 };
 
@@ -69,6 +71,21 @@ struct LogStartOffset {
   TopicPartition where;
   Offset offset;
   bool operator==(const LogStartOffset&) const = default;
+};
+
+/// An operator's decision about one partition. Each keeps the balancer away for `balance.hold`.
+struct Reassignment {
+  enum class Action : uint8_t {
+    kHold = 0,       ///< nothing else changes
+    kSetCopies = 1,  ///< the replication factor becomes `copies`
+    kAssign = 2,     ///< the replicas move to `brokers`
+    kCancel = 3      ///< the partition keeps the replicas that it has now
+  };
+  TopicPartition where;
+  Action action = Action::kHold;
+  uint32_t copies = 0;
+  std::vector<BrokerId> brokers = {};
+  bool operator==(const Reassignment&) const = default;
 };
 
 /// Who votes in a partition's group, as it has committed: told by its leader, kept by the catalog.

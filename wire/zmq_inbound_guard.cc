@@ -105,6 +105,7 @@ void InboundGuard::track_connections() {
           kv("connections", limits_.size()));
     }
   }
+  open_ = limits_.size();
 }
 
 void InboundGuard::run() {

@@ -30,6 +30,7 @@ class InboundGuard {
   /// Closes connection `fd`, whose message has broken `limit`.
   void reject(int fd, const char* limit);
   uint64_t closed_connections() const { return closed_.load(); }
+  uint64_t open_connections() const { return open_.load(); }
 
  private:
   void run();
@@ -47,6 +48,7 @@ class InboundGuard {
   uint64_t times_drained_ = 0;
 
   std::atomic<uint64_t> closed_{0};
+  std::atomic<uint64_t> open_{0};
   int stop_fd_;
   std::thread thread_;
 };

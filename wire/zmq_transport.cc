@@ -73,6 +73,10 @@ class ZmqTransport::Impl {
   uint16_t bound_port(ListenerKind kind) const;
   uint64_t dropped_messages() const { return dropped_; }
   uint64_t closed_connections() const;
+  uint64_t open_connections(ListenerKind kind) const {
+    const auto listener = listeners_.find(kind);
+    return listener == listeners_.end() ? 0 : listener->second.guard->open_connections();
+  }
 
  private:
   LinkId fresh_link() { return {++last_link_}; }
@@ -416,5 +420,8 @@ void ZmqTransport::wake() { impl_->wake(); }
 uint16_t ZmqTransport::bound_port(ListenerKind kind) const { return impl_->bound_port(kind); }
 uint64_t ZmqTransport::dropped_messages() const { return impl_->dropped_messages(); }
 uint64_t ZmqTransport::closed_connections() const { return impl_->closed_connections(); }
+uint64_t ZmqTransport::open_connections(ListenerKind kind) const {
+  return impl_->open_connections(kind);
+}
 
 }  // namespace strandlog::wire

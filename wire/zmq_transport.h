@@ -69,6 +69,7 @@ class ZmqTransport : public Transport {
   uint64_t dropped_messages() const;
   /// Incoming connections that broke a limit and were closed.
   uint64_t closed_connections() const;
+  uint64_t open_connections(ListenerKind kind) const;
 
  private:
   class Impl;

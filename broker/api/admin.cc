@@ -186,6 +186,7 @@ wire::MetadataAnswer::Partition Admin::describe(uint32_t number,
     described.move = {move->to.broker, move->to.uid, move->from, made, move->cancelled};
   }
   described.copies = partition.copies;
+  described.assigned = partition.assigned;
   return described;
 }
 

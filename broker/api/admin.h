@@ -46,12 +46,12 @@ class Admin {
   void handle(const ReplyTo& to, const wire::EventsRequest& request);
   /// One sentence; "ready" when the broker can serve.
   std::string state() const;
+  wire::DescribePartitionsAnswer::Item describe(const wire::TopicPartition& where) const;
 
  private:
   wire::MetadataAnswer::Topic describe(const CatalogTopic& topic) const;
   wire::MetadataAnswer::Partition describe(uint32_t number,
                                            const CatalogPartition& partition) const;
-  wire::DescribePartitionsAnswer::Item describe(const wire::TopicPartition& where) const;
   /// The catalog's own group can be looked at like a topic.
   bool is_known(const std::string& name, uint32_t partitions) const;
   /// `why_unknown`: of topics that are not known here; without it they do not exist.

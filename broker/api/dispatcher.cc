@@ -45,6 +45,8 @@ Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& p
   if (std::holds_alternative<wire::SetLogStartRequest>(body) && !principal.is_via_broker) {
     return Error{Code::kDenied, "only brokers can set a log's start: send a trim request instead"};
   }
+  if (std::holds_alternative<wire::ReportSizesRequest>(body) && !principal.is_via_broker)
+    return Error{Code::kDenied, "only brokers can report the sizes of partitions"};
   return check_in_cluster();
 }
 
@@ -119,12 +121,25 @@ void Dispatcher::route(const Call& call, const wire::CancelMoveRequest& request)
   control_.operate(call.to, request, call.deadline_ms);
 }
 
+void Dispatcher::route(const Call& call, const wire::ReassignRequest& request) {
+  control_.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::BalanceRequest& request) {
+  control_.balance(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::ReportSizesRequest& request) {
+  control_.report_sizes(call.to, request);
+}
+
 void Dispatcher::route(const Call& call, const wire::WriteOffRequest& request) {
   control_.force_recovery(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::TransferLeaderRequest& request) {
-  transfers_.handle(call.to, request, call.deadline_ms);
+  const bool is_accepted = transfers_.handle(call.to, request, call.deadline_ms);
+  if (is_accepted && !request.is_balancing) control_.hold(request.where);
 }
 
 void Dispatcher::route(const Call& call, const wire::GroupHeartbeatRequest& request) {

@@ -97,6 +97,9 @@ class Dispatcher {
   void route(const Call& call, const wire::WantBrokerRequest& request);
   void route(const Call& call, const wire::MoveReplicaRequest& request);
   void route(const Call& call, const wire::CancelMoveRequest& request);
+  void route(const Call& call, const wire::ReassignRequest& request);
+  void route(const Call& call, const wire::BalanceRequest& request);
+  void route(const Call& call, const wire::ReportSizesRequest& request);
   void route(const Call& call, const wire::WriteOffRequest& request);
   void route(const Call& call, const wire::TransferLeaderRequest& request);
   void route(const Call& call, const wire::GroupHeartbeatRequest& request);

@@ -8,12 +8,14 @@
 namespace strandlog::broker {
 
 void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request request) {
+  if (!health_.is_reachable(broker))
+    return to.fail(Code::kStale, name_of(broker) + " is unreachable");
   if (waiting_.size() >= kMaxWaiting)
-    return to.fail(Code::kBusy, "10000 requests are already waiting for the controller: retry");
+    return to.fail(Code::kBusy, "10000 requests are already waiting for other brokers: retry");
   request.id = ++last_id_;
   const Bytes frame = wire::encode(request);
   if (frame.size() > kMaxBytes)
-    return to.fail(Code::kTooLarge, "a request for the controller can have at most 3 MiB");
+    return to.fail(Code::kTooLarge, "a forwarded request can have at most 3 MiB");
   waiting_[request.id] = {to, broker, turn_.now.plus_ms(request.deadline_ms)};
   peers_.request(broker, std::string(frame.text()));
 }
@@ -36,7 +38,10 @@ void Forwarder::on_message(const wire::PeerMessage& message) {
   const auto waiting = waiting_.extract(answer->id);
   if (waiting.empty()) return;
   if (answer->error) return waiting.mapped().to.fail(std::move(*answer->error));
-  waiting.mapped().to.answer(std::move(answer->body));
+  std::vector<Bytes> records;
+  for (const std::string& frame : answer->forwarded_frames)
+    records.push_back(Bytes::copy(view_of(frame)));
+  waiting.mapped().to.answer(std::move(answer->body), std::move(records));
 }
 
 void Forwarder::expire() {
@@ -44,16 +49,19 @@ void Forwarder::expire() {
     const Waiting& waiting = entry.second;
     const bool is_late = waiting.deadline <= turn_.now;
     if (!is_late && health_.is_reachable(waiting.broker)) return false;
-    waiting.to.fail(is_late ? Code::kTimeout : Code::kStale,
-                    "the controller did not respond: the request may or may not have been applied");
+    waiting.to.fail(
+        is_late ? Code::kTimeout : Code::kStale,
+        name_of(waiting.broker) + " did not respond: the request may or may not have been applied");
     return true;
   });
 }
 
-void Forwarder::respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes>) {
-  const Bytes frame = wire::encode(wire::Answer{to.request, {}, 0, std::nullopt, std::move(body)});
+void Forwarder::respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) {
+  wire::Answer answer{to.request, {}, 0, std::nullopt, std::move(body)};
+  for (const Bytes& run : records) answer.forwarded_frames.emplace_back(run.text());
+  const Bytes frame = wire::encode(answer);
   if (frame.size() > kMaxBytes)
-    return to.fail(Code::kTooLarge, "the controller's response has more than 3 MiB: request less");
+    return to.fail(Code::kTooLarge, "a forwarded response can have at most 3 MiB: request less");
   peers_.response(BrokerId{to.link.value}, std::string(frame.text()));
 }
 

@@ -5,6 +5,43 @@
 #include "wire/codec.h"
 
 namespace strandlog::broker {
+namespace {
+
+// In the order of wire::RequestBody.
+constexpr std::string_view kRequestNames[] = {"Metadata",
+                                              "Produce",
+                                              "Fetch",
+                                              "ListOffsets",
+                                              "CreateTopic",
+                                              "DeleteTopic",
+                                              "DescribePartitions",
+                                              "Status",
+                                              "Found",
+                                              "AlterTopic",
+                                              "Trim",
+                                              "WantBroker",
+                                              "MoveReplica",
+                                              "CancelMove",
+                                              "TransferLeader",
+                                              "WriteOff",
+                                              "ProducerId",
+                                              "GroupHeartbeat",
+                                              "CommitOffsets",
+                                              "DescribeGroups",
+                                              "DeleteGroup",
+                                              "Events",
+                                              "OffsetsForTimes",
+                                              "SetLogStart",
+                                              "Reassign",
+                                              "Balance",
+                                              "ReportSizes"};
+static_assert(std::size(kRequestNames) == std::variant_size_v<wire::RequestBody>);
+
+void count_response(const ReplyTo& to, Time now) {
+  if (to.metrics) to.metrics->duration_us.add(static_cast<uint64_t>(now.us - to.arrived.us));
+}
+
+}  // namespace
 
 void NativeListener::on_message(const NetEvent& event) {
   auto request = wire::decode_request(event.message.control);
@@ -13,7 +50,8 @@ void NativeListener::on_message(const NetEvent& event) {
     const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
     return to.fail(request.error().code, request.error().text);
   }
-  const ReplyTo to{&responder_, event.link, request->id};
+  RequestMetrics& metrics = metrics_.requests[{"native", kRequestNames[request->body.index()]}];
+  const ReplyTo to{&responder_, event.link, request->id, {}, turn_.now, &metrics};
   dispatcher_.dispatch(to, std::move(*request), event.message.blobs);
 }
 
@@ -21,7 +59,8 @@ void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
                               std::vector<Bytes> records) {
   const bool has_records = !records.empty();
   const wire::Answer answer{to.request, broker_state_.cluster, 0, std::nullopt, std::move(body)};
-  if (transport_.send(to.link, Message{wire::encode(answer), std::move(records)})) return;
+  if (transport_.send(to.link, Message{wire::encode(answer), std::move(records)}))
+    return count_response(to, turn_.now);
   if (has_records) {  // a short error may still fit
     return to.fail(Code::kBusy, "too much response data is waiting for clients to read it: retry");
   }
@@ -31,6 +70,8 @@ void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
 void NativeResponder::fail(const ReplyTo& to, wire::WireError error) {
   const wire::Answer answer{to.request, broker_state_.cluster, 0, std::move(error), {}};
   ++metrics_.counters["requests_failed_total"];
+  count_response(to, turn_.now);
+  if (to.metrics) ++to.metrics->failures;
   if (!transport_.send(to.link, Message{wire::encode(answer), {}})) {
     ++metrics_.counters["answers_dropped_total"];
   }

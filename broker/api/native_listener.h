@@ -14,13 +14,15 @@ namespace strandlog::broker {
 /// If the link's queue is full, a response with records becomes kBusy, and any other is dropped.
 class NativeResponder : public Responder {
  public:
-  NativeResponder(const BrokerState& broker_state, Transport& transport, Metrics& metrics)
-      : broker_state_(broker_state), transport_(transport), metrics_(metrics) {}
+  NativeResponder(const Turn& turn, const BrokerState& broker_state, Transport& transport,
+                  Metrics& metrics)
+      : turn_(turn), broker_state_(broker_state), transport_(transport), metrics_(metrics) {}
 
   void respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) override;
   void fail(const ReplyTo& to, wire::WireError error) override;
 
  private:
+  const Turn& turn_;
   const BrokerState& broker_state_;
   Transport& transport_;
   Metrics& metrics_;
@@ -28,14 +30,18 @@ class NativeResponder : public Responder {
 
 class NativeListener {
  public:
-  NativeListener(const BrokerState& broker_state, Transport& transport, Metrics& metrics,
-                 Dispatcher& dispatcher)
-      : metrics_(metrics), dispatcher_(dispatcher), responder_(broker_state, transport, metrics) {}
+  NativeListener(const Turn& turn, const BrokerState& broker_state, Transport& transport,
+                 Metrics& metrics, Dispatcher& dispatcher)
+      : turn_(turn),
+        metrics_(metrics),
+        dispatcher_(dispatcher),
+        responder_(turn, broker_state, transport, metrics) {}
 
   /// A message from the client port. A malformed one gets an error response.
   void on_message(const NetEvent& event);
 
  private:
+  const Turn& turn_;
   Metrics& metrics_;
   Dispatcher& dispatcher_;
   NativeResponder responder_;

@@ -50,6 +50,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.next_creation_ = state.next_creation;
   catalog.chain_ = state.chain;
   catalog.feature_level_ = state.feature_level;
+  catalog.is_balancing_paused_ = state.is_balancing_paused;
   catalog.note_move(kCatalogPartition, catalog.own_);
   for (const auto& [id, topic] : catalog.topics_) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
@@ -250,6 +251,13 @@ void Catalog::apply_one(const wire::catalog::MoveReplica& command) {
   if (!goes) return;
   partition->move = {command.to, command.from};
   if (comes) next_uid_ = command.to.uid.plus(1);
+  partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
+  const bool is_rebuild = partition->on(command.to.broker) != nullptr;
+  const bool is_manual = command.held_until_ms != 0;
+  if (comes && !is_rebuild &&
+      (is_manual || std::ranges::count(partition->assigned, command.to.broker) == 0)) {
+    partition->assigned.clear();
+  }
   note_move(command.where, *partition);
 }
 
@@ -316,6 +324,7 @@ void Catalog::apply_one(const wire::catalog::ForgetBroker& command) {
   if (found->second.address.store != command.store || names(command.broker)) return;
   brokers_.erase(found);
   removed_.insert(command.store);
+  drop_assignments_to(command.broker);
   changes_.brokers.insert(command.broker);
   forget_lost_in_tombstones();
 }

@@ -38,6 +38,9 @@ struct CatalogPartition {
   uint32_t copies = 0;             ///< so many replicas it should have; the catalog's own: 0
   std::set<Uid> written_off = {};  ///< until the others have gone on without them
   Offset deleted_below = {};       ///< readers get no record below it; see SetLogStart
+  /// The brokers of the last reassignment, in its order. A move to another broker clears them.
+  std::vector<BrokerId> assigned = {};
+  int64_t held_until_ms = 0;  ///< the balancer leaves the partition alone until then
   bool operator==(const CatalogPartition&) const = default;
 
   /// Every copy there is: `replicas`, and one on its way that may vote already.
@@ -45,6 +48,12 @@ struct CatalogPartition {
 
   /// A voter or the one on its way; nullptr for others.
   const wire::CatalogReplica* find(Uid uid) const;
+  /// The voter on this broker, or null.
+  const wire::CatalogReplica* on(BrokerId broker) const;
+  /// The voters are not yet exactly on the `assigned` brokers.
+  bool is_reassigning() const;
+  /// A learner is on its way to a broker that has no replica, so the move is not a rebuild.
+  bool is_relocating() const { return move && move->to.uid != Uid{} && !on(move->to.broker); }
 };
 
 /// The catalog's own group among the partitions.
@@ -90,6 +99,7 @@ struct CatalogState {
   uint64_t next_creation = 1;
   uint64_t chain = 0;
   uint32_t feature_level = kFirstFeatureLevel;
+  bool is_balancing_paused = false;
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -123,6 +133,7 @@ class Catalog {
 
   Index applied() const { return applied_; }
   uint32_t feature_level() const { return feature_level_; }
+  bool is_balancing_paused() const { return is_balancing_paused_; }
   uint64_t chain() const { return chain_; }  ///< of the entry applied last; 0: not known
   const std::optional<wire::FoundingDocument>& founding() const { return founding_; }
   const std::map<BrokerId, CatalogBroker>& brokers() const { return brokers_; }
@@ -142,6 +153,8 @@ class Catalog {
   }
   /// What an operator wants of a broker; kActive for one that is not known.
   wire::Wanted wanted(BrokerId broker) const;
+  /// Empty for a broker that has none, or is not known.
+  const std::string& rack(BrokerId broker) const;
   /// Whether a replica is, or comes, or was lost there.
   bool names(BrokerId broker) const;
   /// Of all topics.
@@ -183,6 +196,10 @@ class Catalog {
   void apply_one(const wire::catalog::SnapshotPart&) {}
   void apply_one(const wire::catalog::SetFeatureLevel& command);
   void apply_one(const wire::catalog::SetLogStart& command);
+  void apply_one(const wire::catalog::Reassign& command);
+  void apply_one(const wire::catalog::PauseBalancing& command);
+  void reassign(const wire::Reassignment& item, CatalogPartition& partition);
+  void drop_assignments_to(BrokerId broker);
   CatalogPartition* find(const wire::TopicPartition& where);
   void take_voters(const wire::GroupMembers& command, CatalogPartition& partition);
   void cancel(const wire::TopicPartition& where, CatalogPartition& partition);
@@ -216,6 +233,7 @@ class Catalog {
   uint64_t next_creation_ = 1;
   uint64_t chain_ = 0;
   uint32_t feature_level_ = kFirstFeatureLevel;
+  bool is_balancing_paused_ = false;
   CatalogChanges changes_;
 };
 

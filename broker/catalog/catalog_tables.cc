@@ -76,6 +76,8 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
   }
   row.copies = partition.copies;
   row.deleted_below = partition.deleted_below;
+  row.assigned = partition.assigned;
+  row.held_until_ms = partition.held_until_ms;
   row.written_off = {partition.written_off.begin(), partition.written_off.end()};
   return row;
 }
@@ -105,6 +107,8 @@ class Reader {
     if (row.comes) partition.move = {*row.comes, row.goes, row.cancelled};
     partition.copies = row.copies;
     partition.deleted_below = row.deleted_below;
+    partition.assigned = std::move(row.assigned);
+    partition.held_until_ms = row.held_until_ms;
     partition.written_off = {row.written_off.begin(), row.written_off.end()};
     wire::TopicPartition where{row.topic, row.number};
     (where == kCatalogPartition ? state_.own : partitions_[where]) = std::move(partition);
@@ -139,6 +143,7 @@ class Reader {
     state_.written_off = {head->written_off.begin(), head->written_off.end()};
     state_.chain = head->chain;
     state_.feature_level = head->feature_level;
+    state_.is_balancing_paused = head->is_balancing_paused;
     state_.next_uid = head->next_uid;
     state_.next_creation = head->next_creation;
     return Catalog::from(std::move(state_));
@@ -254,7 +259,8 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                {catalog.removed().begin(), catalog.removed().end()},
                                {catalog.written_off().begin(), catalog.written_off().end()},
                                catalog.chain(),
-                               catalog.feature_level()});
+                               catalog.feature_level(),
+                               catalog.is_balancing_paused()});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "broker/common/address.h"
+#include "wire/codec.h"
 
 namespace strandlog::broker {
 namespace {

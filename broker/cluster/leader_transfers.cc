@@ -10,36 +10,49 @@ constexpr size_t kMostTransfers = 1000;
 
 }  // namespace
 
-void LeaderTransfers::handle(const ReplyTo& to, const wire::TransferLeaderRequest& request,
+bool LeaderTransfers::handle(const ReplyTo& to, const wire::TransferLeaderRequest& request,
                              uint32_t deadline_ms) {
   auto located = locator_.leading_any(request.where);
-  if (!located.replica) return to.fail(located.error);
-  if (request.to == self_.address.broker) return to.answer(wire::DoneAnswer{});
-  if (waiting_.size() >= kMostTransfers) {
-    return to.fail(Code::kBusy,
-                   "too many leadership transfers are in progress (limit 1000): retry");
+  if (!located.replica) {
+    to.fail(located.error);
+    return false;
   }
-  const auto& voters = located.replica->group->membership().voters;
-  auto heir = std::find_if(voters.begin(), voters.end(),
-                           [&](const auto& voter) { return voter.broker == request.to; });
-  if (heir == voters.end() || !replicas_.alive(request.to)) {
-    return to.fail(Code::kConflict,
-                   name_of(request.to) + (heir == voters.end() ? " has no replica of this partition"
-                                                               : " is unreachable"));
+  if (request.to == self_.address.broker) {
+    to.answer(wire::DoneAnswer{});
+    return true;
   }
-  const wire::CatalogReplica replica{heir->uid, heir->broker, heir->store};
-  bool is_well = !catalog_.is_lost(replica) && !health_.is_faulty(replica);
-  if (!is_well || catalog_.wanted(request.to) != wire::Wanted::kActive) {
-    return to.fail(Code::kConflict,
-                   name_of(request.to) + (is_well ? " is drained" : " has a corrupt replica"));
+  if (const auto begun = begin(*located.replica, request); !begun.ok()) {
+    to.fail(begun.error().code, begun.error().text);
+    return false;
   }
-  auto begun = replicas_.transfer(*located.replica, heir->uid);
-  if (!begun.ok()) return to.fail(begun.error().code, begun.error().text);
   // Raft gives it up after an election time.
   const BrokerConfig& config = config_;
   int64_t patience_ms = 2 * config.election_ticks * config.tick_ms;
   waiting_.push_back({to, located.replica->spec.group, request.to,
                       turn_.now.plus_ms(std::min<int64_t>(deadline_ms, patience_ms))});
+  return true;
+}
+
+Result<void> LeaderTransfers::begin(Replica& replica, const wire::TransferLeaderRequest& request) {
+  if (waiting_.size() >= kMostTransfers)
+    return Error{Code::kBusy, "too many leadership transfers are in progress (limit 1000): retry"};
+  const auto& voters = replica.group->membership().voters;
+  auto heir = std::find_if(voters.begin(), voters.end(),
+                           [&](const auto& voter) { return voter.broker == request.to; });
+  if (heir == voters.end() || !replicas_.alive(request.to)) {
+    return Error{Code::kConflict,
+                 name_of(request.to) + (heir == voters.end() ? " has no replica of this partition"
+                                                             : " is unreachable")};
+  }
+  const wire::CatalogReplica target{heir->uid, heir->broker, heir->store};
+  bool is_well = !catalog_.is_lost(target) && !health_.is_faulty(target);
+  if (!is_well || catalog_.wanted(request.to) != wire::Wanted::kActive) {
+    return Error{Code::kConflict,
+                 name_of(request.to) + (is_well ? " is drained" : " has a corrupt replica")};
+  }
+  if (request.is_balancing && std::ranges::count(replicas_.followers_in_sync(replica), *heir) == 0)
+    return Error{Code::kBusy, name_of(request.to) + " is still catching up"};
+  return replicas_.transfer(replica, heir->uid);
 }
 
 void LeaderTransfers::tick() {

@@ -30,7 +30,8 @@ class LeaderTransfers {
 
   /// kConflict when that broker has no vote in it or is silent, kBusy while another transfer runs,
   /// kTimeout when the leadership stayed here: its heir did not catch up in time.
-  void handle(const ReplyTo& to, const wire::TransferLeaderRequest& request, uint32_t deadline_ms);
+  /// Returns false if it has refused the request at once.
+  bool handle(const ReplyTo& to, const wire::TransferLeaderRequest& request, uint32_t deadline_ms);
   void tick();
 
  private:
@@ -40,6 +41,7 @@ class LeaderTransfers {
     BrokerId heir;
     Time deadline;
   };
+  Result<void> begin(Replica& replica, const wire::TransferLeaderRequest& request);
   bool is_over(const Waiting& waiting);
 
   const BrokerConfig& config_;

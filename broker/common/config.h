@@ -1,4 +1,4 @@
-// BrokerConfig: everything a broker is told from outside, fixed at start; and bounds that only
+// BrokerConfig: everything a broker is told from outside; and bounds that only
 // tests move, which no setting names (see settings.cc).
 #pragma once
 
@@ -24,6 +24,15 @@ struct KafkaConfig {
   int64_t max_idle_ms = 600'000;
   /// Above this, fetches return little, and connections that have not read for 5 s are closed.
   uint64_t max_unsent_bytes = 256u << 20;
+};
+
+struct BalanceConfig {
+  bool is_enabled = false;    ///< the setting's default is true
+  int64_t delay_ms = 15'000;  ///< a broker must be reachable this long before it is given work
+  int64_t hold_ms = 600'000;  ///< the balancer leaves a partition alone after a manual change
+  uint32_t concurrency = 4;   ///< moves to one broker, and from one broker
+  /// Differences in bytes are measured against at least this mean. Not a setting.
+  uint64_t min_mean_bytes = 16u << 20;
 };
 
 /// The memory of the ZeroMQ transport; see wire::ZmqOptions.
@@ -64,6 +73,8 @@ struct BrokerConfig {
   bool is_unverified_copy = false;            ///< of the data directory; see CopyGuard
   store::StoreOptions store;
   KafkaConfig kafka;
+  BalanceConfig balance;
+  std::string rack;      ///< empty: none
   std::string data_dir;  ///< only shown
 
   // ---- no settings

@@ -96,6 +96,10 @@ constexpr EventKind kMoveFailed{
     "replica move cancelled: the target broker is gone, or the new replica is corrupt"};
 constexpr EventKind kMoveWithoutRoom{"move-without-room", LogLevel::kWarn,
                                      "replica move cancelled: the target broker has no space"};
+constexpr EventKind kBalanceBegun{"balance-begun", LogLevel::kInfo,
+                                  "the balancer has begun to move replicas"};
+constexpr EventKind kBalanceDone{"balance-done", LogLevel::kInfo,
+                                 "the balancer has finished moving replicas"};
 constexpr EventKind kCatalogForced{
     "catalog-forced", LogLevel::kWarn,
     "forced recovery: the catalog continues without the brokers whose disks are lost"};

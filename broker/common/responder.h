@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/metrics.h"
 #include "wire/client_messages.h"
 
 namespace strandlog::broker {
@@ -37,6 +38,8 @@ struct ReplyTo {
   LinkId link;
   uint64_t request = 0;
   Principal principal = {};
+  Time arrived = {};
+  RequestMetrics* metrics = nullptr;  ///< of its type, if the responder keeps any
 
   void answer(wire::AnswerBody body, std::vector<Bytes> records = {}) const {
     responder->respond(*this, std::move(body), std::move(records));

@@ -5,6 +5,7 @@
 
 #include "broker/catalog/feature_level.h"
 #include "broker/controller/catalog_losses.h"
+#include "broker/controller/reassignment.h"
 #include "broker/controller/reconciler.h"
 
 namespace strandlog::broker {
@@ -12,13 +13,6 @@ namespace {
 
 constexpr size_t kMostOperations = 1000;  // that wait for their commands
 constexpr size_t kMostNamed = 5;          // partitions, in one text
-
-const wire::CatalogReplica* on(const CatalogPartition& partition, BrokerId broker) {
-  const auto& all = partition.replicas;
-  auto found = std::find_if(all.begin(), all.end(),
-                            [broker](const auto& replica) { return replica.broker == broker; });
-  return found == all.end() ? nullptr : &*found;
-}
 
 std::string brokers_of(const CatalogPartition& partition) {
   std::string out;
@@ -142,7 +136,7 @@ Result<void> OperatorRequests::may_leave(BrokerId broker) const {
   for (const auto& [id, topic] : catalog_.topics()) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
       const CatalogPartition& partition = topic.partitions[number];
-      if (!on(partition, broker)) continue;
+      if (!partition.on(broker)) continue;
       const auto& all = partition.replicas;
       if (all.size() > others) return too_few(broker, topic, all.size(), others);
       if (!has_room && !is_short(catalog_, {id, number})) return no_room_without(broker);
@@ -162,7 +156,7 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   const CatalogPartition* partition = catalog_.partition(request.where);
   if (!partition) return not_there(catalog_, request.where);
   const std::string name = name_of(catalog_, request.where);
-  const auto* from = on(*partition, request.from);
+  const auto* from = partition->on(request.from);
   const auto& move = partition->move;
   if (move && !move->cancelled && from && move->from == from->uid &&
       move->to.broker == request.to) {
@@ -181,7 +175,7 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   if (to == catalog_.brokers().end()) {
     return Error{Code::kNotFound, "the cluster has no " + name_of(request.to)};
   }
-  if (on(*partition, request.to)) {
+  if (partition->on(request.to)) {
     return Error{Code::kConflict, name + " already has a replica on " + name_of(request.to)};
   }
   if (to->second.wanted != wire::Wanted::kActive || !health_.is_reachable(request.to)) {
@@ -202,7 +196,23 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   return {wire::catalog::MoveReplica{request.where,
                                      partition->creation,
                                      from->uid,
-                                     {catalog_.next_uid(), request.to, to->second.address.store}}};
+                                     {catalog_.next_uid(), request.to, to->second.address.store},
+                                     held_until_ms()}};
+}
+
+int64_t OperatorRequests::held_until_ms() const {
+  return catalog_.feature_level() < kLevelBalancing ? 0 : turn_.wall_ms + config_.balance.hold_ms;
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::ReassignRequest& request) const {
+  TRY(require_feature_level(catalog_, kLevelBalancing, "reassigning replicas"));
+  TRY(check_reassignments(catalog_, request.items));
+  return {wire::catalog::Reassign{request.items, held_until_ms()}};
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::BalanceRequest& request) const {
+  TRY(require_feature_level(catalog_, kLevelBalancing, "balancing"));
+  return {wire::catalog::PauseBalancing{request.action == wire::BalanceRequest::Action::kPause}};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(
@@ -220,6 +230,12 @@ OperatorRequests::Planned OperatorRequests::plan_for(
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveRequest& request) const {
   const CatalogPartition* partition = catalog_.partition(request.where);
   if (!partition) return not_there(catalog_, request.where);
+  // Otherwise the reassignment or the balancer would start the same move again.
+  if (request.where != kCatalogPartition && catalog_.feature_level() >= kLevelBalancing &&
+      (partition->is_relocating() || partition->is_reassigning())) {
+    return {wire::catalog::Reassign{{{request.where, wire::Reassignment::Action::kCancel}},
+                                    held_until_ms()}};
+  }
   if (!partition->move) {
     return Error{Code::kNotFound,
                  "no replica move is in progress for " + name_of(catalog_, request.where)};

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
 #include "broker/common/turn.h"
 #include "broker/controller/catalog_writer.h"
 #include "broker/controller/confirmed_reads.h"
@@ -17,9 +18,14 @@ namespace strandlog::broker {
 /// applied. At most 1000 requests wait.
 class OperatorRequests {
  public:
-  OperatorRequests(const Turn& turn, const Catalog& catalog, const PeerHealth& health,
-                   CatalogWriter& writer, ConfirmedReads& confirmed)
-      : turn_(turn), catalog_(catalog), health_(health), writer_(writer), confirmed_(confirmed) {}
+  OperatorRequests(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
+                   const PeerHealth& health, CatalogWriter& writer, ConfirmedReads& confirmed)
+      : config_(config),
+        turn_(turn),
+        catalog_(catalog),
+        health_(health),
+        writer_(writer),
+        confirmed_(confirmed) {}
 
   /// Takes each request that has a plan_for(). Requires that this broker leads the catalog.
   template <class Request>
@@ -46,8 +52,13 @@ class OperatorRequests {
   Planned plan_for(const wire::CancelMoveRequest& request) const;
   Planned plan_for(const wire::WriteOffRequest& request) const;
   Planned plan_for(const wire::SetLogStartRequest& request) const;
+  Planned plan_for(const wire::ReassignRequest& request) const;
+  Planned plan_for(const wire::BalanceRequest& request) const;
+  /// For a manual change now; 0 below the feature level of balancing.
+  int64_t held_until_ms() const;
   Result<void> may_leave(BrokerId broker) const;
 
+  const BrokerConfig& config_;
   const Turn& turn_;
   const Catalog& catalog_;
   const PeerHealth& health_;

@@ -30,7 +30,8 @@ Controller* ControlPlane::controller() {
   if (!follower_.leads()) return nullptr;
   if (!controller_)
     controller_.emplace(config_, self_, turn_, store_, random_, replicas_, catalog_, locator_,
-                        health_, reporter_, duty_, follower_, lifecycle_, claims_, recovery_);
+                        health_, reporter_, duty_, follower_, lifecycle_, claims_, recovery_,
+                        outbox_);
   return &*controller_;
 }
 
@@ -70,6 +71,8 @@ void ControlPlane::send_reports() {
   for (auto& one : changes_.tidy(turn_.now)) members.push_back(std::move(one));
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
+  if (catalog_.feature_level() >= kLevelBalancing)
+    sizes_.tick(turn_.now, replicas_, notice->broker, outbox_);
   if (notice->broker == self_.address.broker) {
     for (const auto& one : members) on_members(one);
     return;
@@ -140,6 +143,26 @@ void ControlPlane::force_recovery(const ReplyTo& to, const wire::WriteOffRequest
     return recovery_.write_off_catalog(to, request.dry_run);
   }
   operate(to, request, deadline_ms);
+}
+
+void ControlPlane::balance(const ReplyTo& to, const wire::BalanceRequest& request,
+                           uint32_t deadline_ms) {
+  if (request.action != wire::BalanceRequest::Action::kDescribe)
+    return operate(to, request, deadline_ms);
+  if (Controller* active = controller_for(to)) to.answer(active->balancer().describe());
+}
+
+void ControlPlane::report_sizes(const ReplyTo& to, const wire::ReportSizesRequest& request) {
+  Controller* active = controller_for(to);
+  if (!active) return;
+  active->balancer().on_sizes(request);
+  to.answer(wire::DoneAnswer{});
+}
+
+void ControlPlane::hold(const wire::TopicPartition& where) {
+  const wire::LeaderNotice* notice = leader();
+  if (notice && where != kCatalogPartition && catalog_.feature_level() >= kLevelBalancing)
+    outbox_.push_back({notice->broker, wire::ReassignRequest{{{where}}}});
 }
 
 void ControlPlane::when_current(const ReplyTo& to, uint32_t deadline_ms, ConfirmedReads::Then then,

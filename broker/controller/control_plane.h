@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 
 #include "base/env.h"
 #include "base/metrics.h"
@@ -10,6 +11,7 @@
 #include "broker/cluster/catalog_server.h"
 #include "broker/cluster/founding.h"
 #include "broker/cluster/group_changes.h"
+#include "broker/cluster/size_reporter.h"
 #include "broker/common/broker_state.h"
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
@@ -64,6 +66,8 @@ class ControlPlane : private CatalogFollower::Observer {
     return follower_.begun() ? locator_.leader_of(follower_.group()) : nullptr;
   }
   void tick();
+  /// The requests that this broker should send now.
+  RequestOutbox take_requests() { return std::exchange(outbox_, {}); }
 
   // ---- the local replica of the catalog
   void advanced() { follower_.advanced(); }
@@ -93,6 +97,10 @@ class ControlPlane : private CatalogFollower::Observer {
     if (Controller* active = controller_for(to))
       active->operations().handle(to, request, deadline_ms);
   }
+  void balance(const ReplyTo& to, const wire::BalanceRequest& request, uint32_t deadline_ms);
+  void report_sizes(const ReplyTo& to, const wire::ReportSizesRequest& request);
+  /// Asks the controller to keep the balancer away from a partition after a manual transfer.
+  void hold(const wire::TopicPartition& where);
   /// The catalog itself can be recovered without a controller.
   void force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,
                       uint32_t deadline_ms);
@@ -128,6 +136,8 @@ class ControlPlane : private CatalogFollower::Observer {
   GroupChanges changes_;
   StoreClaims claims_;
   CatalogRecovery recovery_;
+  SizeReporter sizes_;
+  RequestOutbox outbox_;
   std::optional<Controller> controller_;
   bool needs_reconcile_ = false;  ///< the catalog was loaded, and not carried out yet
   Time next_tidying_;

@@ -24,6 +24,8 @@ void Controller::lead() {
     supervisor_.replace_replicas();
     registry_.forget_brokers();
     supervisor_.cancel_moves();
+  } else {
+    balancer_.tick();  // not together with the supervisor: both would propose the same uids
   }
   topics_.next_topic_change();
   shorten_log();

@@ -9,6 +9,7 @@
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/turn.h"
+#include "broker/controller/balancer.h"
 #include "broker/controller/broker_registry.h"
 #include "broker/controller/catalog_losses.h"
 #include "broker/controller/catalog_operations.h"
@@ -32,7 +33,7 @@ class Controller {
              Random& random, Replicas& replicas, const Catalog& catalog,
              const PartitionLocator& locator, const PeerHealth& health, EventReporter& reporter,
              DutyTimer& duty, const CatalogFollower& follower, const ReplicaLifecycle& lifecycle,
-             StoreClaims& claims, CatalogRecovery& recovery)
+             StoreClaims& claims, CatalogRecovery& recovery, RequestOutbox& outbox)
       : config_(config),
         self_(self),
         turn_(turn),
@@ -47,14 +48,16 @@ class Controller {
         confirmed_(turn, replicas, catalog, locator),
         planner_(config, random, catalog, health),
         topics_(config, turn, random, catalog, duty, writer_, confirmed_, planner_),
-        operations_(turn, catalog, health, writer_, confirmed_),
+        operations_(config, turn, catalog, health, writer_, confirmed_),
         registry_(self, replicas, catalog, health, reporter, writer_),
-        supervisor_(config, turn, replicas, catalog, health, reporter, writer_, planner_) {}
+        supervisor_(config, turn, replicas, catalog, health, reporter, writer_, planner_),
+        balancer_(config, turn, catalog, locator, health, reporter, writer_, outbox) {}
   Controller(const Controller&) = delete;
   Controller& operator=(const Controller&) = delete;
 
   TopicRequests& topics() { return topics_; }
   OperatorRequests& operations() { return operations_; }
+  Balancer& balancer() { return balancer_; }
   ConfirmedReads& confirmed_reads() { return confirmed_; }
 
   // ---- reports from brokers, including this one
@@ -92,6 +95,7 @@ class Controller {
   OperatorRequests operations_;
   BrokerRegistry registry_;
   ReplicaSupervisor supervisor_;
+  Balancer balancer_;
   Time next_supervision_;
 };
 

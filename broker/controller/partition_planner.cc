@@ -26,6 +26,14 @@ std::map<BrokerId, uint64_t> PartitionPlanner::live_brokers() const {
   return load;
 }
 
+std::map<BrokerId, std::string> PartitionPlanner::racks() const {
+  std::map<BrokerId, std::string> racks;
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    if (!broker.software.rack.empty()) racks[id] = broker.software.rack;
+  }
+  return racks;
+}
+
 // One partition on these brokers under uids from `uid` on.
 wire::catalog::CreateTopic::Partition PartitionPlanner::numbered(
     const std::vector<BrokerId>& chosen, Uid uid, uint64_t creation) {
@@ -66,7 +74,7 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::pla
                                   " brokers that are reachable now, out of " +
                                   std::to_string(active) + ": retry when the others are back"};
   }
-  ASSIGN(auto places, place(live, count, at_first));
+  ASSIGN(auto places, place(live, count, at_first, racks()));
   std::vector<wire::catalog::CreateTopic::Partition> partitions;
   Uid uid = catalog_.next_uid();
   uint64_t creation = catalog_.next_creation();

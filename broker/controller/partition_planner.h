@@ -21,6 +21,8 @@ class PartitionPlanner {
 
   /// The brokers that accept replicas, each with the number of replicas that it has.
   std::map<BrokerId, uint64_t> live_brokers() const;
+  /// Of the brokers that have one.
+  std::map<BrokerId, std::string> racks() const;
   /// One partition on these brokers, with uids from `uid` on.
   wire::catalog::CreateTopic::Partition numbered(const std::vector<BrokerId>& chosen, Uid uid,
                                                  uint64_t creation);

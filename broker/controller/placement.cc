@@ -4,9 +4,25 @@
 #include <algorithm>
 
 namespace strandlog::broker {
+namespace {
+
+/// Puts the first broker of each rack before the second broker of any rack, and so on.
+void alternate_racks(std::vector<BrokerId>& order, const std::map<BrokerId, std::string>& racks) {
+  std::map<std::string_view, size_t> seen;
+  std::vector<std::pair<size_t, BrokerId>> ranked;
+  for (const BrokerId broker : order) {
+    const auto rack = racks.find(broker);
+    ranked.emplace_back(rack == racks.end() ? 0 : seen[rack->second]++, broker);
+  }
+  std::ranges::stable_sort(ranked, {}, &std::pair<size_t, BrokerId>::first);
+  for (size_t i = 0; i < order.size(); ++i) order[i] = ranked[i].second;
+}
+
+}  // namespace
 
 Result<std::vector<std::vector<BrokerId>>> place(std::map<BrokerId, uint64_t> load,
-                                                 uint32_t partitions, uint32_t replication) {
+                                                 uint32_t partitions, uint32_t replication,
+                                                 const std::map<BrokerId, std::string>& racks) {
   if (replication == 0 || replication > load.size()) {
     return Error{
         Code::kInvalidArgument,
@@ -21,6 +37,7 @@ Result<std::vector<std::vector<BrokerId>>> place(std::map<BrokerId, uint64_t> lo
     for (const auto& [broker, count] : load) order.push_back(broker);
     std::stable_sort(order.begin(), order.end(),
                      [&](BrokerId a, BrokerId b) { return load[a] < load[b]; });
+    if (!racks.empty()) alternate_racks(order, racks);
     order.resize(replication);
     auto first = std::min_element(order.begin(), order.end(), [&](BrokerId a, BrokerId b) {
       return preferred[a] < preferred[b];

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace strandlog::broker {
@@ -52,6 +53,8 @@ class Planner {
       is_whole = false;
       if (replace(spare, where, partition, *goes)) return;
     }
+    if (partition.is_reassigning()) return reassign(spare, where, partition);
+    if (has_too_many(where, partition)) return shrink(spare, where, partition);
     if (!is_whole) return;
     if (where == kCatalogPartition) {
       grow(spare, partition);
@@ -103,16 +106,77 @@ class Planner {
   bool replace(size_t spare, const wire::TopicPartition& where, const CatalogPartition& partition,
                const wire::CatalogReplica& goes) {
     if (where == kCatalogPartition && is_too_many(goes, partition)) {
-      // Nobody takes its place: those that stay need a majority among themselves.
-      size_t stay = partition.replicas.size() - 1;
-      if (healthy(partition) - (is_healthy(goes, partition) ? 1 : 0) < stay / 2 + 1) return false;
-      wishes_.push_back({spare, {where, partition.creation, goes.uid, {}}});
-      return true;
+      return remove(spare, where, partition, goes);
     }
     if (has_to_leave(goes)) return wish_elsewhere(spare, where, partition, goes.uid);
     bool has_room = view_.has_room(goes.broker) && !view_.gave_up(goes.broker);
     if (is_there(goes, partition) && !has_room) return false;  // both copies would be on its disk
     return wish(spare, where, partition, goes.uid, goes.broker);
+  }
+
+  /// Nobody takes its place. False unless the others have a majority among themselves.
+  bool remove(size_t spare, const wire::TopicPartition& where, const CatalogPartition& partition,
+              const wire::CatalogReplica& goes) {
+    const size_t stay = partition.replicas.size() - 1;
+    if (healthy(partition) - (is_healthy(goes, partition) ? 1 : 0) < stay / 2 + 1) return false;
+    wishes_.push_back({spare, {where, partition.creation, goes.uid, {}}});
+    return true;
+  }
+
+  bool is_intact(const wire::CatalogReplica& replica, const CatalogPartition& partition) const {
+    return is_healthy(replica, partition) && !view_.is_damaged(replica);
+  }
+
+  /// An intact replica is removed only while all that stay are intact, too.
+  void remove_if_safe(size_t spare, const wire::TopicPartition& where,
+                      const CatalogPartition& partition, const wire::CatalogReplica& goes) {
+    const auto intact = [&](const auto& replica) { return is_intact(replica, partition); };
+    if (!intact(goes) || std::ranges::all_of(partition.replicas, intact))
+      remove(spare, where, partition, goes);
+  }
+
+  /// Takes one step towards the assigned brokers. New replicas come before old ones are removed.
+  void reassign(size_t spare, const wire::TopicPartition& where,
+                const CatalogPartition& partition) {
+    const wire::CatalogReplica* surplus = nullptr;
+    for (const auto& replica : partition.replicas) {
+      if (std::ranges::count(partition.assigned, replica.broker) > 0) continue;
+      if (!surplus || !is_intact(replica, partition)) surplus = &replica;
+    }
+    bool is_complete = true;
+    for (const BrokerId broker : partition.assigned) {
+      if (partition.on(broker)) continue;
+      is_complete = false;
+      const bool takes_it = catalog_.wanted(broker) == wire::Wanted::kActive &&
+                            !view_.is_crowded(broker) && !view_.gave_up(broker);
+      if (takes_it && wish(spare, where, partition, surplus ? surplus->uid : Uid{}, broker)) return;
+    }
+    if (is_complete && surplus) remove_if_safe(spare, where, partition, *surplus);
+  }
+
+  bool has_too_many(const wire::TopicPartition& where, const CatalogPartition& partition) const {
+    return where != kCatalogPartition && catalog_.feature_level() >= kLevelBalancing &&
+           partition.copies > 0 && partition.replicas.size() > partition.copies;
+  }
+
+  /// Removes the replica that is worth the least.
+  void shrink(size_t spare, const wire::TopicPartition& where, const CatalogPartition& partition) {
+    if (load_.empty()) count_replicas();
+    const auto goes = std::ranges::max_element(partition.replicas, {}, [&](const auto& replica) {
+      return std::tuple(!is_intact(replica, partition),
+                        catalog_.wanted(replica.broker) != wire::Wanted::kActive,
+                        in_rack(partition, replica.broker, replica.uid), load_[replica.broker]);
+    });
+    --load_[goes->broker];
+    remove_if_safe(spare, where, partition, *goes);
+  }
+
+  /// The replicas in the rack of `broker`, except `without`.
+  ptrdiff_t in_rack(const CatalogPartition& partition, BrokerId broker, Uid without) const {
+    const std::string& rack = catalog_.rack(broker);
+    return std::ranges::count_if(partition.replicas, [&](const auto& replica) {
+      return !rack.empty() && replica.uid != without && catalog_.rack(replica.broker) == rack;
+    });
   }
 
   /// Of several, one that is of no use already.
@@ -204,8 +268,9 @@ class Planner {
     std::vector<BrokerId> free = free_for(where, partition, from);
     if (free.empty()) return false;
     if (load_.empty()) count_replicas();
-    BrokerId to = *std::min_element(free.begin(), free.end(),
-                                    [this](BrokerId a, BrokerId b) { return load_[a] < load_[b]; });
+    const BrokerId to = std::ranges::min(free, {}, [&](BrokerId broker) {
+      return std::pair(in_rack(partition, broker, from), load_[broker]);
+    });
     if (where != kCatalogPartition) ++load_[to];
     return wish(spare, where, partition, from, to);
   }
@@ -235,7 +300,9 @@ class Planner {
     std::vector<BrokerId> free = free_for(kCatalogPartition, own, Uid{});
     // An even number of voters endures no more losses than one less: not for long.
     size_t needed = own.replicas.size() % 2 == 1 ? 2 : 1;
-    if (free.size() >= needed) wish(spare, kCatalogPartition, own, Uid{}, free.front());
+    if (free.size() < needed) return;
+    wish(spare, kCatalogPartition, own, Uid{},
+         std::ranges::min(free, {}, [&](BrokerId broker) { return in_rack(own, broker, Uid{}); }));
   }
 
   const Catalog& catalog_;

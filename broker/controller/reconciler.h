@@ -38,9 +38,10 @@ struct View {
 /// fewest, none of this partition, and is neither drained nor to leave; one more for a partition
 /// that went on with fewer than it should have; and for the catalog's group a voter more while it
 /// has fewer than the cluster's size asks for (1, 3 from three brokers on, 5 from five), and one
-/// less when it leaves and every other broker has one. None for a partition without a live
-/// majority: nobody could take it in. To each broker come at most `most` moves at a time, not
-/// counting those that cannot end now.
+/// less when it leaves and every other broker has one. A reassignment, or a lower replication
+/// factor, takes one step at a time. A new replica prefers a rack that has none. None for a
+/// partition without a live majority: nobody could take it in. To each broker come at most `most`
+/// moves at a time, not counting those that cannot end now.
 std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
                                                    size_t most);
 

@@ -73,6 +73,18 @@ bool ReplicaSupervisor::can_spare(BrokerId broker, const StoreId& store, bool is
   return is_silent && broker::can_spare(catalog_, view(), store);
 }
 
+// A replica that stays has failed since an intact one was chosen for removal.
+bool ReplicaSupervisor::is_unsafe_removal(const CatalogPartition& partition) const {
+  bool is_intact_going = false, has_failure = false;
+  for (const wire::CatalogReplica& replica : partition.replicas) {
+    const bool has_failed = catalog_.is_lost(replica) || health_.is_faulty(replica) ||
+                            !health_.is_reachable(replica.broker);
+    has_failure |= has_failed;
+    is_intact_going |= replica.uid == partition.move->from && !has_failed;
+  }
+  return is_intact_going && has_failure;
+}
+
 // A learner that is out of service, or whose broker does not come back or is to leave, holds up
 // its partition.
 void ReplicaSupervisor::cancel_hopeless_moves() {
@@ -83,9 +95,11 @@ void ReplicaSupervisor::cancel_hopeless_moves() {
     bool leaves = catalog_.wanted(to.broker) == wire::Wanted::kLeaving;
     bool is_hopeless = catalog_.is_lost(to) || health_.is_faulty(to) ||
                        presence == Presence::kGone || (presence == Presence::kAway && leaves);
-    if (to.uid == Uid{} || partition.move->cancelled || !is_hopeless) continue;
+    if (to.uid == Uid{}) is_hopeless = where != kCatalogPartition && is_unsafe_removal(partition);
+    if (partition.move->cancelled || !is_hopeless) continue;
+    const Uid learner_or_leaver = to.uid == Uid{} ? partition.move->from : to.uid;
     const bool is_new =
-        writer_.propose_once("cancel " + std::to_string(to.uid.value),
+        writer_.propose_once("cancel " + std::to_string(learner_or_leaver.value),
                              wire::catalog::CancelMove{where, partition.creation, to.uid});
     if (is_new) {
       reporter_.tell(events::kMoveFailed,
@@ -162,7 +176,8 @@ void ReplicaSupervisor::propose_restarts(
   std::map<BrokerId, uint64_t> load = planner_.live_brokers();
   uint64_t creation = catalog_.next_creation();
   for (const auto& [where, partition] : stuck) {
-    auto places = place(load, 1, replicas_at_first(partition->copies, load.size()));
+    auto places =
+        place(load, 1, replicas_at_first(partition->copies, load.size()), planner_.racks());
     if (!places.ok()) continue;  // too few brokers: wait for more
     const std::vector<BrokerId>& chosen = places->front();
     wire::catalog::RestartCreation command{where.topic, where.partition, partition->creation, {}};

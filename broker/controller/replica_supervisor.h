@@ -49,6 +49,7 @@ class ReplicaSupervisor {
   Presence presence_of(BrokerId broker) const;
   View view() const;
   Uid move_replicas();
+  bool is_unsafe_removal(const CatalogPartition& partition) const;
   void cancel_hopeless_moves();
   void make_room();
   bool is_stuck(const CatalogPartition& partition) const;

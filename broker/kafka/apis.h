@@ -61,6 +61,13 @@ Task<kafka::DeleteTopicsResponse> serve(const KafkaCall& call, kafka::DeleteTopi
 Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
                                             kafka::CreatePartitionsRequest request);
 
+// reassignment_api.cc
+Task<kafka::ElectLeadersResponse> serve(const KafkaCall& call, kafka::ElectLeadersRequest request);
+Task<kafka::AlterPartitionReassignmentsResponse> serve(
+    const KafkaCall& call, kafka::AlterPartitionReassignmentsRequest request);
+Task<kafka::ListPartitionReassignmentsResponse> serve(
+    const KafkaCall& call, kafka::ListPartitionReassignmentsRequest request);
+
 // configs_api.cc
 Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
                                            kafka::DescribeConfigsRequest request);

@@ -12,6 +12,7 @@
 #include "base/metrics.h"
 #include "broker/api/dispatcher.h"
 #include "broker/api/forwarder.h"
+#include "broker/api/internal_client.h"
 #include "broker/catalog/catalog.h"
 #include "broker/common/broker_state.h"
 #include "broker/common/config.h"
@@ -21,14 +22,6 @@
 #include "broker/kafka/task.h"
 
 namespace strandlog::broker {
-
-/// The result of a native request. `answer` is empty if there is an error.
-template <class Answer>
-struct Outcome {
-  std::optional<wire::WireError> error;
-  Answer answer;
-  std::vector<Bytes> records;
-};
 
 /// An adapter reads the catalog to turn names into IDs. Everything else is a typed request through
 /// the Dispatcher, exactly as for a native client.
@@ -63,6 +56,11 @@ class Backend : private Responder {
   Task<Outcome<Answer>> call(wire::RequestBody body, Time deadline,
                              std::vector<Bytes> frames = {}) {
     return typed<Answer>(send(config_.id, std::move(body), deadline, std::move(frames)));
+  }
+  /// Sends the request to any broker.
+  template <class Answer>
+  Task<Outcome<Answer>> call_broker(BrokerId broker, wire::RequestBody body, Time deadline) {
+    return typed<Answer>(send(broker, std::move(body), deadline, {}));
   }
   /// Sends the request to the controller, and again while the controller changes.
   template <class Answer>

@@ -66,7 +66,8 @@ void describe_brokers(const wire::MetadataAnswer& metadata,
   response.cluster_id = metadata.cluster.text();
   response.controller_id =
       node_id(nodes.contains(node_id(metadata.catalog_leader)) ? metadata.catalog_leader : self);
-  for (const auto& [id, node] : nodes) response.brokers.push_back({id, node.host, node.port});
+  for (const auto& [id, node] : nodes)
+    response.brokers.push_back({id, node.host, node.port, node.rack});
 }
 
 ErrorCode topic_error(Code code) {
@@ -80,7 +81,7 @@ kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::P
                                                    const std::set<BrokerId>& alive) {
   kafka::MetadataResponse::Partition described;
   described.index = static_cast<int32_t>(partition.partition);
-  for (const auto& replica : partition.replicas) {
+  for (const auto& replica : ordered_replicas(partition)) {
     const bool serves = alive.contains(replica.broker) && !replica.lost && !replica.faulty;
     described.replicas.push_back(node_id(replica.broker));
     (serves ? described.isr : described.offline).push_back(node_id(replica.broker));

@@ -39,8 +39,11 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   client.host = host_;
   client.version = header.version;
   const KafkaCall call{backend_, std::move(client), refused_, is_short_of_memory, is_held_back_};
+  const Time arrived = backend_.now();
   auto task = serve(call, std::move(request));
   const auto response = co_await task;
+  backend_.metrics().requests[{"kafka", Request::kApi.name}].duration_us.add(
+      static_cast<uint64_t>(backend_.now().us - arrived.us));
   wake_();
   if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) {
     if (!wants_response) co_return without_response(response);

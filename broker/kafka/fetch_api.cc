@@ -52,6 +52,8 @@ void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchA
   }
   // A new leader's high watermark may be too low. The client must not take it for the end.
   bool is_valid = item.error || item.is_end || item.high_watermark != from;
+  if (item.follower != BrokerId{})
+    answered.preferred_read_replica = static_cast<int32_t>(item.follower.value);
   for (const Bytes& run : runs)
     is_valid = is_valid && append_batches(metrics, run, target.group, answered.records);
   if (!is_valid) {
@@ -91,6 +93,7 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
         may_wait && is_last ? std::min(at_least_zero(request.max_wait_ms), kMaxFetchWaitMs) : 0;
     native.min_bytes = std::max(at_least_zero(request.min_bytes), 1u);
     native.max_bytes = bytes_left;
+    native.rack = request.rack.substr(0, wire::kMaxRackBytes);
     for (const FetchTarget& target : chunk) {
       native.items.push_back({target.where, Offset{static_cast<uint64_t>(target.asked->offset)},
                               at_least_zero(target.asked->max_bytes)});
@@ -116,7 +119,7 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
       }
       bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));
       has_records |= bytes > 0;
-      may_wait &= bytes == 0 && answered.error == ErrorCode::kNone;
+      may_wait &= bytes == 0 && answered.error == ErrorCode::kNone && item.follower == BrokerId{};
     }
   }
   co_return response;

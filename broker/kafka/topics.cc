@@ -121,8 +121,20 @@ std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata) {
     const std::string& host = address->host;
     nodes[node_id(broker.address.broker)] = {
         host.starts_with('[') ? host.substr(1, host.size() - 2) : host, address->port};
+    if (!broker.software.rack.empty())
+      nodes[node_id(broker.address.broker)].rack = broker.software.rack;
   }
   return nodes;
+}
+
+std::vector<wire::MetadataAnswer::Replica> ordered_replicas(
+    const wire::MetadataAnswer::Partition& partition) {
+  auto replicas = partition.replicas;
+  if (partition.assigned.empty()) return replicas;
+  std::ranges::stable_sort(replicas, {}, [&](const auto& replica) {
+    return std::ranges::find(partition.assigned, replica.broker);
+  });
+  return replicas;
 }
 
 }  // namespace strandlog::broker

@@ -49,9 +49,14 @@ Task<bool> wait_for_leaders(Backend& backend, std::vector<std::string> names,
 struct KafkaNode {
   std::string host;
   int32_t port = 0;
+  std::optional<std::string> rack = {};
 };
 /// The reachable brokers that have a Kafka listener, by ID.
 std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata);
+
+/// The voters in the order of the last reassignment. The first is Kafka's preferred leader.
+std::vector<wire::MetadataAnswer::Replica> ordered_replicas(
+    const wire::MetadataAnswer::Partition& partition);
 
 inline int32_t node_id(BrokerId broker) { return static_cast<int32_t>(broker.value); }
 

@@ -89,7 +89,7 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
   if (pending.items.empty()) return true;
   uint64_t bytes = 0;
   for (const Item& item : pending.items) {
-    if (item.error) return true;
+    if (item.error || item.follower) return true;
     bytes += item.found.bytes;
   }
   return bytes >=
@@ -108,7 +108,7 @@ void Fetch::let_go(Item& item) {
 
 bool Fetch::look(uint64_t id, size_t index) {
   Item& item = fetches_.at(id).items[index];
-  if (item.error || item.found.bytes > 0 || item.reading > 0) return true;
+  if (item.error || item.follower || item.found.bytes > 0 || item.reading > 0) return true;
   auto located = locate(fetches_.at(id).request, item);
   if (!located.replica) {
     item.error = located.error;
@@ -117,6 +117,8 @@ bool Fetch::look(uint64_t id, size_t index) {
   Replica& replica = *located.replica;
   item.uid = replica.spec.uid;
   const store::ReplicaState& state = store_.replicas().at(item.uid);
+  const wire::FetchRequest& request = fetches_.at(id).request;
+  if (!request.of_copy && !replica.leads()) return look_at_follower(id, index, replica);
   Offset start = replicas_.log_start(replica);
   if (item.asked.from < start) {
     item.error =
@@ -127,7 +129,13 @@ bool Fetch::look(uint64_t id, size_t index) {
                         {}};
     return true;
   }
-  if (fetches_.at(id).request.of_copy) return look_at_copy(id, index, replica);
+  if (request.of_copy) return look_at_copy(id, index, replica);
+  if (item.asked.from <= replica.high_watermark) {
+    if (const wire::BrokerAddress* follower = locator_.follower_in(replica, request.rack)) {
+      item.follower = *follower;
+      return true;
+    }
+  }
   if (item.asked.from < replica.high_watermark) return start_read(id, index, replica);
   if (item.asked.from > replica.high_watermark) {
     // What was committed is in a confirmed leader's log, whether it knows that yet or not.
@@ -138,6 +146,19 @@ bool Fetch::look(uint64_t id, size_t index) {
     if (!item.end_confirmed && !item.confirming) confirm_end(id, index, replica);
   }
   return false;
+}
+
+bool Fetch::look_at_follower(uint64_t id, size_t index, Replica& replica) {
+  PendingFetch& pending = fetches_.at(id);
+  Item& item = pending.items[index];
+  // A consumer that comes from the leader may be ahead for a moment.
+  const bool stays_ahead =
+      item.asked.from > replica.high_watermark && pending.deadline <= turn_.now;
+  if (stays_ahead || item.asked.from < replicas_.log_start(replica)) {
+    item.error = locator_.leading(item.asked.where).error;
+    return true;
+  }
+  return item.asked.from < replica.high_watermark && start_read(id, index, replica);
 }
 
 bool Fetch::look_at_copy(uint64_t id, size_t index, Replica& replica) {
@@ -170,7 +191,8 @@ bool Fetch::is_end(const Replica& replica, const Item& item, bool of_copy) const
 }
 
 PartitionLocator::Located Fetch::locate(const wire::FetchRequest& request, const Item& item) const {
-  return request.of_copy ? locator_.holding(item.asked.where) : locator_.leading(item.asked.where);
+  return request.of_copy ? locator_.holding(item.asked.where)
+                         : locator_.serving(item.asked.where, request.rack);
 }
 
 bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
@@ -249,6 +271,7 @@ void Fetch::tell_unreadable(Item& item, const store::ReadDone& event, bool of_co
   item.error = wire::WireError{Code::kFaulty, why.text, {}, {}};
   const Replica* replica = replicas_.find(item.uid);
   if (!replica || !replica->group || !event.damaged) return;
+  if (!of_copy && !replica->leads()) return;
   std::optional<Offset> next = event.damaged->next;  // nobody else is asked about a copy
   if (!of_copy) next = health_.behind_lost(*replica, event.damaged->first);
   if (!next || *next <= item.asked.from) return;
@@ -324,6 +347,10 @@ void Fetch::finish(uint64_t id) {
     wire::FetchAnswer::Item out;
     out.where = item.asked.where;
     out.error = item.error;
+    if (item.follower) {
+      out.follower = item.follower->broker;
+      out.follower_address = item.follower->client_address;
+    }
     if (Replica* replica = replicas_.find(item.uid)) {
       out.high_watermark = out.stable_end = replica->high_watermark;
       out.log_start = item.lost_until.value_or(replicas_.log_start(*replica));

@@ -50,6 +50,7 @@ class Fetch {
     uint64_t reading = 0;        ///< bytes a disk read under way may bring
     store::ReadResult found;
     std::optional<Offset> lost_until;  ///< nobody has what was asked for: this comes next
+    std::optional<wire::BrokerAddress> follower;  ///< the consumer should fetch there
   };
   struct PendingFetch {
     ReplyTo to;
@@ -72,6 +73,8 @@ class Fetch {
   bool look(uint64_t id, size_t index);
   /// The same, of what this broker has, whoever leads.
   bool look_at_copy(uint64_t id, size_t index, Replica& replica);
+  /// The same for a consumer in this follower's rack. Only the leader says that records are gone.
+  bool look_at_follower(uint64_t id, size_t index, Replica& replica);
   Offset end_of_copy(const Replica& replica) const;
   /// Nothing is behind what was found.
   bool is_end(const Replica& replica, const Item& item, bool of_copy) const;

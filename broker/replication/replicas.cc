@@ -308,6 +308,17 @@ void Replicas::step_down_all() {
   for (const auto& [uid, replica] : replicas_) step_down(uid);
 }
 
+std::vector<raft::Member> Replicas::followers_in_sync(const Replica& replica) const {
+  std::vector<raft::Member> followers;
+  const raft::Status status = replica.group->status();
+  for (const auto& peer : status.peers) {
+    if (replica.group->membership().is_voter(peer.member.uid) && host_.alive(peer.member.broker) &&
+        peer.match != Index{} && peer.match.plus(kMaxLagEntries) >= status.commit)
+      followers.push_back(peer.member);
+  }
+  return followers;
+}
+
 Result<void> Replicas::transfer(Replica& replica, Uid target) {
   host_.touch(replica.spec.uid);
   return replica.group->transfer_to(target);

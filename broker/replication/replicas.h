@@ -23,6 +23,8 @@
 namespace strandlog::broker {
 
 constexpr int64_t kGivesWayAgainMs = 3000;
+/// Under traffic even a healthy follower is a few entries behind its leader.
+constexpr uint64_t kMaxLagEntries = 64;
 
 struct Replica {
   store::ReplicaSpec spec;
@@ -30,6 +32,7 @@ struct Replica {
   const store::ReplicaState* stored = nullptr;  ///< owned by the store
   std::pair<Uid, Term> known_leader;            ///< as of the last kLeaderChanged
   Index commit;
+  Index leader_commit;    ///< the highest that a leader has sent to this process
   Offset high_watermark;  ///< after the last committed record, as far as known here
   Offset deleted_below;   ///< CatalogPartition::deleted_below
   uint64_t uncommitted_bytes = 0;
@@ -49,6 +52,13 @@ struct Replica {
   std::optional<std::pair<Uid, BrokerId>> stranger;
 
   bool leads() const { return group && group->role() == raft::Role::kLeader; }
+  /// It leads, or it votes, has a leader, and is at most kMaxLagEntries behind that leader.
+  bool is_caught_up() const {
+    if (!group || is_held || group->leader() == Uid{}) return false;
+    return leads() ||
+           (group->membership().is_voter(spec.uid) && stored->end().term == group->term() &&
+            leader_commit <= stored->durable.plus(kMaxLagEntries));
+  }
 };
 
 /// Something a turn did to a replica that others act on; a closed list.
@@ -124,6 +134,8 @@ class Replicas {
   /// The disk does not answer: give up this leadership, or every one.
   void step_down(Uid uid);
   void step_down_all();
+  /// For a leader: the voters on reachable brokers that are at most kMaxLagEntries behind.
+  std::vector<raft::Member> followers_in_sync(const Replica& replica) const;
   /// Starts handing a leadership to another voter; as raft::Group::transfer_to().
   Result<void> transfer(Replica& replica, Uid target);
   /// Starts handing every leadership to a voter on a live broker that may lead, and has all that is

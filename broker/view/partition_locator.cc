@@ -50,6 +50,28 @@ PartitionLocator::Located PartitionLocator::holding(const wire::TopicPartition& 
   return most ? Located{most, {}} : here;
 }
 
+PartitionLocator::Located PartitionLocator::serving(const wire::TopicPartition& where,
+                                                    const std::string& rack) const {
+  Located here = leading(where);
+  if (here.replica || here.error.code != Code::kNotLeader || rack.empty() ||
+      rack != self_.software.rack)
+    return here;
+  Replica* follower = replicas_.fullest(catalog_.partition(where)->group);
+  return follower && follower->is_caught_up() ? Located{follower, {}} : here;
+}
+
+const wire::BrokerAddress* PartitionLocator::follower_in(const Replica& leader,
+                                                         const std::string& rack) const {
+  if (rack.empty() || rack == self_.software.rack) return nullptr;
+  for (const raft::Member& follower : replicas_.followers_in_sync(leader)) {
+    if (catalog_.rack(follower.broker) == rack &&
+        catalog_.wanted(follower.broker) == wire::Wanted::kActive &&
+        !catalog_.is_lost({follower.uid, follower.broker, follower.store}))
+      return &catalog_.brokers().at(follower.broker).address;
+  }
+  return nullptr;
+}
+
 wire::WireError PartitionLocator::not_leader(const GroupId& group, const std::string& what) const {
   const wire::LeaderNotice* notice = leader_of(group);
   if (notice && notice->broker != self_.address.broker) {

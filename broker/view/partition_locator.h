@@ -29,6 +29,11 @@ class PartitionLocator {
   Located leading_any(const wire::TopicPartition& where) const;
   /// Like leading(), but also finds a follower. Of two local replicas, it finds the longer one.
   Located holding(const wire::TopicPartition& where) const;
+  /// Like leading(), but also finds a follower that is caught up, if this broker is in `rack`.
+  Located serving(const wire::TopicPartition& where, const std::string& rack) const;
+  /// For a local leader: a broker in `rack` whose replica is in sync. Null if there is none, or if
+  /// this broker is in that rack itself.
+  const wire::BrokerAddress* follower_in(const Replica& leader, const std::string& rack) const;
   /// The leader of a Raft group, if it is known and reachable; otherwise null.
   const wire::LeaderNotice* leader_of(const GroupId& group) const {
     const wire::LeaderNotice* notice = leaders_.find(group);

@@ -133,6 +133,7 @@ ClusterDescription cluster_of(const wire::MetadataAnswer& metadata) {
     shown.alive = broker.alive;
     shown.wanted = name_of(broker.wanted);
     shown.version = broker.software.version;
+    shown.rack = broker.software.rack;
     shown.supported_feature_level = broker.software.supported_level;
     shown.allowed_feature_level = broker.software.allowed_level;
     for (const auto& topic : metadata.topics) {

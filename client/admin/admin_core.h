@@ -36,6 +36,9 @@ class AdminCore {
                             bool dry_run);
   Result<void> cancel_move(const std::string& topic, int32_t partition);
   Result<void> transfer_leader(const std::string& topic, int32_t partition, int32_t to);
+  Result<void> set_replication(const std::string& topic, uint32_t replication);
+  Result<BalanceDescription> describe_balance();
+  Result<void> pause_balancing(bool is_paused);
   Result<std::vector<StrandedPartition>> list_stranded();
   Result<void> write_off(const std::string& topic, int32_t partition);
   Result<std::vector<GroupDescription>> list_groups();

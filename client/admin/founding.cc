@@ -193,4 +193,47 @@ Result<ClusterDescription> found_cluster(Port& port, AdminCore::Timeouts timeout
   return Founder(port, timeouts, addresses).run();
 }
 
+Result<Initialization> initialize_if_needed(Port& port, AdminCore::Timeouts timeouts,
+                                            const std::vector<std::string>& addresses) {
+  std::vector<Inspected> reached;
+  std::optional<Error> absent;
+  const Inspected* member = nullptr;
+  reached.reserve(addresses.size());
+  for (const std::string& address : addresses) {
+    TRY(check_address(address));
+    auto answer = body_of<wire::FoundAnswer>(
+        port.call(address, wire::FoundRequest{Step::kInspect, {}}, timeouts.connect_ms), address);
+    if (!answer.ok()) {
+      absent = answer.error();
+      continue;
+    }
+    const Inspected& one = reached.emplace_back(Inspected{address, std::move(*answer)});
+    if (one.answer.state != wire::FoundingState::kFounded || !one.answer.document) continue;
+    if (member && member->answer.document->cluster != one.answer.document->cluster) {
+      return public_error(strandlog::Code::kConflict,
+                          member->address + " and " + address + " belong to different clusters");
+    }
+    member = &one;
+  }
+  // Brokers that are prepared, or have a new disk, learn of the cluster from its members.
+  if (member) {
+    auto metadata = body_of<wire::MetadataAnswer>(
+        port.call(member->address, wire::MetadataRequest{}, timeouts.request_ms), member->address);
+    if (!metadata.ok()) return metadata.error();
+    return Initialization{false, cluster_of(*metadata)};
+  }
+  if (absent) {
+    return public_error(strandlog::Code::kUnreachable,
+                        absent->text + "; it may belong to a cluster, so nothing was initialized");
+  }
+  std::ranges::stable_sort(reached, {}, [](const auto& one) { return one.answer.address.broker; });
+  std::vector<std::string> founders;
+  for (const Inspected& one : reached) {
+    if (founders.size() < kMaxFounders) founders.push_back(one.address);
+  }
+  auto cluster = found_cluster(port, timeouts, founders);
+  if (!cluster.ok()) return cluster.error();
+  return Initialization{true, std::move(*cluster)};
+}
+
 }  // namespace strandlog::client

@@ -13,4 +13,8 @@ namespace strandlog::client {
 Result<ClusterDescription> found_cluster(Port& port, AdminCore::Timeouts timeouts,
                                          const std::vector<std::string>& addresses);
 
+/// See Admin::initialize_if_needed().
+Result<Initialization> initialize_if_needed(Port& port, AdminCore::Timeouts timeouts,
+                                            const std::vector<std::string>& addresses);
+
 }  // namespace strandlog::client

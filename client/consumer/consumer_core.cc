@@ -11,6 +11,9 @@ namespace {
 constexpr size_t kMaxItems = 1024;
 constexpr uint64_t kLeastAsked = 16u << 10;  // a longer batch comes all the same
 constexpr int64_t kIdlePauseMs = 5;          // where a broker is not to wait for records
+constexpr int64_t kFollowerLeaseMs = 300'000;
+constexpr int64_t kFollowerConnectMs = 1000;
+constexpr int64_t kAvoidFollowersMs = 10'000;
 }  // namespace
 
 ConsumerCore::ConsumerCore(RequestTable& requests, Router& router, FetchSink& sink,
@@ -80,7 +83,8 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
       stop({where, {}, {}, partition.generation, partition.next}, partition, std::move(*replaced));
       continue;
     }
-    std::string address = address_for(where);
+    check_follower(partition);
+    std::string address = partition.follower.empty() ? address_for(where) : partition.follower;
     if (!address.empty()) requests_.want(now, address);
     if (!address.empty() && requests_.is_up(address)) {
       partition.refresh_backoff.reset();
@@ -107,6 +111,22 @@ std::string ConsumerCore::address_for(const TopicPartition& where) const {
   if (config_.copy_at.empty()) return router_.leader_of(where.topic, number);
   const TopicRoute* route = router_.topic(where.topic);
   return route && number < route->partitions.size() ? config_.copy_at : std::string();
+}
+
+void ConsumerCore::check_follower(Partition& partition) {
+  if (partition.follower.empty()) return;
+  if (now_ >= partition.follower_since.plus_ms(kFollowerLeaseMs)) {
+    partition.follower.clear();
+  } else if (now_ >= partition.follower_since.plus_ms(kFollowerConnectMs) &&
+             (!requests_.is_up(partition.follower) ||
+              requests_.is_silent(now_, partition.follower))) {
+    avoid_followers();
+  }
+}
+
+void ConsumerCore::avoid_followers() {
+  leaders_only_until_ = now_.plus_ms(kAvoidFollowersMs);
+  for (auto& [where, partition] : partitions_) partition.follower.clear();
 }
 
 void ConsumerCore::doubt_silent(Time now) {
@@ -152,6 +172,7 @@ void ConsumerCore::fetch(Time now, const std::string& address,
   request.min_bytes = config_.fetch_min_bytes;
   request.max_bytes = static_cast<uint32_t>(share);
   request.of_copy = !config_.copy_at.empty();
+  if (now >= leaders_only_until_) request.rack = config_.client_rack;
   Fetch& fetch = fetches_[address];
   fetch.bytes = share;
   TopicPartition& last = rotation_[address];
@@ -243,6 +264,12 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
     return;
   }
   if (item.error) return on_error(asked, *item.error, address);
+  if (!item.follower_address.empty()) {
+    if (now_ < leaders_only_until_) return;
+    partition->follower = item.follower_address;
+    partition->follower_since = now_;
+    return;
+  }
   uint64_t bytes = 0;
   for (const Bytes& frame : frames) bytes += frame.size();
   if (bytes == 0) {
@@ -281,6 +308,10 @@ void ConsumerCore::on_error(const Asked& asked, const wire::WireError& error,
   Partition* partition = current(asked);
   if (partition == nullptr) return;
   auto number = static_cast<uint32_t>(asked.where.partition);
+  if (partition->follower == address) {
+    avoid_followers();
+    return;
+  }
   if (!config_.copy_at.empty()) {  // nobody else is asked
     const bool has_none =
         error.code == strandlog::Code::kNotLeader || error.code == strandlog::Code::kNoLeader;

@@ -72,6 +72,8 @@ class ConsumerCore {
     Time unanswered_since;
     bool has_told = false;  ///< that it is so
     int64_t end_told = -1;  ///< of enable.partition.eof: where it was
+    std::string follower;   ///< the address that its leader has named for client.rack
+    Time follower_since;
     void answered() {
       backoff.reset();
       unanswered_since = {};
@@ -95,6 +97,10 @@ class ConsumerCore {
   void tell_end(const Asked& asked, Partition& partition, const wire::FetchAnswer::Item& item);
   std::string address_for(const TopicPartition& where) const;
   void doubt_silent(Time now);
+  /// Returns to the leader after a while, or if the follower cannot be reached.
+  void check_follower(Partition& partition);
+  /// After a follower has failed, all partitions are read from their leaders for a while.
+  void avoid_followers();
   std::map<std::string, std::vector<TopicPartition>> by_leader(Time now);
   void fetch(Time now, const std::string& address, const std::vector<TopicPartition>& partitions,
              uint64_t share);
@@ -115,6 +121,7 @@ class ConsumerCore {
   ConsumerConfig config_;
   int64_t request_timeout_ms_;
   Time now_;
+  Time leaders_only_until_;
   std::map<TopicPartition, Partition> partitions_;
   std::map<std::string, Fetch> fetches_;            ///< by leader address
   std::map<std::string, TopicPartition> rotation_;  ///< the next fetch of a leader begins behind it

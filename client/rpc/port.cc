@@ -22,6 +22,7 @@ Result<Body> body_of(AnyReply reply) {
   return public_error(strandlog::Code::kInternal, "a broker sent a response of the wrong type");
 }
 
+template Result<wire::BalanceAnswer> body_of(AnyReply);
 template Result<wire::EventsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::StatusAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::FoundAnswer> body_of(const Reply&, const std::string&);

@@ -2,6 +2,7 @@ strandlog_test(broker_test
   SOURCES
     api/admin_test.cc
     api/native_listener_test.cc
+    balance/plans_test.cc
     catalog/catalog_moves_test.cc
     catalog/catalog_tables_test.cc
     catalog/catalog_test.cc
@@ -17,6 +18,7 @@ strandlog_test(broker_test
     controller/confirmed_reads_test.cc
     controller/control_plane_test.cc
     controller/placement_test.cc
+    controller/reassignment_test.cc
     controller/reconciler_test.cc
     controller/refusals_test.cc
     controller/topic_changes_test.cc
@@ -46,3 +48,6 @@ strandlog_test(broker_test
     replication/replicas_test.cc
     replication/restore_pace_test.cc
   DEPS broker fake_disk)
+
+add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)
+target_link_libraries(balance_plan_bench PRIVATE broker)

@@ -2,7 +2,7 @@
 # Sanitizers watch one run of everything; their builds are too slow for rows about amounts.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(STRANDLOG_SANITIZE)
-  set(rows sixty_seconds)
+  set(rows sixty_seconds http_port)
 else()
   foreach(source faults.cc slow_disk.cc)
     get_filename_component(preloaded ${source} NAME_WE)
@@ -11,14 +11,15 @@ else()
     set_target_properties(${preloaded} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   endforeach()
   set(rows command installed one_broker three_brokers groups group_flow operations recovery returning retention resources hostile network disk_faults
-    surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow scale)
+    surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow scale
+    balance service http_port console)
 endif()
 set(port 18000)
 foreach(row ${rows})
-  math(EXPR next "${port} + 650")
+  math(EXPR next "${port} + 540")
   set(python ${Python3_EXECUTABLE})
-  if(row MATCHES "^kafka_")
-    set(python /usr/bin/python3)  # the one that has Debian's Kafka clients
+  if(row MATCHES "^(kafka_|console|balance)")
+    set(python /usr/bin/python3)  # the one that has Debian's Kafka clients and Selenium
   endif()
   add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
   set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77

@@ -75,7 +75,7 @@ def wait_for(what, condition, deadline=DEADLINE, limit=None, began=None, quietly
 def free_port_base(brokers):
     for _ in range(1000):
         base = random.randrange(FIRST_PORT, LAST_PORT - 190, 10)
-        ports = [base + lane + 10 * i for lane in (0, 1, 100) for i in range(brokers)]
+        ports = [base + lane + 10 * i for lane in (0, 1, 2, 100) for i in range(brokers)]
         sockets = []
         try:
             for port in ports:
@@ -159,6 +159,9 @@ class Cluster:
     @property
     def kafka_servers(self):
         return ",".join(f"127.0.0.1:{self.base + 10 * i + 1}" for i in range(self.brokers))
+
+    def http(self, broker):
+        return f"http://127.0.0.1:{self.base + 10 * (broker - 1) + 2}"
 
     def path(self, name):
         return os.path.join(self.work, name)

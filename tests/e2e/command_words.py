@@ -62,7 +62,7 @@ def described_as_documented():
         return [r["state"] for r in rows] == ["ready"] * 3 and rows
 
     rows = c.wait_for("all ready", all_ready)
-    same([list(r) for r in rows], [["broker", "pid", "state", "endpoint", "data", "kafka"]] * 3)
+    same([list(r) for r in rows], [["broker", "pid", "state", "endpoint", "data", "kafka", "http"]] * 3)
     same(rows[1]["endpoint"], k.servers.split(",")[1])
     same(rows[1]["data"], k.data(2))
 
@@ -190,10 +190,10 @@ def completion_completes():
 
     same(sorted(candidates("top")), ["top", "topic"])
     same(sorted(candidates("topic", "")), ["add-partitions", "create", "delete", "describe", "list",
-                                          "set", "trim"])
+                                          "set", "set-replicas", "trim"])
     holds("--partitions", candidates("topic", "create", "x", "--p"))
     holds("--server", candidates("topic", "list", "--s"))
-    same(candidates("cluster", ""), ["init", "found"])
+    same(candidates("cluster", ""), ["init", "found", "balance"])
     holds("--server", candidates("cluster", "found", "--s"))
     same(candidates("produce", "x", "--wait"), ["--wait-timeout"])
     same(candidates("produce", "x", "--pat"), ["--patience"])

@@ -43,10 +43,10 @@ def peak_mib(pid):
 # ---------------------------------------------------------------------------------------- process
 
 
-def sighup_is_ignored():
+def sighup_stops_nothing():
     with one_broker() as k:
         k.processes[1].send_signal(signal.SIGHUP)
-        c.wait_for("it is logged", lambda: "ignoring SIGHUP" in k.log(), quietly=True)
+        c.wait_for("it is logged", lambda: "reloaded the settings" in k.log(), quietly=True)
         still_serves(k)
 
 
@@ -252,7 +252,7 @@ def copied_directory_waits_for_all_voters_or_the_operator():
         c.require(k.lines("t") == [b"one", b"two", b"three"], "records are missing")
 
 
-ROWS = (sighup_is_ignored, unread_log_stops_nothing, group_access_is_accepted,
+ROWS = (sighup_stops_nothing, unread_log_stops_nothing, group_access_is_accepted,
         few_descriptors_are_enough, starts_without_fallocate, runs_on_a_processor_without_sse42,
         listens_on_a_name, deleted_partitions_free_their_memory, small_retention_bytes_frees_space,
         endless_messages_are_cut_off, floods_with_heartbeats_and_resets_abort_nothing,

@@ -78,6 +78,8 @@ def make(programs, name):
         k.on_cluster("topic", "create", "large")
         for value in LARGE:  # feature level 4: the journal only refers to them
             k.produce("large", value + b"\n", "-z", "none")
+        k.on_cluster("topic", "set-replicas", "large", "-r", "1")  # feature level 5
+        k.on_cluster("cluster", "balance", "--pause")
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
         subprocess.run(["tar", "-cJf", os.path.join(FIXTURES, name + ".tar.xz"), "--sort=name",
@@ -88,6 +90,8 @@ def make(programs, name):
 def check_contents(k, appended, level):
     first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1}
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 5:
+        c.require(k.json("cluster", "balance")["state"] == "paused", "balancing is not paused")
     if level >= 4:
         c.require(k.lines("large") == LARGE, "the records of large differ")
     if level >= 3:

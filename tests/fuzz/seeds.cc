@@ -97,6 +97,11 @@ void add_segment_references(std::vector<Seed>& seeds) {
   }
 }
 
+void add_http_targets(std::vector<Seed>& seeds) {
+  for (const std::string text : {"/", "/api/v1/groups/a%2Fb", "/records?offset=5&limit=%31"})
+    seeds.push_back({"http_target", Bytes8(text.begin(), text.end())});
+}
+
 void add_kafka_requests(std::vector<Seed>& seeds) {
   kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
     for (const int16_t version : {Request::kApi.min_version, Request::kApi.max_version}) {
@@ -196,6 +201,7 @@ std::vector<Seed> more_seeds() {
   add_entries(seeds);
   add_options(seeds);
   add_kafka_requests(seeds);
+  add_http_targets(seeds);
   add_journals(seeds);
   add_segments(seeds);
   add_segment_references(seeds);

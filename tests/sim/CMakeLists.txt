@@ -8,6 +8,7 @@ add_library(sim STATIC
   broker.cc
   client.cc
   cluster.cc
+  cluster_balance.cc
   cluster_calm.cc
   cluster_clients.cc
   cluster_core.cc
@@ -48,6 +49,7 @@ strandlog_test(sim_test
     aborts_test.cc
     acknowledged_test.cc
     addresses_test.cc
+    balance_test.cc
     bounds_test.cc
     broker_test.cc
     catalog_test.cc

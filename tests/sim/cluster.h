@@ -32,6 +32,7 @@ class SimCluster {
     size_t brokers = 3;
     broker::BrokerConfig config;  ///< what all brokers have in common
     bool clocks_drift = false;
+    size_t racks = 0;  ///< the brokers take turns in them
   };
   SimCluster(uint64_t seed, const Options& options);
   ~SimCluster();
@@ -110,6 +111,12 @@ class SimCluster {
   void expect_clients_go_on(const std::string& topic);
   /// I24: in a healed cluster the group's members come to the end of this topic and commit it.
   void expect_group_goes_on(const std::string& topic);
+  /// I32: in a healed cluster the balancer comes to rest within 120 s, with
+  /// no rack used twice needlessly. Then pauses it, so that leaders stay.
+  void expect_balance();
+  /// I31, if balancing is on: no change leaves a partition with fewer voters than its replication
+  /// factor.
+  void check_voter_counts();
   /// I24: in a healed cluster a broker is cut off for a while, in both directions or one, and comes
   /// back: whom it followed leads on, in the same term.
   void cut_off_a_follower(Dice dice);
@@ -172,6 +179,8 @@ class SimCluster {
   std::map<GroupId, Voters> voters_of_groups(bool watched);
   /// Of replicas that matter, where a disk rots: as text.
   std::string damage_left();
+  /// Empty if the cluster is balanced.
+  std::string imbalance();
   void await_calm();
   void await_readers(const std::vector<Place>& places);
   void await_probes(const std::vector<Place>& places);

@@ -266,6 +266,7 @@ void SimCluster::look_at_starts() {
 }
 
 void SimCluster::look_at_brokers() {
+  check_voter_counts();
   for (const auto& broker : brokers_) {
     if (!broker->is_up()) continue;
     catalogs_.saw(broker->host(), broker->state());

@@ -146,6 +146,11 @@ const std::vector<MutantRow>& all_mutants() {
        "31",
        "recovery ignores the producers in a segment reference",
        {"I2", "I17"}},
+      {Mutant::kBalancerRemovesFirst,
+       "32",
+       "the balancer removes a replica before the new one exists",
+       {"I31"},
+       "Balance.AGrownClusterEvensOutWhileBrokersFail"},
   };
   return all;
 }

@@ -89,6 +89,14 @@ void draw_late_knobs(uint64_t seed, Plan& plan) {
   Dice memory(seed * 0x9e3779b97f4a7c15u + 33);
   config.store.cache_overflow_bytes = memory.pick<uint64_t>({256u << 10, 64u << 20});
   config.rebuild_window_bytes = memory.pick<uint64_t>({64u << 10, 32u << 20});
+  if (Dice balance(seed * 0x9e3779b97f4a7c15u + 34); balance.percent(35)) {
+    config.balance = {.is_enabled = true,
+                      .delay_ms = balance.pick<int64_t>({1000, 5000}),
+                      .hold_ms = balance.pick<int64_t>({1000, 20'000}),
+                      .concurrency = balance.pick<uint32_t>({1, 4}),
+                      .min_mean_bytes = balance.pick<uint64_t>({64u << 10, 16u << 20})};
+    plan.racks = balance.pick<size_t>({0, 2, 3});
+  }
   config.delete_grace_ms = Dice(seed * 0x9e3779b97f4a7c15u + 7).pick<int64_t>({0, 0, 2'000});
   if (Dice groups(seed * 0x9e3779b97f4a7c15u + 8); groups.percent(25)) {
     plan.members = std::min<size_t>(plan.clients, 1 + groups.below(4));

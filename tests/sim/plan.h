@@ -61,6 +61,7 @@ struct Strike {
 struct Plan {
   uint64_t seed = 0;
   size_t brokers = 3;
+  size_t racks = 0;
   size_t clients = 2;
   size_t members = 0;       ///< so many of them are in a group, too
   uint32_t partitions = 1;  ///< of the topic that stays

@@ -24,6 +24,8 @@ std::string knobs_of(const broker::BrokerConfig& config) {
   add("round", config.store.round_bytes);
   add("window", config.replication_window_bytes);
   if (config.retention_bytes >= 0) add("retention", static_cast<uint64_t>(config.retention_bytes));
+  if (config.balance.is_enabled)
+    add("balance-delay-ms", static_cast<uint64_t>(config.balance.delay_ms));
   add("replace-after-ms", static_cast<uint64_t>(config.replace_after_ms));
   add("retention-ms", static_cast<uint64_t>(config.retention_ms));
   add("append", config.replication_append_bytes);
@@ -47,7 +49,8 @@ class Life {
     come_to_life();
     if (is_well()) use_and_abuse();
     if (is_well() && plan_.drawn.empty()) {
-      cluster_.expect_undisturbed(Workload::kTopic, !workload_->has_operated());
+      cluster_.expect_undisturbed(Workload::kTopic,
+                                  !workload_->has_operated() && !plan_.config.balance.is_enabled);
     }
     if (is_well()) cluster_.go_on_with_a_core(dice_.fork());
     if (goes_on()) cluster_.heal();
@@ -55,6 +58,7 @@ class Life {
     if (is_well() && kafka_) kafka_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
+    if (is_well() && plan_.config.balance.is_enabled) cluster_.expect_balance();
     if (is_well()) cluster_.expect_redundancy();
     if (is_well()) cluster_.cut_off_a_follower(dice_.fork());
     if (goes_on()) cluster_.settle_deletions();
@@ -69,6 +73,7 @@ class Life {
   static SimCluster::Options options_of(const Plan& plan) {
     SimCluster::Options options;
     options.brokers = plan.brokers;
+    options.racks = plan.racks;
     options.config = plan.config;
     options.clocks_drift =
         std::find(plan.drawn.begin(), plan.drawn.end(), Fault::kClock) != plan.drawn.end();

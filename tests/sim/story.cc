@@ -20,9 +20,10 @@ constexpr int kMostKills = 20;
 
 Place place(int partition) { return {kTopic, partition}; }
 
-SimCluster::Options options_of(size_t brokers, const broker::BrokerConfig& config) {
+SimCluster::Options options_of(size_t brokers, const broker::BrokerConfig& config, size_t racks) {
   SimCluster::Options options;
   options.brokers = brokers;
+  options.racks = racks;
   options.config = config;
   return options;
 }
@@ -52,8 +53,8 @@ broker::BrokerConfig Story::small_files() {
   return config;
 }
 
-Story::Story(size_t brokers, const broker::BrokerConfig& config)
-    : cluster(7, options_of(brokers, config)), client(cluster.add_client(uncompressed())) {
+Story::Story(size_t brokers, const broker::BrokerConfig& config, size_t racks)
+    : cluster(7, options_of(brokers, config, racks)), client(cluster.add_client(uncompressed())) {
   cluster.come_to_life();
   cluster.create_topic(kTopic, {kPartitions, static_cast<uint32_t>(std::min<size_t>(brokers, 3))});
 }

@@ -17,7 +17,8 @@ namespace strandlog::sim {
 /// is read from segments. One thread.
 class Story {
  public:
-  explicit Story(size_t brokers = 3, const broker::BrokerConfig& config = small_files());
+  explicit Story(size_t brokers = 3, const broker::BrokerConfig& config = small_files(),
+                 size_t racks = 0);
   static broker::BrokerConfig small_files();
 
   SimCluster cluster;

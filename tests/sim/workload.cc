@@ -205,6 +205,7 @@ void Workload::alter(Dice& dice) {
 // Replicas, leaderships and whole brokers are sent about, whether that is possible or not.
 void Workload::operate(Dice& dice) {
   has_operated_ = true;
+  if (plan_.config.balance.is_enabled && dice.percent(40)) return steer_balancer(dice);
   auto any_broker = [&] { return static_cast<int32_t>(1 + dice.below(cluster_.broker_count())); };
   const Place where = any_place(dice);
   const int32_t from = any_broker(), to = any_broker();
@@ -221,6 +222,29 @@ void Workload::operate(Dice& dice) {
   cluster_.note(std::string(what) + " " + where.topic + "-" + std::to_string(where.partition) +
                 " from " + std::to_string(from) + " to " + std::to_string(to) + ": " +
                 (asked.ok() ? "done" : asked.error().text));
+}
+
+void Workload::steer_balancer(Dice& dice) {
+  if (dice.percent(25)) {
+    const bool pauses = dice.percent(40);
+    const bool is_done = cluster_.admin().pause_balancing(pauses).ok();
+    return cluster_.note(std::string(pauses ? "pause" : "resume") +
+                         (is_done ? ": done" : ": failed"));
+  }
+  const auto described = cluster_.port().ask_any(wire::MetadataRequest{{kTopic}}, 1000, 0);
+  const auto* metadata = std::get_if<wire::MetadataAnswer>(&described.answer.body);
+  if (!metadata || metadata->topics.empty()) return;
+  wire::Reassignment item{
+      {metadata->topics.front().id, static_cast<uint32_t>(dice.below(plan_.partitions))},
+      wire::Reassignment::Action::kAssign};
+  const size_t first = dice.below(cluster_.broker_count());
+  for (size_t i = 0; i < plan_.replication; ++i)
+    item.brokers.push_back(BrokerId{1 + (first + i) % cluster_.broker_count()});
+  if (dice.percent(25)) item = {item.where, wire::Reassignment::Action::kCancel};
+  const auto reply = cluster_.port().ask_any(wire::ReassignRequest{{item}}, 1000, 0);
+  cluster_.note("reassign " + std::to_string(item.where.partition) + " to " +
+                std::to_string(item.brokers.size()) + " brokers from " + std::to_string(first + 1) +
+                (reply.failure ? ": " + reply.failure->text : ""));
 }
 
 void Workload::look(Dice& dice) {

@@ -42,6 +42,8 @@ class Workload {
   void create(const std::string& name, Dice& dice);
   void alter(Dice& dice);
   void operate(Dice& dice);
+  /// Pauses or resumes balancing, or starts or cancels a reassignment.
+  void steer_balancer(Dice& dice);
   void look(Dice& dice);
   Place any_place(Dice& dice) const;
   std::vector<Place> all_places() const;

@@ -48,10 +48,12 @@ INNER_ARROWS = {
     "broker/repair": ["broker/view"],
     "broker/cluster": ["broker/view"],
     "broker/coordinator": ["broker/view"],
-    "broker/controller": ["broker/cluster"],
+    "broker/balance": [],
+    "broker/controller": ["broker/cluster", "broker/balance"],
     "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller"],
     "broker/kafka": ["broker/api"],
-    "broker": ["broker/kafka"],
+    "broker/http": ["broker/api"],
+    "broker": ["broker/kafka", "broker/http"],
     "store": [],
     "store/state": [],
     "store/format": ["store"],
@@ -88,7 +90,9 @@ LIBRARIES = [
     ("RE2", r"re2/.*", ["broker/coordinator/subscriptions.cc"]),
     ("fmt or spdlog", r"fmt/.*|spdlog/.*", ["base/log.cc"]),
     ("Boost.Program_options", r"boost/program_options.*", ["base/options.cc"]),
-    ("nlohmann-json", r"nlohmann/.*", ["tools/*"]),
+    ("nlohmann-json", r"nlohmann/.*", ["tools/*", "broker/http/*"]),
+    ("Boost.Beast or Asio", r"boost/(beast|asio).*", ["broker/http/server.cc"]),
+    ("prometheus-cpp", r"prometheus/.*", ["broker/http/metric_writer.cc"]),
     ("GoogleTest", r"gtest/.*|gmock/.*", []),
 ]
 
@@ -119,9 +123,9 @@ NONDETERMINISM = [
 ]
 # The seams, and whatever stands outside a shard. A seam's own unit test may wait for it.
 MAY_BE_REAL = (
-    r"base/(system_env|mailbox|background_thread|log_writer)\..*|"
+    r"base/(system_env|mailbox|background_thread|log|log_writer)\..*|"
     r"store/(disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
-    r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )

@@ -49,7 +49,7 @@ REFUSED = [
     ("tools/cli/main.cc", "#include <boost/program_options.hpp>", "Program_options"),
     ("broker/api/admin.cc", "#include <nlohmann/json.hpp>", "nlohmann"),
     ("base/check.cc", "#include <gtest/gtest.h>", "GoogleTest"),
-    ("broker/api/admin.cc", "#include <boost/asio.hpp>", "not known"),
+    ("broker/api/admin.cc", "#include <boost/regex.hpp>", "not known"),
     # what makes a run unrepeatable
     ("broker/shard.cc", "std::this_thread::yield();", "this_thread"),
     ("broker/shard.cc", "  std::jthread t(run);", "thread"),

@@ -101,7 +101,8 @@ TEST(DevCluster, WritesOneConfigurationPerBroker) {
   EXPECT_EQ(*text, "broker.id = 2\ndata.dir = " + cluster->data_path(2) +
                        "\nlisten = 127.0.0.1:61010\nlisten.peer = 127.0.0.1:61110\n"
                        "seeds = 127.0.0.1:61100,127.0.0.1:61110\n"
-                       "listen.kafka = 127.0.0.1:61011\nauto.create.topics.enable = true\n");
+                       "listen.kafka = 127.0.0.1:61011\nlisten.http = "
+                       "127.0.0.1:61012\nauto.create.topics.enable = true\n");
 }
 
 TEST(DevCluster, RefusesADirectoryWithoutOneOrWithDamage) {

@@ -6,10 +6,11 @@ strandlog_test(wire_test
   SOURCES
     codec_test.cc
     frame_test.cc
+    http_target_test.cc
     incoming_links_test.cc
     link_limits_test.cc
     protocol_test.cc
-  DEPS wire wire_samples)
+  DEPS wire http_target wire_samples)
 target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Real sockets and real time, on loopback only.

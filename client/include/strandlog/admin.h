@@ -76,6 +76,7 @@ struct BrokerDescription {
   std::string version = {};       ///< of its software
   uint32_t supported_feature_level = 1;
   uint32_t allowed_feature_level = 1;  ///< below the supported one while feature.level.max is set
+  std::string rack = {};
 };
 
 /// A replica as its broker's part of the work.
@@ -132,6 +133,40 @@ struct ClusterDescription {
   int32_t catalog_leader = 0;  ///< 0: none known
   std::vector<BrokerDescription> brokers;
   uint32_t feature_level = 1;
+};
+
+/// The result of Admin::initialize_if_needed().
+struct Initialization {
+  bool was_needed = false;  ///< this call initialized the cluster, or finished doing so
+  ClusterDescription cluster;
+};
+
+/// What the controller's balancer does and plans.
+struct BalanceDescription {
+  /// With the running moves counted as finished. The catalog is not counted.
+  struct Broker {
+    int32_t broker = 0;
+    std::string rack;
+    uint64_t leaders = 0;
+    uint64_t replicas = 0;
+    uint64_t bytes = 0;
+  };
+  struct Step {
+    std::string topic;
+    int32_t partition = 0;
+    std::optional<int32_t> from;  ///< none: a replica is added
+    std::optional<int32_t> to;    ///< none: a replica is removed
+    uint64_t bytes = 0;
+    bool is_running = false;
+  };
+  std::string state;   ///< balanced, balancing, waiting, paused or disabled
+  std::string reason;  ///< why it waits or is disabled
+  std::vector<Broker> brokers;
+  std::vector<Step> moves;      ///< all that run, and at most 256 planned ones
+  std::vector<Step> transfers;  ///< of leadership
+  uint64_t held_partitions = 0;
+  uint64_t moves_started = 0;  ///< by the current controller's balancer
+  uint64_t bytes_started = 0;
 };
 
 /// Consumers that share topics, and how far they have come.
@@ -258,6 +293,16 @@ class STRANDLOG_API Admin {
   /// Founds a cluster of exactly these brokers; two phases, resumes after an interruption.
   /// kConflict when one is not blank or holds another document, kUnreachable when one is absent.
   Result<ClusterDescription> found(const std::vector<std::string>& addresses);
+  /// Like found(), but changes nothing if one of these brokers is in a cluster already. Of more
+  /// than five brokers, those with the lowest IDs initialize the cluster. kUnreachable unless one
+  /// broker is in a cluster or all respond. kConflict if they belong to different clusters.
+  Result<Initialization> initialize_if_needed(const std::vector<std::string>& addresses);
+  /// Sets the replication factor of all partitions. The controller then adds or removes replicas in
+  /// the background. kInvalidArgument if the cluster has fewer brokers.
+  Result<void> set_replication(const std::string& topic, uint32_t replication);
+  Result<BalanceDescription> describe_balance();
+  /// Running moves finish. A pause lasts until it is taken back, also across restarts.
+  Result<void> pause_balancing(bool is_paused);
 
  private:
   friend class Client;

@@ -47,6 +47,9 @@ struct ConsumerConfig {
   std::string copy_at;
   bool enable_partition_eof = false;  ///< enable.partition.eof (librdkafka's): kEnd events
   uint64_t max_unpacked_batch_bytes = 64u << 20;  ///< a batch that unpacks to more is malformed
+  /// client.rack: reads from a replica on a broker with this broker.rack, if one is in sync. Such a
+  /// follower may report the end of a partition a moment too early.
+  std::string client_rack = {};
 };
 
 /// By name: see client.h.

@@ -10,10 +10,11 @@ namespace {
 
 class NativeResponderTest : public testing::Test {
  protected:
+  Turn turn_{5000};
   BrokerState state_;
   SentTransport transport_;
   Metrics metrics_;
-  NativeResponder responder_{state_, transport_, metrics_};
+  NativeResponder responder_{turn_, state_, transport_, metrics_};
   const ReplyTo to_{&responder_, LinkId{99}, 7};
 };
 

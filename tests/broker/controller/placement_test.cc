@@ -55,5 +55,18 @@ TEST(Placement, BeginsWithAMajorityWhereSomeBrokersAreDown) {
   EXPECT_EQ(replicas_at_first(1, 1), 1u);
 }
 
+TEST(Placement, UsesEveryRackBeforeOneTwice) {
+  const std::map<BrokerId, uint64_t> load = {{{1}, 0}, {{2}, 0}, {{3}, 0}, {{4}, 50}, {{5}, 90}};
+  const std::map<BrokerId, std::string> racks = {
+      {{1}, "a"}, {{2}, "a"}, {{3}, "a"}, {{4}, "b"}, {{5}, "c"}};
+  const auto places = place(load, 6, 3, racks);
+  ASSERT_TRUE(places.ok());
+  for (const auto& brokers : *places) {
+    std::set<std::string> used;
+    for (const BrokerId broker : brokers) used.insert(racks.at(broker));
+    EXPECT_EQ(used.size(), 3U);
+  }
+}
+
 }  // namespace
 }  // namespace strandlog::broker

@@ -20,8 +20,8 @@ Result<Exit> list_brokers(Invocation& invocation) {
   const auto cluster = lift(client.admin().describe_cluster());
   if (!cluster.ok()) return explained(invocation, cluster.error(), "broker list");
   Report report{.document = Json::array()};
-  Table table(
-      {"BROKER", "ADDRESS", "STATE", "LEADERS", "REPLICAS", "VERSION", "LEVEL", "CLUSTER-LEVEL"});
+  Table table({"BROKER", "ADDRESS", "STATE", "LEADERS", "REPLICAS", "VERSION", "LEVEL",
+               "CLUSTER-LEVEL", "RACK"});
   for (const auto& broker : cluster->brokers) {
     report.document.push_back(broker_json(broker));
     report.document.back()["cluster_feature_level"] = cluster->feature_level;
@@ -32,7 +32,8 @@ Result<Exit> list_brokers(Invocation& invocation) {
     report.names.push_back(std::to_string(broker.broker));
     table.add({std::to_string(broker.broker), broker.address, state_text(broker),
                std::to_string(broker.leaders), std::to_string(broker.replicas), broker.version,
-               level, std::to_string(cluster->feature_level)});
+               level, std::to_string(cluster->feature_level),
+               broker.rack.empty() ? "-" : broker.rack});
   }
   report.table = table.text();
   invocation.print(report);
@@ -145,7 +146,8 @@ Json broker_json(const client::BrokerDescription& broker) {
           {"replicas", broker.replicas},
           {"version", broker.version},
           {"feature_level", broker.supported_feature_level},
-          {"feature_level_allowed", broker.allowed_feature_level}};
+          {"feature_level_allowed", broker.allowed_feature_level},
+          {"rack", broker.rack}};
 }
 
 Result<int32_t> broker_number(const std::string& text) {
@@ -164,7 +166,7 @@ std::vector<Command> broker_commands() {
        .summary = "list the brokers of the cluster",
        .examples = {"strandlog broker list -o json"},
        .json = R"([{"broker","address","store","alive","wanted":"active|draining|leaving",)"
-               R"("leaders","replicas"},…])",
+               R"("leaders","replicas","rack"},…])",
        .exits = asking({}),
        .handler = list_brokers},
       {.path = "broker describe",

@@ -7,6 +7,7 @@
 #include "tools/cli/admin/health.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/frame/waiting.h"
 
 namespace strandlog::tools {
 namespace {
@@ -19,6 +20,35 @@ Json cluster_json(const client::ClusterDescription& cluster) {
           {"brokers", std::move(brokers)}};
 }
 
+Result<client::Initialization> initialize(const Invocation& invocation, client::Admin& admin) {
+  if (invocation.values.flag("if-needed"))
+    return lift(admin.initialize_if_needed(invocation.servers));
+  ASSIGN(auto cluster, lift(admin.found(invocation.servers)));
+  return client::Initialization{true, std::move(cluster)};
+}
+
+Result<Step> initialization_step(const Invocation& invocation, client::Admin& admin,
+                                 client::Initialization& result) {
+  auto attempt = initialize(invocation, admin);
+  // Another run of this command may have been a moment earlier. The next attempt joins it.
+  if (!attempt.ok() && attempt.error().code == Code::kConflict &&
+      invocation.values.flag("if-needed"))
+    attempt = initialize(invocation, admin);
+  if (!attempt.ok()) return attempt.error();
+  result = {result.was_needed || attempt->was_needed, std::move(attempt->cluster)};
+  return Step{result.cluster.catalog_leader != 0, "waiting for a controller"};
+}
+
+OptionTable initialization_options() {
+  OptionTable options = waiting_options("wait until the brokers respond and have a controller");
+  options.insert(options.begin(),
+                 {.name = "if-needed",
+                  .type = OptionType::kBool,
+                  .help = "succeed without a change if a listed broker is in a cluster already; "
+                          "safe to run any number of times if -s lists all brokers"});
+  return options;
+}
+
 Result<Exit> found(Invocation& invocation) {
   if (invocation.values.origin("server") != Origin::kFlag) {
     return Error{
@@ -26,12 +56,26 @@ Result<Exit> found(Invocation& invocation) {
         "list every initial broker with -s: strandlog cluster init -s HOST:PORT,HOST:PORT,…"};
   }
   ASSIGN(auto client, invocation.connect());
-  const auto cluster = lift(client.admin().found(invocation.servers));
-  if (!cluster.ok()) return explained(invocation, cluster.error());
-  invocation.print({.document = cluster_json(*cluster),
-                    .table = "initialized cluster " + cluster->cluster + " on " +
-                             counted(cluster->brokers.size(), "broker") + "\n",
-                    .names = {cluster->cluster}});
+  auto admin = client.admin();
+  client::Initialization result;
+  if (invocation.values.flag("wait")) {
+    TRY(wait_until_done(
+        invocation, [&] { return initialization_step(invocation, admin, result); },
+        "run the command again"));
+  } else {
+    auto initialized = initialize(invocation, admin);
+    if (!initialized.ok()) return explained(invocation, initialized.error());
+    result = std::move(*initialized);
+  }
+  const client::ClusterDescription& cluster = result.cluster;
+  Json document = cluster_json(cluster);
+  document["initialized"] = result.was_needed;
+  invocation.print({.document = std::move(document),
+                    .table = result.was_needed
+                                 ? "initialized cluster " + cluster.cluster + " on " +
+                                       counted(cluster.brokers.size(), "broker") + "\n"
+                                 : "cluster " + cluster.cluster + " is already initialized\n",
+                    .names = {cluster.cluster}});
   return Exit::kDone;
 }
 
@@ -209,13 +253,16 @@ std::vector<Command> cluster_commands() {
   return {
       {.path = "cluster init",
        .summary = "initialize a new cluster from exactly the uninitialized brokers listed with -s",
-       .examples = {"strandlog cluster init -s 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"},
+       .options = initialization_options(),
+       .examples = {"strandlog cluster init -s 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400",
+                    "strandlog cluster init --if-needed --wait -s a:7400,b:7400,c:7400"},
        .json = R"({"cluster","catalog_leader","brokers":[{"broker","address","store","alive",)"
-               R"("wanted","leaders","replicas"}]})",
+               R"("wanted","leaders","replicas"}],"initialized"})",
        .exits = asking({{Exit::kUnreachable, "a listed broker is unreachable"},
                         {Exit::kConflict, "a broker belongs to another cluster"}}),
        .handler = found,
        .alias = "cluster found"},
+      balance_command(),
       {.path = "status",
        .summary = "show every counter and histogram of a broker",
        .options = {{.name = "all", .type = OptionType::kBool, .help = "show every broker"}},

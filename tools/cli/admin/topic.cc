@@ -310,6 +310,7 @@ std::vector<Command> topic_commands() {
                         {Exit::kConflict,
                          "the topic already has more partitions; the count cannot be reduced"}}),
        .handler = add_partitions},
+      set_replicas_command(),
       {.path = "topic trim",
        .summary =
            "permanently delete the oldest records, in whole batches or, for older data, whole "

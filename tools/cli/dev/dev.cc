@@ -71,12 +71,14 @@ Report status_report(const DevCluster& cluster, client::Admin& admin) {
     const std::string state = state_word(cluster, admin, broker);
     const Json pid = state == "stopped" ? Json() : Json(cluster.process(broker).pid);
     const auto kafka = cluster.kafka_endpoint(broker);
+    const auto http = cluster.http_endpoint(broker);
     report.document.push_back({{"broker", broker},
                                {"pid", pid},
                                {"state", state},
                                {"endpoint", cluster.endpoint(broker)},
                                {"data", cluster.data_path(broker)},
-                               {"kafka", kafka ? Json(*kafka) : Json()}});
+                               {"kafka", kafka ? Json(*kafka) : Json()},
+                               {"http", http ? Json(*http) : Json()}});
     report.names.push_back(std::to_string(broker));
     table.add({std::to_string(broker), pid.is_null() ? "-" : pid.dump(), state,
                cluster.endpoint(broker), cluster.data_path(broker)});
@@ -262,6 +264,7 @@ Result<Exit> up(Invocation& invocation) {
     invocation.note("or:   printf 'a\\nb\\n' | kcat -b " + *kafka + " -P -t hello && kcat -b " +
                     *kafka + " -C -t hello -e");
   }
+  if (const auto http = cluster.http_endpoint(1)) invocation.note("see:  http://" + *http);
   if (invocation.format_given) invocation.print(status_report(cluster, admin));
   return Exit::kDone;
 }
@@ -364,7 +367,8 @@ std::vector<Command> dev_commands() {
       .name = "N", .help = "broker IDs, or all", .required = true, .repeated = true};
   const std::string json =
       R"([{"broker":1,"pid":4242|null,"state":"ready|stopped|paused|starting",)"
-      R"("endpoint":"127.0.0.1:17400","data":"…","kafka":"127.0.0.1:17401"|null},…])";
+      R"("endpoint":"127.0.0.1:17400","data":"…","kafka":"127.0.0.1:17401"|null,)"
+      R"("http":"127.0.0.1:17402"|null},…])";
   const ExitMeanings exits = {
       {Exit::kNotFound, "no development cluster in the directory, or no such broker"},
       {Exit::kUnreachable, "timed out"},
@@ -398,7 +402,8 @@ std::vector<Command> dev_commands() {
              .min = 1024,
              .max = 65000,
              .help = "client port of broker 1 (default 17400, or that of the existing cluster); "
-                     "broker i uses this port + 10(i-1) for clients, 1 more for Kafka clients, and "
+                     "broker i uses this port + 10(i-1) for clients, 1 more for Kafka clients, 2 "
+                     "more for HTTP, and "
                      "100 more for peers"},
             {.name = "set",
              .type = OptionType::kRepeated,

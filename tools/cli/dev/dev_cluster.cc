@@ -28,12 +28,14 @@ constexpr milliseconds kKillPatience{5000};
 constexpr int kDefaultBrokers = 3;
 constexpr int kDefaultPortBase = 17400;
 constexpr int kKafkaPortOffset = 1;  // from the client port
+constexpr int kHttpPortOffset = 2;
 constexpr int kMostBrokers = 10;
 /// Meant for another broker: what a broker is here, its own file says, which these would override.
-constexpr const char* kNotInherited[] = {
-    "STRANDLOG_BROKER_ID",   "STRANDLOG_DATA_DIR",     "STRANDLOG_LISTEN",
-    "STRANDLOG_LISTEN_PEER", "STRANDLOG_ADVERTISE",    "STRANDLOG_ADVERTISE_PEER",
-    "STRANDLOG_SEEDS",       "STRANDLOG_LISTEN_KAFKA", "STRANDLOG_ADVERTISE_KAFKA"};
+constexpr const char* kNotInherited[] = {"STRANDLOG_BROKER_ID",       "STRANDLOG_DATA_DIR",
+                                         "STRANDLOG_LISTEN",          "STRANDLOG_LISTEN_PEER",
+                                         "STRANDLOG_ADVERTISE",       "STRANDLOG_ADVERTISE_PEER",
+                                         "STRANDLOG_SEEDS",           "STRANDLOG_LISTEN_KAFKA",
+                                         "STRANDLOG_ADVERTISE_KAFKA", "STRANDLOG_LISTEN_HTTP"};
 constexpr int kLowestPort = 1024;
 constexpr int kHighestPort = 65000;
 
@@ -219,12 +221,19 @@ std::string DevCluster::endpoint(int broker, int clone) const {
 std::string DevCluster::peer(int broker, int clone) const {
   return "127.0.0.1:" + std::to_string(port_base_ + 100 + 10 * (broker - 1) + clone);
 }
-std::optional<std::string> DevCluster::kafka_endpoint(int broker) const {
-  const std::string address = endpoint(broker, kKafkaPortOffset);
+std::optional<std::string> DevCluster::configured(int broker, const std::string& setting,
+                                                  int offset) const {
+  const std::string address = endpoint(broker, offset);
   const auto config = read_file(config_path(broker));
-  if (config.ok() && config->find("listen.kafka = " + address) == std::string::npos)
+  if (config.ok() && config->find(setting + " = " + address) == std::string::npos)
     return std::nullopt;
   return address;
+}
+std::optional<std::string> DevCluster::kafka_endpoint(int broker) const {
+  return configured(broker, "listen.kafka", kKafkaPortOffset);
+}
+std::optional<std::string> DevCluster::http_endpoint(int broker) const {
+  return configured(broker, "listen.http", kHttpPortOffset);
 }
 std::vector<std::string> DevCluster::endpoints() const {
   std::vector<std::string> all;
@@ -244,11 +253,12 @@ Result<int> DevCluster::number_of(const std::string& text) const {
 std::string DevCluster::config_text(int broker, const std::string& data, int clone) const {
   std::string seeds;
   for (int other = 1; other <= size(); ++other) seeds += (other == 1 ? "" : ",") + peer(other);
-  const std::string kafka = "listen.kafka = " + endpoint(broker, kKafkaPortOffset) +
-                            "\nauto.create.topics.enable = true\n";
+  const std::string listeners = "listen.kafka = " + endpoint(broker, kKafkaPortOffset) +
+                                "\nlisten.http = " + endpoint(broker, kHttpPortOffset) +
+                                "\nauto.create.topics.enable = true\n";
   return "broker.id = " + std::to_string(broker) + "\ndata.dir = " + data +
          "\nlisten = " + endpoint(broker, clone) + "\nlisten.peer = " + peer(broker, clone) +
-         "\nseeds = " + seeds + "\n" + (clone == 0 ? kafka : "");
+         "\nseeds = " + seeds + "\n" + (clone == 0 ? listeners : "");
 }
 
 Result<void> DevCluster::write_config(int broker) const {
@@ -259,7 +269,8 @@ Result<void> DevCluster::check_ports(int broker) const {
   if (state(broker) != ProcessState::kGone) return {};
   for (const auto& [address, use] :
        {std::pair(endpoint(broker), "clients"), std::pair(peer(broker), "peers"),
-        std::pair(kafka_endpoint(broker).value_or(""), "Kafka clients")}) {
+        std::pair(kafka_endpoint(broker).value_or(""), "Kafka clients"),
+        std::pair(http_endpoint(broker).value_or(""), "HTTP clients")}) {
     if (address.empty() || !is_taken(address)) continue;
     return Error{
         Code::kConflict,

@@ -33,6 +33,7 @@ class DevCluster {
   std::string peer(int broker, int clone = 0) const;
   /// Nothing if the broker's file has no Kafka listener, as in a cluster that version 0.1.0 made.
   std::optional<std::string> kafka_endpoint(int broker) const;
+  std::optional<std::string> http_endpoint(int broker) const;
   std::vector<std::string> endpoints() const;
   /// Of a text that names a broker.
   Result<int> number_of(const std::string& text) const;
@@ -72,6 +73,7 @@ class DevCluster {
   DevCluster(std::string directory, int lock) : directory_(std::move(directory)), lock_(lock) {}
   static Result<DevCluster> locked(const std::string& directory);
   Result<bool> load();
+  std::optional<std::string> configured(int broker, const std::string& setting, int offset) const;
   Result<void> save() const;
   Result<void> write_config(int broker) const;
   /// "strandlog dev kill 2 --dir D", for error texts.

@@ -13,7 +13,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::chrono::milliseconds kStillPatience{5000};
-constexpr int kFirstClone = 2;  // the port before it is the broker's Kafka port
+constexpr int kFirstClone = 3;  // after the Kafka and HTTP ports
 constexpr int kMostClones = 9;  // of one broker: ports between it and the next one
 
 Error failed(const std::string& what, const std::error_code& why) {

@@ -15,8 +15,9 @@ namespace {
 
 using SettingValues = std::map<std::string, std::string>;
 
-constexpr std::array kSetByDevUp = {"broker.id", "data.dir",       "listen", "listen.peer",
-                                    "advertise", "advertise.peer", "seeds",  "listen.kafka"};
+constexpr std::array kSetByDevUp = {"broker.id",   "data.dir",     "listen",
+                                    "listen.peer", "advertise",    "advertise.peer",
+                                    "seeds",       "listen.kafka", "listen.http"};
 
 Result<SettingValues> parse_set_options(const std::vector<std::string>& settings) {
   SettingValues values;

@@ -107,6 +107,8 @@ std::vector<Command> loss_commands();
 std::vector<Command> dev_commands();
 std::vector<Command> bench_commands();
 Command bench_latency_command();
+Command balance_command();
+Command set_replicas_command();
 std::vector<Command> log_commands();
 std::vector<Command> top_commands();
 std::vector<Command> completion_commands();

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/printable.h"
 #include "base/quantity_text.h"
 #include "base/result.h"
 
@@ -75,8 +76,5 @@ void print_error(const Error& error, const std::string& prefix = {});
 
 /// On one line; bytes that are not UTF-8 are replaced.
 std::string json_line(const Json& document);
-
-std::string base64(std::string_view bytes);
-Result<std::string> from_base64(std::string_view text);
 
 }  // namespace strandlog::tools

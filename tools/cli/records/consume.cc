@@ -52,6 +52,7 @@ Result<Exit> read_topic(Invocation& invocation, const Reading& reading) {
   ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
   ASSIGN(auto partitions, chosen_partitions(invocation, topic));
   client::ConsumerConfig config;
+  config.client_rack = rack_of(invocation);
   if (invocation.values.has("copy-on")) {
     ASSIGN(config.copy_at, address_of(invocation, admin));
     TRY(keep_copied(invocation, admin, partitions));
@@ -147,6 +148,10 @@ OptionTable with_view(OptionTable table) {
        .min = 1,
        .help = "read this broker's replica even if it is not the leader, for example when a "
                "majority is lost; its last records may never have been acknowledged"});
+  table.push_back(
+      {.name = "rack",
+       .unit = "NAME",
+       .help = "read from a replica on a broker with this broker.rack, if there is one"});
   for (auto& option : view_options()) table.push_back(std::move(option));
   return table;
 }

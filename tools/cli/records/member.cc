@@ -155,6 +155,7 @@ Result<Exit> read_as_member(Invocation& invocation, const Membership& membership
   const OnInterrupt on_interrupt([&client] { client.interrupt(); });
   client::ConsumerConfig config;
   config.group_id = membership.group;
+  config.client_rack = rack_of(invocation);
   config.session_timeout = kSession;
   config.enable_auto_commit = false;
   if (membership.begins_at_end) config.auto_offset_reset = client::OffsetReset::kEnd;

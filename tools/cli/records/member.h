@@ -24,4 +24,9 @@ struct Membership {
 /// Until it is interrupted, has its count, or need not follow; the group remembers how far it came.
 Result<Exit> read_as_member(Invocation& invocation, const Membership& membership);
 
+/// The value of --rack; empty if it is not given.
+inline std::string rack_of(const Invocation& invocation) {
+  return invocation.values.has("rack") ? invocation.values.text("rack") : "";
+}
+
 }  // namespace strandlog::tools

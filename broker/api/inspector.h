@@ -1,0 +1,78 @@
+// Inspector: what the HTTP port reads from the event loop for probes and metrics.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/metrics.h"
+#include "broker/api/admin.h"
+
+namespace strandlog::broker {
+
+/// This broker's view of all partitions.
+struct PartitionSurvey {
+  wire::TopicPartition next;
+  uint64_t offline = 0;           ///< partitions without a reachable leader
+  uint64_t under_replicated = 0;  ///< of those led here
+  uint64_t lagging = 0;           ///< local voters that have not caught up with their leaders
+  uint64_t leaderless = 0;        ///< local voters whose partitions have no leader
+  uint64_t rebuilding = 0;        ///< local replicas that were lost, and are not restored yet
+  uint64_t log_bytes = 0;         ///< of all local replicas
+  /// Of moves and rebuilds in the partitions led here.
+  uint64_t move_bytes = 0;
+  uint64_t move_bytes_left = 0;
+  std::map<std::string, uint64_t> topic_bytes;  ///< of the partitions led here
+  std::vector<uint32_t> coordinated;            ///< the partitions of __groups that are led here
+};
+
+struct BrokerFacts {
+  BrokerId broker;
+  std::string rack;
+  std::string state;  ///< Admin::state(), or "stopping"
+  bool is_controller = false;
+  bool is_balancing_paused = false;
+  uint64_t brokers = 0;
+  uint64_t reachable_brokers = 0;
+  uint64_t topics = 0;
+  uint64_t partitions = 0;
+};
+
+class Inspector {
+ public:
+  static constexpr size_t kPartitionsPerStep = 2048;
+
+  Inspector(const Self& self, const BrokerState& broker_state, Replicas& replicas,
+            const Catalog& catalog, const PartitionLocator& locator, const PeerHealth& health,
+            const Metrics& metrics, const Admin& admin)
+      : self_(self),
+        broker_state_(broker_state),
+        replicas_(replicas),
+        catalog_(catalog),
+        locator_(locator),
+        health_(health),
+        metrics_(metrics),
+        admin_(admin) {}
+
+  BrokerFacts facts() const;
+  const Metrics& metrics() const { return metrics_; }
+  /// Adds the next kPartitionsPerStep partitions. True after the last one.
+  bool advance(PartitionSurvey& survey) const;
+
+ private:
+  void add(PartitionSurvey& survey, const CatalogTopic* topic,
+           const CatalogPartition& partition) const;
+  void add_led(PartitionSurvey& survey, const CatalogPartition& partition,
+               const Replica& leader) const;
+
+  const Self& self_;
+  const BrokerState& broker_state_;
+  Replicas& replicas_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
+  const Metrics& metrics_;
+  const Admin& admin_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,242 @@
+#include "broker/balance/replica_plan.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+namespace strandlog::broker {
+namespace {
+
+constexpr uint32_t kNoBroker = ClusterLoad::kNone;
+// One search examines a broker's largest replicas and a sample of the others.
+constexpr size_t kLargestKept = 32;
+constexpr size_t kSampleSize = 256;
+// A smaller relative gain in bytes is not worth a move.
+constexpr double kMinBytesGap = 0.02;
+
+double real(uint64_t value) { return static_cast<double>(value); }
+
+}  // namespace
+
+ReplicaPlan::ReplicaPlan(ClusterLoad& load, const Options& options)
+    : load_(load),
+      options_(options),
+      candidates_(load.brokers.size()),
+      arrivals_(load.brokers.size()),
+      departures_(load.brokers.size()),
+      is_stuck_(load.brokers.size()) {
+  double active = 0, replicas = 0, bytes = 0;
+  for (const auto& broker : load.brokers) {
+    if (!broker.is_active) continue;
+    ++active;
+    replicas += real(broker.replicas);
+    bytes += real(broker.bytes);
+  }
+  if (replicas == 0) return;
+  mean_replicas_ = replicas / active;
+  mean_bytes_ = bytes / active;
+  unit_bytes_ = std::max({mean_bytes_, real(options.min_mean_bytes), 1.0});
+  topic_start_.reserve(load.partitions.size());
+}
+
+bool ReplicaPlan::advance(size_t budget) {
+  for (work_ = 0; work_ < budget;) {
+    if (moves_.size() >= kMaxMoves) return true;
+    if (indexed_ < load_.partitions.size()) {
+      index_partition(indexed_);
+      spread_racks(indexed_++);
+      continue;
+    }
+    if (!std::exchange(has_started_, true) && !is_triggered()) return true;
+    if (!improve()) return true;
+  }
+  return false;
+}
+
+void ReplicaPlan::index_partition(uint32_t position) {
+  const ClusterLoad::Partition& partition = load_.partitions[position];
+  const bool continues =
+      position > 0 && load_.partitions[position - 1].where.topic == partition.where.topic;
+  topic_start_.push_back(continues ? topic_start_.back() : position);
+  const auto is_larger = [this](uint32_t a, uint32_t b) {
+    return load_.partitions[a].bytes > load_.partitions[b].bytes;
+  };
+  for (const uint32_t broker : load_.replicas_of(partition)) {
+    ++work_;
+    candidates_[broker].partitions.push_back(position);
+    std::vector<uint32_t>& largest = candidates_[broker].largest;
+    if (!partition.may_move) continue;
+    if (largest.size() == kLargestKept) {
+      if (!is_larger(position, largest.back())) continue;
+      largest.pop_back();
+    }
+    largest.insert(std::ranges::upper_bound(largest, position, is_larger), position);
+  }
+}
+
+void ReplicaPlan::spread_racks(uint32_t position) {
+  const ClusterLoad::Partition& partition = load_.partitions[position];
+  if (!partition.may_move) return;
+  const auto replicas = load_.replicas_of(partition);
+  const auto in_rack_of = [&](uint32_t broker) {
+    return std::ranges::count(replicas, load_.brokers[broker].rack_number,
+                              [this](uint32_t other) { return load_.brokers[other].rack_number; });
+  };
+  const auto is_lighter = [this](uint32_t a, uint32_t b) {
+    const Gap between = gap(a, b);
+    return between.replicas / mean_replicas_ + between.bytes / unit_bytes_ < 0;
+  };
+  uint32_t from = kNoBroker;
+  for (const uint32_t broker : replicas) {
+    if (!load_.brokers[broker].is_active || in_rack_of(broker) < 2) continue;
+    if (from == kNoBroker || is_lighter(from, broker)) from = broker;
+  }
+  if (from == kNoBroker) return;
+  uint32_t to = kNoBroker;
+  work_ += load_.brokers.size();
+  for (uint32_t broker = 0; broker < load_.brokers.size(); ++broker) {
+    const ClusterLoad::Broker& target = load_.brokers[broker];
+    if (!target.is_active || !target.has_room || in_rack_of(broker) > 0) continue;
+    if (to == kNoBroker || is_lighter(broker, to)) to = broker;
+  }
+  if (to != kNoBroker) move(position, from, to);
+}
+
+bool ReplicaPlan::is_triggered() const {
+  for (uint32_t broker = 0; broker < load_.brokers.size(); ++broker) {
+    if (!load_.brokers[broker].is_active) continue;
+    const Gap off = deviation(broker);
+    if (off.replicas > options_.count_trigger || off.bytes > options_.bytes_trigger) return true;
+  }
+  return false;
+}
+
+bool ReplicaPlan::improve() {
+  if (chosen_ == kNoBroker) {
+    choose_broker();
+    return chosen_ != kNoBroker;
+  }
+  if (partners_.empty()) {
+    is_stuck_[std::exchange(chosen_, kNoBroker)] = true;
+    return true;
+  }
+  const uint32_t partner = partners_.back();
+  partners_.pop_back();
+  ++work_;
+  // The heavier broker gives first.
+  const Gap between = gap(chosen_, partner);
+  auto pair = std::pair(chosen_, partner);
+  if (between.replicas / mean_replicas_ + between.bytes / unit_bytes_ < 0)
+    std::swap(pair.first, pair.second);
+  for (const auto& [from, to] : {pair, std::pair(pair.second, pair.first)}) {
+    const auto position = best_move(from, to);
+    if (!position) continue;
+    move(*position, from, to);
+    chosen_ = kNoBroker;
+    break;
+  }
+  return true;
+}
+
+void ReplicaPlan::choose_broker() {
+  double worst = kTolerance;
+  for (uint32_t broker = 0; broker < load_.brokers.size(); ++broker) {
+    if (!load_.brokers[broker].is_active || is_stuck_[broker]) continue;
+    const Gap off = deviation(broker);
+    if (std::max(off.replicas, off.bytes) <= worst) continue;
+    worst = std::max(off.replicas, off.bytes);
+    chosen_ = broker;
+  }
+  work_ += 8 * load_.brokers.size();
+  partners_.clear();
+  if (chosen_ == kNoBroker) return;
+  for (uint32_t broker = 0; broker < load_.brokers.size(); ++broker) {
+    if (load_.brokers[broker].is_active && broker != chosen_) partners_.push_back(broker);
+  }
+  std::ranges::stable_sort(partners_, {}, [this](uint32_t broker) {
+    const Gap between = gap(chosen_, broker);
+    const double replicas = between.replicas / mean_replicas_, bytes = between.bytes / unit_bytes_;
+    return replicas * replicas + bytes * bytes;
+  });
+}
+
+// Prefers a topic of which the target has fewer replicas, and then the size that closes the gaps in
+// count and bytes at the same pace. That size wastes the fewest bytes.
+std::optional<uint32_t> ReplicaPlan::best_move(uint32_t from, uint32_t to) {
+  const Gap between = gap(from, to);
+  const double bytes_gap = between.bytes / unit_bytes_ - kMinBytesGap;
+  if (!load_.brokers[to].has_room || (between.replicas < 2 && bytes_gap <= 0)) return std::nullopt;
+  const double count_gain = (between.replicas - 1) / (mean_replicas_ * mean_replicas_);
+  const double ideal = std::max(between.bytes, 0.0) / std::max(between.replicas, 2.0);
+  std::optional<uint32_t> best;
+  std::pair<bool, double> best_rank;
+  const auto consider = [&](uint32_t position) {
+    const ClusterLoad::Partition& partition = load_.partitions[position];
+    const double size = real(partition.bytes) / unit_bytes_;
+    if (!partition.may_move || count_gain + size * (bytes_gap - size) <= 0) return;
+    const double distance = std::abs(real(partition.bytes) - ideal);
+    if (best && std::pair(false, distance) >= best_rank) return;
+    if (!keeps_racks(position, from, to)) return;
+    work_ += 8;
+    const std::pair rank(in_topic(position, to) >= in_topic(position, from), distance);
+    if (best && rank >= best_rank) return;
+    best = position;
+    best_rank = rank;
+  };
+  Candidates& candidates = candidates_[from];
+  const size_t stride = candidates.partitions.size() / kSampleSize + 1;
+  for (size_t i = candidates.next++ % stride; i < candidates.partitions.size(); i += stride)
+    consider(candidates.partitions[i]);
+  for (const uint32_t position : candidates.largest) consider(position);
+  work_ += kSampleSize + kLargestKept;
+  return best;
+}
+
+bool ReplicaPlan::keeps_racks(uint32_t position, uint32_t from, uint32_t to) {
+  bool is_on_source = false, shares_source_rack = false, uses_target_rack = false;
+  for (const uint32_t broker : load_.replicas_of(load_.partitions[position])) {
+    if (broker == to) return false;
+    is_on_source |= broker == from;
+    if (broker == from) continue;
+    const uint32_t rack = load_.brokers[broker].rack_number;
+    shares_source_rack |= rack == load_.brokers[from].rack_number;
+    uses_target_rack |= rack == load_.brokers[to].rack_number;
+  }
+  return is_on_source && (shares_source_rack || !uses_target_rack);
+}
+
+int64_t ReplicaPlan::in_topic(uint32_t position, uint32_t broker) const {
+  const auto count = [&](const std::vector<uint32_t>& sorted) {
+    return std::ranges::ssize(std::ranges::equal_range(
+        sorted, topic_start_[position], {}, [this](uint32_t one) { return topic_start_[one]; }));
+  };
+  return count(candidates_[broker].partitions) + count(arrivals_[broker]) -
+         count(departures_[broker]);
+}
+
+void ReplicaPlan::move(uint32_t position, uint32_t from, uint32_t to) {
+  const ClusterLoad::Partition& partition = load_.partitions[position];
+  *std::ranges::find(load_.replicas_of(partition), from) = to;
+  ClusterLoad::Broker& source = load_.brokers[from];
+  ClusterLoad::Broker& target = load_.brokers[to];
+  --source.replicas;
+  ++target.replicas;
+  source.bytes -= partition.bytes;
+  target.bytes += partition.bytes;
+  departures_[from].insert(std::ranges::upper_bound(departures_[from], position), position);
+  arrivals_[to].insert(std::ranges::upper_bound(arrivals_[to], position), position);
+  moves_.push_back({partition.where, source.id, target.id, partition.bytes});
+}
+
+ReplicaPlan::Gap ReplicaPlan::gap(uint32_t from, uint32_t to) const {
+  return {real(load_.brokers[from].replicas) - real(load_.brokers[to].replicas),
+          real(load_.brokers[from].bytes) - real(load_.brokers[to].bytes)};
+}
+
+ReplicaPlan::Gap ReplicaPlan::deviation(uint32_t broker) const {
+  const double replicas = std::abs(real(load_.brokers[broker].replicas) - mean_replicas_);
+  return {replicas < 1 ? 0 : replicas / mean_replicas_,
+          std::abs(real(load_.brokers[broker].bytes) - mean_bytes_) / unit_bytes_};
+}
+
+}  // namespace strandlog::broker

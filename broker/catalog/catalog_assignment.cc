@@ -1,0 +1,74 @@
+// The catalog's transitions for reassignment and balancing.
+#include <algorithm>
+
+#include "broker/catalog/catalog.h"
+
+namespace strandlog::broker {
+
+const wire::CatalogReplica* CatalogPartition::on(BrokerId broker) const {
+  const auto found = std::ranges::find(replicas, broker, &wire::CatalogReplica::broker);
+  return found == replicas.end() ? nullptr : &*found;
+}
+
+bool CatalogPartition::is_reassigning() const {
+  if (assigned.empty()) return false;
+  return assigned.size() != replicas.size() ||
+         std::ranges::any_of(assigned, [this](BrokerId broker) { return on(broker) == nullptr; });
+}
+
+const std::string& Catalog::rack(BrokerId broker) const {
+  static const std::string kNone;
+  const auto found = brokers_.find(broker);
+  return found == brokers_.end() ? kNone : found->second.software.rack;
+}
+
+void Catalog::apply_one(const wire::catalog::PauseBalancing& command) {
+  is_balancing_paused_ = command.is_paused;
+}
+
+void Catalog::apply_one(const wire::catalog::Reassign& command) {
+  for (const wire::Reassignment& item : command.items) {
+    CatalogPartition* partition = item.where == kCatalogPartition ? nullptr : find(item.where);
+    if (!partition) continue;
+    partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
+    reassign(item, *partition);
+    changes_.partitions.insert(item.where);
+  }
+}
+
+void Catalog::reassign(const wire::Reassignment& item, CatalogPartition& partition) {
+  using Action = wire::Reassignment::Action;
+  const auto is_known = [this](BrokerId broker) { return brokers_.contains(broker); };
+  if (item.action == Action::kSetCopies && item.copies > 0) {
+    partition.copies = item.copies;
+    partition.assigned.clear();
+    return;
+  }
+  if (item.action == Action::kAssign && !item.brokers.empty() &&
+      std::ranges::all_of(item.brokers, is_known)) {
+    partition.copies = static_cast<uint32_t>(item.brokers.size());
+    partition.assigned = item.brokers;
+  } else if (item.action == Action::kCancel && partition.is_reassigning()) {
+    partition.copies = static_cast<uint32_t>(partition.replicas.size());
+    partition.assigned.clear();
+  } else if (item.action != Action::kCancel) {
+    return;
+  }
+  // A learner on a broker that is no longer wanted would only delay the next step.
+  if (partition.is_relocating() &&
+      std::ranges::count(partition.assigned, partition.move->to.broker) == 0)
+    cancel(item.where, partition);
+}
+
+void Catalog::drop_assignments_to(BrokerId broker) {
+  for (auto& [id, topic] : topics_) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      std::vector<BrokerId>& assigned = topic.partitions[number].assigned;
+      if (std::ranges::count(assigned, broker) == 0) continue;
+      assigned.clear();
+      changes_.partitions.insert({id, number});
+    }
+  }
+}
+
+}  // namespace strandlog::broker

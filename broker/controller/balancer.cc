@@ -1,0 +1,238 @@
+#include "broker/controller/balancer.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/mutant.h"
+#include "base/quantity_text.h"
+#include "broker/catalog/feature_level.h"
+#include "broker/cluster/size_reporter.h"
+#include "broker/controller/reassignment.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kTickMs = 100;
+constexpr size_t kSurveyedPerTick = 4096;
+constexpr size_t kTransfersPerTick = 10;
+// Transfers must end, and their results must be known, before the next survey.
+constexpr int64_t kRoundMs = 2000;
+constexpr int64_t kIdlePartitionsPerMs = 5;
+// A run of moves begins only at this distance from the mean, and then goes on to the tolerance.
+constexpr double kTrigger = 0.10;
+constexpr size_t kMaxRunningShown = 1000;
+
+}  // namespace
+
+std::string Balancer::why_disabled() const {
+  if (!config_.balance.is_enabled) return "balance.enable is false on the controller";
+  const auto allowed = require_feature_level(catalog_, kLevelBalancing, "balancing");
+  return allowed.ok() ? "" : allowed.error().text;
+}
+
+void Balancer::tick() {
+  if (turn_.now < next_tick_) return;
+  next_tick_ = turn_.now.plus_ms(kTickMs);
+  survey_.watch_brokers();
+  if (!why_disabled().empty() || catalog_.applied() < last_proposal_) return;
+  if (phase_ == Phase::kRunning) {
+    if (turn_.now >= next_round_) {
+      begin_round();
+    } else if (!catalog_.is_balancing_paused()) {
+      start_transfers();
+      start_moves();
+    }
+  }
+  if (phase_ == Phase::kSurveying && survey_.advance(load_, kSurveyedPerTick)) end_survey();
+  if (phase_ == Phase::kPlanningLeaders && leader_plan_->advance(kPlanWorkPerStep))
+    end_leader_plan();
+  if (phase_ == Phase::kPlanningReplicas && replica_plan_->advance(kPlanWorkPerStep))
+    end_round(replica_plan_->moves());
+}
+
+// A manual move may take longer than its hold.
+void Balancer::extend_holds() {
+  wire::catalog::Reassign command{{}, turn_.wall_ms + config_.balance.hold_ms};
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    const CatalogPartition& partition = *catalog_.partition(where);
+    const int64_t left_ms = partition.held_until_ms - turn_.wall_ms;
+    if (left_ms < config_.balance.hold_ms / 2 && (left_ms > 0 || partition.is_reassigning()) &&
+        command.items.size() < kMaxReassignments)
+      command.items.push_back({where});
+  }
+  if (!command.items.empty()) writer_.propose_once("extend holds", command);
+}
+
+void Balancer::begin_round() {
+  extend_holds();
+  survey_.begin(load_);
+  phase_ = Phase::kSurveying;
+}
+
+void Balancer::end_survey() {
+  brokers_ = load_.brokers;
+  held_ = survey_.findings().held;
+  leader_plan_.emplace(load_);
+  phase_ = Phase::kPlanningLeaders;
+}
+
+void Balancer::end_leader_plan() {
+  transfers_ = leader_plan_->transfers();
+  transfers_sent_ = 0;
+  waits_for_ = why_replicas_wait();
+  if (!waits_for_.empty()) return end_round({});
+  replica_plan_.emplace(load_, plan_options());
+  phase_ = Phase::kPlanningReplicas;
+}
+
+std::string Balancer::why_replicas_wait() const {
+  const LoadSurvey::Findings& found = survey_.findings();
+  if (!found.unsettled_broker.empty()) return found.unsettled_broker;
+  if (found.rebuilding > 0)
+    return "replicas of " + counted(found.rebuilding, "partition") + " are being rebuilt";
+  // Later, only new partitions have no size.
+  const Time sizes_due = term_began_.plus_ms(2 * SizeReporter::pass_ms(load_.partitions.size()));
+  if (found.without_size > 0 && turn_.now < sizes_due)
+    return "the sizes of " + counted(found.without_size, "partition") + " are not known yet";
+  return "";
+}
+
+// Retention makes sizes rise and fall. So bytes alone start a run at most once per balance.hold.
+ReplicaPlan::Options Balancer::plan_options() const {
+  ReplicaPlan::Options options{.min_mean_bytes = config_.balance.min_mean_bytes};
+  if (is_moving_) return options;
+  options.count_trigger = kTrigger;
+  options.bytes_trigger =
+      turn_.now < evens_bytes_again_ ? std::numeric_limits<double>::infinity() : kTrigger;
+  return options;
+}
+
+void Balancer::end_round(std::vector<BalanceStep> moves) {
+  moves_ = std::move(moves);
+  leader_plan_.reset();
+  replica_plan_.reset();
+  phase_ = Phase::kRunning;
+  if (!moves_.empty() && !catalog_.is_balancing_paused() && !std::exchange(is_moving_, true))
+    reporter_.tell(events::kBalanceBegun, {kv("moves", moves_.size())});
+  if (is_moving_ && moves_.empty() && waits_for_.empty() && catalog_.moving().empty()) {
+    is_moving_ = false;
+    evens_bytes_again_ = turn_.now.plus_ms(config_.balance.hold_ms);
+    reporter_.tell(events::kBalanceDone, {});
+  }
+  const auto sending_ms = static_cast<int64_t>(transfers_.size() / kTransfersPerTick) * kTickMs;
+  const int64_t idle_ms = std::ssize(load_.partitions) / kIdlePartitionsPerMs;
+  next_round_ = turn_.now.plus_ms(std::max(kRoundMs + sending_ms, idle_ms));
+}
+
+void Balancer::start_transfers() {
+  const size_t end = std::min(transfers_.size(), transfers_sent_ + kTransfersPerTick);
+  for (; transfers_sent_ < end; ++transfers_sent_) {
+    const BalanceStep& step = transfers_[transfers_sent_];
+    const CatalogPartition* partition = catalog_.partition(step.where);
+    if (!partition || !survey_.is_free_to_change(*partition) || !survey_.is_settled(step.to))
+      continue;
+    outbox_.push_back({step.from, wire::TransferLeaderRequest{step.where, step.to, true}});
+  }
+}
+
+bool Balancer::can_move(const BalanceStep& step, const CatalogPartition& partition) const {
+  if (!survey_.is_free_to_change(partition) || !partition.on(step.from) || partition.on(step.to) ||
+      !catalog_.brokers().contains(step.to) || !survey_.is_settled(step.to) ||
+      health_.is_crowded(step.to) || !locator_.leader_of(partition.group))
+    return false;
+  // The plan may count on an earlier move of this partition that has not happened.
+  const auto others_in_rack_of = [&](BrokerId broker) {
+    const std::string& rack = catalog_.rack(broker);
+    return !rack.empty() && std::ranges::any_of(partition.replicas, [&](const auto& replica) {
+      return replica.broker != step.from && catalog_.rack(replica.broker) == rack;
+    });
+  };
+  return others_in_rack_of(step.from) || !others_in_rack_of(step.to);
+}
+
+void Balancer::start_moves() {
+  if (moves_.empty()) return;
+  std::map<BrokerId, uint32_t> incoming, outgoing;
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    const CatalogPartition& partition = *catalog_.partition(where);
+    ++incoming[partition.move->to.broker];
+    const wire::CatalogReplica* source = partition.find(partition.move->from);
+    if (source) ++outgoing[source->broker];
+  }
+  std::set<wire::TopicPartition> seen;  // a partition's moves keep their order
+  Uid uid = catalog_.next_uid();
+  std::erase_if(moves_, [&](const BalanceStep& step) {
+    const CatalogPartition* partition = catalog_.partition(step.where);
+    if (!partition) return true;
+    const uint32_t limit = config_.balance.concurrency;
+    if (!seen.insert(step.where).second || incoming[step.to] >= limit ||
+        outgoing[step.from] >= limit || !can_move(step, *partition))
+      return false;
+    wire::catalog::MoveReplica move{step.where,
+                                    partition->creation,
+                                    partition->on(step.from)->uid,
+                                    {uid, step.to, catalog_.brokers().at(step.to).address.store}};
+    if (is_mutant(Mutant::kBalancerRemovesFirst)) move.to = {};
+    const auto proposed = writer_.propose(move);
+    if (!proposed.ok()) return false;
+    reporter_.tell(events::kMoveBegun,
+                   {kv("partition", name_of(catalog_, step.where)), kv("broker", step.to),
+                    kv("uid", uid), kv("instead_of", move.from)});
+    last_proposal_ = *proposed;
+    uid = uid.plus(1);
+    ++incoming[step.to];
+    ++outgoing[step.from];
+    ++moves_started_;
+    bytes_started_ += step.bytes;
+    return true;
+  });
+}
+
+wire::BalanceAnswer::Step Balancer::described(const BalanceStep& step, bool is_running) const {
+  const CatalogTopic* topic = catalog_.topic(step.where.topic);
+  return {topic ? topic->name : kCatalogName,
+          step.where.partition,
+          step.from,
+          step.to,
+          step.bytes,
+          is_running};
+}
+
+wire::BalanceAnswer Balancer::describe() const {
+  wire::BalanceAnswer answer{"disabled", why_disabled()};
+  if (!answer.reason.empty()) return answer;
+  for (const ClusterLoad::Broker& broker : brokers_)
+    answer.brokers.push_back(
+        {broker.id, broker.rack, broker.leaders, broker.replicas, broker.bytes});
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    if (answer.moves.size() == kMaxRunningShown) break;
+    const CatalogPartition& partition = *catalog_.partition(where);
+    const wire::CatalogReplica* source = partition.find(partition.move->from);
+    answer.moves.push_back(described({where, source ? source->broker : BrokerId{},
+                                      partition.move->to.broker, survey_.size_of(where)},
+                                     true));
+  }
+  for (const BalanceStep& step : moves_) {
+    if (catalog_.topic(step.where.topic)) answer.moves.push_back(described(step, false));
+  }
+  for (size_t i = 0; i < transfers_.size(); ++i) {
+    if (catalog_.topic(transfers_[i].where.topic))
+      answer.transfers.push_back(described(transfers_[i], i < transfers_sent_));
+  }
+  answer.held_partitions = held_;
+  answer.moves_started = moves_started_;
+  answer.bytes_started = bytes_started_;
+  answer.reason = waits_for_;
+  // A broker that has joined since the last survey is not in the plan yet.
+  if (answer.reason.empty() && brokers_.size() != catalog_.brokers().size())
+    answer.reason = "the brokers have changed since the last plan";
+  const bool has_work = is_moving_ || !answer.moves.empty() || !answer.transfers.empty();
+  answer.state = !answer.reason.empty() ? "waiting" : has_work ? "balancing" : "balanced";
+  if (catalog_.is_balancing_paused()) answer.state = "paused";
+  return answer;
+}
+
+}  // namespace strandlog::broker

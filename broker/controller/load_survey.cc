@@ -1,0 +1,126 @@
+#include "broker/controller/load_survey.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+
+void LoadSurvey::watch_brokers() {
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    const Reachability now{health_.is_reachable(id), broker.start, turn_.now};
+    Reachability& known = brokers_.try_emplace(id, now).first->second;
+    if (known.is_reachable != now.is_reachable || known.start != now.start) known = now;
+  }
+}
+
+void LoadSurvey::on_sizes(const wire::ReportSizesRequest& report) {
+  for (const auto& [where, bytes] : report.items) {
+    const CatalogTopic* topic = catalog_.topic(where.topic);
+    if (!topic || where.partition >= topic->partitions.size()) continue;
+    std::vector<uint64_t>& sizes = sizes_[where.topic];
+    sizes.resize(topic->partitions.size(), kUnknownSize);
+    sizes[where.partition] = bytes;
+  }
+}
+
+uint64_t LoadSurvey::reported_size(const wire::TopicPartition& where) const {
+  const auto sizes = sizes_.find(where.topic);
+  const bool is_known = sizes != sizes_.end() && where.partition < sizes->second.size();
+  return is_known ? sizes->second[where.partition] : kUnknownSize;
+}
+
+uint64_t LoadSurvey::size_of(const wire::TopicPartition& where) const {
+  const uint64_t bytes = reported_size(where);
+  return bytes == kUnknownSize ? 0 : bytes;
+}
+
+bool LoadSurvey::is_settled(BrokerId broker) const {
+  const auto known = brokers_.find(broker);
+  return known != brokers_.end() && known->second.is_reachable &&
+         turn_.now >= known->second.since.plus_ms(config_.balance.delay_ms) &&
+         catalog_.wanted(broker) == wire::Wanted::kActive;
+}
+
+bool LoadSurvey::is_free_to_change(const CatalogPartition& partition) const {
+  if (!partition.created || partition.move || partition.is_reassigning() ||
+      partition.held_until_ms > turn_.wall_ms)
+    return false;
+  return std::ranges::all_of(partition.replicas, [this](const wire::CatalogReplica& replica) {
+    return health_.is_reachable(replica.broker) && !catalog_.is_lost(replica) &&
+           !health_.is_faulty(replica) && !health_.is_damaged(replica);
+  });
+}
+
+void LoadSurvey::begin(ClusterLoad& load) {
+  load.brokers.clear();
+  load.partitions.clear();
+  load.replicas.clear();
+  load.partitions.reserve(catalog_.partition_count());
+  next_ = {};
+  findings_ = {};
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    const bool is_active = is_settled(id);
+    load.add_broker({.id = id,
+                     .rack = broker.software.rack,
+                     .is_active = is_active,
+                     .may_lead = is_active && !health_.is_full(id),
+                     .has_room = !health_.is_crowded(id)});
+    if (is_active || broker.wanted != wire::Wanted::kActive) continue;
+    // A broker that is away for a short time returns with its replicas.
+    const Reachability& known = brokers_.at(id);
+    if (known.is_reachable) {
+      findings_.unsettled_broker = name_of(id) + " has not been reachable for balance.delay yet";
+    } else if (turn_.now < known.since.plus_ms(config_.replace_after_ms)) {
+      findings_.unsettled_broker = name_of(id) + " is unreachable";
+    }
+  }
+}
+
+bool LoadSurvey::advance(ClusterLoad& load, size_t budget) {
+  const wire::TopicPartition from = next_;
+  const auto& topics = catalog_.topics();
+  auto sized = sizes_.lower_bound(from.topic);
+  for (auto at = topics.lower_bound(from.topic); at != topics.end(); ++at) {
+    const auto& [id, topic] = *at;
+    while (sized != sizes_.end() && sized->first < id) sized = sizes_.erase(sized);  // deleted
+    if (sized != sizes_.end() && sized->first == id) ++sized;
+    for (uint32_t number = id == from.topic ? from.partition : 0; number < topic.partitions.size();
+         ++number) {
+      next_ = {id, number};
+      if (budget-- == 0) return false;
+      add_partition(load, next_, topic.partitions[number]);
+    }
+  }
+  sizes_.erase(sized, sizes_.end());
+  return true;
+}
+
+void LoadSurvey::add_partition(ClusterLoad& load, const wire::TopicPartition& where,
+                               const CatalogPartition& partition) {
+  const CatalogMove* move =
+      partition.move && !partition.move->cancelled ? &*partition.move : nullptr;
+  scratch_.clear();
+  const auto add_replica = [&](BrokerId broker) {
+    const uint32_t position = load.position_of(broker);
+    if (position != ClusterLoad::kNone) scratch_.push_back(position);
+  };
+  bool is_rebuilding = false;
+  for (const wire::CatalogReplica& replica : partition.replicas) {
+    if (!move || move->from != replica.uid) add_replica(replica.broker);
+    is_rebuilding |= catalog_.is_lost(replica) || !health_.is_reachable(replica.broker);
+  }
+  if (move) add_replica(move->to.broker);
+  const wire::LeaderNotice* leader = locator_.leader_of(partition.group);
+  const bool is_free = leader && is_free_to_change(partition);
+  const bool has_size = reported_size(where) != kUnknownSize;
+  findings_.held += partition.held_until_ms > turn_.wall_ms ? 1 : 0;
+  findings_.rebuilding += leader && move && is_rebuilding ? 1 : 0;
+  findings_.without_size += leader && !has_size ? 1 : 0;
+  load.add_partition({.where = where,
+                      .bytes = size_of(where),
+                      .leader = leader ? load.position_of(leader->broker) : ClusterLoad::kNone,
+                      .may_transfer = is_free,
+                      .may_move = is_free && has_size && scratch_.size() == partition.copies},
+                     scratch_);
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,72 @@
+// LoadSurvey: turns the catalog and the brokers' reports into a ClusterLoad, a step at a time.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "broker/balance/cluster_load.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
+#include "broker/common/turn.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
+
+namespace strandlog::broker {
+
+/// Lives for one term of the controller. A running move counts as finished.
+class LoadSurvey {
+ public:
+  /// What a pass has found, apart from the load.
+  struct Findings {
+    std::string unsettled_broker;  ///< why some broker keeps replicas from moving; empty: none does
+    uint64_t held = 0;
+    uint64_t rebuilding = 0;  ///< partitions that are replacing a lost or unreachable replica
+    uint64_t without_size = 0;
+  };
+
+  LoadSurvey(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
+             const PartitionLocator& locator, const PeerHealth& health)
+      : config_(config), turn_(turn), catalog_(catalog), locator_(locator), health_(health) {}
+
+  /// Notes which brokers are reachable. Call it several times a second.
+  void watch_brokers();
+  void on_sizes(const wire::ReportSizesRequest& report);
+
+  /// Empties `load` and adds the brokers.
+  void begin(ClusterLoad& load);
+  /// Adds up to `budget` partitions. True after the last one.
+  bool advance(ClusterLoad& load, size_t budget);
+  const Findings& findings() const { return findings_; }
+
+  /// Reachable for `balance.delay` since its last start, and not drained.
+  bool is_settled(BrokerId broker) const;
+  /// Nobody has asked for anything else, and every replica is in service.
+  bool is_free_to_change(const CatalogPartition& partition) const;
+  uint64_t size_of(const wire::TopicPartition& where) const;
+
+ private:
+  struct Reachability {
+    bool is_reachable = false;
+    uint64_t start = 0;  ///< CatalogBroker::start
+    Time since;
+  };
+  static constexpr uint64_t kUnknownSize = UINT64_MAX;
+
+  void add_partition(ClusterLoad& load, const wire::TopicPartition& where,
+                     const CatalogPartition& partition);
+  uint64_t reported_size(const wire::TopicPartition& where) const;
+
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  const PeerHealth& health_;
+  std::map<BrokerId, Reachability> brokers_;
+  std::map<TopicId, std::vector<uint64_t>> sizes_;
+  wire::TopicPartition next_;
+  std::vector<uint32_t> scratch_;
+  Findings findings_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,334 @@
+#include "broker/daemon_options.h"
+
+#include "base/record_batch.h"
+#include "broker/common/memory_budget.h"
+#include "broker/common/topic_settings.h"
+
+namespace strandlog::broker {
+namespace {
+
+Option bytes_option(std::string name, std::string fallback, int64_t min, int64_t max,
+                    std::string help) {
+  return {.name = std::move(name),
+          .type = OptionType::kBytes,
+          .unit = "BYTES",
+          .fallback = std::move(fallback),
+          .min = min,
+          .max = max,
+          .help = std::move(help)};
+}
+
+}  // namespace
+
+OptionTable daemon_options() {
+  OptionTable table = {
+      {.name = "broker.id",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .min = 1,
+       .max = 1'000'000,
+       .help = "this broker's ID, unique in its cluster; required, except with --dev (default 1)"},
+      {.name = "broker.rack",
+       .type = OptionType::kString,
+       .unit = "NAME",
+       .help = "this broker's rack or zone; a partition's replicas are kept in different racks, "
+               "and consumers with the same client.rack read from this broker"},
+      {.name = "data.dir",
+       .type = OptionType::kString,
+       .unit = "DIR",
+       .help = "the data directory, formatted at first startup; required, except with --dev"},
+      {.name = "listen",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .fallback = "127.0.0.1:7400",
+       .help = "the address to listen on for clients"},
+      {.name = "listen.peer",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .fallback = "127.0.0.1:7500",
+       .help = "the address to listen on for other brokers"},
+      {.name = "advertise",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .help = "the address advertised to clients (default: listen)"},
+      {.name = "advertise.peer",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .help = "the address advertised to other brokers (default: listen.peer)"},
+      {.name = "listen.kafka",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .help = "the address to listen on for Kafka clients (default: none; with --dev, "
+               "127.0.0.1:9092 if that is free)"},
+      {.name = "advertise.kafka",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .help = "the address advertised to Kafka clients (default: listen.kafka)"},
+      {.name = "listen.http",
+       .type = OptionType::kString,
+       .unit = "HOST:PORT",
+       .help = "the address of the web console, metrics, probes and JSON API (default: none; with "
+               "--dev, 127.0.0.1:7402 if that is free)"},
+      {.name = "seeds",
+       .type = OptionType::kList,
+       .unit = "HOST:PORT,…",
+       .help = "peer addresses of other brokers; keep this set: a broker that is new, wiped, "
+               "corrupt or moved needs it to find the cluster"},
+      {.name = "security.allow.plaintext",
+       .type = OptionType::kBool,
+       .fallback = "false",
+       .help = "allow listening on non-loopback addresses; traffic is neither encrypted nor "
+               "authenticated"},
+      {.name = "max.partitions",
+       .type = OptionType::kInteger,
+       .fallback = "100000",
+       .min = 1,
+       .max = 250'000,
+       .help = "the number of partitions that all topics together can have; the controller's "
+               "value applies"},
+      bytes_option(
+          "memory.budget", "4GiB", kMinMemoryBudget, 1024 * 1024 * kMiB,
+          "memory that the broker divides among its cache, queues and replica rebuilds; the "
+          "state of partitions and consumer groups comes on top"),
+      bytes_option("tail.cache.bytes", "64MiB", kMiB, 64 * 1024 * kMiB,
+                   "size of the in-memory cache of recent entries for readers; the default is at "
+                   "most an eighth of memory.budget"),
+      bytes_option("journal.file.bytes", "16MiB", 1 * kMiB, 1024 * kMiB, "size of a journal file"),
+      bytes_option(
+          "journal.max.bytes", "512MiB", 4 * kMiB + kLargestRequest, 64 * 1024 * kMiB,
+          "total size of all journal files; at least four times journal.file.bytes plus 16MiB"),
+      {.name = "checkpoint.syncfs",
+       .type = OptionType::kBool,
+       .fallback = "true",
+       .help = "a checkpoint may flush many segments with one syncfs; turn this off if other "
+               "programs write much to the same file system"},
+      bytes_option("direct.write.bytes", "64KiB", 4096, 1024 * kMiB,
+                   "a partition's appends in one group commit bypass the journal from this size; "
+                   "raise it if the disk is fast and CPU time is scarce"),
+      bytes_option("segment.bytes", "64MiB", 1 * kMiB, 1024 * kMiB,
+                   "the size at which the broker starts a new segment"),
+      bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * 1024 * kMiB,
+                   "free disk space to reserve; the broker rejects writes that would use it"),
+      bytes_option("max.message.bytes", "1MiB", 1024, kMaxBatchBytes,
+                   "maximum size of a record batch; a topic can override it"),
+      bytes_option("max.unpacked.bytes", "64MiB", 1024, 1024 * kMiB,
+                   "maximum size of a compressed batch's records after unpacking; once a request "
+                   "has unpacked this much, its other batches are refused"),
+      {.name = "validate.compressed",
+       .type = OptionType::kBool,
+       .fallback = "true",
+       .help = "unpack compressed batches and check their records before the append; false saves "
+               "CPU time, but lets a faulty producer store batches that no consumer can read"},
+      {.name = "feature.level.max",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .min = kFirstFeatureLevel,
+       .max = 1'000'000,
+       .help = "keep the cluster's feature level from rising above this, so that an upgrade can be "
+               "rolled back; one broker with this setting is enough (default: no limit)"},
+      {.name = "clock.max.skew",
+       .type = OptionType::kDuration,
+       .fallback = "5s",
+       .min = 1000,
+       .max = 3'600'000,
+       .help = "if this broker's clock differs from the other brokers' by more than this, it "
+               "reports the skew and uses their time"},
+      {.name = "disk.stall",
+       .type = OptionType::kDuration,
+       .fallback = "1s",
+       .min = 50,
+       .max = 600'000,
+       .help = "the broker gives up its leaderships if a journal write takes longer than this, or "
+               "another disk operation ten times as long"},
+      {.name = "create.timeout",
+       .type = OptionType::kDuration,
+       .fallback = "10s",
+       .min = 1000,
+       .max = 3'600'000,
+       .help = "if a partition is not created within this time, the controller creates it again on "
+               "live brokers"},
+      {.name = "replace.after",
+       .type = OptionType::kDuration,
+       .fallback = "10m",
+       .min = 1000,
+       .max = 7 * 24 * 3'600'000,
+       .help =
+           "if a broker is unreachable for this long, its replicas are rebuilt on other brokers"},
+      {.name = "offsets.retention",
+       .type = OptionType::kDuration,
+       .fallback = "168h",
+       .min = 1000,
+       .max = 10 * 365 * 24 * int64_t{3'600'000},
+       .help = "how long the committed offsets of a consumer group without members are kept"},
+      {.name = "delete.grace",
+       .type = OptionType::kDuration,
+       .fallback = "10m",
+       .min = 0,
+       .max = 30 * 24 * int64_t{3'600'000},
+       .help = "how long the records of a deleted topic stay on disk, unless disk space is low"},
+      bytes_option("restore.max.bytes.per.second", "0", 0, int64_t{1} << 40,
+                   "maximum rate at which this broker sends data to replicas that are being "
+                   "rebuilt; 0: no limit"),
+      bytes_option("restore.busy.bytes.per.second", "40MiB", 0, int64_t{1} << 40,
+                   "while producers write to this broker, its outbound rebuild rate is limited to "
+                   "this plus four times the produce rate; 0 disables this throttle"),
+      {.name = "restore.concurrency",
+       .type = OptionType::kInteger,
+       .fallback = "16",
+       .min = 1,
+       .max = 10'000,
+       .help = "maximum number of replicas rebuilt at a time on one broker; the controller's value "
+               "applies"},
+      {.name = "balance.enable",
+       .type = OptionType::kBool,
+       .fallback = "true",
+       .help = "spread leaders and replicas evenly over brokers and racks; the controller's value "
+               "applies, as for all balance settings"},
+      {.name = "balance.delay",
+       .type = OptionType::kDuration,
+       .fallback = "15s",
+       .min = 1000,
+       .max = 24 * int64_t{3'600'000},
+       .help = "how long a broker must be reachable before the balancer gives it work"},
+      {.name = "balance.hold",
+       .type = OptionType::kDuration,
+       .fallback = "10m",
+       .min = 1000,
+       .max = 365 * 24 * int64_t{3'600'000},
+       .help = "how long the balancer leaves a partition alone after a manual move or transfer"},
+      {.name = "balance.concurrency",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .fallback = "4",
+       .min = 1,
+       .max = 1000,
+       .help = "maximum number of balancing moves at a time to one broker, and from one broker; "
+               "the restore settings limit their rate"},
+      {.name = "retention.ms",
+       .type = OptionType::kInteger,
+       .unit = "MS",
+       .fallback = "604800000",
+       .min = -1,
+       .help = "records may be deleted this long after they were appended; a topic can override "
+               "it; -1: no time limit",
+       .takes_units_of = OptionType::kDuration},
+      {.name = "retention.bytes",
+       .type = OptionType::kInteger,
+       .unit = "BYTES",
+       .fallback = "-1",
+       .min = -1,
+       .help = "the oldest records of a partition may be deleted while it is larger than this; a "
+               "topic can override it; -1: no size limit",
+       .takes_units_of = OptionType::kBytes},
+      bytes_option("disk.budget", "0", 0, int64_t{1} << 50,
+                   "limit on the total size of this broker's partitions; above it, the oldest "
+                   "records of the largest partitions are deleted from all replicas, regardless of "
+                   "topic retention settings; 0: no limit"),
+      {.name = "retention.check.interval",
+       .type = OptionType::kDuration,
+       .fallback = "5s",
+       .min = 100,
+       .max = 3'600'000,
+       .help = "time between checks for records that retention can delete"},
+      {.name = "scrub.interval",
+       .type = OptionType::kDuration,
+       .fallback = "7d",
+       .min = 0,
+       .max = 365 * 24 * int64_t{3'600'000},
+       .help = "once per interval, the broker reads all segments to detect corruption and rewrites "
+               "the journal; the reads use at most 16 MiB/s and a tenth of the disk's time; 0 "
+               "disables scrubbing"},
+      {.name = "auto.create.topics.enable",
+       .type = OptionType::kBool,
+       .fallback = "false",
+       .help = "create a topic when a Kafka client first asks for it; true by default with --dev "
+               "and in dev clusters"},
+      {.name = "num.partitions",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .fallback = "1",
+       .min = 1,
+       .max = 10'000,
+       .help = "the partitions of a topic that a Kafka client creates without giving a number"},
+      {.name = "group.min.session.timeout.ms",
+       .type = OptionType::kInteger,
+       .unit = "MS",
+       .fallback = "6000",
+       .min = 100,
+       .max = 1'800'000,
+       .help = "the shortest session timeout that a member of a classic Kafka group may ask for",
+       .takes_units_of = OptionType::kDuration},
+      bytes_option("socket.request.max.bytes", "100MiB", 1024, 1024 * kMiB,
+                   "maximum size of a Kafka request; a larger one closes its connection"),
+      {.name = "max.connections",
+       .type = OptionType::kInteger,
+       .unit = "N",
+       .fallback = "10000",
+       .min = 1,
+       .max = INT32_MAX,
+       .help = "maximum number of Kafka connections; never more than half of the open-file limit"},
+      {.name = "connections.max.idle.ms",
+       .type = OptionType::kInteger,
+       .unit = "MS",
+       .fallback = "600000",
+       .min = 1000,
+       .max = INT32_MAX,
+       .help = "the broker closes a Kafka connection that has been idle for this long",
+       .takes_units_of = OptionType::kDuration},
+      {.name = "log.level",
+       .type = OptionType::kChoice,
+       .fallback = "info",
+       .choices = {"debug", "info", "warn", "error"},
+       .help = "the lowest level of messages logged to stderr"},
+      {.name = "log.format",
+       .type = OptionType::kChoice,
+       .fallback = "text",
+       .choices = {"text", "json"},
+       .help = "json writes each log line as one JSON object"},
+  };
+  table = with_environment(std::move(table));
+  table.push_back({.name = "config",
+                   .flag = 'c',
+                   .type = OptionType::kString,
+                   .unit = "FILE",
+                   .help = "read settings from this INI file",
+                   .env = "STRANDLOG_CONFIG"});
+  table.push_back({.name = "dev",
+                   .type = OptionType::kBool,
+                   .fallback = "false",
+                   .help = "run a single-broker cluster that initializes itself; data.dir defaults "
+                           "to ./strandlog-dev"});
+  table.push_back({.name = "accept-copied-directory",
+                   .type = OptionType::kBool,
+                   .fallback = "false",
+                   .help =
+                       "let the replicas of a copied or restored data directory vote without "
+                       "waiting for all other voters; if the copy is stale, acknowledged records "
+                       "can be lost"});
+  table.push_back({.name = "check-config",
+                   .type = OptionType::kBool,
+                   .fallback = "false",
+                   .help = "check the settings and exit with 0 if they are valid, 2 if not"});
+  table.push_back({.name = "print-config",
+                   .type = OptionType::kChoice,
+                   .choices = {"default", "effective"},
+                   .help = "print the settings and exit"});
+  table.push_back({.name = "output",
+                   .flag = 'o',
+                   .type = OptionType::kChoice,
+                   .fallback = "ini",
+                   .choices = {"ini", "json", "md"},
+                   .help = "the output format of --print-config"});
+  table.push_back({.name = "version",
+                   .type = OptionType::kBool,
+                   .fallback = "false",
+                   .help = "print the version and exit"});
+  table.push_back({.name = "help",
+                   .flag = 'h',
+                   .type = OptionType::kBool,
+                   .fallback = "false",
+                   .help = "print this help and exit"});
+  return table;
+}
+
+}  // namespace strandlog::broker

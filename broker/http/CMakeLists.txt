@@ -1,0 +1,26 @@
+file(GLOB console_files CONFIGURE_DEPENDS console/*)
+set(embedded ${PROJECT_BINARY_DIR}/generated/console_files.cc)
+add_custom_command(OUTPUT ${embedded}
+  COMMAND ${CMAKE_COMMAND} -DDIRECTORY=${CMAKE_CURRENT_SOURCE_DIR}/console -DOUTPUT=${embedded}
+    -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
+  DEPENDS embed.cmake ${console_files})
+
+strandlog_library(http
+  SOURCES
+    api_cluster.cc
+    api_groups.cc
+    api_records.cc
+    api_topics.cc
+    cluster_reader.cc
+    gateway.cc
+    json.cc
+    metric_writer.cc
+    metrics_page.cc
+    readiness.cc
+    routes.cc
+    server.cc
+    ${embedded}
+  DEPS broker http_target
+  PRIVATE_DEPS PkgConfig::PROMETHEUS)
+set_target_properties(http PROPERTIES UNITY_BUILD_BATCH_SIZE 16)
+set_source_files_properties(server.cc ${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,0 +1,35 @@
+// The endpoints below /api/v1. docs/MONITORING.md describes their fields.
+#pragma once
+
+#include <string>
+
+#include "broker/http/cluster_reader.h"
+#include "broker/http/json.h"
+
+namespace strandlog::http {
+
+// api_cluster.cc
+Result<Json> get_health(ClusterReader& cluster);
+Result<Json> get_brokers(ClusterReader& cluster);
+Result<Json> get_events(ClusterReader& cluster);
+Result<Json> get_rebuilds(ClusterReader& cluster);
+Result<Json> get_balance(ClusterReader& cluster);
+
+// api_topics.cc
+Result<Json> get_topics(ClusterReader& cluster);
+Result<Json> get_topic(ClusterReader& cluster, const std::string& name);
+
+// api_groups.cc
+Result<Json> get_groups(ClusterReader& cluster);
+Result<Json> get_group(ClusterReader& cluster, const std::string& name);
+
+// api_records.cc
+Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
+                         const std::map<std::string, std::string>& parameters);
+
+/// Null for broker 0.
+inline Json broker_or_null(BrokerId broker) {
+  return broker == BrokerId{} ? Json() : Json(broker.value);
+}
+
+}  // namespace strandlog::http

@@ -1,0 +1,69 @@
+// The endpoints about consumer groups.
+#include <algorithm>
+#include <numeric>
+#include <set>
+
+#include "broker/http/api.h"
+
+namespace strandlog::http {
+namespace {
+
+Json group_summary(const GroupDetails& group) {
+  uint64_t lag = 0;
+  std::set<std::string> topics;
+  for (const auto& position : group.positions) {
+    lag += position.lag;
+    topics.insert(position.topic);
+  }
+  const char* state = group.state.phase != wire::GroupPhase::kStable ? "rebalancing"
+                      : group.state.members.empty()                  ? "empty"
+                                                                     : "stable";
+  return {{"group", group.state.name},
+          {"state", state},
+          {"coordinator", group.coordinator.value},
+          {"member_count", group.state.members.size()},
+          {"topics", topics},
+          {"lag", lag}};
+}
+
+}  // namespace
+
+Result<Json> get_groups(ClusterReader& cluster) {
+  ASSIGN(const Metadata metadata, cluster.everything());
+  const Metadata::Topic* topic = find_topic(metadata, wire::kGroupsTopic);
+  std::vector<uint32_t> partitions(topic ? topic->partitions.size() : 0);
+  std::iota(partitions.begin(), partitions.end(), 0);
+  bool is_complete = true;
+  auto groups = cluster.groups(metadata, partitions, is_complete);
+  std::ranges::sort(
+      groups, {}, [](const auto& group) -> const auto& { return group.state.name; });
+  Json list = Json::array();
+  for (const GroupDetails& group : groups) list.push_back(group_summary(group));
+  return Json{{"complete", is_complete}, {"groups", std::move(list)}};
+}
+
+Result<Json> get_group(ClusterReader& cluster, const std::string& name) {
+  ASSIGN(const Metadata metadata, cluster.everything());
+  ASSIGN(const GroupDetails group, cluster.group(metadata, name));
+  Json members = Json::array(), offsets = Json::array();
+  for (const auto& member : group.state.members) {
+    members.push_back({{"id", member.id},
+                       {"client", member.client},
+                       {"host", member.host},
+                       {"topics", member.topics}});
+  }
+  for (const auto& position : group.positions) {
+    offsets.push_back({{"topic", position.topic},
+                       {"partition", position.partition},
+                       {"committed", position.committed},
+                       {"end", position.end ? Json(*position.end) : Json()},
+                       {"lag", position.end ? Json(position.lag) : Json()},
+                       {"member", position.member}});
+  }
+  Json document = group_summary(group);
+  document["members"] = std::move(members);
+  document["offsets"] = std::move(offsets);
+  return document;
+}
+
+}  // namespace strandlog::http

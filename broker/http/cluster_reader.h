@@ -1,0 +1,86 @@
+// ClusterReader: the requests that the HTTP handlers send to the cluster, as blocking calls.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/http/gateway.h"
+
+namespace strandlog::http {
+
+using Metadata = wire::MetadataAnswer;
+using PartitionDetails = std::map<wire::TopicPartition, wire::DescribePartitionsAnswer::Item>;
+
+struct GroupDetails {
+  struct Position {
+    std::string topic;
+    uint32_t partition = 0;
+    uint64_t committed = 0;
+    std::optional<uint64_t> end;  ///< nothing: the leader did not respond
+    uint64_t lag = 0;             ///< records that are still in the log
+    std::string member;
+  };
+  wire::GroupState state;
+  BrokerId coordinator;
+  std::vector<Position> positions;
+};
+
+/// For one HTTP request. Each request to a broker has its own timeout. A broker that has not
+/// responded once is not asked again.
+class ClusterReader {
+ public:
+  /// Of groups() in all.
+  static constexpr size_t kMaxGroups = 10'000;
+
+  ClusterReader(Gateway& gateway, std::chrono::milliseconds timeout)
+      : gateway_(gateway), timeout_(timeout) {}
+
+  template <class Answer>
+  Result<Answer> call(BrokerId broker, wire::RequestBody request,
+                      std::vector<Bytes>* records = nullptr) {
+    Gateway::Reply reply = std::move(call_all({{broker, std::move(request)}}).front());
+    if (reply.error) return Error{reply.error->code, reply.error->text};
+    if (records) *records = std::move(reply.records);
+    if (auto* answer = std::get_if<Answer>(&reply.answer)) return std::move(*answer);
+    return Error{Code::kInternal, "the response has another type"};
+  }
+  /// Sends the request to every reachable broker at once.
+  std::map<BrokerId, Gateway::Reply> call_brokers(const Metadata& metadata,
+                                                  const wire::RequestBody& request);
+
+  /// The brokers, and no topics.
+  Result<Metadata> brokers() { return call<Metadata>({}, wire::MetadataRequest{}); }
+  /// The brokers and all topics, including the catalog.
+  Result<Metadata> everything();
+  /// The brokers and this one topic. kNotFound if it does not exist.
+  Result<Metadata> topic(const std::string& name);
+  /// Asks the leaders. Partitions whose leader does not respond are missing from the result.
+  PartitionDetails describe(const std::vector<std::pair<BrokerId, wire::TopicPartition>>& led);
+  /// The groups of these partitions of __groups. `is_complete` becomes false if some are missing.
+  std::vector<GroupDetails> groups(const Metadata& everything,
+                                   const std::vector<uint32_t>& partitions, bool& is_complete);
+  /// kNotFound if it has neither members nor offsets.
+  Result<GroupDetails> group(const Metadata& everything, const std::string& name);
+
+ private:
+  std::vector<Gateway::Reply> call_all(std::vector<Gateway::Call> calls);
+  Result<void> read_groups(BrokerId coordinator, uint32_t partition,
+                           std::vector<GroupDetails>& groups);
+  void add_positions(const Metadata& everything, std::vector<GroupDetails>& groups);
+
+  Gateway& gateway_;
+  std::chrono::milliseconds timeout_;
+  std::vector<BrokerId> silent_;
+};
+
+/// Null if `metadata` does not have it.
+const Metadata::Topic* find_topic(const Metadata& metadata, const std::string& name);
+bool is_alive(const Metadata& metadata, BrokerId broker);
+/// A replica is missing, lost, out of service or unreachable.
+bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition);
+
+}  // namespace strandlog::http

@@ -1,0 +1,35 @@
+// The JSON API, and the throughput that follows from its counters.
+
+export const HISTORY_MS = 300000;
+
+export async function get(path) {
+  const response = await fetch(`api/v1/${path}`, {signal: AbortSignal.timeout(20000)});
+  const document = await response.json();
+  if (!response.ok) throw new Error(document.error.message);
+  return document;
+}
+
+const samples = [];
+
+/** Returns the brokers, and keeps their counters for rates(). */
+export async function sampleBrokers() {
+  const sample = await get("brokers");
+  if (sample.time_ms > (samples.at(-1)?.time_ms ?? 0)) samples.push(sample);
+  while (samples[0].time_ms < sample.time_ms - HISTORY_MS) samples.shift();
+  return sample.brokers;
+}
+
+/** [time, increase per second] of a counter, summed over the brokers that `filter` accepts. */
+export function rates(counter, filter = () => true) {
+  return samples.slice(1).map((sample, i) => {
+    const before = samples[i];
+    let increase = 0;
+    for (const broker of sample.brokers.filter(filter)) {
+      const earlier = before.brokers.find(other => other.broker === broker.broker);
+      if (!earlier?.state || !broker.state) continue;
+      // A restart resets the counter.
+      increase += Math.max((broker.counters[counter] ?? 0) - (earlier.counters[counter] ?? 0), 0);
+    }
+    return [sample.time_ms, 1000 * increase / (sample.time_ms - before.time_ms)];
+  });
+}

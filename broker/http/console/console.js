@@ -1,0 +1,54 @@
+// Chooses the page by the address's fragment, and refreshes it.
+import {get} from "./api.js";
+import * as pages from "./pages.js";
+import {records} from "./records.js";
+import {badge, el} from "./ui.js";
+
+const REFRESH_MS = 2000;
+const main = document.querySelector("main");
+const errorLine = document.querySelector("#error");
+
+function pageFor(section, name, view) {
+  if (section === "topics" && name) return view === "records" ? records : pages.topic;
+  if (section === "groups" && name) return pages.group;
+  const lists = ["brokers", "topics", "groups", "rebuilds", "events"];
+  return lists.includes(section) ? pages[section] : pages.overview;
+}
+
+let newestVisit = 0;
+
+async function show(isNavigation) {
+  const visit = isNavigation ? ++newestVisit : newestVisit;
+  const [path, query] = location.hash.slice(2).split("?");
+  try {
+    const [section, name, view] = path.split("/").map(decodeURIComponent);
+    for (const item of document.querySelectorAll("nav a")) {
+      item.ariaCurrent = item.hash === `#/${section}` ? "page" : null;
+    }
+    const page = pageFor(section, name, view);
+    if (!isNavigation && page === records) return;  // it has a form
+    const content = el("div", {}, await page(new URLSearchParams(query), name));
+    if (visit !== newestVisit) return;
+    errorLine.hidden = true;
+    // A refresh must not take away the focus or a selection for nothing.
+    const isUnchanged = content.isEqualNode(main.firstChild) || !getSelection().isCollapsed;
+    if (isNavigation || !isUnchanged) main.replaceChildren(content);
+  } catch (error) {
+    if (visit !== newestVisit) return;
+    if (isNavigation) main.replaceChildren();
+    errorLine.textContent = `Cannot load this page: ${error.message}`;
+    errorLine.hidden = false;
+  }
+}
+
+async function showHealth() {
+  const state = await get("health").then(health => health.state, () => "unreachable");
+  document.querySelector("#health").replaceChildren(badge(state));
+}
+
+addEventListener("hashchange", () => show(true));
+await Promise.all([show(true), showHealth()]);
+for (;;) {
+  await new Promise(resolve => setTimeout(resolve, REFRESH_MS));
+  if (!document.hidden) await Promise.all([show(false), showHealth()]);
+}

@@ -1,0 +1,181 @@
+// The pages that refresh by themselves. Each returns its elements.
+import {HISTORY_MS, get, rates, sampleBrokers} from "./api.js";
+import {badge, bytes, card, chart, count, el, link, muted, pathOf, table, tiles, time} from "./ui.js";
+
+const perSecond = value => `${bytes(value)}/s`;
+const partitionLink = row => link(`${row.topic}/${row.partition}`, "topics", row.topic);
+
+function brokerState(broker) {
+  if (!broker.alive || !broker.state) return badge("unreachable");
+  return [
+    broker.state !== "ready" ? [badge("starting", "not ready"), muted(broker.state)]
+      : badge(broker.lost_replicas > 0 ? "rebuilding" : "alive"),
+    broker.wanted === "active" ? null : badge(broker.wanted),
+    broker.controller ? badge("controller") : null,
+  ];
+}
+
+function brokerTable(brokers, moreColumns = []) {
+  const rate = counter => broker =>
+    perSecond(rates(counter, other => other.broker === broker.broker).at(-1)?.[1] ?? 0);
+  return table([
+    ["Broker", broker => broker.broker],
+    ["State", brokerState],
+    ["Address", broker => broker.address],
+    ...moreColumns,
+    ["Leaders", broker => count(broker.leaders), "number"],
+    ["Replicas", broker => count(broker.replicas), "number"],
+    ["Produced", rate("produce_bytes_total"), "number"],
+    ["Fetched", rate("fetch_bytes_total"), "number"],
+    ["Disk free", broker => bytes(broker.counters.disk_free_bytes), "number"],
+  ], brokers, "This broker knows no brokers yet.");
+}
+
+function rebuildTable(rebuilds, query) {
+  const progress = row => row.bytes_wanted === null ? null
+    : el("progress", {value: row.bytes, max: Math.max(row.bytes_wanted, 1)});
+  return table([
+    ["Partition", partitionLink],
+    ["Kind", row => row.kind],
+    ["From", row => row.from ?? "-"],
+    ["To", row => row.to ?? "-"],
+    ["State", row => badge(row.state)],
+    ["Progress", progress],
+    ["Copied", row => `${bytes(row.bytes)} of ${bytes(row.bytes_wanted)}`, "number"],
+  ], rebuilds, "No replica is being rebuilt or moved.", query);
+}
+
+export async function overview() {
+  const health = await get("health");
+  const reasons = health.reasons.length === 0 ? null : card(null,
+    el("h2", {}, badge(health.state)), el("ul", {}, health.reasons.map(reason => el("li", {}, reason))));
+  if (!health.cluster) return [reasons];
+  const [brokers, {total, rebuilds}] = await Promise.all([sampleBrokers(), get("rebuilds")]);
+  return [
+    tiles([
+      ["Brokers alive", `${health.brokers_alive} of ${health.brokers}`],
+      ["Partitions", count(health.partitions)],
+      ["Under-replicated", count(health.under_replicated)],
+      ["Without a leader", count(health.leaderless)],
+      ["Controller", health.controller ? `broker ${health.controller}` : "none"],
+    ]),
+    reasons,
+    el("div", {class: "columns wide"},
+       chart("Produced", rates("produce_bytes_total"), perSecond, "accent", HISTORY_MS),
+       chart("Records", rates("produce_records_total"), rate => `${count(Math.round(rate))}/s`, "good", HISTORY_MS),
+       chart("Fetched", rates("fetch_bytes_total"), perSecond, "second", HISTORY_MS)),
+    card("Brokers", brokerTable(brokers)),
+    total === 0 ? null : card(link(`Rebuilds and moves (${total})`, "rebuilds"), rebuildTable(rebuilds.slice(0, 4))),
+  ];
+}
+
+export async function brokers() {
+  return [el("h1", {}, "Brokers"), card(null, brokerTable(await sampleBrokers(), [
+    ["Kafka address", broker => broker.kafka_address || "-"],
+    ["Rack", broker => broker.rack || "-"],
+    ["Version", broker => broker.version],
+  ]))];
+}
+
+function topicState(topic) {
+  if (topic.leaderless > 0) return badge("unavailable", `${topic.leaderless} without a leader`);
+  if (topic.under_replicated > 0) return badge("degraded", `${topic.under_replicated} under-replicated`);
+  return badge("healthy");
+}
+
+export async function topics(query) {
+  const rows = (await get("topics")).topics.sort((a, b) => a.internal - b.internal);
+  return [el("h1", {}, "Topics"), card(null, table([
+    ["Topic", topic => [link(topic.topic, "topics", topic.topic), " ", topic.internal ? badge("internal") : null]],
+    ["State", topicState],
+    ["Partitions", topic => count(topic.partition_count), "number"],
+    ["Replication", topic => topic.replication, "number"],
+    ["Records", topic => count(topic.records), "number"],
+    ["Size", topic => bytes(topic.bytes), "number"],
+  ], rows, "There are no topics. Create one with: strandlog topic create NAME", query))];
+}
+
+export async function topic(query, name) {
+  const found = await get(pathOf("topics", name));
+  const replicasOn = broker => partition => partition.replicas
+    .filter(replica => replica.broker === broker)
+    .map(replica => badge(broker === partition.leader && replica.state === "in_sync" ? "leader" : replica.state));
+  const browse = partition => found.internal ? null
+    : el("a", {href: `#/${pathOf("topics", name, "records")}?partition=${partition.partition}`}, "Records");
+  return [
+    el("h1", {}, found.topic, " ", topicState(found)),
+    tiles([["Partitions", count(found.partition_count)], ["Replication", found.replication],
+           ["Records", count(found.records)], ["Size", bytes(found.bytes)]]),
+    card("Replica map", table([
+      ["Partition", partition => partition.partition],
+      ...found.brokers.map(broker => [`Broker ${broker}`, replicasOn(broker)]),
+      ["Start", partition => count(partition.start), "number"],
+      ["End", partition => count(partition.end), "number"],
+      ["Size", partition => bytes(partition.bytes), "number"],
+      ["", browse],
+    ], found.partitions, "", query)),
+    card("Settings", table([["Setting", ([key]) => key], ["Value", ([, value]) => value]],
+                           Object.entries(found.settings), "The brokers' defaults apply.")),
+  ];
+}
+
+export async function groups(query) {
+  const found = await get("groups");
+  return [el("h1", {}, "Consumer groups"), card(null,
+    found.complete ? null : el("p", {}, badge("warn", "Some groups are missing from this list.")),
+    table([
+      ["Group", group => link(group.group, "groups", group.group)],
+      ["State", group => badge(group.state)],
+      ["Topics", group => group.topics.join(", ")],
+      ["Coordinator", group => group.coordinator, "number"],
+      ["Members", group => count(group.member_count), "number"],
+      ["Lag", group => count(group.lag), "number"],
+    ], found.groups, "There are no consumer groups.", query))];
+}
+
+export async function group(query, name) {
+  const found = await get(pathOf("groups", name));
+  return [
+    el("h1", {}, found.group, " ", badge(found.state)),
+    tiles([["Lag", count(found.lag)], ["Members", count(found.member_count)],
+           ["Coordinator", `broker ${found.coordinator}`]]),
+    card("Offsets", table([
+      ["Partition", partitionLink],
+      ["Member", row => row.member || "-"],
+      ["Committed", row => count(row.committed), "number"],
+      ["End", row => count(row.end), "number"],
+      ["Lag", row => count(row.lag), "number"],
+    ], found.offsets, "The group has not committed any offsets.", query)),
+    card("Members", table([
+      ["Member", member => member.id],
+      ["Client", member => member.client],
+      ["Host", member => member.host || "-"],
+      ["Topics", member => member.topics.join(", ")],
+    ], found.members, "The group has no members.")),
+  ];
+}
+
+export async function rebuilds(query) {
+  const unknown = error => ({state: "unknown", reason: error.message, moves: []});
+  const [found, balance] = await Promise.all([get("rebuilds"), get("balance").catch(unknown)]);
+  return [
+    el("h1", {}, "Rebuilds and moves"),
+    card(found.total ? `In progress (${count(found.total)})` : "In progress", rebuildTable(found.rebuilds, query)),
+    card("Balancer", el("p", {}, badge(balance.state), " ", balance.reason), table([
+      ["Partition", partitionLink],
+      ["From", move => move.from],
+      ["To", move => move.to],
+      ["Size", move => bytes(move.bytes), "number"],
+    ], balance.moves.filter(move => !move.running), "No moves are planned.")),
+  ];
+}
+
+export async function events(query) {
+  const fields = event => Object.entries(event.fields).map(([key, value]) => `${key}=${value}`).join(" ");
+  return [el("h1", {}, "Events"), card(null, table([
+    ["Time (UTC)", event => time(event.time_ms)],
+    ["Broker", event => event.broker],
+    ["Event", event => badge(event.level, event.name)],
+    ["Details", event => [event.text, el("div", {class: "muted"}, fields(event))]],
+  ], (await get("events")).events, "There are no events.", query))];
+}

@@ -1,0 +1,74 @@
+// The record browser.
+import {get} from "./api.js";
+import {badge, bytes, card, count, el, link, muted, pathOf, table, time} from "./ui.js";
+
+const PAGE_RECORDS = 50;
+
+function field(value) {
+  if (value === null) return muted("null");
+  return [
+    el("div", {class: "data"}, value.data),
+    value.encoding === "utf8" ? null : badge(value.encoding),
+    value.truncated ? badge("warn", `first part of ${bytes(value.bytes)}`) : null,
+  ];
+}
+
+function headers(record) {
+  const more = record.header_count - record.headers.length;
+  return [
+    record.headers.map(({key, value}) =>
+      el("div", {class: "data"}, `${key.data}: ${value?.data ?? "null"}`,
+         value?.encoding === "base64" ? " (base64)" : null, value?.truncated ? "…" : null)),
+    more > 0 ? muted(`and ${more} more`) : null,
+  ];
+}
+
+function seekForm(query, addressOf) {
+  const input = (name, attributes) => el("input", {name, ...attributes});
+  const date = new Date(Number(query.get("time") ?? NaN));
+  const partition = input("partition", {type: "number", min: 0, required: "", value: query.get("partition") ?? 0});
+  const offset = input("offset", {type: "number", min: 0, placeholder: "newest", value: query.get("offset") ?? ""});
+  const at = input("time", {type: "datetime-local", step: "any",
+                            value: isNaN(date) ? "" : date.toISOString().slice(0, -1)});
+  offset.addEventListener("input", () => { at.value = ""; });
+  at.addEventListener("input", () => { offset.value = ""; });
+  const form = el("form", {}, el("label", {}, "Partition", partition), el("label", {}, "From offset", offset),
+                  el("label", {}, "Or from time (UTC)", at), el("button", {}, "Show"));
+  form.addEventListener("submit", event => {
+    event.preventDefault();
+    const seek = at.value ? {time: Date.parse(`${at.value}Z`)} : offset.value ? {offset: offset.value} : {};
+    const address = addressOf({partition: partition.value, ...seek});
+    if (address === location.hash) dispatchEvent(new Event("hashchange"));
+    location.hash = address;
+  });
+  return form;
+}
+
+function recordTable(page, addressOf) {
+  const first = page.records[0]?.offset ?? page.next;
+  const from = (text, offset, isEnabled) =>
+    isEnabled ? el("a", {href: addressOf({partition: page.partition, offset})}, text) : muted(text);
+  const unlessGap = cell => record => record.error ? null : cell(record);
+  return [
+    el("p", {class: "spread"},
+       from("Older", Math.max(first - PAGE_RECORDS, page.start), first > page.start),
+       muted(`The log starts at ${count(page.start)} and ends before ${count(page.end)}`),
+       from("Newer", page.next, page.next < page.end)),
+    table([
+      ["Offset", record => record.offset, "number"],
+      ["Timestamp (UTC)", unlessGap(record => time(record.timestamp_ms))],
+      ["Key", unlessGap(record => field(record.key))],
+      ["Value", record => record.error ? [badge("error", "unreadable"), record.error] : field(record.value)],
+      ["Headers", unlessGap(headers)],
+    ], page.records, "There are no records at this position."),
+  ];
+}
+
+export async function records(query, topic) {
+  const path = pathOf("topics", topic, "records");
+  const addressOf = parameters => `#/${path}?${new URLSearchParams(parameters)}`;
+  const content = await get(`${path}?${query}`).then(
+    page => recordTable(page, addressOf), error => [badge("error"), error.message]);
+  return [el("h1", {}, "Records of ", link(topic, "topics", topic)),
+          card(null, seekForm(query, addressOf)), card(null, content)];
+}

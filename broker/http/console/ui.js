@@ -1,0 +1,86 @@
+// Elements and formats. Strings only ever become text nodes, so no name or record can be markup.
+
+function fill(element, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
+  element.append(...children.flat(Infinity).filter(child => child !== null && child !== undefined));
+  return element;
+}
+
+export const el = (tag, attributes = {}, ...children) =>
+  fill(document.createElement(tag), attributes, children);
+const svg = (tag, attributes, ...children) =>
+  fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
+
+export const pathOf = (...segments) => segments.map(encodeURIComponent).join("/");
+export const link = (text, ...segments) => el("a", {href: `#/${pathOf(...segments)}`}, text);
+export const muted = text => el("span", {class: "muted"}, text);
+export const card = (title, ...children) =>
+  el("section", {}, title ? el("h2", {}, title) : null, children);
+export const tiles = entries => el("div", {class: "columns"}, entries.map(([title, figure]) =>
+  el("section", {}, muted(title), el("div", {class: "figure"}, figure))));
+
+const TONES = {
+  good: ["healthy", "alive", "in_sync", "stable", "balanced"],
+  accent: ["leader", "controller", "copying", "balancing", "learner"],
+  warn: ["degraded", "behind", "rebalancing", "queued", "waiting", "paused", "draining", "leaving",
+         "starting", "rebuilding", "warn"],
+  bad: ["unavailable", "unreachable", "offline", "lost", "faulty", "no_leader", "error"],
+};
+
+export function badge(state, text = state.replaceAll("_", " ")) {
+  const tone = Object.keys(TONES).find(name => TONES[name].includes(state)) ?? "";
+  return el("span", {class: `badge ${tone}`}, text);
+}
+
+export const count = value => value?.toLocaleString("en-US") ?? "-";
+
+export function bytes(value) {
+  if (value === null || value === undefined) return "-";
+  const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+  const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), units.length - 1);
+  return `${(value / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
+}
+
+export function time(milliseconds) {
+  const date = new Date(milliseconds);
+  const text = isNaN(date) ? String(milliseconds) : date.toISOString().replace("T", " ");
+  return el("span", {class: "nowrap"}, text);
+}
+
+const PAGE_ROWS = 200;
+
+/** `columns` are [title, cell(row), class]. With `query`, links lead through pages of rows. */
+export function table(columns, rows, empty, query) {
+  if (rows.length === 0) return muted(empty);
+  const pages = query ? Math.ceil(rows.length / PAGE_ROWS) : 1;
+  const page = Math.min(Math.max(Math.floor(query?.get("page")) || 1, 1), pages);
+  const shown = query ? rows.slice((page - 1) * PAGE_ROWS, page * PAGE_ROWS) : rows;
+  const turn = (text, to) => to < 1 || to > pages ? muted(text)
+    : el("a", {href: `${location.hash.split("?")[0]}?page=${to}`}, text);
+  return [
+    el("table", {},
+       el("thead", {}, el("tr", {}, columns.map(([title, , kind = ""]) => el("th", {class: kind}, title)))),
+       el("tbody", {}, shown.map(row =>
+         el("tr", {}, columns.map(([, cell, kind = ""]) => el("td", {class: kind}, cell(row))))))),
+    pages > 1 ? el("p", {class: "spread"}, turn("Previous", page - 1), `Page ${page} of ${pages}`,
+                   turn("Next", page + 1)) : null,
+  ];
+}
+
+/** `points` are [time in ms, value], oldest first. The chart ends at the newest. */
+export function chart(title, points, format, tone, spanMs) {
+  const peak = Math.max(0, ...points.map(([, value]) => value));
+  const [newest, current] = points.at(-1) ?? [0, null];
+  const width = Math.min(Math.max(newest - (points[0]?.[0] ?? 0), 20000), spanMs);
+  const line = points.map(([at, value]) =>
+    [100 - 100 * (newest - at) / width, 99 - 92 * value / (peak || 1)]);
+  const area = line.length ? [[line[0][0], 100], ...line, [100, 100]] : [];
+  return el("section", {},
+    el("div", {class: "spread"}, el("h2", {}, title),
+       el("span", {class: "figure"}, current === null ? "-" : format(current))),
+    svg("svg", {class: `chart ${tone}`, viewBox: "0 0 100 100", preserveAspectRatio: "none",
+                role: "img", "aria-label": title},
+        svg("polygon", {points: area.join(" ")}), svg("polyline", {points: line.join(" ")})),
+    el("div", {class: "spread muted"}, el("span", {}, `last ${Math.round(width / 1000)} s`),
+       el("span", {}, `peak ${format(peak)}`)));
+}

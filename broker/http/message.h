@@ -1,0 +1,33 @@
+// HTTP requests and responses, as the handlers see them.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/result.h"
+#include "wire/http/target.h"
+
+namespace strandlog::http {
+
+struct Request {
+  Target target;
+  std::string host;  ///< the Host header
+};
+
+struct Response {
+  unsigned status = 200;
+  const char* content_type = "";
+  std::shared_ptr<const std::string> body;  ///< never null; cached responses share it
+};
+
+constexpr const char* kPlainText = "text/plain; charset=utf-8";
+
+inline Response make_response(unsigned status, const char* content_type, std::string body) {
+  return {status, content_type, std::make_shared<const std::string>(std::move(body))};
+}
+
+/// {"error":{"code","message"}}, with the status that belongs to the code.
+Response error_response(const Error& error);
+
+}  // namespace strandlog::http

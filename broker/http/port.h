@@ -1,0 +1,32 @@
+// Port: the HTTP port as a whole. It outlives the event loop, so probes work during startup.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "broker/http/gateway.h"
+#include "broker/http/routes.h"
+#include "broker/http/server.h"
+
+namespace strandlog::http {
+
+class Port {
+ public:
+  /// See Routes for `is_loopback`.
+  explicit Port(bool is_loopback) : routes_(gateway_, is_loopback) {}
+
+  Result<void> listen(const std::string& address) {
+    ASSIGN(server_, Server::listen(address, routes_));
+    return {};
+  }
+  bool is_listening() const { return server_ != nullptr; }
+  Gateway& gateway() { return gateway_; }
+  uint64_t connections() const { return server_ ? server_->connections() : 0; }
+
+ private:
+  Gateway gateway_;
+  Routes routes_;
+  std::unique_ptr<Server> server_;
+};
+
+}  // namespace strandlog::http

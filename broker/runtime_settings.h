@@ -1,0 +1,18 @@
+// The settings that SIGHUP can change while the broker runs.
+#pragma once
+
+#include "base/options.h"
+#include "broker/common/config.h"
+
+namespace strandlog::broker {
+
+void apply_runtime_settings(const OptionValues& values, BrokerConfig& config);
+/// Sets the level and format of the process's log.
+void apply_log_settings(const OptionValues& values);
+
+/// Applies `wanted`, and logs each setting that differs from `previous`, the values of the last
+/// reload. Also logs each setting that differs from `at_startup` and needs a restart.
+void reload_settings(const OptionValues& at_startup, const OptionValues& previous,
+                     const OptionValues& wanted, BrokerConfig& config);
+
+}  // namespace strandlog::broker

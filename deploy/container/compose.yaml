@@ -1,0 +1,69 @@
+# Three brokers on one machine. Build the image (see Containerfile), and then run:
+#   docker compose -f deploy/container/compose.yaml up
+# The console is at http://127.0.0.1:17402. Kafka clients on the host use 127.0.0.1:19092; see .env.
+name: strandlog
+
+x-broker: &broker
+  image: strandlog:0.2.0
+  restart: unless-stopped
+  stop_grace_period: 60s
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-settings: &settings
+  STRANDLOG_LISTEN: 0.0.0.0:7400
+  STRANDLOG_LISTEN_PEER: 0.0.0.0:7500
+  STRANDLOG_LISTEN_HTTP: 0.0.0.0:7402
+  STRANDLOG_SEEDS: broker-1:7500,broker-2:7500,broker-3:7500
+  STRANDLOG_SECURITY_ALLOW_PLAINTEXT: "true"
+  STRANDLOG_AUTO_CREATE_TOPICS_ENABLE: "true"
+  STRANDLOG_MEMORY_BUDGET: 512MiB
+
+services:
+  broker-1:
+    <<: *broker
+    environment:
+      <<: *settings
+      STRANDLOG_BROKER_ID: "1"
+      STRANDLOG_ADVERTISE: broker-1:7400
+      STRANDLOG_ADVERTISE_PEER: broker-1:7500
+      STRANDLOG_LISTEN_KAFKA: 0.0.0.0:19092
+      STRANDLOG_ADVERTISE_KAFKA: ${KAFKA_HOST:-broker-1}:19092
+    ports: ["127.0.0.1:19092:19092", "127.0.0.1:17402:7402"]
+    volumes: ["broker-1:/var/lib/strandlog"]
+
+  broker-2:
+    <<: *broker
+    environment:
+      <<: *settings
+      STRANDLOG_BROKER_ID: "2"
+      STRANDLOG_ADVERTISE: broker-2:7400
+      STRANDLOG_ADVERTISE_PEER: broker-2:7500
+      STRANDLOG_LISTEN_KAFKA: 0.0.0.0:29092
+      STRANDLOG_ADVERTISE_KAFKA: ${KAFKA_HOST:-broker-2}:29092
+    ports: ["127.0.0.1:29092:29092", "127.0.0.1:17412:7402"]
+    volumes: ["broker-2:/var/lib/strandlog"]
+
+  broker-3:
+    <<: *broker
+    environment:
+      <<: *settings
+      STRANDLOG_BROKER_ID: "3"
+      STRANDLOG_ADVERTISE: broker-3:7400
+      STRANDLOG_ADVERTISE_PEER: broker-3:7500
+      STRANDLOG_LISTEN_KAFKA: 0.0.0.0:39092
+      STRANDLOG_ADVERTISE_KAFKA: ${KAFKA_HOST:-broker-3}:39092
+    ports: ["127.0.0.1:39092:39092", "127.0.0.1:17422:7402"]
+    volumes: ["broker-3:/var/lib/strandlog"]
+
+  init:
+    image: strandlog:0.2.0
+    depends_on: [broker-1, broker-2, broker-3]
+    entrypoint: [strandlog]
+    command: [cluster, init, --if-needed, --wait, -s, "broker-1:7400,broker-2:7400,broker-3:7400"]
+
+volumes:
+  broker-1:
+  broker-2:
+  broker-3:

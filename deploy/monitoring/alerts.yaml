@@ -1,0 +1,120 @@
+# Prometheus alerting rules. They expect one scrape job per cluster, with "strandlog" in its name.
+groups:
+  - name: strandlog
+    rules:
+      - alert: StrandlogBrokerUnreachable
+        expr: max by (job) (strandlog_brokers) > max by (job) (strandlog_brokers_reachable)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A broker is unreachable"
+          description: "Start it. After replace.after, its replicas are rebuilt on other brokers."
+
+      - alert: StrandlogScrapeFailing
+        expr: up{job=~".*strandlog.*"} == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          description: "Check that the broker runs, and that listen.http is set."
+
+      - alert: StrandlogUnderReplicatedPartitions
+        expr: sum by (job) (strandlog_under_replicated_partitions) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions are under-replicated"
+          description: "Do not stop another broker. `strandlog health` gives the reason."
+
+      - alert: StrandlogOfflinePartitions
+        expr: min by (job) (strandlog_offline_partitions and strandlog_partitions > 0) > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions have no leader"
+          description: "Start the stopped brokers. If their disks are lost, see `strandlog restore plan`."
+
+      - alert: StrandlogNoController
+        expr: sum by (job) (strandlog_controller) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster has no controller"
+          description: "Topics cannot change and replicas are not rebuilt. Start the stopped brokers."
+
+      - alert: StrandlogBrokerNotReady
+        expr: strandlog_ready == 0 unless strandlog_replicas_rebuilding > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is not ready"
+          description: "/health/ready on that broker gives the reason."
+
+      - alert: StrandlogRebuildStalled
+        expr: strandlog_rebuild_remaining_bytes > 0 and rate(strandlog_rebuild_sent_bytes_total[5m]) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A rebuild from {{ $labels.instance }} makes no progress"
+          description: "See `strandlog restore status`."
+
+      - alert: StrandlogDiskFull
+        expr: strandlog_disk_full == 1
+        for: 0s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes because its disk is full"
+          description: "Free space, lower retention, or set disk.budget."
+
+      - alert: StrandlogDiskFillingUp
+        expr: predict_linear(strandlog_disk_free_bytes[1h], 4 * 3600) < 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within four hours"
+          description: "Lower retention, or add a broker."
+
+      - alert: StrandlogSlowFlushes
+        expr: histogram_quantile(0.99, rate(strandlog_flush_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Flushes on {{ $labels.instance }} take over 250 ms"
+          description: "The disk is overloaded or failing. Every write waits for a flush."
+
+      - alert: StrandlogCorruptReplicas
+        expr: strandlog_replicas_corrupt + strandlog_replicas_offline > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has corrupt replicas that it has not repaired"
+          description: "See `strandlog events`."
+
+      - alert: StrandlogClockSkew
+        expr: strandlog_clock_skew_seconds > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is wrong by {{ $value }} s"
+          description: "Check its time synchronization."
+
+      - alert: StrandlogGroupLagGrowing
+        expr: strandlog_group_lag_records > 10000 and deriv(strandlog_group_lag_records[10m]) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} is falling behind on {{ $labels.topic }}"
+          description: "Add consumers, or find out why they are slow."

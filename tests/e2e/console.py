@@ -1,0 +1,176 @@
+#!/usr/bin/python3
+"""The web console in headless Chromium. With E2E_SCREENSHOTS=DIR, it saves a picture of each page."""
+
+import contextlib
+import os
+import subprocess
+import time
+
+import cluster as c
+import web
+from selenium import webdriver
+from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.by import By
+
+MARKUP = "<script>document.title='hacked'</script><img src=x onerror=alert(1)>"
+GROUP = "<b>billing</b>"
+
+
+class Browser:
+    def __init__(self, k):
+        options = webdriver.ChromeOptions()
+        for flag in (
+            "headless=new",
+            "no-sandbox",
+            "disable-dev-shm-usage",
+            "window-size=1280,1110",
+            "no-proxy-server",
+            "disable-background-networking",
+            "disable-component-update",
+            "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+            f"user-data-dir={k.path('browser')}",
+        ):
+            options.add_argument("--" + flag)
+        options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
+        options.ignore_local_proxy_environment_variables()
+        self.driver = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
+
+    def close(self):
+        self.driver.quit()
+
+    def run(self, script, *arguments):
+        return self.driver.execute_script(script, *arguments)
+
+    def shows(self, *texts, picture=None):
+        def has_all():
+            page = self.run("return document.body.innerText")
+            return all(text in page for text in texts)
+
+        c.wait_for(f"the page shows {texts}", has_all, deadline=60, quietly=True)
+        if picture:
+            self.save(picture)
+
+    def save(self, name):
+        if "E2E_SCREENSHOTS" in os.environ:
+            self.driver.save_screenshot(os.path.join(os.environ["E2E_SCREENSHOTS"], name + ".png"))
+
+    def click(self, text):
+        """In one step, because a refresh replaces the links."""
+        self.run("[...document.links].find(link => link.textContent === arguments[0]).click()", text)
+
+    def seek(self, name, value):
+        field = self.driver.find_element(By.NAME, name)
+        self.run(
+            "arguments[0].value = arguments[1]; arguments[0].dispatchEvent(new Event('input'))", field, value
+        )
+        self.driver.find_element(By.TAG_NAME, "button").click()
+
+    def offsets(self):
+        return self.run(
+            "return [...document.querySelectorAll('tbody td:first-child')].map(cell => +cell.innerText)"
+        )
+
+    def progress(self):
+        return self.run("return [...document.querySelectorAll('progress')].map(bar => bar.position)")
+
+
+def browse_records(browser, later):
+    browser.click("Records")
+    browser.shows("Records of", MARKUP, picture="records")
+    c.require(
+        browser.run("return document.querySelectorAll('main script, main img, main b').length") == 0,
+        "a record became markup",
+    )
+    c.require(browser.driver.title == "Strandlog", "a record ran as a script")
+    for name, value, first in (("offset", "20", 20), ("time", later, 100)):
+        browser.seek(name, value)
+        c.wait_for(f"a seek by {name}", lambda first=first: browser.offsets()[:1] == [first], quietly=True)
+    browser.click("Older")
+    c.wait_for("the older page", lambda: browser.offsets()[:1] == [50], quietly=True)
+
+
+def watch_a_rebuild(k, browser):
+    browser.click("Overview")
+    k.dev("kill", 3)
+    browser.shows("degraded", "broker 3 at", "is unreachable", picture="degraded")
+    k.dev("wipe", 3)
+    k.dev("start", 3)
+    browser.shows("Rebuilds and moves (", "copying")
+    c.wait_for("a rebuild is half done", lambda: any(0.2 < bar < 1 for bar in browser.progress()))
+    browser.save("rebuilding")
+    browser.click("Rebuilds")
+    browser.shows("In progress (", "orders/", "Balancer", picture="rebuilds")
+    browser.shows("No replica is being rebuilt or moved.", "healthy")
+    browser.click("Events")
+    browser.shows("wiped", "move-done", picture="events")
+
+
+def the_console_shows_a_cluster():
+    with (
+        c.Cluster(settings={"restore.max.bytes.per.second": "2MiB"}) as k,
+        contextlib.closing(Browser(k)) as browser,
+    ):
+        k.on_cluster("topic", "create", "orders", "-p", "6")
+        k.produced(k.start_produce("orders", k.corpus(40), "-z", "none"))
+        k.on_cluster("topic", "create", "notes", "-p", "1")
+        web.produce(k, "notes", b"".join(b"note %d\n" % n for n in range(100)))
+        k.on_cluster("consume", "notes", "-g", GROUP, "--follow=false")
+        time.sleep(1)
+        later = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime())
+        web.produce(
+            k, "notes", MARKUP.encode() + b"\n", "-p", "0", "-k", "<b>key</b>", "-H", "<b>h</b>=<b>v</b>"
+        )
+        traffic = [
+            os.path.join(c.BIN, "strandlog-load"),
+            "run",
+            "-s",
+            k.servers,
+            "-t",
+            "orders",
+            "--dir",
+            k.work,
+            "--partitions",
+            "6",
+            "--clients",
+            "1",
+            "--followers",
+            "1",
+            "--rate",
+            "300",
+        ]
+        k.started.append(subprocess.Popen(traffic, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+
+        browser.driver.get(k.http(1))
+        browser.shows("healthy", "3 of 3", "Produced")
+        c.wait_for(
+            "the chart shows traffic",
+            lambda: browser.run(
+                "const points = [...document.querySelector('polyline').points];"
+                "return points.length > 4 && points.some(point => point.y < 50)"
+            ),
+        )
+        browser.save("overview")
+        browser.click("Brokers")
+        browser.shows("Kafka address", "controller", k.server(3), picture="brokers")
+        browser.click("Groups")
+        browser.shows("Consumer groups", GROUP, picture="groups")
+        browser.click(GROUP)
+        browser.shows("Committed", "notes/0", picture="group")
+        browser.click("Topics")
+        browser.shows("Replication", "orders", "notes", picture="topics")
+        browser.click("orders")
+        browser.shows("Replica map", "leader", "in sync", picture="topic")
+        browser.driver.get(k.http(1) + "/#/topics/notes")
+        browser.shows("Replica map", "notes")
+        browse_records(browser, later)
+        complaints = [line["message"] for line in browser.driver.get_log("browser")]
+        c.require(not complaints, f"the browser complained: {complaints}")
+        watch_a_rebuild(k, browser)
+        loaded = browser.run("return performance.getEntriesByType('resource').map(entry => entry.name)")
+        c.require(all(url.startswith(k.http(1) + "/") for url in loaded), f"an external request: {loaded}")
+        refused = browser.run("try { document.body.innerHTML = '<b>' } catch (error) { return true }")
+        c.require(refused, "the content security policy allows markup from strings")
+
+
+if __name__ == "__main__":
+    c.main({"the_console_shows_a_cluster": the_console_shows_a_cluster})

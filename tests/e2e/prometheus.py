@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+"""A real Prometheus with the shipped alerting rules and dashboard. tools/test-deploy runs this."""
+
+import json
+import pathlib
+import subprocess
+import time
+import urllib.parse
+
+import cluster as c
+import load
+import web
+
+MONITORING = pathlib.Path(c.ROOT, "deploy/monitoring")
+
+
+def promtool(*arguments, text=None):
+    done = subprocess.run(["promtool", *arguments], input=text, capture_output=True, text=True, check=False)
+    c.require(done.returncode == 0, f"promtool {arguments}: {done.stdout}{done.stderr}")
+    print(f"   promtool {' '.join(arguments[:2])}: {' '.join(done.stdout.split()[-4:]) or 'no findings'}")
+
+
+def start_prometheus(k):
+    """Returns a function that runs a query."""
+    targets = [k.http(broker).removeprefix("http://") for broker in (1, 2, 3)]
+    config = {
+        "global": {"scrape_interval": "2s", "evaluation_interval": "2s"},
+        "rule_files": [str(MONITORING / "alerts.yaml")],
+        "scrape_configs": [{"job_name": "strandlog", "static_configs": [{"targets": targets}]}],
+    }
+    pathlib.Path(k.path("prometheus.yaml")).write_text(json.dumps(config))
+    address = f"127.0.0.1:{k.base + 5}"
+    with open(k.path("prometheus.log"), "wb") as log:
+        k.started.append(
+            subprocess.Popen(
+                [
+                    "prometheus",
+                    "--config.file",
+                    k.path("prometheus.yaml"),
+                    "--storage.tsdb.path",
+                    k.path("tsdb"),
+                    "--web.listen-address",
+                    address,
+                ],
+                stderr=log,
+            )
+        )
+
+    def query(expression):
+        status, text = web.get(
+            f"http://{address}/api/v1/query?" + urllib.parse.urlencode({"query": expression})
+        )
+        c.require(status in (0, 200, 503), f"{expression}: {text}")
+        return json.loads(text)["data"]["result"] if status == 200 else []
+
+    return query
+
+
+def prometheus_scrapes_and_alerts():
+    promtool("check", "rules", str(MONITORING / "alerts.yaml"))
+    with c.Cluster() as k, load.Load(k, partitions=6, clients=1, rate=200) as traffic:
+        traffic.flows()
+        k.on_cluster("consume", load.TOPIC, "-g", "readers", "--follow=false")
+        subprocess.run(["kcat", "-b", k.kafka_servers, "-L"], stdout=subprocess.DEVNULL, check=True)
+        for broker in (1, 2, 3):
+            promtool("check", "metrics", text=web.get(k.http(broker) + "/metrics")[1])
+        query = start_prometheus(k)
+        c.wait_for("three brokers are scraped", lambda: len(query("up == 1")) == 3)
+        panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
+        expressions = [target["expr"] for panel in panels for target in panel["targets"]]
+        for expression in expressions:
+            filled = expression.replace("$job", "strandlog").replace("$__rate_interval", "20s")
+            c.wait_for(
+                filled,
+                lambda filled=filled: any(one["value"][1] != "NaN" for one in query(filled)),
+                deadline=30,
+                quietly=True,
+            )
+        c.report("dashboard queries with data", len(expressions), "")
+        c.require(not query("ALERTS"), f"alerts in a healthy cluster: {query('ALERTS')}")
+        k.dev("kill", 3)
+        c.wait_for(
+            "the alert fires",
+            lambda: query('ALERTS{alertname="StrandlogUnderReplicatedPartitions",alertstate="firing"}'),
+        )
+        k.dev("start", 3)
+        c.wait_for("all alerts end", lambda: not query("ALERTS"))
+
+
+def a_scrape_of_10000_partitions():
+    with c.Cluster() as k:
+        for number in range(10):
+            k.on_cluster("--timeout", "60s", "topic", "create", f"t{number}", "-p", "1000")
+            k.on_cluster(
+                "--timeout",
+                "60s",
+                "offsets",
+                "set",
+                "readers",
+                "--topic",
+                f"t{number}",
+                "--to",
+                "start",
+                "--yes",
+            )
+        for broker in (1, 2, 3):
+            c.wait_for("ready", lambda broker=broker: web.is_ready(k, broker), quietly=True)
+            began = time.monotonic()
+            samples = web.metrics(k, broker)
+            lags = sum(name.startswith("strandlog_group_lag_records") for name in samples)
+            c.report(
+                f"a scrape of broker {broker}, {len(samples)} samples, {lags} of lag",
+                time.monotonic() - began,
+                "s",
+                limit=1,
+            )
+            c.require(samples["strandlog_partitions"] >= 10_000, "partitions are missing")
+            c.require(samples["strandlog_group_lag_complete"] == 1, "some lag is missing")
+
+
+if __name__ == "__main__":
+    c.main({row.__name__: row for row in (prometheus_scrapes_and_alerts, a_scrape_of_10000_partitions)})
