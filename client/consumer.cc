@@ -318,6 +318,7 @@ Polled Consumer::Impl::read(size_t max_records, milliseconds wait) {
       const TopicPartition& where = reader_->run().where;
       Assigned& assigned = assigned_[where];
       last_given_.try_emplace(where, assigned.position);
+      out.records.reserve(std::min(max_records, last_poll_records_));
       reader_->read(max_records - out.records.size(), assigned.position, out);
       assigned.is_sought = false;
       assigned.topic = reader_->run().topic;
@@ -339,6 +340,7 @@ Polled Consumer::Impl::read(size_t max_records, milliseconds wait) {
 
 // Its fd() says whether another poll() would find something.
 Polled Consumer::Impl::given(Polled polled) {
+  last_poll_records_ = polled.records.size();
   if (reader_ && reader_->finished()) release();
   gate_.with([&] { ready_.set(reader_ || has_news()); });
   return polled;

@@ -181,6 +181,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   std::set<std::string> told_gone_;              ///< topics
   std::map<std::string, size_t> subscribed_to_;  ///< and how many partitions they had then
   bool is_polling_ = false;
+  size_t last_poll_records_ = 0;  ///< the next poll reserves as many
   /// Where the last poll() began in what it gave: that may not be processed yet.
   std::map<TopicPartition, int64_t> last_given_;
   Time commits_at_, tells_at_, takes_in_at_;

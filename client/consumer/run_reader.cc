@@ -91,9 +91,13 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         position, out);
     return;
   }
-  auto entry = decode_entry(whole, run_.group);
-  if (!entry.ok()) return gap(position, end, public_error(entry.error()), position, out);
-  auto records = read_records(entry->body, max_unpacked_bytes_, scratch_);
+  const ByteView body = whole.subspan(kEntryHeaderBytes);
+  auto records = read_records(body, max_unpacked_bytes_, scratch_);
+  // The batch's own CRC is valid now, so the entry's follows without a second pass.
+  if (!records.ok() || stored_body_crc(body) != header->body_crc) {
+    const auto entry = decode_entry(whole, run_.group);
+    if (!entry.ok()) return gap(position, end, public_error(entry.error()), position, out);
+  }
   if (!records.ok()) return gap(position, end, public_error(records.error()), position, out);
   if (records->size() != header->record_count || records->front().offset != header->base_offset) {
     return gap(position, end,

@@ -1,5 +1,6 @@
 // strandlog: the command. Parses, runs one handler, prints its error, leaves with a typed code.
 #include <fcntl.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <array>
@@ -26,6 +27,13 @@ void hold_standard_descriptors() {
   for (int descriptor = 0; descriptor < 3; ++descriptor)
     if (::fcntl(descriptor, F_GETFD) < 0)
       (void)::open("/dev/null", unusable[static_cast<size_t>(descriptor)]);
+}
+
+/// Every poll allocates and frees megabytes. By default glibc returns them to the kernel each time,
+/// and the page faults then cost more than the rest of a read.
+void keep_freed_memory() {
+  mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  mallopt(M_TRIM_THRESHOLD, 64 << 20);
 }
 
 CommandLine command_line(int argc, char** argv) {
@@ -60,6 +68,7 @@ Result<Exit> run(Invocation& invocation) {
 
 int main(int argc, char** argv) {
   hold_standard_descriptors();
+  keep_freed_memory();
   std::setlocale(LC_CTYPE, "");  // --grep matches characters, as grep does
   watch_interrupts();
   auto invocation = parse_invocation(command_line(argc, argv));
