@@ -79,7 +79,7 @@ struct Reassignment {
     kHold = 0,       ///< nothing else changes
     kSetCopies = 1,  ///< the replication factor becomes `copies`
     kAssign = 2,     ///< the replicas move to `brokers`
-    kCancel = 3      ///< the partition keeps the replicas that it has now
+    kCancel = 3      ///< the reassignment or move ends; the factor is as before
   };
   TopicPartition where;
   Action action = Action::kHold;

@@ -51,7 +51,7 @@ struct ClusterLoad {
   std::vector<uint32_t> replicas;  ///< the broker of each replica
 };
 
-/// The budget for one step of a plan on the event loop: about a millisecond.
+/// The budget for one step of a plan on the event loop: a few milliseconds.
 constexpr size_t kPlanWorkPerStep = 50'000;
 
 /// A leadership or a replica that should go from one broker to another.

@@ -302,6 +302,7 @@ void Catalog::take_voters(const wire::GroupMembers& command, CatalogPartition& p
   for (const auto& replica : before) {
     if (partition.find(replica.uid) == nullptr) doom(command.where.topic, replica);
   }
+  partition.adopt_assigned_factor();
   end_move(command.where.topic, partition);
   std::erase_if(partition.made, [&](Uid uid) { return partition.find(uid) == nullptr; });
   std::erase_if(partition.written_off, [&](Uid uid) {

@@ -52,6 +52,8 @@ struct CatalogPartition {
   const wire::CatalogReplica* on(BrokerId broker) const;
   /// The voters are not yet exactly on the `assigned` brokers.
   bool is_reassigning() const;
+  /// A reassignment changes `copies` only when it is complete, so a cancel restores the factor.
+  void adopt_assigned_factor();
   /// A learner is on its way to a broker that has no replica, so the move is not a rebuild.
   bool is_relocating() const { return move && move->to.uid != Uid{} && !on(move->to.broker); }
 };

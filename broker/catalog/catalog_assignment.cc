@@ -16,6 +16,10 @@ bool CatalogPartition::is_reassigning() const {
          std::ranges::any_of(assigned, [this](BrokerId broker) { return on(broker) == nullptr; });
 }
 
+void CatalogPartition::adopt_assigned_factor() {
+  if (!assigned.empty() && !is_reassigning()) copies = static_cast<uint32_t>(assigned.size());
+}
+
 const std::string& Catalog::rack(BrokerId broker) const {
   static const std::string kNone;
   const auto found = brokers_.find(broker);
@@ -46,10 +50,9 @@ void Catalog::reassign(const wire::Reassignment& item, CatalogPartition& partiti
   }
   if (item.action == Action::kAssign && !item.brokers.empty() &&
       std::ranges::all_of(item.brokers, is_known)) {
-    partition.copies = static_cast<uint32_t>(item.brokers.size());
     partition.assigned = item.brokers;
+    partition.adopt_assigned_factor();
   } else if (item.action == Action::kCancel && partition.is_reassigning()) {
-    partition.copies = static_cast<uint32_t>(partition.replicas.size());
     partition.assigned.clear();
   } else if (item.action != Action::kCancel) {
     return;

@@ -96,6 +96,9 @@ constexpr EventKind kMoveFailed{
     "replica move cancelled: the target broker is gone, or the new replica is corrupt"};
 constexpr EventKind kMoveWithoutRoom{"move-without-room", LogLevel::kWarn,
                                      "replica move cancelled: the target broker has no space"};
+constexpr EventKind kMoveYielded{
+    "move-yielded", LogLevel::kWarn,
+    "replica move cancelled: another replica of the partition must be rebuilt first"};
 constexpr EventKind kBalanceBegun{"balance-begun", LogLevel::kInfo,
                                   "the balancer has begun to move replicas"};
 constexpr EventKind kBalanceDone{"balance-done", LogLevel::kInfo,

@@ -63,6 +63,18 @@ class Planner {
     }
   }
 
+  bool delays_rebuild(const CatalogPartition& partition) const {
+    if (!partition.is_relocating() || partition.move->cancelled || !can_change(partition))
+      return false;
+    const wire::CatalogReplica* source = partition.find(partition.move->from);
+    if (source ? !is_intact(*source, partition) : !partition.is_reassigning()) return false;
+    // Only a rebuild that look_at() would start in place. Otherwise the move would come back.
+    return std::ranges::any_of(partition.replicas, [&](const auto& replica) {
+      return alive(replica.broker) && !leaves(replica.broker) && view_.has_room(replica.broker) &&
+             !view_.gave_up(replica.broker) && !is_healthy(replica, partition);
+    });
+  }
+
   bool is_well_without(const StoreId& store, const CatalogPartition& partition) const {
     const auto& all = partition.replicas;
     bool is_there = std::any_of(all.begin(), all.end(),
@@ -383,6 +395,18 @@ std::vector<wire::catalog::CancelMove> plan_retreats(const Catalog& catalog, con
     if (!waits.contains(broker)) retreats.push_back(move);
   }
   return retreats;
+}
+
+std::vector<wire::catalog::CancelMove> plan_cancels_for_rebuilds(const Catalog& catalog,
+                                                                 const View& view) {
+  std::vector<wire::catalog::CancelMove> cancels;
+  const Planner planner(catalog, view);
+  for (const auto& where : catalog.moving()) {
+    const CatalogPartition& partition = *catalog.partition(where);
+    if (planner.delays_rebuild(partition))
+      cancels.push_back({where, partition.creation, partition.move->to.uid});
+  }
+  return cancels;
 }
 
 bool can_spare(const Catalog& catalog, const View& view, const StoreId& store) {

@@ -65,6 +65,11 @@ bool is_short(const Catalog& catalog, const wire::TopicPartition& where);
 /// on the same broker only where the disk takes no records.
 std::vector<wire::catalog::CancelMove> plan_retreats(const Catalog& catalog, const View& view);
 
+/// The moves of intact replicas that keep a lost or faulty replica of the same partition from being
+/// rebuilt. A partition has one move at a time, and the rebuild is more urgent.
+std::vector<wire::catalog::CancelMove> plan_cancels_for_rebuilds(const Catalog& catalog,
+                                                                 const View& view);
+
 /// Whether every partition with a replica on this store, which nobody speaks for, has a majority
 /// that is well without it.
 bool can_spare(const Catalog& catalog, const View& view, const StoreId& store);

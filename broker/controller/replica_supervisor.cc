@@ -20,6 +20,10 @@ void ReplicaSupervisor::replace_replicas() {
 
 void ReplicaSupervisor::cancel_moves() {
   cancel_hopeless_moves();
+  for (const auto& cancel : plan_cancels_for_rebuilds(catalog_, view())) {
+    if (!writer_.propose_once("cancel " + std::to_string(cancel.to.value), cancel)) continue;
+    reporter_.tell(events::kMoveYielded, {kv("partition", name_of(catalog_, cancel.where))});
+  }
   make_room();
 }
 

@@ -37,7 +37,7 @@ class ReplicaSupervisor {
 
   /// Proposes new replicas for lost, faulty and leaving ones, and restarts stuck creations.
   void replace_replicas();
-  /// Cancels moves whose target broker is gone, faulty or out of space.
+  /// Cancels moves whose target broker is gone, faulty or out of space, or that delay a rebuild.
   void cancel_moves();
   /// The store's broker is unreachable, and no partition needs the store. With `is_doubled`, the
   /// broker must have been unreachable for `replace.after`.

@@ -62,6 +62,8 @@ Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
                                             kafka::CreatePartitionsRequest request);
 
 // reassignment_api.cc
+Task<kafka::AlterReplicaLogDirsResponse> serve(const KafkaCall& call,
+                                               kafka::AlterReplicaLogDirsRequest request);
 Task<kafka::ElectLeadersResponse> serve(const KafkaCall& call, kafka::ElectLeadersRequest request);
 Task<kafka::AlterPartitionReassignmentsResponse> serve(
     const KafkaCall& call, kafka::AlterPartitionReassignmentsRequest request);

@@ -17,6 +17,27 @@ size_t copies_of(const wire::MetadataAnswer::Topic& topic) {
   return std::max<size_t>(first.copies, first.replicas.size());
 }
 
+constexpr int8_t kSet = 0, kDelete = 1;
+
+// kafka-reassign-partitions deletes these after every reassignment, whether it has set them or not.
+bool is_throttle(const std::string& name) {
+  return name.starts_with("leader.replication.throttled.") ||
+         name.starts_with("follower.replication.throttled.") ||
+         name == "replica.alter.log.dirs.io.max.bytes.per.second";
+}
+
+constexpr const char* kNoThrottles =
+    "replication throttles are not supported: leave out --throttle, and set the brokers' "
+    "restore.max.bytes.per.second";
+
+bool only_deletes_throttles(const kafka::AlterConfigsRequest::Resource&) { return false; }
+
+bool only_deletes_throttles(const kafka::IncrementalAlterConfigsRequest::Resource& asked) {
+  return !asked.configs.empty() && std::ranges::all_of(asked.configs, [](const auto& config) {
+    return config.operation == kDelete && is_throttle(config.name);
+  });
+}
+
 /// The request replaces all of the topic's configs.
 Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
                           const wire::MetadataAnswer::Topic& topic,
@@ -33,7 +54,6 @@ Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
 Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource& asked,
                           const wire::MetadataAnswer::Topic& topic,
                           wire::AlterTopicRequest& native) {
-  constexpr int8_t kSet = 0, kDelete = 1;
   for (const auto& [name, operation, value] : asked.configs) {
     if (operation == kSet) {
       TRY(add_topic_config(name, value.value_or(""), copies_of(topic), native.set));
@@ -49,10 +69,14 @@ Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource&
 template <class Resource>
 Task<KafkaError> alter_one(Backend& backend, const Resource& asked, bool validates_only,
                            Time deadline) {
+  if (only_deletes_throttles(asked)) co_return KafkaError{};
+  for (const auto& config : asked.configs) {
+    if (is_throttle(config.name)) co_return KafkaError{ErrorCode::kInvalidConfig, kNoThrottles};
+  }
   if (asked.type != kTopicResource) {
     co_return KafkaError{
         ErrorCode::kInvalidRequest,
-        "only topic configs can be altered; a broker reads its settings at startup"};
+        "only topic configs can be altered; change a broker's file, and send it SIGHUP"};
   }
   const auto topic = co_await current_topic(backend, asked.name, deadline);
   if (topic.error)

@@ -77,19 +77,6 @@ wire::Reassignment reassignment_of(const wire::TopicPartition& where,
   return item;
 }
 
-/// A move of the balancer counts as a reassignment too. A rebuild on the same broker does not.
-std::vector<BrokerId> destination_of(const CatalogPartition& partition) {
-  if (partition.is_reassigning()) return partition.assigned;
-  const auto& move = partition.move;
-  if (!move || move->cancelled || partition.on(move->to.broker)) return {};
-  std::vector<BrokerId> brokers;
-  for (const auto& replica : partition.replicas) {
-    if (replica.uid != move->from) brokers.push_back(replica.broker);
-  }
-  if (move->to.uid != Uid{}) brokers.push_back(move->to.broker);
-  return brokers;
-}
-
 }  // namespace
 
 Task<kafka::ElectLeadersResponse> serve(const KafkaCall& call, kafka::ElectLeadersRequest request) {
@@ -147,6 +134,23 @@ Task<kafka::AlterPartitionReassignmentsResponse> serve(
   co_return response;
 }
 
+// A broker has one directory. The rollback file of kafka-reassign-partitions names it.
+Task<kafka::AlterReplicaLogDirsResponse> serve(const KafkaCall& call,
+                                               kafka::AlterReplicaLogDirsRequest request) {
+  kafka::AlterReplicaLogDirsResponse response;
+  for (const auto& directory : request.directories) {
+    const bool is_own = directory.path == call.backend.config().data_dir;
+    for (const auto& asked : directory.topics) {
+      auto& answered = response.topics.emplace_back();
+      answered.name = asked.name;
+      for (const int32_t index : asked.partitions)
+        answered.partitions.push_back(
+            {index, is_own ? ErrorCode::kNone : ErrorCode::kLogDirNotFound});
+    }
+  }
+  co_return response;
+}
+
 Task<kafka::ListPartitionReassignmentsResponse> serve(
     const KafkaCall& call, kafka::ListPartitionReassignmentsRequest request) {
   const Catalog& catalog = call.backend.catalog();
@@ -158,8 +162,9 @@ Task<kafka::ListPartitionReassignmentsResponse> serve(
     for (const int32_t index : asked.partitions) {
       const CatalogPartition* partition =
           catalog.partition({topic->id, static_cast<uint32_t>(index)});
-      const auto destination = partition ? destination_of(*partition) : std::vector<BrokerId>();
-      if (destination.empty()) continue;
+      // Not the controller's own moves: Kafka's tool starts nothing while any is listed.
+      if (!partition || !partition->is_reassigning()) continue;
+      const std::vector<BrokerId>& destination = partition->assigned;
       auto& listed = ongoing.emplace_back();
       listed.index = index;
       for (const BrokerId broker : destination) {

@@ -177,7 +177,22 @@ def kafka_tools_reassign_and_elect():
                 "the election succeeds",
                 lambda: connection.call(kafka_wire.frame(43, 0, election))[-4:] == b"\0\0\xff\xff",
             )
-        c.wait_for("the preferred replica leads", lambda: k.leader("t") == wanted[0])
+            c.wait_for("the preferred replica leads", lambda: k.leader("t") == wanted[0])
+
+            # What kafka-reassign-partitions sends for --verify, --throttle and a rollback.
+            for operation, error in ((1, 0), (0, 40)):
+                config = (
+                    kafka_wire.string("leader.replication.throttled.rate")
+                    + bytes([operation])
+                    + kafka_wire.string("1")
+                )
+                resource = b"\4" + kafka_wire.string("2") + kafka_wire.array([config])
+                response = connection.call(kafka_wire.frame(44, 0, kafka_wire.array([resource]) + b"\0"))
+                c.require(struct.unpack_from(">h", response, 8)[0] == error, f"a throttle: {response}")
+            for path, error in ((k.data(2), 0), ("/elsewhere", 57)):
+                directory = kafka_wire.string(path) + kafka_wire.one_partition("t", 0, b"")
+                response = connection.call(kafka_wire.frame(34, 1, kafka_wire.array([directory])))
+                c.require(response[-2:] == struct.pack(">h", error), f"{path}: {response}")
 
         k.on_cluster("topic", "set-replicas", "t", "-r", "5", code=2)
         for factor in (4, 1):

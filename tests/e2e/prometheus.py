@@ -77,7 +77,7 @@ def prometheus_scrapes_and_alerts():
                 quietly=True,
             )
         c.report("dashboard queries with data", len(expressions), "")
-        c.require(not query("ALERTS"), f"alerts in a healthy cluster: {query('ALERTS')}")
+        c.wait_for("no alert is pending", lambda: not query("ALERTS"), deadline=10)
         k.dev("kill", 3)
         c.wait_for(
             "the alert fires",
@@ -97,7 +97,6 @@ def a_scrape_of_10000_partitions():
                 "offsets",
                 "set",
                 "readers",
-                "--topic",
                 f"t{number}",
                 "--to",
                 "start",

@@ -59,6 +59,7 @@ enum class ErrorCode : int16_t {
   kInvalidProducerEpoch = 47,
   kSecurityDisabled = 54,
   kKafkaStorageError = 56,
+  kLogDirNotFound = 57,
   kUnknownProducerId = 59,
   kNonEmptyGroup = 68,
   kGroupIdNotFound = 69,

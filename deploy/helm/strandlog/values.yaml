@@ -6,6 +6,7 @@ image:
   pullSecrets: []
 
 # Pod N is broker N + 1. Before you lower this, run `strandlog broker remove` for the highest IDs.
+# Afterwards delete their PersistentVolumeClaims.
 replicas: 3
 
 # Broker settings; see docs/reference/settings.md. A change restarts the brokers one at a time.

@@ -18,11 +18,12 @@ class Reassignment : public CatalogOfFour {
   void set_copies(uint32_t copies) {
     apply(wire::catalog::Reassign{{{kWhere, Action::kSetCopies, copies}}, 1000});
   }
+  View view() const {
+    return {[this](BrokerId id) { return id == away_ ? Presence::kAway : Presence::kAlive; },
+            [](const auto&) { return false; }};
+  }
   std::vector<wire::catalog::MoveReplica> planned() {
-    const View view{
-        [this](BrokerId id) { return id == away_ ? Presence::kAway : Presence::kAlive; },
-        [](const auto&) { return false; }};
-    auto moves = plan_moves(catalog_, view, 16);
+    auto moves = plan_moves(catalog_, view(), 16);
     std::erase_if(moves, [](const auto& move) { return move.where != kWhere; });
     return moves;
   }
@@ -61,6 +62,7 @@ TEST_F(Reassignment, AddsTheNewReplicaBeforeItRemovesOne) {
   apply(moves[0]);
   members(12, {replica(5, 1), replica(8, 4)});
   EXPECT_FALSE(partition().is_reassigning());
+  EXPECT_EQ(partition().copies, 2U);
   EXPECT_TRUE(planned().empty());
 }
 
@@ -85,6 +87,30 @@ TEST_F(Reassignment, CancellingEndsAMoveOfTheBalancerAndHoldsThePartition) {
   apply(wire::catalog::Reassign{{{kWhere, Action::kCancel}}, 1000});
   EXPECT_FALSE(partition().move);
   EXPECT_EQ(partition().held_until_ms, 1000);
+}
+
+TEST_F(Reassignment, YieldsToARebuildAndResumes) {
+  assign({{1}, {2}, {4}});
+  apply(planned().at(0));
+  EXPECT_TRUE(plan_cancels_for_rebuilds(catalog_, view()).empty());
+  wiped(2, 12);
+  apply(plan_cancels_for_rebuilds(catalog_, view()).at(0));
+  const auto rebuild = planned().at(0);
+  EXPECT_EQ(rebuild.to.broker, BrokerId{2});
+  apply(rebuild);
+  EXPECT_TRUE(plan_cancels_for_rebuilds(catalog_, view()).empty());
+  made(rebuild.to.uid.value, 12);
+  members(10, {replica(5, 1), replica(7, 3), rebuild.to});
+  EXPECT_EQ(planned().at(0).to.broker, BrokerId{4});
+}
+
+TEST_F(Reassignment, CancellingHalfwayRestoresTheReplicationFactor) {
+  assign({{1}});
+  apply(planned().at(0));
+  members(10, {replica(5, 1), replica(7, 3)});
+  apply(wire::catalog::Reassign{{{kWhere, Action::kCancel}}, 0});
+  EXPECT_EQ(partition().copies, 3U);
+  EXPECT_EQ(planned().at(0).from, Uid{}) << "a replica is added";
 }
 
 TEST_F(Reassignment, ALowerFactorDropsTheUnreachableReplicaFirst) {
