@@ -56,6 +56,15 @@ class Inspector {
 
   BrokerFacts facts() const;
   const Metrics& metrics() const { return metrics_; }
+  /// Null if the partition does not exist.
+  const CatalogTopic* topic_of(const wire::TopicPartition& where) const {
+    return catalog_.partition(where) ? catalog_.topic(where.topic) : nullptr;
+  }
+  /// Of a partition that exists; 0 if it has no reachable leader.
+  BrokerId leader_of(const wire::TopicPartition& where) const {
+    const wire::LeaderNotice* notice = locator_.leader_of(catalog_.partition(where)->group);
+    return notice ? notice->broker : BrokerId{};
+  }
   /// Adds the next kPartitionsPerStep partitions. True after the last one.
   bool advance(PartitionSurvey& survey) const;
 

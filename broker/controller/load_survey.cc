@@ -40,9 +40,14 @@ bool LoadSurvey::is_settled(BrokerId broker) const {
          catalog_.wanted(broker) == wire::Wanted::kActive;
 }
 
+// A hold that ends much later than any could now was made with a wrong clock.
+bool LoadSurvey::is_held(const CatalogPartition& partition) const {
+  const int64_t left_ms = partition.held_until_ms - turn_.wall_ms;
+  return left_ms > 0 && left_ms <= 2 * config_.balance.hold_ms;
+}
+
 bool LoadSurvey::is_free_to_change(const CatalogPartition& partition) const {
-  if (!partition.created || partition.move || partition.is_reassigning() ||
-      partition.held_until_ms > turn_.wall_ms)
+  if (!partition.created || partition.move || partition.is_reassigning() || is_held(partition))
     return false;
   return std::ranges::all_of(partition.replicas, [this](const wire::CatalogReplica& replica) {
     return health_.is_reachable(replica.broker) && !catalog_.is_lost(replica) &&
@@ -112,7 +117,7 @@ void LoadSurvey::add_partition(ClusterLoad& load, const wire::TopicPartition& wh
   const wire::LeaderNotice* leader = locator_.leader_of(partition.group);
   const bool is_free = leader && is_free_to_change(partition);
   const bool has_size = reported_size(where) != kUnknownSize;
-  findings_.held += partition.held_until_ms > turn_.wall_ms ? 1 : 0;
+  findings_.held += is_held(partition) ? 1 : 0;
   findings_.rebuilding += leader && move && is_rebuilding ? 1 : 0;
   findings_.without_size += leader && !has_size ? 1 : 0;
   load.add_partition({.where = where,

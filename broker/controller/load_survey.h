@@ -55,6 +55,7 @@ class LoadSurvey {
 
   void add_partition(ClusterLoad& load, const wire::TopicPartition& where,
                      const CatalogPartition& partition);
+  bool is_held(const CatalogPartition& partition) const;
   uint64_t reported_size(const wire::TopicPartition& where) const;
 
   const BrokerConfig& config_;

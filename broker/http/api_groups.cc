@@ -1,6 +1,5 @@
 // The endpoints about consumer groups.
 #include <algorithm>
-#include <numeric>
 #include <set>
 
 #include "broker/http/api.h"
@@ -29,12 +28,9 @@ Json group_summary(const GroupDetails& group) {
 }  // namespace
 
 Result<Json> get_groups(ClusterReader& cluster) {
-  ASSIGN(const Metadata metadata, cluster.everything());
-  const Metadata::Topic* topic = find_topic(metadata, wire::kGroupsTopic);
-  std::vector<uint32_t> partitions(topic ? topic->partitions.size() : 0);
-  std::iota(partitions.begin(), partitions.end(), 0);
+  ASSIGN(const auto coordinators, cluster.coordinators());
   bool is_complete = true;
-  auto groups = cluster.groups(metadata, partitions, is_complete);
+  ASSIGN(auto groups, cluster.groups(coordinators, is_complete));
   std::ranges::sort(
       groups, {}, [](const auto& group) -> const auto& { return group.state.name; });
   Json list = Json::array();
@@ -43,8 +39,7 @@ Result<Json> get_groups(ClusterReader& cluster) {
 }
 
 Result<Json> get_group(ClusterReader& cluster, const std::string& name) {
-  ASSIGN(const Metadata metadata, cluster.everything());
-  ASSIGN(const GroupDetails group, cluster.group(metadata, name));
+  ASSIGN(const GroupDetails group, cluster.group(name));
   Json members = Json::array(), offsets = Json::array();
   for (const auto& member : group.state.members) {
     members.push_back({{"id", member.id},

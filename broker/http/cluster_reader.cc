@@ -1,7 +1,6 @@
 #include "broker/http/cluster_reader.h"
 
 #include <algorithm>
-#include <set>
 
 namespace strandlog::http {
 namespace {
@@ -12,11 +11,6 @@ constexpr size_t kPartitionsPerDescribe = 1024;
 constexpr size_t kGroupsPerDescribe = 16;
 
 }  // namespace
-
-const Metadata::Topic* find_topic(const Metadata& metadata, const std::string& name) {
-  const auto found = std::ranges::find(metadata.topics, name, &Metadata::Topic::name);
-  return found == metadata.topics.end() || found->partitions.empty() ? nullptr : &*found;
-}
 
 bool is_alive(const Metadata& metadata, BrokerId broker) {
   return std::ranges::any_of(metadata.brokers, [broker](const Metadata::Broker& known) {
@@ -80,7 +74,7 @@ Result<Metadata> ClusterReader::everything() {
 
 Result<Metadata> ClusterReader::topic(const std::string& name) {
   ASSIGN(Metadata metadata, call<Metadata>({}, wire::MetadataRequest{.topics = {name}}));
-  if (find_topic(metadata, name)) return metadata;
+  if (!metadata.topics.at(0).partitions.empty()) return metadata;
   return Error{Code::kNotFound, "this broker knows no topic \"" + name + "\""};
 }
 
@@ -129,58 +123,63 @@ Result<void> ClusterReader::read_groups(BrokerId coordinator, uint32_t partition
   return {};
 }
 
-std::vector<GroupDetails> ClusterReader::groups(const Metadata& everything,
-                                                const std::vector<uint32_t>& partitions,
-                                                bool& is_complete) {
+Result<std::map<uint32_t, BrokerId>> ClusterReader::coordinators() {
+  ASSIGN(const Metadata metadata, call<Metadata>({}, wire::MetadataRequest{{wire::kGroupsTopic}}));
+  std::map<uint32_t, BrokerId> leaders;
+  for (const auto& partition : metadata.topics.at(0).partitions)
+    leaders[partition.partition] = partition.leader;
+  return leaders;
+}
+
+Result<std::vector<GroupDetails>> ClusterReader::groups(
+    const std::map<uint32_t, BrokerId>& coordinators, bool& is_complete) {
   std::vector<GroupDetails> groups;
-  const Metadata::Topic* topic = find_topic(everything, wire::kGroupsTopic);
-  if (!topic) return groups;
-  for (const uint32_t partition : partitions) {
-    const BrokerId coordinator = topic->partitions.at(partition).leader;
+  for (const auto& [partition, coordinator] : coordinators) {
     if (coordinator == BrokerId{} || !read_groups(coordinator, partition, groups).ok())
       is_complete = false;
   }
-  add_positions(everything, groups);
+  TRY(add_positions(groups));
   return groups;
 }
 
-Result<GroupDetails> ClusterReader::group(const Metadata& everything, const std::string& name) {
+Result<GroupDetails> ClusterReader::group(const std::string& name) {
   const Error missing{Code::kNotFound, "group \"" + name + "\" does not exist"};
-  const Metadata::Topic* topic = find_topic(everything, wire::kGroupsTopic);
-  if (!topic) return missing;
-  const uint32_t partition =
-      wire::partition_of_group(name, static_cast<uint32_t>(topic->partitions.size()));
-  const BrokerId coordinator = topic->partitions[partition].leader;
+  ASSIGN(const auto leaders, coordinators());
+  if (leaders.empty()) return missing;
+  const uint32_t partition = wire::partition_of_group(name, static_cast<uint32_t>(leaders.size()));
+  const BrokerId coordinator = leaders.at(partition);
   ASSIGN(auto described, call<wire::DescribeGroupsAnswer>(
                              coordinator, wire::DescribeGroupsRequest{partition, {name}}));
   if (described.groups.empty()) return missing;
   std::vector<GroupDetails> groups = {{std::move(described.groups.front()), coordinator, {}}};
-  add_positions(everything, groups);
+  TRY(add_positions(groups));
   return std::move(groups.front());
 }
 
-void ClusterReader::add_positions(const Metadata& everything, std::vector<GroupDetails>& groups) {
-  std::map<TopicId, const Metadata::Topic*> topics;
-  for (const auto& topic : everything.topics) topics[topic.id] = &topic;
-  const auto is_deleted = [&](const wire::CommittedOffset& committed) {
-    const auto topic = topics.find(committed.where.topic);
-    return topic == topics.end() || committed.where.partition >= topic->second->partitions.size();
-  };
-  std::set<std::pair<BrokerId, wire::TopicPartition>> led;
-  for (GroupDetails& group : groups) {
-    std::erase_if(group.state.offsets, is_deleted);
-    for (const auto& committed : group.state.offsets) {
-      const wire::TopicPartition& where = committed.where;
-      led.emplace(topics.at(where.topic)->partitions[where.partition].leader, where);
-    }
+Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups) {
+  std::map<wire::TopicPartition, std::string> topics;  // empty for a partition that was deleted
+  for (const GroupDetails& group : groups) {
+    for (const auto& committed : group.state.offsets) topics.try_emplace(committed.where);
   }
-  const PartitionDetails details = describe({led.begin(), led.end()});
+  std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
+  for (auto next = topics.begin(); next != topics.end();) {
+    TRY(gateway_.inspect([&](const broker::Inspector& inspector) {
+      for (size_t left = kPartitionsPerPage; left > 0 && next != topics.end(); --left, ++next) {
+        const broker::CatalogTopic* topic = inspector.topic_of(next->first);
+        if (!topic) continue;
+        next->second = topic->name;
+        led.emplace_back(inspector.leader_of(next->first), next->first);
+      }
+    }));
+  }
+  const PartitionDetails details = describe(led);
   for (GroupDetails& group : groups) {
     std::map<wire::TopicPartition, std::string> owners;
     for (const auto& owned : group.state.owners) owners[owned.where] = owned.member;
     for (const auto& committed : group.state.offsets) {
+      if (topics.at(committed.where).empty()) continue;
       GroupDetails::Position& position = group.positions.emplace_back();
-      position.topic = topics.at(committed.where.topic)->name;
+      position.topic = topics.at(committed.where);
       position.partition = committed.where.partition;
       position.committed = committed.offset.value;
       position.member = owners[committed.where];
@@ -191,6 +190,7 @@ void ClusterReader::add_positions(const Metadata& everything, std::vector<GroupD
       position.lag = end - std::min(end, std::max(position.committed, log->second.start.value));
     }
   }
+  return {};
 }
 
 }  // namespace strandlog::http

@@ -60,25 +60,26 @@ class ClusterReader {
   Result<Metadata> topic(const std::string& name);
   /// Asks the leaders. Partitions whose leader does not respond are missing from the result.
   PartitionDetails describe(const std::vector<std::pair<BrokerId, wire::TopicPartition>>& led);
-  /// The groups of these partitions of __groups. `is_complete` becomes false if some are missing.
-  std::vector<GroupDetails> groups(const Metadata& everything,
-                                   const std::vector<uint32_t>& partitions, bool& is_complete);
+  /// The groups of these partitions of __groups, by partition with its leader. `is_complete`
+  /// becomes false if some are missing.
+  Result<std::vector<GroupDetails>> groups(const std::map<uint32_t, BrokerId>& coordinators,
+                                           bool& is_complete);
+  /// The leaders of __groups by partition; empty before the first group.
+  Result<std::map<uint32_t, BrokerId>> coordinators();
   /// kNotFound if it has neither members nor offsets.
-  Result<GroupDetails> group(const Metadata& everything, const std::string& name);
+  Result<GroupDetails> group(const std::string& name);
 
  private:
   std::vector<Gateway::Reply> call_all(std::vector<Gateway::Call> calls);
   Result<void> read_groups(BrokerId coordinator, uint32_t partition,
                            std::vector<GroupDetails>& groups);
-  void add_positions(const Metadata& everything, std::vector<GroupDetails>& groups);
+  Result<void> add_positions(std::vector<GroupDetails>& groups);
 
   Gateway& gateway_;
   std::chrono::milliseconds timeout_;
   std::vector<BrokerId> silent_;
 };
 
-/// Null if `metadata` does not have it.
-const Metadata::Topic* find_topic(const Metadata& metadata, const std::string& name);
 bool is_alive(const Metadata& metadata, BrokerId broker);
 /// A replica is missing, lost, out of service or unreachable.
 bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ctime>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -16,11 +17,17 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kInspectTimeout{3000};
 constexpr milliseconds kStalledAfter{30'000};
-constexpr int kRestPerWork = 9;
-// A task that the kernel preempted must not keep the probes waiting for long.
-constexpr milliseconds kLongestRest{100};
+// Each task uses up ten times its CPU time of an allowance that grows with the clock.
+constexpr int kTimePerWork = 10;
+constexpr milliseconds kLargestAllowance{200};
 // A request also costs the broker that it is forwarded to.
-constexpr microseconds kShortestRest{500};
+constexpr microseconds kSmallestCharge{500};
+
+std::chrono::nanoseconds thread_cpu_time() {
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
 
 }  // namespace
 
@@ -110,7 +117,7 @@ microseconds Gateway::serve(const broker::Inspector& inspector, broker::Internal
   const std::unique_lock lock(mutex_, std::try_to_lock);
   eventfd_t ignored = 0;
   eventfd_read(wake_fd_, &ignored);
-  if (!lock.owns_lock()) return kShortestRest;
+  if (!lock.owns_lock()) return kSmallestCharge;
   if (tasks_.empty()) {
     has_tasks_ = false;
     return microseconds::max();
@@ -118,10 +125,11 @@ microseconds Gateway::serve(const broker::Inspector& inspector, broker::Internal
   if (now < rests_until_) return std::chrono::ceil<microseconds>(rests_until_ - now);
   const Task task = std::move(tasks_.front().task);
   tasks_.pop_front();
+  const auto cpu_before = thread_cpu_time();
   task(inspector, client);
-  const Clock::time_point end = Clock::now();
-  rests_until_ =
-      end + std::clamp<Clock::duration>((end - now) * kRestPerWork, kShortestRest, kLongestRest);
+  const auto charge = (thread_cpu_time() - cpu_before) * kTimePerWork;
+  rests_until_ = std::max(rests_until_, now - kLargestAllowance) +
+                 std::max<Clock::duration>(charge, kSmallestCharge);
   return microseconds::zero();
 }
 

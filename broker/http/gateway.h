@@ -15,7 +15,7 @@
 namespace strandlog::http {
 
 /// HTTP threads queue small tasks and wait. The event loop runs one task between two turns, and
-/// spends at most a tenth of its time on tasks, however many there are.
+/// spends a tenth of its time on tasks at most, after a burst of 20 ms.
 class Gateway {
  public:
   using Clock = std::chrono::steady_clock;

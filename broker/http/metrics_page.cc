@@ -186,15 +186,14 @@ void add_topic_sizes(MetricWriter& out, const broker::PartitionSurvey& found) {
   }
 }
 
-void add_lag(MetricWriter& out, Gateway& gateway, const std::vector<uint32_t>& coordinated) {
-  ClusterReader cluster(gateway, kLagTimeout);
-  std::vector<GroupDetails> groups;
+void add_lag(MetricWriter& out, Gateway& gateway, const BrokerSurvey& survey) {
+  std::map<uint32_t, BrokerId> coordinated;
+  for (const uint32_t partition : survey.partitions.coordinated)
+    coordinated[partition] = survey.facts.broker;
   bool is_complete = true;
-  if (!coordinated.empty()) {
-    const auto metadata = cluster.everything();
-    is_complete = metadata.ok();
-    if (is_complete) groups = cluster.groups(*metadata, coordinated, is_complete);
-  }
+  auto read = ClusterReader(gateway, kLagTimeout).groups(coordinated, is_complete);
+  is_complete = is_complete && read.ok();
+  const auto groups = read.ok() ? std::move(*read) : std::vector<GroupDetails>();
   using GroupTopic = std::pair<std::string, std::string>;
   std::map<GroupTopic, uint64_t> lags;
   uint64_t members = 0;
@@ -243,7 +242,7 @@ Result<std::string> metrics_page(Gateway& gateway, std::atomic<bool>& was_ready)
   add_durations(out, metrics);
   add_status(out, std::move(status.counters));
   add_topic_sizes(out, survey.partitions);
-  add_lag(out, gateway, survey.partitions.coordinated);
+  add_lag(out, gateway, survey);
   add_process(out);
   return out.text();
 }

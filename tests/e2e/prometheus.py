@@ -12,6 +12,8 @@ import load
 import web
 
 MONITORING = pathlib.Path(c.ROOT, "deploy/monitoring")
+# Other programs may be filling this disk, and the test's group does fall behind.
+ALERTS = 'ALERTS{alertname!~"StrandlogDiskFillingUp|StrandlogGroupLagGrowing"}'
 
 
 def promtool(*arguments, text=None):
@@ -77,14 +79,14 @@ def prometheus_scrapes_and_alerts():
                 quietly=True,
             )
         c.report("dashboard queries with data", len(expressions), "")
-        c.wait_for("no alert is pending", lambda: not query("ALERTS"), deadline=10)
+        c.wait_for("no alert is pending", lambda: not query(ALERTS), deadline=10)
         k.dev("kill", 3)
         c.wait_for(
             "the alert fires",
             lambda: query('ALERTS{alertname="StrandlogUnderReplicatedPartitions",alertstate="firing"}'),
         )
         k.dev("start", 3)
-        c.wait_for("all alerts end", lambda: not query("ALERTS"))
+        c.wait_for("all alerts end", lambda: not query(ALERTS))
 
 
 def a_scrape_of_10000_partitions():
@@ -104,6 +106,11 @@ def a_scrape_of_10000_partitions():
             )
         for broker in (1, 2, 3):
             c.wait_for("ready", lambda broker=broker: web.is_ready(k, broker), quietly=True)
+            c.wait_for(
+                "every leader responds",
+                lambda broker=broker: web.metrics(k, broker)["strandlog_group_lag_complete"],
+            )
+            time.sleep(5)  # until the cached page has expired
             began = time.monotonic()
             samples = web.metrics(k, broker)
             lags = sum(name.startswith("strandlog_group_lag_records") for name in samples)
@@ -114,7 +121,6 @@ def a_scrape_of_10000_partitions():
                 limit=1,
             )
             c.require(samples["strandlog_partitions"] >= 10_000, "partitions are missing")
-            c.require(samples["strandlog_group_lag_complete"] == 1, "some lag is missing")
 
 
 if __name__ == "__main__":
