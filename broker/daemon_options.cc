@@ -7,6 +7,9 @@
 namespace strandlog::broker {
 namespace {
 
+constexpr int64_t kGiB = 1024 * kMiB;
+constexpr int64_t kDayMs = 86'400'000;
+
 Option bytes_option(std::string name, std::string fallback, int64_t min, int64_t max,
                     std::string help) {
   return {.name = std::move(name),
@@ -87,31 +90,31 @@ OptionTable daemon_options() {
        .help = "the number of partitions that all topics together can have; the controller's "
                "value applies"},
       bytes_option(
-          "memory.budget", "4GiB", kMinMemoryBudget, 1024 * 1024 * kMiB,
+          "memory.budget", "4GiB", kMinMemoryBudget, 1024 * kGiB,
           "memory that the broker divides among its cache, queues and replica rebuilds; the "
           "state of partitions and consumer groups comes on top"),
-      bytes_option("tail.cache.bytes", "64MiB", kMiB, 64 * 1024 * kMiB,
+      bytes_option("tail.cache.bytes", "64MiB", kMiB, 64 * kGiB,
                    "size of the in-memory cache of recent entries for readers; the default is at "
                    "most an eighth of memory.budget"),
-      bytes_option("journal.file.bytes", "16MiB", 1 * kMiB, 1024 * kMiB, "size of a journal file"),
+      bytes_option("journal.file.bytes", "16MiB", 1 * kMiB, kGiB, "size of a journal file"),
       bytes_option(
-          "journal.max.bytes", "512MiB", 4 * kMiB + kLargestRequest, 64 * 1024 * kMiB,
+          "journal.max.bytes", "512MiB", 4 * kMiB + kLargestRequest, 64 * kGiB,
           "total size of all journal files; at least four times journal.file.bytes plus 16MiB"),
       {.name = "checkpoint.syncfs",
        .type = OptionType::kBool,
        .fallback = "true",
        .help = "a checkpoint may flush many segments with one syncfs; turn this off if other "
                "programs write much to the same file system"},
-      bytes_option("direct.write.bytes", "64KiB", 4096, 1024 * kMiB,
+      bytes_option("direct.write.bytes", "64KiB", 4096, kGiB,
                    "a partition's appends in one group commit bypass the journal from this size; "
                    "raise it if the disk is fast and CPU time is scarce"),
-      bytes_option("segment.bytes", "64MiB", 1 * kMiB, 1024 * kMiB,
+      bytes_option("segment.bytes", "64MiB", 1 * kMiB, kGiB,
                    "the size at which the broker starts a new segment"),
-      bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * 1024 * kMiB,
+      bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * kGiB,
                    "free disk space to reserve; the broker rejects writes that would use it"),
       bytes_option("max.message.bytes", "1MiB", 1024, kMaxBatchBytes,
                    "maximum size of a record batch; a topic can override it"),
-      bytes_option("max.unpacked.bytes", "64MiB", 1024, 1024 * kMiB,
+      bytes_option("max.unpacked.bytes", "64MiB", 1024, kGiB,
                    "maximum size of a compressed batch's records after unpacking; once a request "
                    "has unpacked this much, its other batches are refused"),
       {.name = "validate.compressed",
@@ -151,20 +154,20 @@ OptionTable daemon_options() {
        .type = OptionType::kDuration,
        .fallback = "10m",
        .min = 1000,
-       .max = 7 * 24 * 3'600'000,
+       .max = 7 * kDayMs,
        .help =
            "if a broker is unreachable for this long, its replicas are rebuilt on other brokers"},
       {.name = "offsets.retention",
        .type = OptionType::kDuration,
        .fallback = "168h",
        .min = 1000,
-       .max = 10 * 365 * 24 * int64_t{3'600'000},
+       .max = 3650 * kDayMs,
        .help = "how long the committed offsets of a consumer group without members are kept"},
       {.name = "delete.grace",
        .type = OptionType::kDuration,
        .fallback = "10m",
        .min = 0,
-       .max = 30 * 24 * int64_t{3'600'000},
+       .max = 30 * kDayMs,
        .help = "how long the records of a deleted topic stay on disk, unless disk space is low"},
       bytes_option("restore.max.bytes.per.second", "0", 0, int64_t{1} << 40,
                    "maximum rate at which this broker sends data to replicas that are being "
@@ -188,13 +191,13 @@ OptionTable daemon_options() {
        .type = OptionType::kDuration,
        .fallback = "15s",
        .min = 1000,
-       .max = 24 * int64_t{3'600'000},
+       .max = kDayMs,
        .help = "how long a broker must be reachable before the balancer gives it work"},
       {.name = "balance.hold",
        .type = OptionType::kDuration,
        .fallback = "10m",
        .min = 1000,
-       .max = 365 * 24 * int64_t{3'600'000},
+       .max = 365 * kDayMs,
        .help = "how long the balancer leaves a partition alone after a manual move or transfer"},
       {.name = "balance.concurrency",
        .type = OptionType::kInteger,
@@ -234,7 +237,7 @@ OptionTable daemon_options() {
        .type = OptionType::kDuration,
        .fallback = "7d",
        .min = 0,
-       .max = 365 * 24 * int64_t{3'600'000},
+       .max = 365 * kDayMs,
        .help = "once per interval, the broker reads all segments to detect corruption and rewrites "
                "the journal; the reads use at most 16 MiB/s and a tenth of the disk's time; 0 "
                "disables scrubbing"},
@@ -258,7 +261,7 @@ OptionTable daemon_options() {
        .max = 1'800'000,
        .help = "the shortest session timeout that a member of a classic Kafka group may ask for",
        .takes_units_of = OptionType::kDuration},
-      bytes_option("socket.request.max.bytes", "100MiB", 1024, 1024 * kMiB,
+      bytes_option("socket.request.max.bytes", "100MiB", 1024, kGiB,
                    "maximum size of a Kafka request; a larger one closes its connection"),
       {.name = "max.connections",
        .type = OptionType::kInteger,

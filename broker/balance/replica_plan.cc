@@ -206,9 +206,10 @@ bool ReplicaPlan::keeps_racks(uint32_t position, uint32_t from, uint32_t to) {
 }
 
 int64_t ReplicaPlan::in_topic(uint32_t position, uint32_t broker) const {
+  const auto topic_of = [this](uint32_t partition) { return topic_start_[partition]; };
   const auto count = [&](const std::vector<uint32_t>& sorted) {
-    return std::ranges::ssize(std::ranges::equal_range(
-        sorted, topic_start_[position], {}, [this](uint32_t one) { return topic_start_[one]; }));
+    return std::ranges::upper_bound(sorted, topic_start_[position], {}, topic_of) -
+           std::ranges::lower_bound(sorted, topic_start_[position], {}, topic_of);
   };
   return count(candidates_[broker].partitions) + count(arrivals_[broker]) -
          count(departures_[broker]);

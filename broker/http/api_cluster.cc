@@ -193,7 +193,7 @@ Result<Json> get_rebuilds(ClusterReader& cluster) {
     for (const auto& partition : topic.partitions) add_rebuilds(topic, partition, rebuilds);
   }
   const size_t total = rebuilds.size();
-  std::ranges::stable_partition(rebuilds, &Rebuild::is_running);
+  std::ranges::stable_sort(rebuilds, std::greater(), &Rebuild::is_running);
   rebuilds.resize(std::min(total, kMaxRebuilds));
   std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
   led.reserve(rebuilds.size());

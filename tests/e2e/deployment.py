@@ -63,7 +63,8 @@ class Containers:
         }
         variables["PATH"] = f"{self.work}:/usr/sbin:/usr/bin:/bin"
         # `ip netns exec` also makes a mount namespace.
-        enter = f'mount --bind {self.work}/hosts /etc/hosts && exec setpriv --reuid {USER} --regid {USER} --clear-groups "$@"'
+        enter = f"mount --bind {self.work}/hosts /etc/hosts && "
+        enter += f'exec setpriv --reuid {USER} --regid {USER} --clear-groups "$@"'
         more.setdefault("stderr", subprocess.DEVNULL)
         return subprocess.Popen(
             [*self.net.inside(host), "sh", "-c", enter, "sh", *map(moved, command)], env=variables, **more
