@@ -21,7 +21,7 @@ constexpr size_t kTransfersPerTick = 10;
 // Transfers must end, and their results must be known, before the next survey.
 constexpr int64_t kRoundMs = 2000;
 constexpr int64_t kIdlePartitionsPerMs = 5;
-// A run of moves begins only at this distance from the mean, and then goes on to the tolerance.
+// Moves start only at this distance from the mean, and then continue to the tolerance.
 constexpr double kTrigger = 0.10;
 constexpr size_t kMaxRunningShown = 1000;
 
