@@ -40,6 +40,7 @@ pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 find_package(ZLIB REQUIRED)
 find_package(Snappy REQUIRED)
+find_package(OpenSSL 3.0 REQUIRED)
 
 include(cmake/warnings.cmake)
 

@@ -20,3 +20,5 @@ strandlog_library(base SHAREABLE
   DEPS Threads::Threads
   PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB Snappy::snappy
     Boost::program_options)
+
+add_subdirectory(security)

@@ -145,13 +145,31 @@ struct Message {
 
 enum class ListenerKind : uint8_t { kClient, kPeer };
 
+/// Why a link made by connect() did not come up.
+enum class Refusal : uint8_t {
+  kNone,
+  kKeyRequired,   ///< the listener has a key, and this side has none
+  kNotEncrypted,  ///< this side has a key, and the listener has none
+  kKeyRejected,   ///< the listener does not admit this side's key
+  kNoHandshake,   ///< the listener has a key that this side does not trust, or is restarting
+};
+
 struct NetEvent {
-  enum class Kind { kMessage, kUp, kDown };  ///< kUp, kDown: of links made by connect()
+  enum class Kind {
+    kMessage,
+    kUp,
+    kDown,
+    kRefused
+  };  ///< all but kMessage: of links made by connect()
   Kind kind = Kind::kMessage;
   LinkId link;
   ListenerKind listener = ListenerKind::kClient;  ///< where an incoming message arrived
   bool incoming = false;                          ///< the link was made by the other side
   Message message;
+  /// From an encrypted listener: the public key that the sender has proved, and its IP address.
+  std::string key = {};
+  std::string host = {};
+  Refusal refusal = Refusal::kNone;  ///< of kRefused; the link keeps trying
 };
 
 /// Messages arrive whole, in order per link, or not at all; a broken link may lose what was under
@@ -163,6 +181,10 @@ class Transport {
   virtual Result<void> listen(ListenerKind kind, const std::string& address) = 0;
   /// Starts connecting to "HOST:PORT"; never fails for an absent peer. Each call is a new link.
   virtual LinkId connect(const std::string& address) = 0;
+  /// Like connect(), for large messages. Their encryption does not delay other links.
+  virtual LinkId connect_bulk(const std::string& address) { return connect(address); }
+  /// False if the connection of an incoming link has ended.
+  virtual bool is_connected(LinkId) { return true; }
   virtual void close(LinkId link) = 0;
   /// False when the link is unknown or its queue is full: the message is dropped.
   virtual bool send(LinkId link, Message message) = 0;

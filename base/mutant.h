@@ -41,6 +41,7 @@ enum class Mutant {
   kReferenceBeforeFlush,
   kReferenceOmitsProducers,
   kBalancerRemovesFirst,
+  kRevocationNotSaved,
 };
 
 #ifdef STRANDLOG_MUTANTS

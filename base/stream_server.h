@@ -21,7 +21,10 @@ struct StreamEvent {
   };
   Kind kind = Kind::kOpened;
   StreamId stream;
-  std::string peer_host;  ///< only for kOpened
+  // Only for kOpened.
+  std::string peer_host;
+  bool is_encrypted = false;
+  std::string certificate_name = {};  ///< the common name of a verified client certificate
 };
 
 /// Accepts connections and moves their bytes. It buffers no more than a socket does, so a user that

@@ -21,7 +21,9 @@ constexpr uint32_t kLevelDirectWrites = 4;
 /// Balancing, reassignment and changes of the replication factor: the commands Reassign and
 /// PauseBalancing.
 constexpr uint32_t kLevelBalancing = 5;
-constexpr uint32_t kSupportedFeatureLevel = 5;
+/// Users, ACLs and quotas: the command ChangeAccess.
+constexpr uint32_t kLevelSecurity = 6;
+constexpr uint32_t kSupportedFeatureLevel = 6;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

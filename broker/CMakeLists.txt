@@ -1,7 +1,10 @@
 strandlog_library(broker
   SOURCES
+    api/access_rules.cc
     api/admin.cc
     api/append_queue.cc
+    api/change_text.cc
+    api/describe_access.cc
     api/dispatcher.cc
     api/forwarder.cc
     api/inspector.cc
@@ -11,6 +14,7 @@ strandlog_library(broker
     balance/cluster_load.cc
     balance/leader_plan.cc
     balance/replica_plan.cc
+    catalog/access_tables.cc
     catalog/catalog.cc
     catalog/catalog_assignment.cc
     catalog/catalog_tables.cc
@@ -31,7 +35,9 @@ strandlog_library(broker
     common/event_reporter.cc
     common/events.cc
     common/memory_budget.cc
+    common/responder.cc
     common/topic_settings.cc
+    controller/access_changes.cc
     controller/balancer.cc
     controller/broker_registry.cc
     controller/catalog_losses.cc
@@ -60,6 +66,8 @@ strandlog_library(broker
     coordinator/groups.cc
     coordinator/staged_rows.cc
     coordinator/subscriptions.cc
+    kafka/access_screen.cc
+    kafka/acls_api.cc
     kafka/backend.cc
     kafka/cluster_api.cc
     kafka/commits_api.cc
@@ -69,13 +77,16 @@ strandlog_library(broker
     kafka/framed_stream.cc
     kafka/groups_api.cc
     kafka/listener.cc
+    kafka/login.cc
     kafka/membership_api.cc
     kafka/offsets_api.cc
     kafka/produce_api.cc
+    kafka/quotas_api.cc
     kafka/reassignment_api.cc
     kafka/topic_configs.cc
     kafka/topics.cc
     kafka/topics_api.cc
+    kafka/users_api.cc
     partition/fence.cc
     partition/fetch.cc
     partition/list_offsets.cc
@@ -96,14 +107,19 @@ strandlog_library(broker
     replication/replica_sends.cc
     replication/replicas.cc
     replication/restore_pace.cc
+    security/audit_log.cc
+    security/authenticator.cc
+    security/authorizer.cc
+    security/login_limiter.cc
+    security/quotas.cc
     view/partition_locator.cc
     view/peer_health.cc
     shard.cc
-  DEPS raft store wire kafka_codec base
+  DEPS raft store wire kafka_codec security base
   PRIVATE_DEPS PkgConfig::RE2)
 
 add_subdirectory(http)
 
 add_executable(strandlogd main.cc daemon_options.cc directory_labels.cc lost_space.cc
-  runtime_settings.cc service_manager.cc settings.cc)
-target_link_libraries(strandlogd PRIVATE broker http tcp_server)
+  password_thread.cc ports.cc runtime_settings.cc security_files.cc service_manager.cc settings.cc)
+target_link_libraries(strandlogd PRIVATE broker http stream_server)

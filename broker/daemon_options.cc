@@ -77,6 +77,41 @@ OptionTable daemon_options() {
        .unit = "HOST:PORT,…",
        .help = "peer addresses of other brokers; keep this set: a broker that is new, wiped, "
                "corrupt or moved needs it to find the cluster"},
+      {.name = "security.dir",
+       .type = OptionType::kString,
+       .unit = "DIR",
+       .help = "this broker's folder from `strandlog security init`; it turns on encryption, "
+               "logins and ACLs on all ports; changed files are reloaded"},
+      {.name = "security.mode",
+       .type = OptionType::kChoice,
+       .fallback = "required",
+       .choices = {"prepare", "switch", "required"},
+       .help = "with security.dir: prepare and switch are the steps that secure a running "
+               "plaintext cluster"},
+      {.name = "super.users",
+       .type = OptionType::kList,
+       .unit = "USER,…",
+       .help = "users to whom ACLs do not apply, in addition to the administrator of `strandlog "
+               "security init`"},
+      {.name = "ssl.certificate.location",
+       .type = OptionType::kString,
+       .unit = "FILE",
+       .help = "the certificate chain of the Kafka and HTTP ports, in PEM (default: tls.pem in "
+               "security.dir)"},
+      {.name = "ssl.key.location",
+       .type = OptionType::kString,
+       .unit = "FILE",
+       .help = "that certificate's unencrypted key, in PEM (default: tls.key in security.dir)"},
+      {.name = "ssl.ca.location",
+       .type = OptionType::kString,
+       .unit = "FILE",
+       .help = "the authorities that sign client certificates; empty: clients are not asked for "
+               "one (default: ca.pem in security.dir)"},
+      {.name = "http.metrics.open",
+       .type = OptionType::kBool,
+       .fallback = "false",
+       .help = "with security.dir: serve /metrics without a login and without TLS; it shows the "
+               "names of topics and groups"},
       {.name = "security.allow.plaintext",
        .type = OptionType::kBool,
        .fallback = "false",

@@ -19,6 +19,7 @@
 #include "broker/directory_labels.h"
 #include "broker/http/port.h"
 #include "broker/lost_space.h"
+#include "broker/ports.h"
 #include "broker/runtime_settings.h"
 #include "broker/service_manager.h"
 #include "broker/settings.h"
@@ -27,8 +28,6 @@
 #include "store/disk/posix_disk.h"
 #include "store/state/memory_state_store.h"
 #include "store/state/rocks_state_store.h"
-#include "wire/tcp_server.h"
-#include "wire/zmq_transport.h"
 
 namespace strandlog::broker {
 namespace {
@@ -94,14 +93,12 @@ struct Process {
   int signals;
   Events events;
   http::Port& http;
+  const SecurityFiles* security_files;  ///< null without security
 };
 
-void publish_process_counters(Shard& shard, const wire::ZmqTransport& transport,
-                              const store::PosixDisk& disk, const http::Port& http) {
+void publish_process_counters(Shard& shard, const store::PosixDisk& disk, const http::Port& http) {
   shard.set_counter("log_lines_dropped_total", dropped_log_lines());
-  shard.set_counter("connections_closed_at_limit_total", transport.closed_connections());
   shard.set_counter("idle_files_closed_total", disk.idle_files_closed());
-  shard.set_counter("native_connections", transport.open_connections(ListenerKind::kClient));
   shard.set_counter("http_connections", http.connections());
 }
 
@@ -124,8 +121,7 @@ void handle_signal(Process& process, Shard& shard) {
   shard.begin_stop();
 }
 
-Result<int> serve(Process& process, Shard& shard, wire::ZmqTransport& transport,
-                  const wire::TcpServer* kafka, store::PosixDisk& disk,
+Result<int> serve(Process& process, Shard& shard, Ports& ports, store::PosixDisk& disk,
                   store::DataDirectory& directory, Clock& clock) {
   constexpr int64_t kLongestWaitUs = 1'000'000;
   std::string told;
@@ -133,8 +129,7 @@ Result<int> serve(Process& process, Shard& shard, wire::ZmqTransport& transport,
   DirectoryLabels labels(directory);
   Time publish_at;
   http::Gateway& gateway = process.http.gateway();
-  std::vector<int> wake_fds = {disk.wake_fd(), process.signals, gateway.wake_fd()};
-  if (kafka) wake_fds.push_back(kafka->wake_fd());
+  const std::vector<int> wake_fds = {disk.wake_fd(), process.signals, gateway.wake_fd()};
   for (;;) {
     shard.run_once();
     if (shard.failure()) {
@@ -147,8 +142,8 @@ Result<int> serve(Process& process, Shard& shard, wire::ZmqTransport& transport,
     lost.look(shard, now);
     if (now >= publish_at) {
       publish_at = now.plus_ms(100);
-      publish_process_counters(shard, transport, disk, process.http);
-      if (kafka) shard.set_counter("kafka_connections_refused_total", kafka->refused_connections());
+      publish_process_counters(shard, disk, process.http);
+      TRY(ports.refresh());
     }
     if (std::string state = shard.state(); state != told) {
       LOG(kInfo, "state", kv("now", state));
@@ -156,9 +151,10 @@ Result<int> serve(Process& process, Shard& shard, wire::ZmqTransport& transport,
       told = state;
     }
     handle_signal(process, shard);
-    const auto http_wait = gateway.serve(shard.inspector(), shard.internal_client());
+    const auto http_wait =
+        gateway.serve({shard.inspector(), shard.internal_client(), shard.security()});
     const int64_t until = std::min(shard.next_deadline().us - clock.now().us, http_wait.count());
-    if (until > 0) transport.wait(std::min(until, kLongestWaitUs), wake_fds);
+    if (until > 0) ports.wait(std::min(until, kLongestWaitUs), wake_fds);
   }
   labels.on_stop(shard);
   LOG(kInfo, "stopped");
@@ -173,49 +169,13 @@ void allow_many_files() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// Connections must leave descriptors for the journal, the links to peers and open segments.
-size_t max_connections(ListenerKind kind) {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return SIZE_MAX;
-  const size_t for_peers = std::max<size_t>(limit.rlim_cur / 8, 16);
-  if (kind == ListenerKind::kPeer) return for_peers;
-  const size_t reserved = for_peers + 96;
-  return limit.rlim_cur > reserved + 8 ? limit.rlim_cur - reserved : 8;
-}
-
-wire::ZmqOptions transport_options(const TransportLimits& limits) {
-  wire::ZmqOptions options;
-  options.queued_bytes_per_link = limits.unsent_per_link;
-  options.queued_bytes_incoming = limits.unsent_to_clients;
-  options.listener_backlog = limits.received_per_listener;
-  options.client_backlog = limits.received_per_listener / 2;
-  options.max_connections = max_connections;
-  return options;
-}
-
-/// Null if the broker has no Kafka port; `kafka` then advertises none.
-Result<std::unique_ptr<wire::TcpServer>> listen_for_kafka(KafkaConfig& kafka, bool is_optional) {
-  if (kafka.listen.empty()) return std::unique_ptr<wire::TcpServer>();
-  auto server = wire::TcpServer::listen(kafka.listen, [configured = kafka.max_connections] {
-    return std::min<size_t>(configured, max_connections(ListenerKind::kClient) / 2);
-  });
-  if (server.ok()) {
-    LOG(kInfo, "listening for Kafka clients", kv("listen", kafka.listen),
-        kv("advertise", kafka.advertise));
-  } else if (is_optional) {
-    LOG(kWarn, "not listening for Kafka clients: set listen.kafka to a free address",
-        kv("why", server.error().text));
-    kafka.advertise.clear();
-    return std::unique_ptr<wire::TcpServer>();
-  }
-  return server;
-}
-
 Result<void> listen_for_http(http::Port& port, const Settings& settings) {
   if (settings.listen_http.empty() || port.is_listening()) return {};
   auto listening = port.listen(settings.listen_http);
   if (listening.ok()) {
-    LOG(kInfo, "listening for HTTP", kv("console", "http://" + settings.listen_http));
+    LOG(kInfo, "listening for HTTP",
+        kv("console",
+           (settings.broker.security.is_on() ? "https://" : "http://") + settings.listen_http));
   } else if (settings.is_http_optional) {
     LOG(kWarn, "not listening for HTTP: set listen.http to a free address",
         kv("why", listening.error().text));
@@ -251,11 +211,9 @@ Result<int> live(Process& process) {
          store::DataDirectory::open_or_format(settings.data_dir, settings.broker.id, random));
   TRY(listen_for_http(process.http, settings));
   ASSIGN(auto disk, store::PosixDisk::open(settings.data_dir));
-  wire::ZmqTransport transport(transport_options(settings.broker.transport));
-  TRY(transport.listen(ListenerKind::kClient, settings.broker.listen));
-  TRY(transport.listen(ListenerKind::kPeer, settings.broker.listen_peer));
   BrokerConfig config = settings.broker;
-  ASSIGN(const auto kafka, listen_for_kafka(config.kafka, settings.is_kafka_optional));
+  Ports ports(config, process.security_files, clock);
+  TRY(ports.listen(config, settings.is_kafka_optional));
   StoreId store_id = directory.identity().store;
   ASSIGN(auto opened, store::Store::open(settings.broker.store, *disk, random, store_id));
   ASSIGN(auto state, open_state(settings.data_dir + "/state", clock, told));
@@ -272,8 +230,9 @@ Result<int> live(Process& process) {
         "--accept-copied-directory");
   }
   config.is_unverified_copy = directory.is_copy() && !settings.accepts_copied_directory;
-  ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, *state, transport, told,
-                                 kafka.get()));
+  ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, *state,
+                                 ports.transport(), told, ports.kafka_port()));
+  ports.attach(*shard);
   const ClusterId& marked = directory.identity().cluster;
   if (!marked.is_nil() && shard->cluster() != marked) {
     return Error{Code::kCorruption,
@@ -284,7 +243,7 @@ Result<int> live(Process& process) {
   // Not only once caught up: a new cluster is initialized after its services have started.
   notify_service_manager("READY=1");
   process.http.gateway().attach();
-  const auto served = serve(process, *shard, transport, kafka.get(), *disk, directory, clock);
+  const auto served = serve(process, *shard, ports, *disk, directory, clock);
   process.http.gateway().detach();
   ASSIGN(const int code, served);
   if (code == 0) {
@@ -324,7 +283,7 @@ bool set_aside(const Settings& settings, const Error& why, Events& told) {
 }
 
 int run(const std::vector<std::string>& arguments, const OptionValues& values,
-        const Settings& settings) {
+        const Settings& settings, SecurityFiles* files) {
   allow_many_files();
   sigset_t stop_signals;
   sigemptyset(&stop_signals);
@@ -337,9 +296,17 @@ int run(const std::vector<std::string>& arguments, const OptionValues& values,
   umask(077);  // RocksDB asks for 0644
   int signals = signalfd(-1, &stop_signals, SFD_NONBLOCK | SFD_CLOEXEC);
 
-  http::Port http(settings.is_http_loopback);
+  wire::TlsSource tls;
+  if (files) {
+    files->start_watching();
+    tls = [files] { return files->tls(); };
+  }
+  if (files && settings.broker.security.mode != SecurityMode::kRequired)
+    LOG(kWarn, "plaintext is still possible: finish the move with security.mode=required");
+  http::Port http(
+      {settings.is_http_loopback, settings.broker.security.mode, settings.has_open_metrics}, tls);
   Process process{arguments, values, values, settings, signals, Events(SystemRandom().next()),
-                  http};
+                  http,      files};
   auto code = live(process);
   while (!code.ok() && may_begin_anew(settings.broker, code.error()) &&
          set_aside(settings, code.error(), process.events)) {
@@ -379,13 +346,17 @@ int main_with(const std::vector<std::string>& arguments) {
   if (values->has("print-config")) return print_config(*values);
   apply_log_settings(*values);
   for (const std::string& warning : values->warnings()) LOG(kWarn, warning);
+  auto files = settings->broker.security.is_on()
+                   ? SecurityFiles::load(settings->security_paths, settings->broker.id)
+                   : std::unique_ptr<SecurityFiles>();
+  if (!files.ok()) return complain(files.error(), kBadConfig);
   if (values->flag("check-config")) {
     auto usable = store::DataDirectory::check(settings->data_dir, settings->broker.id);
     if (!usable.ok()) return complain(usable.error(), kBadConfig);
     std::printf("the configuration is valid\n");
     return 0;
   }
-  return run(arguments, *values, *settings);
+  return run(arguments, *values, *settings, files->get());
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/log.h"
+#include "base/option_types.h"
 #include "broker/daemon_options.h"
 
 namespace strandlog::broker {
@@ -59,10 +60,20 @@ bool differ(const Option& option, const OptionValues& a, const OptionValues& b) 
 
 }  // namespace
 
+std::set<std::string> super_users_in(const OptionValues& values) {
+  std::string all = text_of_setting(values, "super.users");
+  std::ranges::replace(all, ';', ',');
+  std::set<std::string> users;
+  for (const std::string& user : split_list(all))
+    users.insert(security::without_principal_type(user));
+  return users;
+}
+
 void apply_runtime_settings(const OptionValues& values, BrokerConfig& config) {
   visit_runtime_settings(config, [&]<class Field>(const char* name, Field& field) {
     field = static_cast<Field>(values.find(name)->number);
   });
+  config.security.super_users = super_users_in(values);
   if (values.flag("dev") && values.origin("auto.create.topics.enable") == Origin::kDefault)
     config.kafka.auto_creates_topics = true;
 }
@@ -78,7 +89,7 @@ void reload_settings(const OptionValues& at_startup, const OptionValues& previou
                      const OptionValues& wanted, BrokerConfig& config) {
   apply_log_settings(wanted);
   apply_runtime_settings(wanted, config);
-  std::set<std::string> reloadable = {"log.level", "log.format"};
+  std::set<std::string> reloadable = {"log.level", "log.format", "super.users"};
   visit_runtime_settings(config, [&](const char* name, const auto&) { reloadable.insert(name); });
   size_t changed = 0;
   for (const Option& option : daemon_options()) {

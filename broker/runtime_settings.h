@@ -15,4 +15,7 @@ void apply_log_settings(const OptionValues& values);
 void reload_settings(const OptionValues& at_startup, const OptionValues& previous,
                      const OptionValues& wanted, BrokerConfig& config);
 
+/// Takes Kafka's form "User:a;User:b" too.
+std::set<std::string> super_users_in(const OptionValues& values);
+
 }  // namespace strandlog::broker

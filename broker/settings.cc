@@ -40,11 +40,14 @@ Result<std::vector<wire::HostPort>> check_listener(const OptionValues& values,
   const auto ips = wire::local_addresses_of(wire::parse_host_port(address)->host);
   const bool is_private = ips.ok() && std::all_of(ips->begin(), ips->end(), is_loopback);
   const bool names_an_ip = wire::is_ip_address(wire::parse_host_port(address)->host);
-  if (!is_private && (ips.ok() || names_an_ip) && !values.flag("security.allow.plaintext")) {
+  const bool is_secure = values.has("security.dir") && values.text("security.mode") == "required";
+  if (!is_private && (ips.ok() || names_an_ip) && !is_secure &&
+      !values.flag("security.allow.plaintext")) {
     return located(values, name,
                    address +
                        " is not a loopback address, and traffic is not encrypted; to allow "
-                       "this, set security.allow.plaintext=true");
+                       "this, set security.allow.plaintext=true; to encrypt it, see `strandlog "
+                       "help security init`");
   }
   if (!ips.ok())
     return located(values, name, "cannot listen on " + address + ": " + ips.error().text);
@@ -103,6 +106,37 @@ Result<void> read_http_settings(const OptionValues& values, Settings& settings) 
   const std::string host = wire::parse_host_port(settings.listen_http)->host;
   settings.is_http_loopback = (host == "localhost" || wire::is_ip_address(host)) &&
                               std::ranges::all_of(bound, is_loopback, &wire::HostPort::host);
+  return {};
+}
+
+Result<void> read_security_settings(const OptionValues& values, Settings& settings) {
+  if (!values.has("security.dir")) {
+    // A broker must not run in plaintext while its operator believes otherwise.
+    for (const char* name :
+         {"security.mode", "ssl.certificate.location", "ssl.key.location", "ssl.ca.location"}) {
+      if (values.has(name) && values.origin(name) != Origin::kDefault)
+        return located(values, name, "set security.dir too");
+    }
+    return {};
+  }
+  const std::string& directory = values.text("security.dir");
+  if (directory.empty()) return located(values, "security.dir", "the path is empty");
+  const auto path = [&](const char* name, const char* file) {
+    return values.has(name) ? values.text(name) : directory + "/" + file;
+  };
+  settings.security_paths = {
+      directory + "/broker.key",
+      {path("ssl.certificate.location", "tls.pem"), path("ssl.key.location", "tls.key"),
+       path("ssl.ca.location", "ca.pem")}};
+  const std::string& mode = values.text("security.mode");
+  settings.broker.security.mode = mode == "prepare"  ? SecurityMode::kPrepare
+                                  : mode == "switch" ? SecurityMode::kSwitch
+                                                     : SecurityMode::kRequired;
+  settings.has_open_metrics = values.flag("http.metrics.open");
+  for (const std::string& user : super_users_in(values)) {
+    if (const auto valid = security::check_user_name(user); !valid.ok())
+      return located(values, "super.users", valid.error().text);
+  }
   return {};
 }
 
@@ -167,6 +201,7 @@ Result<Settings> settings_from(const OptionValues& values) {
   TRY(check_addresses(values));
   TRY(read_kafka_settings(values, settings));
   TRY(read_http_settings(values, settings));
+  TRY(read_security_settings(values, settings));
   ASSIGN(broker.rack, read_rack(values));
   broker.data_dir = settings.data_dir;
   for (const auto& [name, address] : {std::pair("advertise", broker.advertise),

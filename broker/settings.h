@@ -8,6 +8,7 @@
 #include "base/options.h"
 #include "broker/common/config.h"
 #include "broker/daemon_options.h"
+#include "broker/security_files.h"
 
 namespace strandlog::broker {
 
@@ -17,12 +18,15 @@ struct Settings {
   std::string listen_http;  ///< empty: no HTTP port
   bool is_http_optional = false;
   bool is_http_loopback = false;
+  bool has_open_metrics = false;
+  SecurityPaths security_paths;
   bool accepts_copied_directory = false;
   bool is_kafka_optional = false;  ///< the broker starts without its Kafka port if that is in use
 };
 
 /// kInvalidArgument in words for what a single option's type cannot express: addresses that are
-/// not HOST:PORT, a listener beyond loopback without security.allow.plaintext, missing names.
+/// not HOST:PORT, a listener beyond loopback without security or security.allow.plaintext, missing
+/// names.
 Result<Settings> settings_from(const OptionValues& values);
 
 }  // namespace strandlog::broker

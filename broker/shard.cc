@@ -18,7 +18,7 @@ constexpr uint32_t kInternalRequestMs = 5000;
 
 Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random,
              store::Store& store, store::StateStore& state, Transport& transport, Events& told,
-             StreamServer* kafka_server)
+             KafkaPort kafka_port)
     : config_(config),
       self_(std::move(self)),
       clock_(clock),
@@ -27,12 +27,12 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
       state_store_(state),
       transport_(transport),
       events_(told),
-      kafka_listener_(kafka_backend_, kafka_server) {}
+      kafka_listener_(kafka_backend_, kafka_port) {}
 
 Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId store_id,
                                            Clock& clock, Random& random, store::Store& store,
                                            store::StateStore& state_store, Transport& transport,
-                                           Events& told, StreamServer* kafka_server) {
+                                           Events& told, KafkaPort kafka_port) {
   Self self{{config.id, store_id, config.advertise, config.advertise_peer},
             store.boot_epoch(),
             store.boot_id(),
@@ -40,7 +40,7 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
              std::min(config.supported_feature_level, config.max_feature_level),
              config.kafka.advertise, config.rack}};
   std::unique_ptr<Shard> shard(
-      new Shard(config, self, clock, random, store, state_store, transport, told, kafka_server));
+      new Shard(config, self, clock, random, store, state_store, transport, told, kafka_port));
   shard->turn_.now = clock.now();
   shard->turn_.wall_ms = clock.wall_ms();
   shard->next_tick_ = shard->turn_.now;
@@ -223,7 +223,7 @@ void Shard::tick() {
   if (stop_deadline_) policy_.hand_over();
   control_.tick();
   for (auto& [broker, request] : control_.take_requests())
-    internal_client_.send(broker, std::move(request), kInternalRequestMs);
+    internal_client_.send(Principal::broker(), broker, std::move(request), kInternalRequestMs);
   retention_.tick();
   scrub_.tick();
   cut_logs_.tick();
@@ -292,6 +292,7 @@ void Shard::send() {
     announcement.document = founding_.document();
   announcement.waits = turn_.now < broker_state_.waits_until;
   if (!announcement.waits) announcement.registration = control_.follower().registration();
+  broker_state_.is_registered = control_.follower().begun() && !control_.follower().registration();
   announcement.outcast = !broker_state_.outcast.empty();
   announcement.catalog = control_.report();
   announcement.full = machine_.is_full();

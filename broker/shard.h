@@ -26,7 +26,7 @@ class Shard {
   static Result<std::unique_ptr<Shard>> open(const BrokerConfig& config, StoreId store_id,
                                              Clock& clock, Random& random, store::Store& store,
                                              store::StateStore& state_store, Transport& transport,
-                                             Events& told, StreamServer* kafka_server = nullptr);
+                                             Events& told, KafkaPort kafka_port = {});
 
   /// One turn.
   void run_once();
@@ -51,6 +51,7 @@ class Shard {
   bool has_all_copies() const;
   bool has_moves() const { return !catalog_.moving().empty(); }
   uint32_t feature_level() const { return catalog_.feature_level(); }
+  const Catalog& catalog() const { return catalog_; }
   const ClusterClock& cluster_clock() const { return turn_.clock; }
   /// The data directory is a copy, and not every replica's voters have confirmed it yet.
   bool is_unverified_copy() const {
@@ -59,14 +60,16 @@ class Shard {
   /// For the HTTP port. Call them between turns, and run a turn afterwards.
   InternalClient& internal_client() { return internal_client_; }
   const Inspector& inspector() const { return inspector_; }
-  /// Every part reads this object. Only runtime_settings.h may change it, between turns.
+  /// For the HTTP port and the ZAP handler.
+  Security& security() { return security_; }
+  /// Every part reads this object. Only a reload of settings or keys may change it, between turns.
   BrokerConfig& config() { return config_; }
   /// For figures of the process that `status` shows beside the shard's own.
   void set_counter(const std::string& name, uint64_t value) { metrics_.counters[name] = value; }
 
  private:
   Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random, store::Store& store,
-        store::StateStore& state, Transport& transport, Events& told, StreamServer* kafka_server);
+        store::StateStore& state, Transport& transport, Events& told, KafkaPort kafka_port);
 
   // ---- the turn, in order
   void receive();
@@ -103,6 +106,7 @@ class Shard {
   EventReporter reporter_{turn_, store_, events_};
   PeerHealth health_{self_, replicas_, catalog_};
   PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_};
+  Security security_{config_, turn_, broker_state_, catalog_, transport_, metrics_, reporter_};
 
   // ---- the cluster
   CopyGuard copy_guard_{self_.address.broker, replicas_, catalog_};
@@ -136,21 +140,37 @@ class Shard {
   Admin admin_{self_,    turn_,   broker_state_, store_,  replicas_, catalog_,
                locator_, health_, metrics_,      events_, control_,  copy_guard_};
   AppendQueue appends_{config_, turn_, broker_state_, store_, replicas_, metrics_, produce_};
-  Dispatcher dispatcher_{
-      self_,    turn_,  broker_state_, catalog_,      metrics_,   founding_, control_, appends_,
-      produce_, fetch_, list_offsets_, time_lookups_, retention_, groups_,   admin_,   transfers_};
+  Dispatcher dispatcher_{self_,         turn_,         broker_state_, catalog_, metrics_,
+                         founding_,     control_,      appends_,      produce_, fetch_,
+                         list_offsets_, time_lookups_, retention_,    groups_,  admin_,
+                         transfers_,    locator_,      security_};
   Forwarder forwarder_{self_, turn_, peers_, health_, dispatcher_};
   InternalClient internal_client_{self_, dispatcher_, forwarder_};
   Inspector inspector_{self_,    broker_state_, replicas_, catalog_,
                        locator_, health_,       metrics_,  admin_};
-  NativeListener native_listener_{turn_, broker_state_, transport_, metrics_, dispatcher_};
+  NativeListener native_listener_{turn_,    broker_state_, transport_,
+                                  metrics_, security_,     dispatcher_};
   PeerGate gate_{config_, self_,    turn_,    broker_state_, store_,    replicas_,
                  peers_,  catalog_, metrics_, reporter_,     founding_, control_};
-  PeerListener peer_listener_{self_,    turn_,     replicas_, peers_,    catalog_,    locator_,
-                              health_,  metrics_,  gate_,     control_,  copy_guard_, announcer_,
-                              appends_, cut_logs_, mending_,  forwarder_};
-  Backend kafka_backend_{config_,  turn_,    broker_state_, random_,   catalog_,
-                         metrics_, control_, dispatcher_,   forwarder_};
+  PeerListener peer_listener_{self_,
+                              turn_,
+                              replicas_,
+                              peers_,
+                              catalog_,
+                              locator_,
+                              health_,
+                              metrics_,
+                              gate_,
+                              control_,
+                              copy_guard_,
+                              announcer_,
+                              appends_,
+                              cut_logs_,
+                              mending_,
+                              forwarder_,
+                              security_.authenticator};
+  Backend kafka_backend_{config_,  turn_,    broker_state_, random_,    catalog_,
+                         metrics_, control_, dispatcher_,   forwarder_, security_};
   KafkaListener kafka_listener_;
 
   // ---- the loop's own state

@@ -1,6 +1,7 @@
 strandlog_library(client SHAREABLE
   SOURCES
     admin.cc
+    admin/admin_access.cc
     admin/admin_balance.cc
     admin/admin_core.cc
     admin/admin_groups.cc
@@ -35,6 +36,7 @@ strandlog_library(client SHAREABLE
     rpc/router.cc
     rpc/settings.cc
     runtime/core.cc
+    runtime/key_source.cc
     runtime/runtime.cc
     runtime/thread_runtime.cc
   DEPS wire base)

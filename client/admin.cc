@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/admin/admin_access.h"
 #include "client/admin/admin_core.h"
 #include "client/admin/founding.h"
 #include "client/admin/log_trim.h"
@@ -122,6 +123,34 @@ Result<BalanceDescription> Admin::describe_balance() {
 }
 Result<void> Admin::pause_balancing(bool is_paused) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).pause_balancing(is_paused);
+}
+
+Result<void> Admin::create_user(const UserChange& user) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).create_user(user);
+}
+Result<void> Admin::alter_user(const UserChange& change) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).alter_user(change);
+}
+Result<void> Admin::delete_user(const std::string& name) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).delete_user(name);
+}
+Result<UserList> Admin::list_users(const std::string& name) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).list_users(name);
+}
+Result<void> Admin::create_acls(const std::vector<Acl>& acls) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).create_acls(acls);
+}
+Result<void> Admin::delete_acls(const std::vector<Acl>& acls) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).delete_acls(acls);
+}
+Result<std::vector<Acl>> Admin::list_acls(const std::string& user) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).list_acls(user);
+}
+Result<void> Admin::set_quota(const Quota& quota) {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).set_quota(quota);
+}
+Result<std::vector<Quota>> Admin::list_quotas() {
+  return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).list_quotas();
 }
 
 }  // namespace strandlog::client

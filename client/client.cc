@@ -26,8 +26,10 @@ Result<Client> Client::connect(ClientConfig config) {
   auto checked = check({{"request_timeout", config.request_timeout.count(), 1, kLongestMs},
                         {"connect_timeout", config.connect_timeout.count(), 1, kLongestMs}});
   if (!checked.ok()) return checked.error();
+  auto keys = KeySource::open(config);
+  if (!keys.ok()) return keys.error();
   try {
-    auto runtime = std::make_unique<ThreadRuntime>(config);
+    auto runtime = std::make_unique<ThreadRuntime>(config, std::move(*keys));
     return Runtime::client_on(std::move(runtime), std::move(config));
   } catch (const std::exception& e) {  // of descriptors, or threads
     return public_error(strandlog::Code::kIo,

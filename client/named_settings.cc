@@ -46,6 +46,9 @@ constexpr auto kChoice = OptionType::kChoice;
 const std::vector<Named<ClientConfig>> kOfClients = {
     {"bootstrap.servers", OptionType::kList,
      [](auto& c, const auto& text, int64_t) { c.servers = split_list(text); }},
+    {"security.key.file", kText, [](auto& c, const auto& text, int64_t) { c.key_file = text; }},
+    {"security.allow.plaintext", kBool,
+     [](auto& c, const auto&, int64_t on) { c.allow_plaintext = on != 0; }},
     {"client.id", kText, [](auto& c, const auto& text, int64_t) { c.client_id = text; }},
     {"request.timeout.ms", kTime,
      [](auto& c, const auto&, int64_t ms) { c.request_timeout = milliseconds(ms); }},

@@ -19,6 +19,8 @@ if(STRANDLOG_SANITIZE)
   target_link_options(strandlog_flags INTERFACE -fsanitize=${STRANDLOG_SANITIZE})
   # With sanitizers, GCC reports this falsely for empty std::optional objects.
   target_compile_options(strandlog_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  # Boost.Asio has fences, which ThreadSanitizer ignores.
+  target_compile_options(strandlog_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
 endif()
 
 # What libstrandlog.so is made of: it shows nothing but what its headers export.

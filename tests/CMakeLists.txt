@@ -1,5 +1,5 @@
 # Each folder's tests are one binary; added when the folder they test is built.
-foreach(folder base raft store wire broker client tools sim e2e chaos tidy fuzz bench)
+foreach(folder base raft store wire broker client tools security sim e2e chaos tidy fuzz bench)
   if(STRANDLOG_ONLY AND NOT folder IN_LIST STRANDLOG_ONLY)
     continue()
   endif()

@@ -42,7 +42,13 @@ strandlog_library(strandlog_tools
     cli/records/record_format.cc
     cli/records/record_view.cc
     cli/records/replay.cc
-  DEPS client store base)
+    cli/security/acl.cc
+    cli/security/client_configs.cc
+    cli/security/quota.cc
+    cli/security/security.cc
+    cli/security/security_directory.cc
+    cli/security/user.cc
+  DEPS client store security base)
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)
 

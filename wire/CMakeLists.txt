@@ -7,7 +7,8 @@ capnp_generate_cpp(WIRE_SCHEMA_SOURCES WIRE_SCHEMA_HEADERS
   schema/client.capnp
   schema/peer.capnp
   schema/catalog.capnp
-  schema/groups.capnp)
+  schema/groups.capnp
+  schema/security.capnp)
 add_library(wire_schema STATIC ${WIRE_SCHEMA_SOURCES} ${WIRE_SCHEMA_HEADERS})
 target_compile_features(wire_schema PUBLIC cxx_std_20)
 target_compile_options(wire_schema PRIVATE -w)
@@ -30,19 +31,23 @@ strandlog_library(wire SHAREABLE
     inbound_limits.cc
     incoming_links.cc
     name_resolver.cc
+    security/codec.cc
+    security/greeting_probe.cc
     tcp_counters.cc
     zmq_inbound_guard.cc
     zmq_outgoing_link.cc
     zmq_send.cc
     zmq_socket.cc
     zmq_transport.cc
-  DEPS base
+    zmq_zap_handler.cc
+  DEPS security base
   PRIVATE_DEPS wire_schema cppzmq)
 # What a class of a header is made of here has no name outside: that needs a file compiled alone.
 set_source_files_properties(zmq_transport.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 if(NOT STRANDLOG_CLIENT_ONLY)
-  strandlog_library(tcp_server SOURCES tcp_server.cc DEPS wire base)
+  strandlog_library(stream_server SOURCES stream/tcp_server.cc stream/tls_context.cc stream/tls_server.cc
+    DEPS wire base OpenSSL::SSL)
   strandlog_library(http_target SOURCES http/target.cc DEPS base)
   add_subdirectory(kafka)
 endif()

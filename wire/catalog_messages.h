@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "wire/common_messages.h"
+#include "wire/security/messages.h"
 #include "wire/snapshot_part.h"
 
 namespace strandlog::wire {
@@ -142,10 +143,11 @@ struct PauseBalancing {
 
 using wire::SnapshotPart;
 
-using Command = std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic,
-                             ReplicaDestroyed, RestartCreation, MoveReplica, GroupMembers,
-                             AlterTopic, WantBroker, ForgetBroker, CancelMove, WriteOff,
-                             SnapshotPart, SetFeatureLevel, SetLogStart, Reassign, PauseBalancing>;
+using Command =
+    std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
+                 RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
+                 CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
+                 PauseBalancing, ChangeAccess>;
 
 // The rows of the catalog as a StateStore keeps them. Each names what it is about, so that its key
 // follows from it.
@@ -208,7 +210,8 @@ struct TombstoneRow {
   bool operator==(const TombstoneRow&) const = default;
 };
 
-using Row = std::variant<TableHead, BrokerRow, TopicRow, PartitionRow, TombstoneRow>;
+using Row = std::variant<TableHead, BrokerRow, TopicRow, PartitionRow, TombstoneRow, security::User,
+                         security::Acl, security::Quota>;
 
 }  // namespace catalog
 

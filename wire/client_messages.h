@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "wire/common_messages.h"
 #include "wire/group_messages.h"
+#include "wire/security/messages.h"
 
 namespace strandlog::wire {
 
@@ -238,7 +239,8 @@ using RequestBody =
                  MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
                  ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
                  DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
-                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest>;
+                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
+                 AlterAccessRequest, DescribeAccessRequest>;
 
 struct Request {
   uint64_t id = 0;
@@ -248,6 +250,7 @@ struct Request {
   uint64_t trace_id = 0;
   uint64_t minimum_catalog_index = 0;  ///< answer from a catalog at least this new, or kStale
   RequestBody body;
+  std::optional<OnBehalfOf> on_behalf_of = {};
   bool operator==(const Request&) const = default;
 };
 
@@ -314,6 +317,7 @@ struct MetadataAnswer {
   std::vector<Topic> topics;
   uint32_t feature_level = kFirstFeatureLevel;  ///< of the cluster
   std::string continue_after = {};  ///< `after` for the next page; empty: this is the last
+  bool may_hide_topics = false;     ///< the user has no permission to describe the topic "*"
   bool operator==(const MetadataAnswer&) const = default;
 };
 
@@ -522,7 +526,7 @@ using AnswerBody =
                  CreateTopicAnswer, DeleteTopicAnswer, DescribePartitionsAnswer, StatusAnswer,
                  FoundAnswer, DoneAnswer, TrimAnswer, ProducerIdAnswer, GroupHeartbeatAnswer,
                  CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer,
-                 BalanceAnswer>;
+                 BalanceAnswer, DescribeAccessAnswer>;
 
 struct Answer {
   uint64_t id = 0;

@@ -2,6 +2,7 @@
 #include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
 #include "wire/schema/client.capnp.h"
+#include "wire/security/codec.h"
 
 namespace strandlog::wire {
 
@@ -182,6 +183,7 @@ struct PutAnswer {
     builder.setCatalogLeader(answer.catalog_leader.value);
     builder.setFeatureLevel(answer.feature_level);
     if (!answer.continue_after.empty()) builder.setContinueAfter(answer.continue_after);
+    builder.setMayHideTopics(answer.may_hide_topics);
     builder.setCatalogIndex(answer.catalog_index);
     put_all(answer.brokers, builder.initBrokers(count_of(answer.brokers)));
     put_all(answer.topics, builder.initTopics(count_of(answer.topics)));
@@ -240,6 +242,7 @@ struct PutAnswer {
     put(answer.address, builder.initAddress());
     if (answer.document) put(*answer.document, builder.initDocument());
   }
+  void operator()(const DescribeAccessAnswer& answer) { put(answer, body.initDescribeAccess()); }
   void operator()(const BalanceAnswer& answer) { put(answer, body.initBalance()); }
   void operator()(const OffsetsForTimesAnswer& answer) {
     put_all(answer.items, body.initOffsetsForTimes(count_of(answer.items)));
@@ -334,6 +337,7 @@ static MetadataAnswer get(schema::MetadataAnswer::Reader reader, Reading& readin
   answer.catalog_leader = {reader.getCatalogLeader()};
   answer.feature_level = reader.getFeatureLevel();
   answer.continue_after = reading.text(reader.getContinueAfter());
+  answer.may_hide_topics = reader.getMayHideTopics();
   answer.catalog_index = reader.getCatalogIndex();
   answer.brokers = reading.all(reader.getBrokers());
   answer.topics = reading.all(reader.getTopics());
@@ -479,6 +483,8 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return CommitOffsetsAnswer{reading.all(body.getCommitOffsets())};
     case Which::DESCRIBE_GROUPS:
       return DescribeGroupsAnswer{reading.all(body.getDescribeGroups())};
+    case Which::DESCRIBE_ACCESS:
+      return get(body.getDescribeAccess(), reading);
     case Which::BALANCE:
       return get(body.getBalance(), reading);
     case Which::OFFSETS_FOR_TIMES:

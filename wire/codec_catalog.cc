@@ -1,6 +1,7 @@
 // Catalog commands, the founding document, configurations and remembered stores.
 #include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
+#include "wire/security/codec.h"
 
 namespace strandlog::wire {
 
@@ -107,6 +108,7 @@ struct PutCatalogCommand {
     put_all(command.items, builder.initItems(count_of(command.items)));
     builder.setHeldUntilMs(command.held_until_ms);
   }
+  void operator()(const ChangeAccess& command) { put(command, body.initChangeAccess()); }
   void operator()(const catalog::PauseBalancing& command) {
     body.setPauseBalancing(command.is_paused);
   }
@@ -223,6 +225,8 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
     case Which::REASSIGN:
       return catalog::Reassign{reading.all(body.getReassign().getItems()),
                                body.getReassign().getHeldUntilMs()};
+    case Which::CHANGE_ACCESS:
+      return get(body.getChangeAccess(), reading);
     case Which::PAUSE_BALANCING:
       return catalog::PauseBalancing{body.getPauseBalancing()};
     case Which::WRITE_OFF: {

@@ -2,6 +2,7 @@
 #include "wire/codec_balance.h"
 #include "wire/codec_common.h"
 #include "wire/schema/catalog.capnp.h"
+#include "wire/security/codec.h"
 
 namespace strandlog::wire {
 namespace {
@@ -48,6 +49,9 @@ struct PutRow {
     builder.setFeatureLevel(row.feature_level);
     builder.setBalancingPaused(row.is_balancing_paused);
   }
+  void operator()(const security::User& row) { put(row, body.initUser()); }
+  void operator()(const security::Acl& row) { put(row, body.initAcl()); }
+  void operator()(const security::Quota& row) { put(row, body.initQuota()); }
   void operator()(const catalog::BrokerRow& row) {
     auto builder = body.initBroker();
     put(row.address, builder.initAddress());
@@ -162,6 +166,12 @@ catalog::Row get_body(schema::CatalogRow::Body::Reader body, Reading& reading) {
       return get_row(body.getPartition(), reading);
     case Which::TOMBSTONE:
       return get_row(body.getTombstone(), reading);
+    case Which::USER:
+      return get(body.getUser(), reading);
+    case Which::ACL:
+      return get(body.getAcl(), reading);
+    case Which::QUOTA:
+      return get(body.getQuota(), reading);
     case Which::NONE:
       break;
   }

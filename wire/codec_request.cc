@@ -2,6 +2,7 @@
 #include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
 #include "wire/schema/client.capnp.h"
+#include "wire/security/codec.h"
 
 namespace strandlog::wire {
 
@@ -110,6 +111,10 @@ struct PutRequest {
   void operator()(const BalanceRequest& request) {
     body.setBalance(static_cast<schema::BalanceAction>(request.action));
   }
+  void operator()(const AlterAccessRequest& request) {
+    put(request.change, body.initAlterAccess());
+  }
+  void operator()(const DescribeAccessRequest& request) { put(request, body.initDescribeAccess()); }
   void operator()(const ReportSizesRequest& request) {
     put_all(request.items, body.initReportSizes(count_of(request.items)));
   }
@@ -274,6 +279,10 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
                                            BalanceRequest::Action::kResume, "balance action")};
     case Which::REPORT_SIZES:
       return ReportSizesRequest{reading.all(body.getReportSizes())};
+    case Which::ALTER_ACCESS:
+      return AlterAccessRequest{get(body.getAlterAccess(), reading)};
+    case Which::DESCRIBE_ACCESS:
+      return get(body.getDescribeAccess(), reading);
     case Which::PRODUCER_ID:
       return ProducerIdRequest{};
     case Which::GROUP_HEARTBEAT: {
@@ -334,6 +343,7 @@ Bytes encode(const Request& request) {
   root.setClientId(text_ptr(request.client_id));
   root.setTraceId(request.trace_id);
   root.setMinimumCatalogIndex(request.minimum_catalog_index);
+  if (request.on_behalf_of) put(*request.on_behalf_of, root.initOnBehalfOf());
   std::visit(PutRequest{root.getBody()}, request.body);
   return frame.finish();
 }
@@ -360,6 +370,7 @@ Result<Request> decode_request(ByteView frame) {
         request.client_id = reading.text(root.getClientId());
         request.trace_id = root.getTraceId();
         request.minimum_catalog_index = root.getMinimumCatalogIndex();
+        if (root.hasOnBehalfOf()) request.on_behalf_of = get(root.getOnBehalfOf(), reading);
         request.body = get_body(root.getBody(), reading);
         return request;
       });

@@ -40,6 +40,10 @@ class IncomingLinks {
     ListenerKind listener = ListenerKind::kClient;
     uint32_t route = 0;  ///< names the connection within its listener
     UnsentBytes unsent;
+    // Of an encrypted connection.
+    std::string key = {};
+    int fd = -1;
+    uint64_t socket_cookie = 0;  ///< tells the connection from a later one with the same descriptor
   };
 
   explicit IncomingLinks(size_t limit) : limit_(limit) {}

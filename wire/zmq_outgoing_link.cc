@@ -1,6 +1,7 @@
 #include "wire/zmq_outgoing_link.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/log.h"
 #include "wire/zmq_send.h"
@@ -18,6 +19,7 @@ constexpr auto kConnectTimeout = std::chrono::milliseconds(2200);  // two SYNs
 constexpr auto kConnectTimeoutWithAlternative = std::chrono::milliseconds(1000);
 constexpr auto kHandshakeTimeout = std::chrono::seconds(3);
 constexpr auto kOneSecond = std::chrono::seconds(1);
+constexpr auto kProbeStep = std::chrono::milliseconds(5);
 
 NetEvent link_event(NetEvent::Kind kind, LinkId link) {
   NetEvent event;
@@ -26,15 +28,22 @@ NetEvent link_event(NetEvent::Kind kind, LinkId link) {
   return event;
 }
 
+NetEvent refusal_event(LinkId link, Refusal why) {
+  NetEvent event = link_event(NetEvent::Kind::kRefused, link);
+  event.refusal = why;
+  return event;
+}
+
 }  // namespace
 
 OutgoingLink::OutgoingLink(LinkId id, HostPort target, zmq::context_t& context,
-                           const ZmqOptions& options, NameResolver& resolver)
+                           const ZmqOptions& options, NameResolver& resolver, uint64_t affinity)
     : id_(id),
       target_(std::move(target)),
       context_(context),
       options_(options),
       resolver_(resolver),
+      affinity_(affinity),
       backoff_(kFirstBackoff) {
   start_round(std::chrono::steady_clock::now());
 }
@@ -77,18 +86,21 @@ void OutgoingLink::advance(TimePoint now, std::vector<NetEvent>& events) {
     } else if (event->kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
       on_handshake(now, events);
     } else {
+      const bool was_shaking_hands = state_ == State::kConnecting && connection_fd_ >= 0;
       on_failure(now, events);
+      if (was_shaking_hands) on_failed_handshake(now, *event, events);
     }
   }
+  if (probe_ && now >= probe_at_) advance_probe(now, events);
   if (state_ == State::kResolving) {
     untried_ = resolver_.addresses(target_.host);
     if (!untried_.empty()) connect_next(now);
   }
-  if (now >= deadline_) on_deadline(now, events);
+  if (now >= deadline_ || must_reconnect_) on_deadline(now, events);
 }
 
 void OutgoingLink::on_deadline(TimePoint now, std::vector<NetEvent>& events) {
-  if (state_ == State::kUp) {
+  if (!std::exchange(must_reconnect_, false) && state_ == State::kUp) {
     deadline_ = now + kOneSecond;
     const auto counters = tcp_counters(connection_fd_);
     if (!counters || liveness_.is_alive(*counters)) return;
@@ -123,17 +135,20 @@ void OutgoingLink::start_round(TimePoint now) {
 }
 
 void OutgoingLink::connect_next(TimePoint now) {
-  const std::string ip = untried_.front();
+  ip_ = untried_.front();
   untried_.erase(untried_.begin());
   close_socket();
   state_ = State::kConnecting;
+  connection_fd_ = -1;
   deadline_ = now + (untried_.empty() ? kConnectTimeout : kConnectTimeoutWithAlternative);
   try {
     inbox_.open(context_, zmq::socket_type::dealer);
     inbox_.link = id_;
     zmq::socket_t& socket = inbox_.socket;
     set_common_options(socket, options_);
-    socket.set(zmq::sockopt::ipv6, ip.starts_with('['));
+    choose_mechanism(socket);
+    socket.set(zmq::sockopt::affinity, affinity_);
+    socket.set(zmq::sockopt::ipv6, ip_.starts_with('['));
     socket.set(zmq::sockopt::immediate, true);  // no pipe, no queue, without a connection
     // With -1, ZeroMQ would discard received messages when the connection ends.
     socket.set(zmq::sockopt::reconnect_ivl, 3'600'000);
@@ -142,8 +157,9 @@ void OutgoingLink::connect_next(TimePoint now) {
     socket.set(zmq::sockopt::tcp_maxrt, 8000);
     monitor_ = open_monitor(context_, socket,
                             ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
-                                ZMQ_EVENT_CONNECT_RETRIED | ZMQ_EVENT_DISCONNECTED);
-    const std::string endpoint = "tcp://" + HostPort{ip, target_.port}.text();
+                                ZMQ_EVENT_HANDSHAKE_FAILED_AUTH | ZMQ_EVENT_CONNECT_RETRIED |
+                                ZMQ_EVENT_DISCONNECTED);
+    const std::string endpoint = "tcp://" + HostPort{ip_, target_.port}.text();
     if (retry_on_signal([&] { return zmq_connect(socket.handle(), endpoint.c_str()); }) != 0) {
       throw zmq::error_t();
     }
@@ -155,12 +171,59 @@ void OutgoingLink::connect_next(TimePoint now) {
   }
 }
 
+void OutgoingLink::reconnect() {
+  must_reconnect_ = true;
+  deadline_ = {};
+}
+
+void OutgoingLink::choose_mechanism(zmq::socket_t& socket) {
+  if (!options_.curve.keys) return;
+  const auto keys = options_.curve.keys();
+  choices_ = keys->cluster_keys.size() + (options_.curve.may_fall_back ? 1 : 0);
+  choice_ %= choices_;
+  if (choice_ == keys->cluster_keys.size()) return;  // plaintext
+  socket.set(zmq::sockopt::curve_serverkey, zmq::buffer(keys->cluster_keys[choice_].bytes));
+  socket.set(zmq::sockopt::curve_publickey, zmq::buffer(keys->own.front().public_key().bytes));
+  socket.set(zmq::sockopt::curve_secretkey, zmq::buffer(keys->own.front().bytes));
+}
+
+void OutgoingLink::on_failed_handshake(TimePoint now, const MonitorEvent& event,
+                                       std::vector<NetEvent>& events) {
+  constexpr int kZapRejected = 400;
+  if (event.kind == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH) {
+    failed_choices_ = 0;
+    if (event.fd == kZapRejected) events.push_back(refusal_event(id_, Refusal::kKeyRejected));
+    return;
+  }
+  ++choice_;
+  if (++failed_choices_ % choices_ != 0) {
+    deadline_ = now;  // the next choice follows at once
+  } else if (!probe_) {
+    probe_.emplace(ip_, target_.port);
+    probe_at_ = now;
+    probe_ends_ = now + kHandshakeTimeout;
+  }
+}
+
+void OutgoingLink::advance_probe(TimePoint now, std::vector<NetEvent>& events) {
+  const std::optional<std::string> mechanism = probe_->mechanism();
+  probe_at_ = now + kProbeStep;
+  if (mechanism || now >= probe_ends_) probe_.reset();
+  const bool has_keys = static_cast<bool>(options_.curve.keys);
+  if (mechanism == "CURVE")
+    events.push_back(refusal_event(id_, has_keys ? Refusal::kNoHandshake : Refusal::kKeyRequired));
+  if (mechanism == "NULL" && has_keys && !options_.curve.may_fall_back)
+    events.push_back(refusal_event(id_, Refusal::kNotEncrypted));
+}
+
 void OutgoingLink::on_handshake(TimePoint now, std::vector<NetEvent>& events) {
   state_ = State::kUp;
   deadline_ = now + kOneSecond;
   backoff_ = kFirstBackoff;
   untried_.clear();
   liveness_ = {};
+  probe_.reset();
+  failed_choices_ = 0;
   (void)process_commands(inbox_.socket);
   inbox_.may_have_news = true;
   for (Waiting& waiting : waiting_) {

@@ -3,11 +3,13 @@
 #include <atomic>
 
 #include "base/endian.h"
+#include "wire/zmq_zap_handler.h"
 
 namespace strandlog::wire {
 
 void set_common_options(zmq::socket_t& socket, const ZmqOptions& options) {
-  socket.set(zmq::sockopt::maxmsgsize, options.max_message_bytes);
+  socket.set(zmq::sockopt::maxmsgsize,
+             options.max_message_bytes + (options.curve.keys ? int64_t{kCurveFrameOverhead} : 0));
   socket.set(zmq::sockopt::sndhwm, options.send_high_water_mark);
   // libzmq 4.3 aborts the process if a connection is reset at its receive high-water mark and a
   // heartbeat follows, from either side. InboundGuard limits the receive queues instead.

@@ -46,6 +46,7 @@ struct Inbox : Source {
   size_t bytes = 0;
   size_t header_bytes = 0;  ///< that ZMTP put in front of those frames
   Message message;
+  bool is_encrypted = false;  ///< of a listener
 };
 
 /// Sets the options that listeners and outgoing links share. Throws zmq::error_t.
@@ -58,7 +59,7 @@ void stop_monitor(zmq::socket_t& socket);
 
 struct MonitorEvent {
   int kind = 0;  ///< a ZMQ_EVENT_*
-  int fd = -1;   ///< of the connection, for the kinds that have one
+  int fd = -1;   ///< of the connection; for a failed handshake, the reason
 };
 std::optional<MonitorEvent> next_monitor_event(Source& monitor);
 

@@ -3,6 +3,7 @@
 
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -21,6 +22,7 @@
 #include "wire/zmq_outgoing_link.h"
 #include "wire/zmq_send.h"
 #include "wire/zmq_socket.h"
+#include "wire/zmq_zap_handler.h"
 
 namespace strandlog::wire {
 namespace {
@@ -34,12 +36,28 @@ constexpr size_t kPollBytes = 8u << 20;
 constexpr size_t kPollFrames = 8192;
 constexpr size_t kPollTurn = 8;  // messages of one socket before the next one's turn
 
+// With CURVE, ZeroMQ's I/O threads encrypt. A broker then keeps the links that carry Raft's
+// heartbeats away from clients and from its own large messages. A listener gives each connection to
+// its least busy thread, where a heartbeat waits for one frame of each other connection at most.
+constexpr int kEncryptingThreads = 9;
+constexpr uint64_t kControlLinkThreads = 0b0'0000'0001;
+constexpr uint64_t kBulkLinkThreads = 0b0'0000'0110;
+constexpr uint64_t kClientListenerThreads = 0b0'0001'1000;
+constexpr uint64_t kPeerListenerThreads = 0b1'1110'0000;
+
+uint64_t cookie_of(int socket) {
+  uint64_t cookie = 0;
+  socklen_t size = sizeof cookie;
+  return ::getsockopt(socket, SOL_SOCKET, SO_COOKIE, &cookie, &size) == 0 ? cookie : 0;
+}
+
 struct Listener {
   ~Listener() { stop_monitor(inbox.socket); }
 
   Inbox inbox;
   std::unique_ptr<InboundGuard> guard;
   uint16_t port = 0;
+  std::string host;
 };
 
 void set_listener_options(zmq::socket_t& socket, const ZmqOptions& options) {
@@ -64,7 +82,17 @@ class ZmqTransport::Impl {
   ~Impl();
 
   Result<void> listen(ListenerKind kind, const std::string& address);
-  LinkId connect(const std::string& address);
+  LinkId connect(const std::string& address, uint64_t threads);
+  bool is_connected(LinkId link) {
+    const IncomingLinks::Entry* entry = incoming_.find(link);
+    return entry && (entry->fd < 0 ||
+                     (entry->socket_cookie != 0 && cookie_of(entry->fd) == entry->socket_cookie));
+  }
+  void reconnect() {
+    for (auto& [id, link] : outgoing_) link->reconnect();
+  }
+  Result<void> change_listener_key(const security::SecretKey& key);
+  void stop_admitting() { zap_.reset(); }
   void close(LinkId link);
   bool send(LinkId link, Message message);
   void poll(std::vector<NetEvent>& events);
@@ -80,10 +108,13 @@ class ZmqTransport::Impl {
 
  private:
   LinkId fresh_link() { return {++last_link_}; }
+  uint64_t affinity(uint64_t threads) const { return options_.curve.admit ? threads : 0; }
+  bool identify(const Inbox& inbox, zmq::message_t& frame, NetEvent& event);
   bool acceptable(const Message& message) const;
   bool send_incoming(IncomingLinks::Entry& link, Message message);
   template <typename Do>
   void for_each_source(Do&& act) {
+    if (zap_) act(zap_->source());
     for (auto& [kind, listener] : listeners_) act(listener.inbox);
     for (auto& [id, link] : outgoing_) {
       if (!link->has_socket()) continue;
@@ -100,6 +131,7 @@ class ZmqTransport::Impl {
   ZmqOptions options_;
   int wake_fd_;
   zmq::context_t context_;
+  std::optional<ZapHandler> zap_;
   std::map<ListenerKind, Listener> listeners_;
   std::optional<NameResolver> resolver_;
   std::map<LinkId, std::unique_ptr<OutgoingLink>> outgoing_;
@@ -116,8 +148,9 @@ class ZmqTransport::Impl {
 ZmqTransport::Impl::Impl(ZmqOptions options)
     : options_(options), wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (wake_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
-  context_.set(zmq::ctxopt::io_threads, 1);
+  context_.set(zmq::ctxopt::io_threads, options_.curve.admit ? kEncryptingThreads : 1);
   context_.set(zmq::ctxopt::max_sockets, options_.max_sockets);
+  if (options_.curve.admit) zap_.emplace(context_, options_.curve);
   resolver_.emplace(options_.lookup, [this] { wake(); });
 }
 
@@ -125,6 +158,7 @@ ZmqTransport::Impl::~Impl() {
   outgoing_.clear();
   resolver_.reset();
   listeners_.clear();
+  zap_.reset();
   context_.close();  // waits for what lingers, and for the release of all shared bytes
   ::close(wake_fd_);
 }
@@ -158,7 +192,14 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
     inbox.next = Inbox::Next::kRoute;
     set_listener_options(inbox.socket, options_);
     const bool is_for_clients = kind == ListenerKind::kClient;
-    if (is_for_clients) inbox.socket.set(zmq::sockopt::maxmsgsize, options_.max_client_frame_bytes);
+    inbox.is_encrypted = options_.curve.listener_key.has_value();
+    if (inbox.is_encrypted) ZapHandler::protect(inbox.socket, kind, *options_.curve.listener_key);
+    inbox.socket.set(zmq::sockopt::affinity,
+                     affinity(is_for_clients ? kClientListenerThreads : kPeerListenerThreads));
+    inbox.socket.set(
+        zmq::sockopt::maxmsgsize,
+        (is_for_clients ? options_.max_client_frame_bytes : options_.max_message_bytes) +
+            (inbox.is_encrypted ? int64_t{kCurveFrameOverhead} : 0));
     listener.guard = std::make_unique<InboundGuard>(
         open_monitor(context_, inbox.socket, ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED),
         InboundLimits::Options{.message_bytes = kMaxMessageBytes,
@@ -176,6 +217,7 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
       where.port = static_cast<uint16_t>(std::stoul(bound.substr(bound.rfind(':') + 1)));
     }
     listener.port = where.port;
+    listener.host = where.host;
     return {};
   } catch (const zmq::error_t& e) {
     listeners_.erase(kind);
@@ -186,11 +228,30 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
   }
 }
 
-LinkId ZmqTransport::Impl::connect(const std::string& address) {
+Result<void> ZmqTransport::Impl::change_listener_key(const security::SecretKey& key) {
+  constexpr int kMaxBindAttempts = 2000;
+  options_.curve.listener_key = key;
+  std::map<ListenerKind, std::string> addresses;
+  for (const auto& [kind, listener] : listeners_)
+    addresses[kind] = HostPort{listener.host, listener.port}.text();
+  listeners_.clear();
+  for (const auto& [kind, address] : addresses) {
+    auto bound = listen(kind, address);
+    for (int attempt = 1; !bound.ok() && attempt < kMaxBindAttempts; ++attempt) {
+      ::poll(nullptr, 0, 1);
+      bound = listen(kind, address);
+    }
+    TRY(bound);
+  }
+  return {};
+}
+
+LinkId ZmqTransport::Impl::connect(const std::string& address, uint64_t threads) {
   LinkId id = fresh_link();
   auto target = parse_host_port(address);
   if (target.ok()) {
-    outgoing_[id] = std::make_unique<OutgoingLink>(id, *target, context_, options_, *resolver_);
+    outgoing_[id] = std::make_unique<OutgoingLink>(id, *target, context_, options_, *resolver_,
+                                                   affinity(threads));
     return id;
   }
   LOG(kWarn, "cannot connect", kv("address", address), kv("reason", target.error().text));
@@ -261,6 +322,7 @@ void ZmqTransport::Impl::poll(std::vector<NetEvent>& events) {
   stillborn_.clear();
   if (!looked_) look(0, {});
   looked_ = false;
+  if (zap_) zap_->serve();
   // Before messages: a new connection is reported before what came through it.
   const auto now = std::chrono::steady_clock::now();
   for (auto& [id, link] : outgoing_) link->advance(now, events);
@@ -307,6 +369,7 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
     return false;
   }
   bool more = frame->more();
+  NetEvent event;
   ByteView view(frame->data<uint8_t>(), frame->size());
   if (inbox.next == Inbox::Next::kRoute) {
     take_route(inbox, view);
@@ -314,7 +377,10 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
     inbox.dropping = true;  // nothing but a routing id
   } else {
     inbox.bytes += view.size();
-    inbox.header_bytes += view.size() > 255 ? 9 : 2;
+    const size_t overhead = inbox.is_encrypted ? kCurveFrameOverhead : 0;
+    inbox.header_bytes += overhead + (view.size() + overhead > 255 ? 9 : 2);
+    if (!more && inbox.is_encrypted && !inbox.dropping)
+      inbox.dropping = !identify(inbox, *frame, event);
     if (!more && inbox.incoming) report_to_guard(inbox, zmq_msg_get(frame->handle(), ZMQ_SRCFD));
     if (inbox.bytes > kMaxMessageBytes || inbox.message.blobs.size() >= kMaxBlobFrames + 1)
       inbox.dropping = true;
@@ -330,7 +396,6 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
   if (inbox.dropping || inbox.message.blobs.size() > kMaxBlobFrames) {
     ++dropped_;
   } else {
-    NetEvent event;
     event.link = inbox.link;
     event.listener = inbox.listener;
     event.incoming = inbox.incoming;
@@ -343,6 +408,18 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
   inbox.dropping = false;
   inbox.next = inbox.incoming ? Inbox::Next::kRoute : Inbox::Next::kControl;
   return true;
+}
+
+/// A link belongs to the key that used it first.
+bool ZmqTransport::Impl::identify(const Inbox& inbox, zmq::message_t& frame, NetEvent& event) {
+  IncomingLinks::Entry* link = incoming_.find(inbox.link);
+  if (!link || !ZapHandler::identify(frame, event)) return false;
+  if (link->key.empty()) {
+    link->key = event.key;
+    link->fd = zmq_msg_get(frame.handle(), ZMQ_SRCFD);
+    link->socket_cookie = cookie_of(link->fd);
+  }
+  return link->key == event.key;
 }
 
 void ZmqTransport::Impl::report_to_guard(const Inbox& inbox, int connection) {
@@ -407,7 +484,18 @@ ZmqTransport::~ZmqTransport() = default;
 Result<void> ZmqTransport::listen(ListenerKind kind, const std::string& address) {
   return impl_->listen(kind, address);
 }
-LinkId ZmqTransport::connect(const std::string& address) { return impl_->connect(address); }
+LinkId ZmqTransport::connect(const std::string& address) {
+  return impl_->connect(address, kControlLinkThreads);
+}
+LinkId ZmqTransport::connect_bulk(const std::string& address) {
+  return impl_->connect(address, kBulkLinkThreads);
+}
+bool ZmqTransport::is_connected(LinkId link) { return impl_->is_connected(link); }
+void ZmqTransport::reconnect() { impl_->reconnect(); }
+Result<void> ZmqTransport::change_listener_key(const security::SecretKey& key) {
+  return impl_->change_listener_key(key);
+}
+void ZmqTransport::stop_admitting() { impl_->stop_admitting(); }
 void ZmqTransport::close(LinkId link) { impl_->close(link); }
 bool ZmqTransport::send(LinkId link, Message message) {
   return impl_->send(link, std::move(message));

@@ -6,6 +6,7 @@
 #include "base/env.h"
 #include "wire/host_address.h"
 #include "wire/name_resolver.h"
+#include "wire/security/curve_options.h"
 
 namespace strandlog::wire {
 
@@ -26,6 +27,7 @@ struct ZmqOptions {
   std::function<size_t(ListenerKind)> max_connections = {};
 
   NameResolver::Lookup lookup = resolve_host;  ///< for connect()
+  CurveOptions curve = {};
 };
 
 /// Everything but wake() belongs to the thread that calls wait().
@@ -52,6 +54,9 @@ class ZmqTransport : public Transport {
   /// use), kInvalidArgument or kIo.
   Result<void> listen(ListenerKind kind, const std::string& address) override;
   LinkId connect(const std::string& address) override;
+  LinkId connect_bulk(const std::string& address) override;
+  /// Knows only of encrypted listeners.
+  bool is_connected(LinkId link) override;
   /// Lets what was sent leave for at most 100 ms, without waiting for it.
   void close(LinkId link) override;
   bool send(LinkId link, Message message) override;
@@ -61,6 +66,14 @@ class ZmqTransport : public Transport {
   /// Blocks until something arrived, one of `fds` is readable, wake() was called, a signal came, a
   /// link needs poll() or the time is over (counted in whole milliseconds, rounded up).
   void wait(int64_t timeout_us, const std::vector<int>& fds);
+  /// Ends the connections of all links made by connect(). They connect again, with the current
+  /// keys.
+  void reconnect();
+  /// Closes the listeners with their connections, and opens them again with this key. It blocks for
+  /// the few milliseconds that ZeroMQ needs to release a port. After an error a port is closed.
+  Result<void> change_listener_key(const security::SecretKey& key);
+  /// Closes the ZAP handler. Encrypted listeners then admit no new connection.
+  void stop_admitting();
   /// Ends a wait() from any thread; the next one, if there is none now.
   void wake();
   /// The port really bound for `kind` (when the address asked for port 0); 0 if not listening.

@@ -32,12 +32,15 @@ Result<void> check_bounds(const wire::MetadataRequest& request) {
 
 /// Returns the name after which the next page begins; empty if there is none.
 std::string add_page(const Catalog& catalog, const wire::MetadataRequest& request,
-                     std::set<std::string>& names) {
+                     const TopicFilter& is_listed, std::set<std::string>& names) {
   const auto& all = catalog.topic_names();
   size_t partitions = 0;
+  const std::string* last = nullptr;
   for (auto at = all.upper_bound(request.after); at != all.end(); ++at) {
+    if (is_listed && !is_listed(at->first)) continue;
     const bool is_full = request.page_partitions != 0 && partitions >= request.page_partitions;
-    if (is_full) return std::prev(at)->first;
+    if (is_full) return *last;
+    last = &at->first;
     names.insert(at->first);
     partitions += catalog.topic(at->second)->partitions.size();
   }
@@ -62,25 +65,29 @@ uint64_t bytes_up_to(Index match, Index start, const std::vector<store::LogPiece
 
 // Only the catalog's leader, and only with a majority's word, says that a topic does not exist, or
 // has no such partition.
-void Admin::handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms) {
+void Admin::handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms,
+                   const TopicFilter& is_listed) {
   if (auto bounded = check_bounds(request); !bounded.ok()) {
     return to.fail(bounded.error().code, bounded.error().text);
   }
-  if (knows_all(request)) return answer(to, request, std::nullopt);
+  if (knows_all(request)) return answer(to, request, is_listed, std::nullopt);
   if (control_.follower().begun() && control_.follower().leads() &&
       (!request.all || is_registered())) {
     auto asked = std::make_shared<const wire::MetadataRequest>(request);
     ConfirmedReads::Otherwise otherwise;  // whoever takes what it gets, gets what is known here
     if (!request.complete) {
-      otherwise = [this, to, asked](const auto& why) { answer(to, *asked, why); };
+      otherwise = [this, to, asked, is_listed](const auto& why) {
+        answer(to, *asked, is_listed, why);
+      };
     }
     control_.when_current(
-        to, deadline_ms, [this, to, asked] { answer(to, *asked, std::nullopt); },
+        to, deadline_ms,
+        [this, to, asked, is_listed] { answer(to, *asked, is_listed, std::nullopt); },
         std::move(otherwise));
   } else if (request.complete) {
     to.fail(why_unknown());
   } else {
-    answer(to, request, why_unknown());
+    answer(to, request, is_listed, why_unknown());
   }
 }
 
@@ -113,6 +120,7 @@ wire::WireError Admin::why_unknown() const {
 }
 
 void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
+                   const TopicFilter& is_listed,
                    const std::optional<wire::WireError>& why_unknown) {
   wire::MetadataAnswer answer;
   answer.cluster = broker_state_.cluster;
@@ -132,7 +140,7 @@ void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
                               health_.running_software(id).value_or(broker.software)});
   }
   std::set<std::string> names(request.topics.begin(), request.topics.end());
-  if (request.all) answer.continue_after = add_page(catalog_, request, names);
+  if (request.all) answer.continue_after = add_page(catalog_, request, is_listed, names);
   for (const std::string& name : names) {
     if (const CatalogTopic* topic = catalog_.topic_named(name)) {
       answer.topics.push_back(describe(*topic));

@@ -40,7 +40,8 @@ class Admin {
         copy_guard_(copy_guard) {}
 
   /// kTooLarge when it names more than wire::kMaxTopicsAsked topics.
-  void handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms);
+  void handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms,
+              const TopicFilter& is_listed = {});
   void handle(const ReplyTo& to, const wire::DescribePartitionsRequest& request);
   void handle(const ReplyTo& to, const wire::StatusRequest& request);
   void handle(const ReplyTo& to, const wire::EventsRequest& request);
@@ -55,7 +56,7 @@ class Admin {
   /// The catalog's own group can be looked at like a topic.
   bool is_known(const std::string& name, uint32_t partitions) const;
   /// `why_unknown`: of topics that are not known here; without it they do not exist.
-  void answer(const ReplyTo& to, const wire::MetadataRequest& request,
+  void answer(const ReplyTo& to, const wire::MetadataRequest& request, const TopicFilter& is_listed,
               const std::optional<wire::WireError>& why_unknown);
   bool is_registered() const;  ///< this start of the broker is in the catalog it has
   bool knows_all(const wire::MetadataRequest& request) const;

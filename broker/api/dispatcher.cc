@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "broker/api/describe_access.h"
+
 namespace strandlog::broker {
 
 void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
@@ -14,8 +16,48 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
     allowed = admit(request.body, to.principal);
   }
   if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
-  const Call call{to, std::min(request.deadline_ms, kMaxDeadlineMs), frames};
-  std::visit([&](auto& body) { route(call, body); }, request.body);
+  const auto serve = [&](const ReplyTo& reply_to, wire::RequestBody& body,
+                         const std::vector<Bytes>& batches) {
+    const Call call{reply_to, std::min(request.deadline_ms, kMaxDeadlineMs), batches};
+    std::visit([&](auto& typed) { route(call, typed); }, body);
+  };
+  if (!security_.settings.is_on() || to.principal.kind == Principal::Kind::kBroker)
+    return serve(to, request.body, frames);
+  PendingRequest pending{to, std::move(request.body), frames};
+  if (authorize(pending) && apply_quota(pending)) serve(pending.to, pending.body, pending.frames);
+}
+
+// A Kafka connection stops reading while its user is throttled. ZeroMQ cannot do that for one
+// client, so a native client that ignores the throttle time gets errors.
+bool Dispatcher::apply_quota(PendingRequest& request) {
+  constexpr uint32_t kToleratedDebtMs = 1000;  // for requests that were in flight already
+  const auto* produce = std::get_if<wire::ProduceRequest>(&request.body);
+  auto* fetch = std::get_if<wire::FetchRequest>(&request.body);
+  const Traffic traffic = produce ? Traffic::kProduce : Traffic::kFetch;
+  const Principal& principal = request.to.principal;
+  Quotas& quotas = security_.quotas;
+  const auto limit = produce || fetch ? quotas.bytes_per_second(principal, traffic) : std::nullopt;
+  if (!limit) return true;
+  request.to.add_filter([&quotas, principal, traffic](PendingResponse& response) {
+    if (!response.records.empty()) quotas.charge(principal, traffic, total_bytes(response.records));
+    response.throttle_ms = quotas.throttle_ms(principal, traffic);
+  });
+  if (!principal.is_via_broker && quotas.throttle_ms(principal, traffic) > kToleratedDebtMs) {
+    const wire::WireError busy{Code::kBusy,
+                               "user " + principal.name + " exceeds its quota of " +
+                                   std::to_string(*limit) + " bytes per second: retry",
+                               {},
+                               {}};
+    if (produce && produce->items.size() <= wire::kMaxBlobFrames) {
+      produce_.refuse(request.to, *produce, request.frames, busy);
+    } else {
+      request.to.fail(busy);
+    }
+    return false;
+  }
+  if (produce) quotas.charge(principal, traffic, total_bytes(request.frames));
+  if (fetch) fetch->max_bytes = static_cast<uint32_t>(std::min<uint64_t>(fetch->max_bytes, *limit));
+  return true;
 }
 
 Result<void> Dispatcher::check_identity(const wire::Request& request) const {
@@ -47,6 +89,12 @@ Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& p
   }
   if (std::holds_alternative<wire::ReportSizesRequest>(body) && !principal.is_via_broker)
     return Error{Code::kDenied, "only brokers can report the sizes of partitions"};
+  const bool needs_security = std::holds_alternative<wire::AlterAccessRequest>(body) ||
+                              std::holds_alternative<wire::DescribeAccessRequest>(body);
+  if (needs_security && !security_.settings.is_on()) {
+    return Error{Code::kUnsupported, "security is off on " + name_of(self_.address.broker) +
+                                         ": see `strandlog help security init`"};
+  }
   return check_in_cluster();
 }
 
@@ -64,8 +112,15 @@ Result<void> Dispatcher::check_in_cluster() const {
   return {};
 }
 
+TopicFilter Dispatcher::visible_to(const Principal& principal) const {
+  if (security_.authorizer.is_unrestricted(principal)) return {};
+  return [&authorizer = security_.authorizer, principal](const std::string& topic) {
+    return authorizer.may_see_topic(principal, topic);
+  };
+}
+
 void Dispatcher::route(const Call& call, const wire::MetadataRequest& request) {
-  admin_.handle(call.to, request, call.deadline_ms);
+  admin_.handle(call.to, request, call.deadline_ms, visible_to(call.to.principal));
 }
 
 void Dispatcher::route(const Call& call, wire::ProduceRequest& request) {
@@ -143,7 +198,7 @@ void Dispatcher::route(const Call& call, const wire::TransferLeaderRequest& requ
 }
 
 void Dispatcher::route(const Call& call, const wire::GroupHeartbeatRequest& request) {
-  groups_.handle(call.to, request, call.deadline_ms);
+  groups_.handle(call.to, request, call.deadline_ms, visible_to(call.to.principal));
 }
 
 void Dispatcher::route(const Call& call, const wire::CommitOffsetsRequest& request) {
@@ -173,6 +228,16 @@ void Dispatcher::route(const Call& call, const wire::EventsRequest& request) {
 void Dispatcher::route(const Call& call, const wire::FoundRequest& request) {
   founding_.handle(call.to, request);
   control_.join_if_founded(founding_);
+}
+
+void Dispatcher::route(const Call& call, const wire::AlterAccessRequest& request) {
+  control_.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::DescribeAccessRequest& request) {
+  if (!broker_state_.is_registered)
+    return call.to.fail(Code::kStale, "this broker is starting: try another broker");
+  call.to.answer(describe_access(catalog_.access(), *security_.settings.keys, request));
 }
 
 }  // namespace strandlog::broker

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/metrics.h"
+#include "broker/api/access_rules.h"
 #include "broker/api/admin.h"
 #include "broker/api/append_queue.h"
 #include "broker/catalog/catalog.h"
@@ -24,8 +25,8 @@
 namespace strandlog::broker {
 
 /// Every client request of every protocol passes here. The dispatcher checks the cluster's
-/// identity, decides whether this broker may serve the request now, and calls the request's
-/// handler.
+/// identity, decides whether this broker may serve the request now, authorizes it, charges the
+/// user's quota, and calls the request's handler.
 class Dispatcher {
  public:
   /// A longer deadline is reduced to this one.
@@ -35,7 +36,7 @@ class Dispatcher {
              const Catalog& catalog, Metrics& metrics, Founding& founding, ControlPlane& control,
              AppendQueue& appends, Produce& produce, Fetch& fetch, ListOffsets& list_offsets,
              TimeLookups& time_lookups, Retention& retention, Groups& groups, Admin& admin,
-             LeaderTransfers& transfers)
+             LeaderTransfers& transfers, const PartitionLocator& locator, Security& security)
       : self_(self),
         turn_(turn),
         broker_state_(broker_state),
@@ -51,22 +52,30 @@ class Dispatcher {
         retention_(retention),
         groups_(groups),
         admin_(admin),
-        transfers_(transfers) {}
+        transfers_(transfers),
+        locator_(locator),
+        security_(security) {}
 
   /// `frames` are the record batches of a produce. The response may reach `to` during the call.
   void dispatch(const ReplyTo& to, wire::Request request, const std::vector<Bytes>& frames);
+  /// For what a protocol reads without a native request, and for its own error codes. kDenied.
+  Result<void> authorize(const Principal& principal, const Access& access) const {
+    return security_.authorizer.require(principal, access);
+  }
   /// For a protocol whose producers must wait instead of getting kBusy.
   bool is_backlogged(const wire::TopicPartition& where) const {
     return appends_.is_backlogged(where);
   }
   /// Like dispatch(), for a request of Kafka's classic group protocol, which has no native form.
   template <class Request>
-  void dispatch_classic(const Request& request, const KafkaClient& client,
-                        KafkaReply<Request> reply) {
+  void dispatch_classic(const Principal& principal, const Request& request,
+                        const KafkaClient& client, KafkaReply<Request> reply) {
     ++metrics_.counters["requests_total"];
     if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka) {
       return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});
     }
+    if (!authorize(principal, Access::group(security::Operation::kRead, request.group)).ok())
+      return reply({.error = kafka::ErrorCode::kGroupAuthorizationFailed});
     groups_.handle(request, client, std::move(reply));
   }
 
@@ -80,6 +89,12 @@ class Dispatcher {
   Result<void> check_identity(const wire::Request& request) const;
   Result<void> admit(const wire::RequestBody& body, const Principal& principal) const;
   Result<void> check_in_cluster() const;
+  TopicFilter visible_to(const Principal& principal) const;
+  /// These two return false if they have responded.
+  bool authorize(PendingRequest& request) {
+    return apply_access_rules(security_, catalog_, locator_, request);
+  }
+  bool apply_quota(PendingRequest& request);
 
   // One overload per alternative of wire::RequestBody. There is no template among them, so a
   // request type without a handler does not compile.
@@ -110,6 +125,8 @@ class Dispatcher {
   void route(const Call& call, const wire::StatusRequest& request);
   void route(const Call& call, const wire::EventsRequest& request);
   void route(const Call& call, const wire::FoundRequest& request);
+  void route(const Call& call, const wire::AlterAccessRequest& request);
+  void route(const Call& call, const wire::DescribeAccessRequest& request);
 
   const Self& self_;
   const Turn& turn_;
@@ -127,6 +144,8 @@ class Dispatcher {
   Groups& groups_;
   Admin& admin_;
   LeaderTransfers& transfers_;
+  const PartitionLocator& locator_;
+  Security& security_;
 };
 
 }  // namespace strandlog::broker

@@ -13,6 +13,8 @@ void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request reques
   if (waiting_.size() >= kMaxWaiting)
     return to.fail(Code::kBusy, "10000 requests are already waiting for other brokers: retry");
   request.id = ++last_id_;
+  if (to.principal.kind != Principal::Kind::kBroker)
+    request.on_behalf_of = {to.principal.name, to.principal.host};
   const Bytes frame = wire::encode(request);
   if (frame.size() > kMaxBytes)
     return to.fail(Code::kTooLarge, "a forwarded request can have at most 3 MiB");
@@ -23,10 +25,11 @@ void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request reques
 void Forwarder::on_message(const wire::PeerMessage& message) {
   if (!message.request.empty()) {
     const ByteView frame = view_of(message.request);
-    const ReplyTo to{
-        this, LinkId{message.from.value}, wire::request_id_of(frame), {.is_via_broker = true}};
+    ReplyTo to{this, LinkId{message.from.value}, wire::request_id_of(frame), Principal::broker()};
     auto request = wire::decode_request(frame);
     if (request.ok()) {
+      if (const auto& caller = request->on_behalf_of)
+        to.principal = Principal::served(caller->user, caller->host);
       dispatcher_.dispatch(to, std::move(*request), {});
     } else {
       to.fail(request.error().code, request.error().text);

@@ -29,8 +29,9 @@ class InternalClient : private Responder {
       : self_(self), dispatcher_(dispatcher), forwarder_(forwarder) {}
 
   /// Broker 0 means this one. `done` runs once, perhaps during the call, and must not send.
-  void send(BrokerId broker, wire::RequestBody body, uint32_t deadline_ms, Callback done = {}) {
-    const ReplyTo to{this, {}, ++last_id_, {.is_via_broker = true}};
+  void send(const Principal& principal, BrokerId broker, wire::RequestBody body,
+            uint32_t deadline_ms, Callback done = {}) {
+    const ReplyTo to{this, {}, ++last_id_, principal};
     if (done) waiting_[to.request] = std::move(done);
     wire::Request request;
     request.deadline_ms = deadline_ms;

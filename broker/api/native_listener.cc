@@ -34,7 +34,9 @@ constexpr std::string_view kRequestNames[] = {"Metadata",
                                               "SetLogStart",
                                               "Reassign",
                                               "Balance",
-                                              "ReportSizes"};
+                                              "ReportSizes",
+                                              "AlterAccess",
+                                              "DescribeAccess"};
 static_assert(std::size(kRequestNames) == std::variant_size_v<wire::RequestBody>);
 
 void count_response(const ReplyTo& to, Time now) {
@@ -51,14 +53,20 @@ void NativeListener::on_message(const NetEvent& event) {
     return to.fail(request.error().code, request.error().text);
   }
   RequestMetrics& metrics = metrics_.requests[{"native", kRequestNames[request->body.index()]}];
-  const ReplyTo to{&responder_, event.link, request->id, {}, turn_.now, &metrics};
+  ReplyTo to{&responder_, event.link, request->id, {}, turn_.now, &metrics};
+  auto principal = security_.authenticator.principal_of(event);
+  if (!principal.ok()) return to.fail(principal.error().code, principal.error().text);
+  to.principal = std::move(*principal);
+  if (const auto counted = security_.quotas.use_link(to.principal, event.link); !counted.ok())
+    return to.fail(counted.error().code, counted.error().text);
   dispatcher_.dispatch(to, std::move(*request), event.message.blobs);
 }
 
 void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
                               std::vector<Bytes> records) {
   const bool has_records = !records.empty();
-  const wire::Answer answer{to.request, broker_state_.cluster, 0, std::nullopt, std::move(body)};
+  const wire::Answer answer{to.request, broker_state_.cluster, to.throttle_ms, std::nullopt,
+                            std::move(body)};
   if (transport_.send(to.link, Message{wire::encode(answer), std::move(records)}))
     return count_response(to, turn_.now);
   if (has_records) {  // a short error may still fit
@@ -68,7 +76,8 @@ void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
 }
 
 void NativeResponder::fail(const ReplyTo& to, wire::WireError error) {
-  const wire::Answer answer{to.request, broker_state_.cluster, 0, std::move(error), {}};
+  const wire::Answer answer{
+      to.request, broker_state_.cluster, to.throttle_ms, std::move(error), {}};
   ++metrics_.counters["requests_failed_total"];
   count_response(to, turn_.now);
   if (to.metrics) ++to.metrics->failures;

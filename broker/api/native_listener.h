@@ -31,9 +31,10 @@ class NativeResponder : public Responder {
 class NativeListener {
  public:
   NativeListener(const Turn& turn, const BrokerState& broker_state, Transport& transport,
-                 Metrics& metrics, Dispatcher& dispatcher)
+                 Metrics& metrics, Security& security, Dispatcher& dispatcher)
       : turn_(turn),
         metrics_(metrics),
+        security_(security),
         dispatcher_(dispatcher),
         responder_(turn, broker_state, transport, metrics) {}
 
@@ -43,6 +44,7 @@ class NativeListener {
  private:
   const Turn& turn_;
   Metrics& metrics_;
+  Security& security_;
   Dispatcher& dispatcher_;
   NativeResponder responder_;
 };

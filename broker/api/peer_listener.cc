@@ -2,12 +2,34 @@
 
 #include <utility>
 
+#include "base/log.h"
 #include "broker/view/cluster_time.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kLogRefusalMs = 10'000;
+
+const char* explain_refusal(Refusal refusal) {
+  if (refusal == Refusal::kKeyRequired)
+    return "it requires a key, and this broker has no security.dir";
+  if (refusal == Refusal::kNotEncrypted) return "it does not encrypt; see security.mode";
+  if (refusal == Refusal::kKeyRejected) return "its key file does not list this broker's key";
+  return "the handshake failed: it is stopping, or has another cluster key";
+}
+
+}  // namespace
 
 void PeerListener::on_event(const NetEvent& event) {
+  if (event.kind == NetEvent::Kind::kRefused) {
+    if (turn_.now < next_refusal_log_) return;
+    next_refusal_log_ = turn_.now.plus_ms(kLogRefusalMs);
+    const auto broker = peers_.broker_of(event.link);
+    LOG(kWarn, "cannot connect to a peer", kv("peer", broker ? name_of(*broker) : "a seed"),
+        kv("why", explain_refusal(event.refusal)));
+    return;
+  }
   if (event.kind != NetEvent::Kind::kMessage) {
     const bool is_lost = event.kind == NetEvent::Kind::kDown && !event.incoming;
     const auto broker = is_lost ? peers_.broker_of(event.link) : std::nullopt;
@@ -23,6 +45,7 @@ void PeerListener::on_event(const NetEvent& event) {
     ++metrics_.counters["peer_messages_malformed_total"];
     return;
   }
+  if (!authenticator_.is_from_broker(event, message->from)) return;
   const PeerGate::Sender sender = gate_.admit(event.link, *message);
   if (sender == PeerGate::Sender::kRejected) return;
   control_.observe(*message);

@@ -28,7 +28,7 @@ class PeerListener {
                const Catalog& catalog, PartitionLocator& locator, PeerHealth& health,
                Metrics& metrics, PeerGate& gate, ControlPlane& control, CopyGuard& copy_guard,
                LeaderAnnouncer& announcer, AppendQueue& appends, CutLogs& cut_logs,
-               Mending& mending, Forwarder& forwarder)
+               Mending& mending, Forwarder& forwarder, Authenticator& authenticator)
       : self_(self),
         turn_(turn),
         replicas_(replicas),
@@ -44,7 +44,8 @@ class PeerListener {
         appends_(appends),
         cut_logs_(cut_logs),
         mending_(mending),
-        forwarder_(forwarder) {}
+        forwarder_(forwarder),
+        authenticator_(authenticator) {}
 
   /// A message from the peer port, or any event of an outgoing link.
   void on_event(const NetEvent& event);
@@ -72,6 +73,8 @@ class PeerListener {
   CutLogs& cut_logs_;
   Mending& mending_;
   Forwarder& forwarder_;
+  Authenticator& authenticator_;
+  Time next_refusal_log_;
 };
 
 }  // namespace strandlog::broker

@@ -51,6 +51,8 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.chain_ = state.chain;
   catalog.feature_level_ = state.feature_level;
   catalog.is_balancing_paused_ = state.is_balancing_paused;
+  catalog.access_ = std::move(state.access);
+  catalog.access_version_ = state.applied;
   catalog.note_move(kCatalogPartition, catalog.own_);
   for (const auto& [id, topic] : catalog.topics_) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
@@ -70,6 +72,7 @@ void Catalog::apply(Index index, const wire::catalog::Command& command) {
 
 CatalogChanges Catalog::everything() const {
   CatalogChanges all;
+  all.access = access_.everything();
   for (const auto& [id, broker] : brokers_) all.brokers.insert(id);
   if (own_.created) all.partitions.insert(kCatalogPartition);
   for (const auto& [id, topic] : topics_) {
@@ -82,6 +85,11 @@ CatalogChanges Catalog::everything() const {
     for (const auto& replica : tombstone.waiting) all.tombstones.insert({topic, replica});
   }
   return all;
+}
+
+void Catalog::apply_one(const wire::ChangeAccess& command) {
+  access_.apply(command, changes_.access);
+  access_version_ = applied_;
 }
 
 void Catalog::lose(Index index) {

@@ -14,6 +14,7 @@
 #include "base/entry.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "broker/catalog/access_tables.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {
@@ -102,6 +103,7 @@ struct CatalogState {
   uint64_t chain = 0;
   uint32_t feature_level = kFirstFeatureLevel;
   bool is_balancing_paused = false;
+  AccessTables access;
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -111,6 +113,7 @@ struct CatalogChanges {
   std::set<TopicId> topics;
   std::set<wire::TopicPartition> partitions;
   std::set<std::pair<TopicId, wire::CatalogReplica>> tombstones;
+  AccessChanges access;
 };
 
 class Catalog {
@@ -142,6 +145,9 @@ class Catalog {
   const std::map<TopicId, CatalogTopic>& topics() const { return topics_; }
   const std::map<TopicId, Tombstone>& tombstones() const { return tombstones_; }
   const std::map<std::string, TopicId>& topic_names() const { return by_name_; }
+  const AccessTables& access() const { return access_; }
+  /// Differs whenever access() may have changed. Brokers need not agree on it.
+  Index access_version() const { return access_version_; }
   const CatalogTopic* topic_named(const std::string& name) const;
   const CatalogTopic* topic(const TopicId& id) const;
   const CatalogPartition* partition(const wire::TopicPartition& where) const;
@@ -200,6 +206,7 @@ class Catalog {
   void apply_one(const wire::catalog::SetLogStart& command);
   void apply_one(const wire::catalog::Reassign& command);
   void apply_one(const wire::catalog::PauseBalancing& command);
+  void apply_one(const wire::ChangeAccess& command);
   void reassign(const wire::Reassignment& item, CatalogPartition& partition);
   void drop_assignments_to(BrokerId broker);
   CatalogPartition* find(const wire::TopicPartition& where);
@@ -236,6 +243,8 @@ class Catalog {
   uint64_t chain_ = 0;
   uint32_t feature_level_ = kFirstFeatureLevel;
   bool is_balancing_paused_ = false;
+  AccessTables access_;
+  Index access_version_;
   CatalogChanges changes_;
 };
 

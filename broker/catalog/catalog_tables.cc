@@ -42,6 +42,12 @@ std::string tombstone_key(const TopicId& topic, Uid uid) {
   return "d" + text_of(topic) + big_endian(uid.value, 8);
 }
 
+std::string acl_key(const security::Acl& acl) {
+  const std::string kind = {static_cast<char>(acl.resource), static_cast<char>(acl.operation),
+                            static_cast<char>(acl.is_prefix), static_cast<char>(acl.is_deny)};
+  return "a" + kind + acl.user + " " + acl.host + " " + acl.name;
+}
+
 struct KeyOf {
   using Row = std::string;
   Row operator()(const wire::catalog::TableHead&) const { return "h"; }
@@ -55,6 +61,9 @@ struct KeyOf {
   Row operator()(const wire::catalog::TombstoneRow& row) const {
     return tombstone_key(row.topic, row.replica.uid);
   }
+  Row operator()(const security::User& row) const { return "u" + row.name; }
+  Row operator()(const security::Acl& row) const { return acl_key(row); }
+  Row operator()(const security::Quota& row) const { return "q" + row.user; }
 };
 
 // ------------------------------------------------------------------------------------- reading
@@ -116,6 +125,9 @@ class Reader {
   void operator()(const wire::catalog::TombstoneRow& row) {
     state_.tombstones[row.topic].waiting.insert(row.replica);
   }
+  void operator()(security::User row) { state_.access.add(std::move(row)); }
+  void operator()(security::Acl row) { state_.access.add(std::move(row)); }
+  void operator()(const security::Quota& row) { state_.access.add(row); }
 
   std::optional<wire::catalog::TableHead> head;
   Result<Catalog> finish(Index applied) {
@@ -175,6 +187,21 @@ Result<void> check_head(const std::optional<wire::catalog::TableHead>& head,
                                          std::to_string(kThisMachine)};
   }
   return {};
+}
+
+void add_access_rows(const AccessTables& tables, const AccessChanges& changes,
+                     store::StateBatch& batch) {
+  const auto store = [&]<class Row>(const Row* present, const Row& named) {
+    if (present) {
+      batch.put(KeyOf()(named), wire::encode(wire::catalog::Row(*present)));
+    } else {
+      batch.erase(KeyOf()(named));
+    }
+  };
+  for (const std::string& name : changes.users) store(tables.user(name), security::User{name});
+  for (const security::Acl& acl : changes.acls)
+    store(tables.acls().contains(acl) ? &acl : nullptr, acl);
+  for (const std::string& user : changes.quotas) store(tables.quota(user), security::Quota{user});
 }
 
 }  // namespace
@@ -295,6 +322,7 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
       batch.erase(tombstone_key(topic, replica.uid));
     }
   }
+  add_access_rows(catalog.access(), changes.access, batch);
   return batch;
 }
 

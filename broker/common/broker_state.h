@@ -19,6 +19,8 @@ struct BrokerState {
   Time waits_until;
   /// LogApplier: why this broker has stopped applying a log; empty while it has not.
   std::string unsupported_entry;
+  /// Shard: the catalog has this process's registration, and so all users and ACLs from before.
+  bool is_registered = false;
   /// Shard: a clean stop has begun.
   bool is_stopping = false;
   /// Shard and PeerGate: the process must end at once.

@@ -3,10 +3,13 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/security/key_file.h"
 #include "base/version.h"
 #include "store/store.h"
 
@@ -33,6 +36,24 @@ struct BalanceConfig {
   uint32_t concurrency = 4;   ///< moves to one broker, and from one broker
   /// Differences in bytes are measured against at least this mean. Not a setting.
   uint64_t min_mean_bytes = 16u << 20;
+};
+
+/// The modes between kOff and kRequired are the steps of the move from plaintext.
+enum class SecurityMode : uint8_t {
+  kOff,
+  kPrepare,  ///< users can log in on the Kafka and HTTP ports; anonymous clients keep all rights
+  kSwitch,   ///< like kRequired, but links to other brokers may fall back to plaintext
+  kRequired,
+};
+
+struct SecurityConfig {
+  SecurityMode mode = SecurityMode::kOff;
+  std::set<std::string> super_users;
+  /// Never null. It is replaced between turns when the file changes.
+  std::shared_ptr<const security::KeyFile> keys = std::make_shared<const security::KeyFile>();
+
+  bool is_on() const { return mode != SecurityMode::kOff; }
+  bool admits_anonymous() const { return mode <= SecurityMode::kPrepare; }
 };
 
 /// The memory of the ZeroMQ transport; see wire::ZmqOptions.
@@ -74,6 +95,7 @@ struct BrokerConfig {
   store::StoreOptions store;
   KafkaConfig kafka;
   BalanceConfig balance;
+  SecurityConfig security;
   std::string rack;      ///< empty: none
   std::string data_dir;  ///< only shown
 

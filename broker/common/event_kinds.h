@@ -110,5 +110,12 @@ constexpr EventKind kWrittenOff{
     "written-off", LogLevel::kWarn,
     "forced recovery: a partition continues without the replicas whose disks are lost"};
 
+// ---- audit
+constexpr EventKind kLoginFailed{"login-failed", LogLevel::kWarn,
+                                 "a client or peer failed to authenticate"};
+constexpr EventKind kAccessDenied{"access-denied", LogLevel::kWarn, "denied a request"};
+constexpr EventKind kAdminChange{"admin-change", LogLevel::kInfo,
+                                 "a user requested an administrative change"};
+
 }  // namespace events
 }  // namespace strandlog::broker

@@ -1,21 +1,28 @@
 // Responder: how a request handler responds without knowing the client's protocol.
 #pragma once
 
+#include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/env.h"
 #include "base/metrics.h"
+#include "broker/common/principal.h"
 #include "wire/client_messages.h"
 
 namespace strandlog::broker {
 
-/// On whose behalf a request runs. Only "anonymous" until authentication exists.
-struct Principal {
-  std::string name = "anonymous";
-  bool is_via_broker = false;  ///< a broker made the request, for one of its Kafka clients
+/// A response on its way from the handler to the responder. With an error, the rest is ignored.
+struct PendingResponse {
+  std::optional<wire::WireError> error;
+  wire::AnswerBody body = {};
+  std::vector<Bytes> records = {};
+  uint32_t throttle_ms = 0;
 };
+using ResponseFilter = std::function<void(PendingResponse&)>;
 
 struct ReplyTo;
 
@@ -40,12 +47,29 @@ struct ReplyTo {
   Principal principal = {};
   Time arrived = {};
   RequestMetrics* metrics = nullptr;  ///< of its type, if the responder keeps any
+  std::shared_ptr<const ResponseFilter> filter = {};
+  uint32_t throttle_ms = 0;  ///< for the responder, from the filter
 
+  /// Filters see the response in the reverse order of these calls.
+  void add_filter(ResponseFilter added) {
+    filter = std::make_shared<const ResponseFilter>(
+        [added = std::move(added), earlier = filter](PendingResponse& response) {
+          added(response);
+          if (earlier) (*earlier)(response);
+        });
+  }
   void answer(wire::AnswerBody body, std::vector<Bytes> records = {}) const {
+    if (filter) return respond_filtered({std::nullopt, std::move(body), std::move(records)});
     responder->respond(*this, std::move(body), std::move(records));
   }
-  void fail(wire::WireError error) const { responder->fail(*this, std::move(error)); }
+  void fail(wire::WireError error) const {
+    if (filter) return respond_filtered({std::move(error)});
+    responder->fail(*this, std::move(error));
+  }
   void fail(Code code, std::string text) const { fail({code, std::move(text), {}, {}}); }
+
+ private:
+  void respond_filtered(PendingResponse response) const;
 };
 
 }  // namespace strandlog::broker

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/catalog/feature_level.h"
+#include "broker/controller/access_changes.h"
 #include "broker/controller/catalog_losses.h"
 #include "broker/controller/reassignment.h"
 #include "broker/controller/reconciler.h"
@@ -84,6 +85,13 @@ void OperatorRequests::settle_operation(const wire::catalog::Command& command) {
     const auto* partition = catalog_.partition(move->where);
     if (!partition || !partition->find(move->to.uid)) {
       return to.fail(Code::kBusy, "a concurrent change took the replica ID for this move: retry");
+    }
+  }
+  if (const auto* access = std::get_if<wire::ChangeAccess>(&command)) {
+    for (const wire::UserChange& change : access->users) {
+      if (catalog_.access().reflects(change)) continue;
+      return to.fail(Code::kConflict, "a concurrent request has changed user " + change.added.name +
+                                          ": check the user, then retry");
     }
   }
   const auto* want = std::get_if<wire::catalog::WantBroker>(&command);
@@ -225,6 +233,21 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   }
   if (command.items.empty()) return {std::nullopt};
   return {std::move(command)};
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(
+    const wire::AlterAccessRequest& request) const {
+  const bool is_level_coming = std::ranges::all_of(catalog_.brokers(), [](const auto& entry) {
+    return entry.second.boot_epoch == BootEpoch{} ||
+           entry.second.software.allowed_level >= kLevelSecurity;
+  });
+  if (catalog_.feature_level() < kLevelSecurity && is_level_coming)
+    return Error{Code::kBusy,
+                 "the cluster reaches feature level 6 when all brokers are running: retry"};
+  TRY(require_feature_level(catalog_, kLevelSecurity, "changing users, ACLs or quotas"));
+  TRY(check_access_change(catalog_.access(), *config_.security.keys, request.change));
+  if (request.change == wire::ChangeAccess{}) return {std::nullopt};
+  return {request.change};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveRequest& request) const {

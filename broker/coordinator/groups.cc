@@ -149,7 +149,7 @@ Result<Index> Groups::propose(Replica& replica, const wire::groups::Command& com
 // ----------------------------------------------------------------------------------- requests
 
 void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request,
-                    uint32_t deadline_ms) {
+                    uint32_t deadline_ms, const TopicFilter& may_match) {
   if (auto fits = check(request); !fits.ok()) {
     return to.fail(fits.error().code, fits.error().text);
   }
@@ -176,7 +176,7 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
   if (const auto session = sessions.find(member.id);
       session != sessions.end() && session->second.wants)
     known = &*session->second.wants;
-  auto completed = subscriptions_.complete(request, known);
+  auto completed = subscriptions_.complete(request, known, may_match);
   if (!completed.ok()) return to.fail(completed.error().code, completed.error().text);
   wire::GroupHeartbeatRequest whole = request;
   whole.member = std::move(*completed);

@@ -49,7 +49,8 @@ class Groups {
         health_(health),
         reporter_(reporter) {}
 
-  void handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request, uint32_t deadline_ms);
+  void handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request, uint32_t deadline_ms,
+              const TopicFilter& may_match = {});
   void handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request);
   void handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::DeleteGroupRequest& request);

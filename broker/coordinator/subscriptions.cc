@@ -14,7 +14,8 @@ constexpr int64_t kMaxPatternMemory = 1 << 20;
 }  // namespace
 
 Result<wire::GroupMember> Subscriptions::complete(const wire::GroupHeartbeatRequest& request,
-                                                  const wire::GroupMember* known) {
+                                                  const wire::GroupMember* known,
+                                                  const TopicFilter& may_match) {
   wire::GroupMember member = request.member;
   if (known) {
     if (member.instance.empty()) member.instance = known->instance;
@@ -26,6 +27,7 @@ Result<wire::GroupMember> Subscriptions::complete(const wire::GroupHeartbeatRequ
   member.named_topics.clear();
   if (member.pattern.empty()) return member;
   ASSIGN(auto topics, matches_of(member.pattern));
+  if (may_match) std::erase_if(topics, std::not_fn(may_match));
   topics.insert(member.topics.begin(), member.topics.end());
   if (topics.size() > kMaxSubscribedTopics) {
     return Error{Code::kTooLarge,

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "broker/catalog/catalog.h"
+#include "broker/common/principal.h"
 
 namespace strandlog::broker {
 
@@ -19,7 +20,8 @@ class Subscriptions {
   /// which may be null. The topics include those that match the pattern now. kInvalidArgument for
   /// a pattern that RE2 does not accept, and kTooLarge for more than 1000 topics.
   Result<wire::GroupMember> complete(const wire::GroupHeartbeatRequest& request,
-                                     const wire::GroupMember* known);
+                                     const wire::GroupMember* known,
+                                     const TopicFilter& may_match = {});
 
  private:
   Result<std::set<std::string>> matches_of(const std::string& pattern);

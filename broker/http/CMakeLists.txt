@@ -14,13 +14,14 @@ strandlog_library(http
     cluster_reader.cc
     gateway.cc
     json.cc
+    logins.cc
     metric_writer.cc
     metrics_page.cc
     readiness.cc
     routes.cc
     server.cc
     ${embedded}
-  DEPS broker http_target
+  DEPS broker http_target stream_server
   PRIVATE_DEPS PkgConfig::PROMETHEUS)
 set_target_properties(http PROPERTIES UNITY_BUILD_BATCH_SIZE 16)
 set_source_files_properties(server.cc ${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -37,7 +37,7 @@ std::vector<Gateway::Reply> ClusterReader::call_all(std::vector<Gateway::Call> c
     sent.push_back({calls[i].broker, std::move(calls[i].request)});
     places.push_back(i);
   }
-  auto received = gateway_.call(std::move(sent), timeout_);
+  auto received = gateway_.call(principal_, std::move(sent), timeout_);
   for (size_t i = 0; i < places.size(); ++i) {
     const auto& error = received[i].error;
     if (error && error->code == Code::kTimeout) silent_.push_back(calls[places[i]].broker);
@@ -75,6 +75,8 @@ Result<Metadata> ClusterReader::everything() {
 Result<Metadata> ClusterReader::topic(const std::string& name) {
   ASSIGN(Metadata metadata, call<Metadata>({}, wire::MetadataRequest{.topics = {name}}));
   if (!metadata.topics.at(0).partitions.empty()) return metadata;
+  if (const auto& error = metadata.topics.front().error; error && error->code == Code::kDenied)
+    return Error{error->code, error->text};
   return Error{Code::kNotFound, "this broker knows no topic \"" + name + "\""};
 }
 
@@ -125,6 +127,9 @@ Result<void> ClusterReader::read_groups(BrokerId coordinator, uint32_t partition
 
 Result<std::map<uint32_t, BrokerId>> ClusterReader::coordinators() {
   ASSIGN(const Metadata metadata, call<Metadata>({}, wire::MetadataRequest{{wire::kGroupsTopic}}));
+  if (const auto& error = metadata.topics.at(0).error; error && error->code == Code::kDenied)
+    return Error{Code::kDenied,
+                 "user " + principal_.name + " has no describe permission on any group"};
   std::map<uint32_t, BrokerId> leaders;
   for (const auto& partition : metadata.topics.at(0).partitions)
     leaders[partition.partition] = partition.leader;

@@ -36,8 +36,9 @@ class ClusterReader {
   /// Of groups() in all.
   static constexpr size_t kMaxGroups = 10'000;
 
-  ClusterReader(Gateway& gateway, std::chrono::milliseconds timeout)
-      : gateway_(gateway), timeout_(timeout) {}
+  ClusterReader(Gateway& gateway, std::chrono::milliseconds timeout,
+                broker::Principal principal = broker::Principal::broker())
+      : gateway_(gateway), timeout_(timeout), principal_(std::move(principal)) {}
 
   template <class Answer>
   Result<Answer> call(BrokerId broker, wire::RequestBody request,
@@ -77,6 +78,7 @@ class ClusterReader {
 
   Gateway& gateway_;
   std::chrono::milliseconds timeout_;
+  broker::Principal principal_;
   std::vector<BrokerId> silent_;
 };
 

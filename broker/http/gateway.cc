@@ -69,10 +69,18 @@ void Gateway::wait(std::unique_lock<std::recursive_mutex>& lock, const void* own
 }
 
 Result<void> Gateway::inspect(const std::function<void(const broker::Inspector&)>& look) {
+  return run([&](const Loop& loop) { look(loop.inspector); });
+}
+
+Result<void> Gateway::with_security(const std::function<void(broker::Security&)>& use) {
+  return run([&](const Loop& loop) { use(loop.security); });
+}
+
+Result<void> Gateway::run(const Task& task) {
   bool has_run = false;
   std::unique_lock lock(mutex_);
-  enqueue(&has_run, [&](const broker::Inspector& inspector, broker::InternalClient&) {
-    look(inspector);
+  enqueue(&has_run, [&](const Loop& loop) {
+    task(loop);
     has_run = true;
     changed_.notify_all();
   });
@@ -81,18 +89,19 @@ Result<void> Gateway::inspect(const std::function<void(const broker::Inspector&)
   return why_unanswered();
 }
 
-std::vector<Gateway::Reply> Gateway::call(std::vector<Call> calls, milliseconds timeout) {
+std::vector<Gateway::Reply> Gateway::call(const broker::Principal& principal,
+                                          std::vector<Call> calls, milliseconds timeout) {
   // A response may arrive after this function has returned.
   const auto slots = std::make_shared<std::vector<std::optional<Reply>>>(calls.size());
   std::unique_lock lock(mutex_);
   for (size_t i = 0; i < calls.size(); ++i) {
-    enqueue(slots.get(), [&, i](const broker::Inspector&, broker::InternalClient& client) {
-      client.send(calls[i].broker, std::move(calls[i].request),
-                  static_cast<uint32_t>(timeout.count()), [this, slots, i](Reply reply) {
-                    const std::lock_guard held(mutex_);
-                    (*slots)[i] = std::move(reply);
-                    changed_.notify_all();
-                  });
+    enqueue(slots.get(), [&, i](const Loop& loop) {
+      loop.client.send(principal, calls[i].broker, std::move(calls[i].request),
+                       static_cast<uint32_t>(timeout.count()), [this, slots, i](Reply reply) {
+                         const std::lock_guard held(mutex_);
+                         (*slots)[i] = std::move(reply);
+                         changed_.notify_all();
+                       });
     });
   }
   wait(lock, slots.get(), timeout, [&] {
@@ -110,7 +119,7 @@ std::vector<Gateway::Reply> Gateway::call(std::vector<Call> calls, milliseconds 
   return replies;
 }
 
-microseconds Gateway::serve(const broker::Inspector& inspector, broker::InternalClient& client) {
+microseconds Gateway::serve(const Loop& loop) {
   const Clock::time_point now = Clock::now();
   last_turn_.store(now, std::memory_order_relaxed);
   if (!has_tasks_) return microseconds::max();
@@ -126,7 +135,7 @@ microseconds Gateway::serve(const broker::Inspector& inspector, broker::Internal
   const Task task = std::move(tasks_.front().task);
   tasks_.pop_front();
   const auto cpu_before = thread_cpu_time();
-  task(inspector, client);
+  task(loop);
   const auto charge = (thread_cpu_time() - cpu_before) * kTimePerWork;
   rests_until_ = std::max(rests_until_, now - kLargestAllowance) +
                  std::max<Clock::duration>(charge, kSmallestCharge);

@@ -24,6 +24,12 @@ class Gateway {
     BrokerId broker;  ///< 0: this one
     wire::RequestBody request;
   };
+  /// What tasks can use.
+  struct Loop {
+    const broker::Inspector& inspector;
+    broker::InternalClient& client;
+    broker::Security& security;
+  };
 
   Gateway();
   ~Gateway();
@@ -32,9 +38,12 @@ class Gateway {
 
   // ---- HTTP threads
   /// Sends all requests, and waits for their responses up to `timeout`.
-  std::vector<Reply> call(std::vector<Call> calls, std::chrono::milliseconds timeout);
+  std::vector<Reply> call(const broker::Principal& principal, std::vector<Call> calls,
+                          std::chrono::milliseconds timeout);
   /// Runs `look` on the event loop. After an error it has not run, and never will.
   Result<void> inspect(const std::function<void(const broker::Inspector&)>& look);
+  /// Like inspect(), for logins and permissions.
+  Result<void> with_security(const std::function<void(broker::Security&)>& use);
   /// False if an event loop is attached and has not made a turn for 30 s.
   bool is_live() const;
 
@@ -45,17 +54,17 @@ class Gateway {
   /// Readable when a task has arrived.
   int wake_fd() const { return wake_fd_; }
   /// Call it after every turn. Returns the longest time that the loop may wait before the next.
-  std::chrono::microseconds serve(const broker::Inspector& inspector,
-                                  broker::InternalClient& client);
+  std::chrono::microseconds serve(const Loop& loop);
 
  private:
   /// Runs with the mutex held.
-  using Task = std::function<void(const broker::Inspector&, broker::InternalClient&)>;
+  using Task = std::function<void(const Loop&)>;
   struct Queued {
     const void* owner;
     Task task;
   };
 
+  Result<void> run(const Task& task);
   void enqueue(const void* owner, Task task);
   /// Waits until `is_done`, and then removes the owner's tasks that have not run.
   void wait(std::unique_lock<std::recursive_mutex>& lock, const void* owner,

@@ -14,8 +14,12 @@ Response error_response(const Error& error) {
       {Code::kInvalidArgument, 400}, {Code::kDenied, 403},     {Code::kNotFound, 404},
       {Code::kUnsupported, 405},     {Code::kOutOfRange, 416}, {Code::kInternal, 500}};
   const auto status = kStatuses.find(error.code);
+  return error_response(error, status == kStatuses.end() ? 503 : status->second);
+}
+
+Response error_response(const Error& error, unsigned status) {
   return json_response({{"error", {{"code", code_name(error.code)}, {"message", error.text}}}},
-                       status == kStatuses.end() ? 503 : status->second);
+                       status);
 }
 
 }  // namespace strandlog::http

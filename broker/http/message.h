@@ -10,9 +10,20 @@
 
 namespace strandlog::http {
 
+enum class Method { kGet, kPost, kDelete };  ///< HEAD counts as GET
+
+struct Client {
+  std::string address;  ///< IP
+  bool is_encrypted = false;
+  std::string certificate_name = {};  ///< the common name of a verified certificate
+};
+
 struct Request {
   Target target;
   std::string host;  ///< the Host header
+  Method method = Method::kGet;
+  std::string authorization = {};  ///< that header
+  Client client = {};
 };
 
 struct Response {
@@ -27,7 +38,10 @@ inline Response make_response(unsigned status, const char* content_type, std::st
   return {status, content_type, std::make_shared<const std::string>(std::move(body))};
 }
 
+inline Error read_only_error() { return {Code::kUnsupported, "this port is read-only: use GET"}; }
+
 /// {"error":{"code","message"}}, with the status that belongs to the code.
 Response error_response(const Error& error);
+Response error_response(const Error& error, unsigned status);
 
 }  // namespace strandlog::http

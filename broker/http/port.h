@@ -12,11 +12,11 @@ namespace strandlog::http {
 
 class Port {
  public:
-  /// See Routes for `is_loopback`.
-  explicit Port(bool is_loopback) : routes_(gateway_, is_loopback) {}
+  /// `tls` is unset without security.
+  Port(Policy policy, wire::TlsSource tls) : routes_(gateway_, policy), tls_(std::move(tls)) {}
 
   Result<void> listen(const std::string& address) {
-    ASSIGN(server_, Server::listen(address, routes_));
+    ASSIGN(server_, Server::listen(address, routes_, tls_));
     return {};
   }
   bool is_listening() const { return server_ != nullptr; }
@@ -26,6 +26,7 @@ class Port {
  private:
   Gateway gateway_;
   Routes routes_;
+  wire::TlsSource tls_;
   std::unique_ptr<Server> server_;
 };
 

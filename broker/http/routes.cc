@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/option_types.h"
 #include "broker/http/api.h"
 #include "broker/http/console_files.h"
 #include "broker/http/monitoring.h"
@@ -20,6 +21,15 @@ constexpr milliseconds kLongestLifetime{5000};
 constexpr size_t kMaxCached = 256;
 
 bool is_api(const Path& path) { return path.size() >= 3 && path[0] == "api" && path[1] == "v1"; }
+
+bool is_session(const Path& path) { return path == Path{"api", "v1", "session"}; }
+
+/// The other endpoints show a caller only what its permissions cover.
+bool is_about_cluster(const Path& path) {
+  return !is_api(path) || (path[2] != "topics" && path[2] != "groups");
+}
+
+Error needs_tls() { return {Code::kUnsupported, "this page needs TLS: use https://"}; }
 
 bool names_this_machine(const std::string& host) {
   const auto parsed = wire::parse_host_port(host);
@@ -69,27 +79,82 @@ Queue Routes::queue_of(const Request& request) const {
 
 Response Routes::handle(const Request& request) {
   const Target& target = request.target;
+  if (request.method != Method::kGet && !is_session(target.path))
+    return error_response(read_only_error());
   const Queue queue = queue_of(request);
-  const bool shows_names = queue == Queue::kApi || queue == Queue::kMetrics;
-  if (shows_names && is_loopback_ && !names_this_machine(request.host)) {
+  if (queue == Queue::kProbe)
+    return cached(target, {}, kProbeLifetime, [this] { return readiness(); });
+  if (queue != Queue::kImmediate) return protected_page(request);
+  if (target.path == Path{"health", "live"}) {
+    return gateway_.is_live() ? make_response(200, kPlainText, "live\n")
+                              : make_response(503, kPlainText, "the event loop has stalled\n");
+  }
+  if (!request.client.is_encrypted && !admits_anonymous()) return error_response(needs_tls(), 403);
+  return console_file(target.path);
+}
+
+Response Routes::protected_page(const Request& request) {
+  const Target& target = request.target;
+  const auto caller = caller_of(request);
+  if (!caller.ok()) {
+    static const std::map<Code, unsigned> kStatuses = {
+        {Code::kDenied, 401}, {Code::kUnsupported, 403}, {Code::kBusy, 429}};
+    const auto status = kStatuses.find(caller.error().code);
+    return error_response(caller.error(), status == kStatuses.end() ? 503 : status->second);
+  }
+  const bool is_anonymous = caller->principal.kind == broker::Principal::Kind::kAnonymous;
+  if (is_anonymous && policy_.is_loopback && !names_this_machine(request.host)) {
     return error_response(
         {Code::kDenied,
          "on a loopback address, the Host header must be localhost or an IP address"});
   }
-  switch (queue) {
-    case Queue::kProbe:
-      return cached(target, kProbeLifetime, [this] { return readiness(); });
-    case Queue::kMetrics:
-      return cached(target, kPageLifetime, [this] { return metrics(); });
-    case Queue::kApi:
-      if (target.path.size() == 5) return api(target);  // records depend on the query
-      return cached(target, kPageLifetime, [&] { return api(target); });
-    case Queue::kImmediate:
-      break;
+  if (is_session(target.path)) return session(request, *caller);
+  if (!is_about_cluster(target.path)) {
+    if (target.path.size() == 5)
+      return api(target, caller->principal);  // records depend on the query
+    return cached(target, *caller, kPageLifetime, [&] { return api(target, caller->principal); });
   }
-  if (target.path != Path{"health", "live"}) return console_file(target.path);
-  return gateway_.is_live() ? make_response(200, kPlainText, "live\n")
-                            : make_response(503, kPlainText, "the event loop has stalled\n");
+  if (const auto allowed = is_anonymous ? Result<void>() : check_cluster_access(*caller);
+      !allowed.ok())
+    return error_response(allowed.error());
+  return cached(target, {}, kPageLifetime, [&] {
+    return is_api(target.path) ? api(target, broker::Principal::broker()) : metrics();
+  });
+}
+
+Result<Caller> Routes::caller_of(const Request& request) {
+  const Caller anonymous{broker::Principal::served(security::kAnonymous, request.client.address)};
+  const bool has_credentials =
+      request.client.is_encrypted &&
+      (!request.authorization.empty() || !request.client.certificate_name.empty());
+  if (admits_anonymous() && !has_credentials) return anonymous;
+  if (policy_.has_open_metrics && !is_api(request.target.path)) return anonymous;
+  if (!request.client.is_encrypted) return needs_tls();
+  return logins_.authenticate(request);
+}
+
+Result<void> Routes::check_cluster_access(const Caller& caller) {
+  Result<void> allowed;
+  TRY(gateway_.with_security([&](broker::Security& security) {
+    allowed = security.authorizer.require(caller.principal,
+                                          broker::Access::cluster(security::Operation::kDescribe));
+  }));
+  return allowed;
+}
+
+Response Routes::session(const Request& request, const Caller& caller) {
+  if (caller.principal.kind == broker::Principal::Kind::kAnonymous)
+    return json_response({{"user", nullptr}});
+  Json document = {{"user", caller.principal.name}};
+  if (request.method == Method::kPost) {
+    // A token must not renew itself, or outlive the certificate of its connection.
+    if (!lowercase(request.authorization).starts_with("basic "))
+      return error_response(
+          {Code::kInvalidArgument, "a session begins with a user name and a password"});
+    document["token"] = logins_.open_session(caller.login);
+  }
+  if (request.method == Method::kDelete) logins_.close_session(request);
+  return json_response(document);
 }
 
 Response Routes::readiness() {
@@ -105,19 +170,22 @@ Response Routes::metrics() {
   return make_response(200, "text/plain; version=0.0.4; charset=utf-8", std::move(*page));
 }
 
-Response Routes::api(const Target& target) {
-  ClusterReader cluster(gateway_, kApiTimeout);
+Response Routes::api(const Target& target, const broker::Principal& principal) {
+  ClusterReader cluster(gateway_, kApiTimeout, principal);
   const auto document = call_endpoint(cluster, target);
   return document.ok() ? json_response(*document) : error_response(document.error());
 }
 
-Response Routes::cached(const Target& target, milliseconds lifetime,
+Response Routes::cached(const Target& target, const Caller& caller, milliseconds lifetime,
                         const std::function<Response()>& make) {
+  const bool is_user = caller.principal.kind == broker::Principal::Kind::kUser;
+  const std::tuple key(target.path, caller.principal.name, is_user ? caller.principal.host : "",
+                       caller.access_version);
   const auto began = Gateway::Clock::now();
   {
     const std::lock_guard lock(mutex_);
     std::erase_if(cache_, [&](const auto& entry) { return entry.second.expires <= began; });
-    const auto found = cache_.find(target.path);
+    const auto found = cache_.find(key);
     if (found != cache_.end()) return found->second.response;
   }
   Response response = make();
@@ -125,7 +193,7 @@ Response Routes::cached(const Target& target, milliseconds lifetime,
   const auto kept =
       std::clamp<Gateway::Clock::duration>(4 * (now - began), lifetime, kLongestLifetime);
   const std::lock_guard lock(mutex_);
-  if (cache_.size() < kMaxCached) cache_[target.path] = {response, now + kept};
+  if (cache_.size() < kMaxCached) cache_[key] = {response, now + kept};
   return response;
 }
 

@@ -5,18 +5,27 @@
 #include <map>
 #include <mutex>
 #include <string>
+#include <tuple>
 
 #include "broker/http/gateway.h"
+#include "broker/http/logins.h"
 #include "broker/http/server.h"
 
 namespace strandlog::http {
 
+struct Policy {
+  /// Anonymous requests for the API and the metrics then need a Host header that is localhost or an
+  /// IP address. Otherwise any web page could read them through a browser on this machine, by DNS
+  /// rebinding.
+  bool is_loopback = false;
+  broker::SecurityMode security = broker::SecurityMode::kOff;
+  bool has_open_metrics = false;
+};
+
+/// The probes need no login and no TLS. The console's files have no data, and need only TLS.
 class Routes : public Handler {
  public:
-  /// With `is_loopback`, the API and the metrics refuse a Host header that is neither localhost nor
-  /// an IP address. Otherwise any web page could read it through a browser on this machine, by DNS
-  /// rebinding.
-  Routes(Gateway& gateway, bool is_loopback) : gateway_(gateway), is_loopback_(is_loopback) {}
+  Routes(Gateway& gateway, Policy policy) : gateway_(gateway), policy_(policy), logins_(gateway) {}
 
   Queue queue_of(const Request& request) const override;
   Response handle(const Request& request) override;
@@ -29,16 +38,23 @@ class Routes : public Handler {
 
   Response readiness();
   Response metrics();
-  Response api(const Target& target);
+  bool admits_anonymous() const { return policy_.security <= broker::SecurityMode::kPrepare; }
+  Response protected_page(const Request& request);
+  Result<Caller> caller_of(const Request& request);
+  Result<void> check_cluster_access(const Caller& caller);
+  Response session(const Request& request, const Caller& caller);
+  Response api(const Target& target, const broker::Principal& principal);
   /// Keeps a response for `lifetime`, or for four times as long as it took to make.
-  Response cached(const Target& target, std::chrono::milliseconds lifetime,
+  Response cached(const Target& target, const Caller& caller, std::chrono::milliseconds lifetime,
                   const std::function<Response()>& make);
 
   Gateway& gateway_;
-  const bool is_loopback_;
+  const Policy policy_;
+  Logins logins_;
   std::atomic<bool> was_ready_ = false;
   std::mutex mutex_;
-  std::map<std::vector<std::string>, Cached> cache_;  ///< by path; at most 256
+  /// By path and caller; at most 256.
+  std::map<std::tuple<std::vector<std::string>, std::string, std::string, Index>, Cached> cache_;
 };
 
 }  // namespace strandlog::http

@@ -17,7 +17,9 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/ssl.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/beast/core/detect_ssl.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
@@ -75,7 +77,15 @@ class Threads {
 struct Connection {
   explicit Connection(tcp::socket socket) : stream(std::move(socket)) {}
 
+  template <class Use>
+  void with_stream(const Use& use) {
+    if (tls) return use(*tls);
+    use(stream);
+  }
+
   beast::tcp_stream stream;
+  std::optional<asio::ssl::stream<beast::tcp_stream&>> tls;
+  Client client;
   beast::flat_buffer input{2 * size_t{kMaxHeaderBytes}};
   std::optional<beast::http::request_parser<beast::http::empty_body>> parser;
   beast::http::response<beast::http::span_body<const char>> response;
@@ -86,7 +96,7 @@ using ConnectionPtr = std::shared_ptr<Connection>;
 
 class BeastServer : public Server {
  public:
-  explicit BeastServer(Handler& handler) : handler_(handler) {}
+  BeastServer(Handler& handler, wire::TlsSource tls) : handler_(handler), tls_(std::move(tls)) {}
   ~BeastServer() override {
     io_.stop();
     for (Threads& workers : workers_) workers.stop();
@@ -100,6 +110,8 @@ class BeastServer : public Server {
   Threads& workers_of(Queue queue) { return workers_.at(static_cast<size_t>(queue) - 1); }
   void accept(tcp::acceptor& acceptor);
   void admit(tcp::socket socket);
+  void detect_tls(const ConnectionPtr& connection);
+  void shake_hands(const ConnectionPtr& connection);
   void read(const ConnectionPtr& connection);
   void on_request(const ConnectionPtr& connection, beast::error_code error);
   Response handle(const Request& request);
@@ -107,6 +119,7 @@ class BeastServer : public Server {
   void close(const ConnectionPtr& connection);
 
   Handler& handler_;
+  const wire::TlsSource tls_;
   Threads io_;  // everything below uses its context
   std::list<tcp::acceptor> acceptors_;
   std::list<ConnectionPtr> connections_;  ///< the least recently active first
@@ -155,10 +168,39 @@ void BeastServer::admit(tcp::socket socket) {
   }
   beast::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
+  const std::string address = socket.remote_endpoint(ignored).address().to_string();
   const auto connection = std::make_shared<Connection>(std::move(socket));
+  connection->client.address = address;
   connections_.push_back(connection);
   connection_count_ = connections_.size();
+  if (tls_) return detect_tls(connection);
   read(connection);
+}
+
+void BeastServer::detect_tls(const ConnectionPtr& connection) {
+  connection->stream.expires_after(kReadTimeout);
+  beast::async_detect_ssl(connection->stream, connection->input,
+                          [this, connection](beast::error_code error, bool is_tls) {
+                            if (error) return close(connection);
+                            if (is_tls) return shake_hands(connection);
+                            read(connection);
+                          });
+}
+
+void BeastServer::shake_hands(const ConnectionPtr& connection) {
+  const auto current = tls_();
+  SSL_CTX_up_ref(current->handle());  // Asio's context releases one reference
+  asio::ssl::context context(current->handle());
+  connection->tls.emplace(connection->stream, context)
+      .async_handshake(asio::ssl::stream_base::server, connection->input.data(),
+                       [this, connection](beast::error_code error, size_t used) {
+                         if (error) return close(connection);
+                         connection->input.consume(used);
+                         connection->client.is_encrypted = true;
+                         connection->client.certificate_name =
+                             wire::verified_client_name(connection->tls->native_handle());
+                         read(connection);
+                       });
 }
 
 void BeastServer::close(const ConnectionPtr& connection) {
@@ -171,9 +213,11 @@ void BeastServer::read(const ConnectionPtr& connection) {
   auto& parser = connection->parser.emplace();
   parser.header_limit(kMaxHeaderBytes);
   connection->stream.expires_after(kReadTimeout);
-  beast::http::async_read(
-      connection->stream, connection->input, parser,
-      [this, connection](beast::error_code error, size_t) { on_request(connection, error); });
+  connection->with_stream([&](auto& stream) {
+    beast::http::async_read(
+        stream, connection->input, parser,
+        [this, connection](beast::error_code error, size_t) { on_request(connection, error); });
+  });
 }
 
 void BeastServer::on_request(const ConnectionPtr& connection, beast::error_code error) {
@@ -185,13 +229,17 @@ void BeastServer::on_request(const ConnectionPtr& connection, beast::error_code 
   if (error && (error == ended || error.category() != ended.category())) return close(connection);
   const auto& message = connection->parser->get();
   const auto refuse = [&](const Error& why) { write(connection, error_response(why), false); };
-  if (connection->parser->is_header_done() && message.method() != verb::get &&
-      message.method() != verb::head)
-    return refuse({Code::kUnsupported, "this port is read-only: use GET"});
+  const Method method = message.method() == verb::post      ? Method::kPost
+                        : message.method() == verb::delete_ ? Method::kDelete
+                                                            : Method::kGet;
+  const bool is_read = message.method() == verb::get || message.method() == verb::head;
+  if (connection->parser->is_header_done() && !is_read && (error || method == Method::kGet))
+    return refuse(read_only_error());
   if (error) return refuse({Code::kInvalidArgument, "malformed request: " + error.message()});
   auto target = parse_target({message.target().data(), message.target().size()});
   if (!target.ok()) return refuse(target.error());
-  Request request{std::move(*target), std::string(message[beast::http::field::host])};
+  Request request{std::move(*target), std::string(message[beast::http::field::host]), method,
+                  std::string(message[beast::http::field::authorization]), connection->client};
   const bool keeps_alive = message.keep_alive();
   const Queue queue = handler_.queue_of(request);
   if (queue == Queue::kImmediate) return write(connection, handle(request), keeps_alive);
@@ -230,25 +278,31 @@ void BeastServer::write(const ConnectionPtr& connection, const Response& respons
   message.set("Referrer-Policy", "no-referrer");
   if (message.result() == beast::http::status::method_not_allowed)
     message.set(field::allow, "GET, HEAD");
+  // With "Basic", a browser would show its own dialog instead of the console's form.
+  if (message.result() == beast::http::status::unauthorized)
+    message.set(field::www_authenticate, "Bearer realm=\"strandlog\"");
   message.keep_alive(keeps_alive);
   message.content_length(response.body->size());
   if (connection->parser->get().method() != beast::http::verb::head)
     message.body() = {response.body->data(), response.body->size()};
   connection->stream.expires_after(kWriteTimeout);
-  beast::http::async_write(connection->stream, message,
-                           [this, connection, keeps_alive](beast::error_code error, size_t) {
-                             connection->body.reset();
-                             if (error || !keeps_alive) return close(connection);
-                             read(connection);
-                           });
+  connection->with_stream([&](auto& stream) {
+    beast::http::async_write(stream, message,
+                             [this, connection, keeps_alive](beast::error_code error, size_t) {
+                               connection->body.reset();
+                               if (error || !keeps_alive) return close(connection);
+                               read(connection);
+                             });
+  });
 }
 
 }  // namespace
 
-Result<std::unique_ptr<Server>> Server::listen(const std::string& address, Handler& handler) {
+Result<std::unique_ptr<Server>> Server::listen(const std::string& address, Handler& handler,
+                                               wire::TlsSource tls) {
   ASSIGN(const wire::HostPort parsed, wire::parse_host_port(address));
   ASSIGN(const auto ips, wire::local_addresses_of(parsed.host));
-  auto server = std::make_unique<BeastServer>(handler);
+  auto server = std::make_unique<BeastServer>(handler, std::move(tls));
   for (const std::string& ip : ips) TRY(server->bind(ip, parsed.port));
   server->start();
   return std::unique_ptr<Server>(std::move(server));

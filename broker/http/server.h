@@ -7,6 +7,7 @@
 #include <string>
 
 #include "broker/http/message.h"
+#include "wire/stream/tls_context.h"
 
 namespace strandlog::http {
 
@@ -27,8 +28,9 @@ class Handler {
   virtual Response handle(const Request& request) = 0;
 };
 
-/// Serves GET and HEAD. A request has at most 8 KiB of headers and no body. A connection is closed
-/// if a request takes 10 s to arrive after the last response, or a response 30 s to be read.
+/// Serves GET, HEAD, POST and DELETE. A request has at most 8 KiB of headers and no body. A
+/// connection is closed if a request takes 10 s to arrive after the last response, or a response 30
+/// s to be read.
 class Server {
  public:
   /// One more closes the connection that has waited longest for its client.
@@ -36,8 +38,10 @@ class Server {
   /// Of each queue; further requests get 503.
   static constexpr size_t kMaxQueued = 32;
 
-  /// kInvalidArgument if the address cannot be used. `handler` must outlive the server.
-  static Result<std::unique_ptr<Server>> listen(const std::string& address, Handler& handler);
+  /// kInvalidArgument if the address cannot be used. `handler` must outlive the server. With `tls`,
+  /// a client may begin with a TLS handshake; the handler decides what the others get.
+  static Result<std::unique_ptr<Server>> listen(const std::string& address, Handler& handler,
+                                                wire::TlsSource tls);
   /// Waits for the handlers that are running.
   virtual ~Server() = default;
 

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "broker/kafka/backend.h"
+#include "broker/kafka/login.h"
 #include "store/producers.h"
 #include "wire/kafka/messages.h"
 
@@ -18,7 +19,10 @@ using RefusedBatches = std::map<wire::TopicPartition, RefusedBatch>;
 
 /// One request's circumstances. It outlives the adapter's Task.
 struct KafkaCall {
-  Backend& backend;
+  Backend& backend;  ///< with the rights of the connection's principal
+  /// With all rights. For reads that a permitted request needs, and that the principal may lack.
+  Backend& broker;
+  KafkaLogin& login;
   KafkaClient client;
   RefusedBatches& refused;  ///< of the connection
   bool is_short_of_memory;  ///< many responses wait for slow clients
@@ -53,7 +57,6 @@ Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call,
                                            kafka::DescribeClusterRequest request);
 Task<kafka::DescribeLogDirsResponse> serve(const KafkaCall& call,
                                            kafka::DescribeLogDirsRequest request);
-Task<kafka::DescribeAclsResponse> serve(const KafkaCall& call, kafka::DescribeAclsRequest request);
 
 // topics_api.cc
 Task<kafka::CreateTopicsResponse> serve(const KafkaCall& call, kafka::CreateTopicsRequest request);
@@ -97,5 +100,26 @@ Task<kafka::DescribeGroupsResponse> serve(const KafkaCall& call,
 Task<kafka::ConsumerGroupDescribeResponse> serve(const KafkaCall& call,
                                                  kafka::ConsumerGroupDescribeRequest request);
 Task<kafka::DeleteGroupsResponse> serve(const KafkaCall& call, kafka::DeleteGroupsRequest request);
+
+// acls_api.cc
+Task<kafka::DescribeAclsResponse> serve(const KafkaCall& call, kafka::DescribeAclsRequest request);
+Task<kafka::CreateAclsResponse> serve(const KafkaCall& call, kafka::CreateAclsRequest request);
+Task<kafka::DeleteAclsResponse> serve(const KafkaCall& call, kafka::DeleteAclsRequest request);
+
+// users_api.cc
+Task<kafka::SaslHandshakeResponse> serve(const KafkaCall& call,
+                                         kafka::SaslHandshakeRequest request);
+Task<std::optional<kafka::SaslAuthenticateResponse>> serve(const KafkaCall& call,
+                                                           kafka::SaslAuthenticateRequest request);
+Task<kafka::DescribeUserScramCredentialsResponse> serve(
+    const KafkaCall& call, kafka::DescribeUserScramCredentialsRequest request);
+Task<kafka::AlterUserScramCredentialsResponse> serve(
+    const KafkaCall& call, kafka::AlterUserScramCredentialsRequest request);
+
+// quotas_api.cc
+Task<kafka::DescribeClientQuotasResponse> serve(const KafkaCall& call,
+                                                kafka::DescribeClientQuotasRequest request);
+Task<kafka::AlterClientQuotasResponse> serve(const KafkaCall& call,
+                                             kafka::AlterClientQuotasRequest request);
 
 }  // namespace strandlog::broker

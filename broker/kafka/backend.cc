@@ -19,15 +19,16 @@ Time Backend::deadline_after(int32_t timeout_ms) const {
 }
 
 bool Backend::is_ready() const {
-  return broker_state_.outcast.empty() && catalog_.feature_level() >= kLevelKafka;
+  return broker_state_.outcast.empty() && catalog_.feature_level() >= kLevelKafka &&
+         (!config_.security.is_on() || security_.authenticator.knows_all_users());
 }
 
 Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Time deadline,
                                      std::vector<Bytes> frames) {
-  const Registration registration(*this);
-  Scheduler::Pending<Untyped> response(scheduler_, deadline.plus_ms(kResponseGraceMs));
-  waiting_[registration.id()] = response.resolver();
-  const ReplyTo to{this, {}, registration.id(), {.is_via_broker = true}};
+  const Registration registration(*calls_);
+  Scheduler::Pending<Untyped> response(scheduler(), deadline.plus_ms(kResponseGraceMs));
+  calls_->waiting[registration.id()] = response.resolver();
+  const ReplyTo to{calls_.get(), {}, registration.id(), principal_};
   wire::Request request;
   request.deadline_ms =
       static_cast<uint32_t>(std::max<int64_t>(deadline.us - turn_.now.us, 0) / 1000);
@@ -38,9 +39,9 @@ Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Ti
     forwarder_.forward(broker, to, std::move(request));
   }
   frames.clear();
-  if (std::exchange(counted_turn_, turn_.now) != turn_.now) immediate_calls_ = 0;
-  if (response.is_over() && ++immediate_calls_ > kImmediateCallsPerTurn) {
-    Scheduler::Pending<bool> next_turn(scheduler_, Time{turn_.now.us + 1});
+  if (std::exchange(calls_->counted_turn, turn_.now) != turn_.now) calls_->immediate_calls = 0;
+  if (response.is_over() && ++calls_->immediate_calls > kImmediateCallsPerTurn) {
+    Scheduler::Pending<bool> next_turn(scheduler(), Time{turn_.now.us + 1});
     co_await next_turn;
   }
   std::optional<Untyped> received = co_await response;
@@ -68,7 +69,7 @@ Task<Backend::Untyped> Backend::send_to_controller(wire::RequestBody body, Time 
 
 Task<bool> Backend::pause(Time deadline) {
   if (turn_.now >= deadline) co_return false;
-  Scheduler::Pending<bool> timer(scheduler_, turn_.now.plus_ms(kRetryPauseMs));
+  Scheduler::Pending<bool> timer(scheduler(), turn_.now.plus_ms(kRetryPauseMs));
   co_await timer;
   co_return true;
 }
@@ -81,15 +82,38 @@ Task<bool> Backend::wait_for_catalog(uint64_t index, Time deadline) {
   co_return true;
 }
 
-void Backend::respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) {
-  const auto waiting = waiting_.find(to.request);
-  if (waiting != waiting_.end())
-    waiting->second({std::nullopt, std::move(body), std::move(records)});
+Task<std::optional<wire::WireError>> Backend::alter_access(wire::ChangeAccess change) {
+  constexpr int32_t kAlterAccessMs = 25'000;  // the requests have no timeout, and clients wait 30 s
+  constexpr int64_t kSpreadMs = 2000;
+  wire::RequestBody request = wire::AlterAccessRequest{std::move(change)};
+  auto altering =
+      call_controller<wire::DoneAnswer>(std::move(request), deadline_after(kAlterAccessMs));
+  const auto altered = co_await altering;
+  const Time deadline = turn_.now.plus_ms(kSpreadMs);
+  std::vector<BrokerId> brokers;
+  for (const auto& [id, broker] : catalog_.brokers()) brokers.push_back(id);
+  while (!altered.error && !brokers.empty()) {
+    auto asking =
+        call_broker<wire::MetadataAnswer>(brokers.back(), wire::MetadataRequest{}, deadline);
+    const auto known = co_await asking;
+    if (known.error || known.answer.catalog_index >= altered.answer.catalog_index) {
+      brokers.pop_back();
+      continue;
+    }
+    const bool may_retry = co_await pause(deadline);
+    if (!may_retry) break;
+  }
+  co_return altered.error;
 }
 
-void Backend::fail(const ReplyTo& to, wire::WireError error) {
-  const auto waiting = waiting_.find(to.request);
-  if (waiting != waiting_.end()) waiting->second({std::move(error), {}, {}});
+void Backend::Calls::respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) {
+  const auto call = waiting.find(to.request);
+  if (call != waiting.end()) call->second({std::nullopt, std::move(body), std::move(records)});
+}
+
+void Backend::Calls::fail(const ReplyTo& to, wire::WireError error) {
+  const auto call = waiting.find(to.request);
+  if (call != waiting.end()) call->second({std::move(error), {}, {}});
 }
 
 }  // namespace strandlog::broker

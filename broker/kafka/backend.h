@@ -25,11 +25,13 @@ namespace strandlog::broker {
 
 /// An adapter reads the catalog to turn names into IDs. Everything else is a typed request through
 /// the Dispatcher, exactly as for a native client.
-class Backend : private Responder {
+///
+/// Each connection has a copy with its own principal. The original has the broker's rights.
+class Backend {
  public:
   Backend(const BrokerConfig& config, const Turn& turn, const BrokerState& broker_state,
           Random& random, const Catalog& catalog, Metrics& metrics, ControlPlane& control,
-          Dispatcher& dispatcher, Forwarder& forwarder)
+          Dispatcher& dispatcher, Forwarder& forwarder, Security& security)
       : config_(config),
         turn_(turn),
         broker_state_(broker_state),
@@ -38,16 +40,24 @@ class Backend : private Responder {
         metrics_(metrics),
         control_(control),
         dispatcher_(dispatcher),
-        forwarder_(forwarder) {}
+        forwarder_(forwarder),
+        security_(security) {}
+
+  const Principal& principal() const { return principal_; }
+  void set_principal(Principal principal) { principal_ = std::move(principal); }
+  Security& security() const { return security_; }
+  Result<void> authorize(const Access& access) const {
+    return dispatcher_.authorize(principal_, access);
+  }
 
   const BrokerConfig& config() const { return config_; }
   const Catalog& catalog() const { return catalog_; }
   Metrics& metrics() { return metrics_; }
-  Scheduler& scheduler() { return scheduler_; }
+  Scheduler& scheduler() { return calls_->scheduler; }
   Time now() const { return turn_.now; }
   /// Kafka's request timeout as a deadline. Zero or less means 30 s.
   Time deadline_after(int32_t timeout_ms) const;
-  /// The broker is in a cluster whose feature level allows Kafka requests.
+  /// The broker is in a cluster whose feature level allows Kafka requests, and knows its users.
   bool is_ready() const;
   std::string new_id() { return random_.uuid<GroupId>().text(); }
 
@@ -74,8 +84,8 @@ class Backend : private Responder {
   /// Has no deadline of its own: the group's timeouts bound the wait.
   template <class Request>
   Task<typename Request::Response> call_classic(Request request, KafkaClient client) {
-    Scheduler::Pending<typename Request::Response> response(scheduler_, Time{INT64_MAX});
-    dispatcher_.dispatch_classic(request, client, response.resolver());
+    Scheduler::Pending<typename Request::Response> response(scheduler(), Time{INT64_MAX});
+    dispatcher_.dispatch_classic(principal_, request, client, response.resolver());
     auto received = co_await response;
     co_return std::move(*received);
   }
@@ -84,19 +94,34 @@ class Backend : private Responder {
   Task<bool> pause(Time deadline);
   /// Waits until this broker's catalog has applied `index`. False at the deadline.
   Task<bool> wait_for_catalog(uint64_t index, Time deadline);
+  /// Sends a change of users, ACLs or quotas, and waits until the reachable brokers have applied
+  /// it.
+  Task<std::optional<wire::WireError>> alter_access(wire::ChangeAccess change);
 
  private:
   using Untyped = Outcome<wire::AnswerBody>;
 
+  /// What the copies share.
+  struct Calls : Responder {
+    void respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) override;
+    void fail(const ReplyTo& to, wire::WireError error) override;
+
+    Scheduler scheduler;
+    uint64_t last_request = 0;
+    Time counted_turn;
+    size_t immediate_calls = 0;  ///< in that turn
+    std::map<uint64_t, std::function<void(Untyped)>> waiting;
+  };
+
   /// Forgets the request when the coroutine ends or is cancelled.
   class Registration {
    public:
-    explicit Registration(Backend& backend) : backend_(backend), id_(++backend.last_request_) {}
-    ~Registration() { backend_.waiting_.erase(id_); }
+    explicit Registration(Calls& calls) : calls_(calls), id_(++calls.last_request) {}
+    ~Registration() { calls_.waiting.erase(id_); }
     uint64_t id() const { return id_; }
 
    private:
-    Backend& backend_;
+    Calls& calls_;
     uint64_t id_;
   };
 
@@ -116,8 +141,6 @@ class Backend : private Responder {
   Task<Untyped> send(BrokerId broker, wire::RequestBody body, Time deadline,
                      std::vector<Bytes> frames);
   Task<Untyped> send_to_controller(wire::RequestBody body, Time deadline);
-  void respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) override;
-  void fail(const ReplyTo& to, wire::WireError error) override;
 
   const BrokerConfig& config_;
   const Turn& turn_;
@@ -128,11 +151,9 @@ class Backend : private Responder {
   ControlPlane& control_;
   Dispatcher& dispatcher_;
   Forwarder& forwarder_;
-  Scheduler scheduler_;
-  uint64_t last_request_ = 0;
-  Time counted_turn_;
-  size_t immediate_calls_ = 0;  ///< in that turn
-  std::map<uint64_t, std::function<void(Untyped)>> waiting_;
+  Security& security_;
+  Principal principal_ = Principal::broker();
+  std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
 };
 
 }  // namespace strandlog::broker

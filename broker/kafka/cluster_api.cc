@@ -37,6 +37,10 @@ Task<bool> create_missing(Backend& backend, const wire::MetadataAnswer& metadata
   for (const auto& topic : metadata.topics) {
     if (!topic.error || topic.error->code != Code::kNotFound || created.size() >= kMaxAutoCreations)
       continue;
+    if (!backend.security().authorizer.allows(backend.principal(),
+                                              Access::cluster(security::Operation::kCreate)) &&
+        !backend.authorize(Access::topic(security::Operation::kCreate, topic.name)).ok())
+      continue;
     auto task = backend.call_controller<wire::CreateTopicAnswer>(
         wire::CreateTopicRequest{topic.name, backend.config().kafka.default_partitions, 0, {}},
         deadline);
@@ -71,6 +75,7 @@ void describe_brokers(const wire::MetadataAnswer& metadata,
 }
 
 ErrorCode topic_error(Code code) {
+  if (code == Code::kDenied) return ErrorCode::kTopicAuthorizationFailed;
   if (code == Code::kNotFound) return ErrorCode::kUnknownTopicOrPartition;
   return code == Code::kInvalidArgument ? ErrorCode::kInvalidTopic : ErrorCode::kLeaderNotAvailable;
 }
@@ -170,7 +175,8 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
   constexpr int8_t kGroupKey = 0;
   if (call.client.version < kFirstVersionWithKeys) request.keys = {request.key};
   wire::MetadataAnswer metadata;
-  if (request.key_type == kGroupKey) metadata = co_await describe_groups_topic(call.backend);
+  if (request.key_type == kGroupKey && !request.keys.empty())
+    metadata = co_await describe_groups_topic(call.broker);
   const auto nodes = kafka_nodes(metadata);
   kafka::FindCoordinatorResponse response;
   for (const std::string& key : request.keys) {
@@ -214,8 +220,8 @@ Task<kafka::DescribeLogDirsResponse> serve(const KafkaCall& call,
   for (const auto& chunk : in_chunks(local, kPartitionsPerDescribe)) {
     wire::DescribePartitionsRequest native;
     native.items.assign(chunk.begin(), chunk.end());
-    auto task = call.backend.call<wire::DescribePartitionsAnswer>(std::move(native),
-                                                                  call.backend.deadline_after(0));
+    auto task = call.broker.call<wire::DescribePartitionsAnswer>(std::move(native),
+                                                                 call.backend.deadline_after(0));
     const auto outcome = co_await task;
     for (const auto& item : outcome.answer.items) {
       const CatalogTopic* topic = call.backend.catalog().topic(item.where.topic);
@@ -229,12 +235,6 @@ Task<kafka::DescribeLogDirsResponse> serve(const KafkaCall& call,
   directory.path = call.backend.config().data_dir;
   for (auto& [name, partitions] : topics) directory.topics.push_back({name, std::move(partitions)});
   co_return response;
-}
-
-// Kafka responds in the same way when it has no authorizer.
-Task<kafka::DescribeAclsResponse> serve(const KafkaCall&, kafka::DescribeAclsRequest) {
-  co_return kafka::DescribeAclsResponse{0, ErrorCode::kSecurityDisabled,
-                                        "Strandlog does not support ACLs"};
 }
 
 }  // namespace strandlog::broker

@@ -67,7 +67,7 @@ Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource&
 }
 
 template <class Resource>
-Task<KafkaError> alter_one(Backend& backend, const Resource& asked, bool validates_only,
+Task<KafkaError> alter_one(const KafkaCall& call, const Resource& asked, bool validates_only,
                            Time deadline) {
   if (only_deletes_throttles(asked)) co_return KafkaError{};
   for (const auto& config : asked.configs) {
@@ -78,7 +78,7 @@ Task<KafkaError> alter_one(Backend& backend, const Resource& asked, bool validat
         ErrorCode::kInvalidRequest,
         "only topic configs can be altered; change a broker's file, and send it SIGHUP"};
   }
-  const auto topic = co_await current_topic(backend, asked.name, deadline);
+  const auto topic = co_await current_topic(call.broker, asked.name, deadline);
   if (topic.error)
     co_return controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
   wire::AlterTopicRequest native;
@@ -86,22 +86,22 @@ Task<KafkaError> alter_one(Backend& backend, const Resource& asked, bool validat
   if (const auto planned = plan_changes(asked, topic, native); !planned.ok())
     co_return KafkaError{ErrorCode::kInvalidConfig, planned.error().text};
   if (validates_only) co_return KafkaError{};
-  auto task = backend.call_controller<wire::DoneAnswer>(std::move(native), deadline);
+  auto task = call.backend.call_controller<wire::DoneAnswer>(std::move(native), deadline);
   const auto outcome = co_await task;
   if (outcome.error)
     co_return controller_error(*outcome.error, ErrorCode::kInvalidConfig,
                                ErrorCode::kInvalidConfig);
-  co_await backend.wait_for_catalog(outcome.answer.catalog_index, deadline);
+  co_await call.backend.wait_for_catalog(outcome.answer.catalog_index, deadline);
   co_return KafkaError{};
 }
 
 template <class Request>
-Task<typename Request::Response> alter_all(Backend& backend, Request request) {
+Task<typename Request::Response> alter_all(const KafkaCall& call, Request request) {
   constexpr int32_t kAlterMs = 25'000;  // the request has no timeout, and clients wait 30 s
-  const Time deadline = backend.deadline_after(kAlterMs);
+  const Time deadline = call.backend.deadline_after(kAlterMs);
   typename Request::Response response;
   for (const auto& asked : request.resources) {
-    const KafkaError error = co_await alter_one(backend, asked, request.validate_only, deadline);
+    const KafkaError error = co_await alter_one(call, asked, request.validate_only, deadline);
     response.resources.push_back({error.code, error.message, asked.type, asked.name});
   }
   co_return response;
@@ -118,7 +118,7 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
     answered.name = asked.name;
     std::vector<KafkaConfigValue> configs;
     if (asked.type == kTopicResource) {
-      const auto topic = co_await describe_topic(call.backend, translate_topic_name(asked.name));
+      const auto topic = co_await describe_topic(call.broker, translate_topic_name(asked.name));
       if (topic.error) {
         controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest)
             .copy_to(answered);
@@ -150,12 +150,12 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
 }
 
 Task<kafka::AlterConfigsResponse> serve(const KafkaCall& call, kafka::AlterConfigsRequest request) {
-  return alter_all(call.backend, std::move(request));
+  return alter_all(call, std::move(request));
 }
 
 Task<kafka::IncrementalAlterConfigsResponse> serve(const KafkaCall& call,
                                                    kafka::IncrementalAlterConfigsRequest request) {
-  return alter_all(call.backend, std::move(request));
+  return alter_all(call, std::move(request));
 }
 
 }  // namespace strandlog::broker

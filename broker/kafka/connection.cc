@@ -1,10 +1,19 @@
 #include "broker/kafka/connection.h"
 
+#include "base/endian.h"
+#include "broker/kafka/access_screen.h"
+
 namespace strandlog::broker {
 namespace {
 constexpr size_t kMaxClientId = 255;
 constexpr int64_t kWaitForBrokerMs = 5000;
 constexpr int64_t kReceiveRequestMs = 60'000;
+
+constexpr std::optional<Traffic> traffic_of(int16_t api_key) {
+  if (api_key == kafka::ProduceRequest::kApi.key) return Traffic::kProduce;
+  if (api_key == kafka::FetchRequest::kApi.key) return Traffic::kFetch;
+  return std::nullopt;
+}
 
 // With acks=0, only a closed connection tells the client to refresh its metadata.
 Result<std::vector<Bytes>> without_response(const kafka::ProduceResponse& response) {
@@ -38,13 +47,24 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   client.id = header.client_id.size() <= kMaxClientId ? header.client_id : "(too long)";
   client.host = host_;
   client.version = header.version;
-  const KafkaCall call{backend_, std::move(client), refused_, is_short_of_memory, is_held_back_};
+  const KafkaCall call{backend_,           broker_,      login_, std::move(client), refused_,
+                       is_short_of_memory, is_held_back_};
   const Time arrived = backend_.now();
-  auto task = serve(call, std::move(request));
-  const auto response = co_await task;
+  Screened<Request> screened = AccessScreen::apply(backend_, request, header.version);
+  std::optional<typename Request::Response> served = std::move(screened.refusal);
+  if (!served) {
+    auto task = serve(call, std::move(request));
+    served = co_await task;
+  }
   backend_.metrics().requests[{"kafka", Request::kApi.name}].duration_us.add(
       static_cast<uint64_t>(backend_.now().us - arrived.us));
   wake_();
+  if (!served) co_return std::vector<Bytes>();
+  auto& response = *served;
+  if (screened.amend) screened.amend(response);
+  if constexpr (constexpr auto traffic = traffic_of(Request::kApi.key); traffic.has_value())
+    response.throttle_ms = static_cast<int32_t>(
+        backend_.security().quotas.throttle_ms(backend_.principal(), *traffic));
   if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) {
     if (!wants_response) co_return without_response(response);
   }
@@ -74,8 +94,44 @@ Result<Task<KafkaConnection::Response>> KafkaConnection::start(const kafka::RawR
   return std::move(*started);
 }
 
+// Without a header there is no place for an error, so a failure only closes the connection.
+Task<KafkaConnection::Response> KafkaConnection::run_bare_token(std::string token) {
+  auto task = login_.authenticate(std::move(token));
+  const auto response = co_await task;
+  wake_();
+  if (login_.has_failed()) co_return std::vector<Bytes>();
+  std::vector<uint8_t> frame(sizeof(uint32_t));
+  store_be(frame.data(), static_cast<uint32_t>(response->token.size()));
+  frame.insert(frame.end(), response->token.begin(), response->token.end());
+  co_return std::vector<Bytes>(1, Bytes::take(std::move(frame)));
+}
+
+Result<std::optional<size_t>> KafkaConnection::start_bare_token(const Bytes& token) {
+  TRY(login_.check());
+  in_flight_.push_back({0, false, run_bare_token(std::string(token.text()))});
+  return {token.size()};
+}
+
+Task<bool> KafkaConnection::wake_after(int64_t ms) {
+  Scheduler::Pending<bool> timer(backend_.scheduler(), backend_.now().plus_ms(ms));
+  co_await timer;
+  wake_();
+  co_return true;
+}
+
+bool KafkaConnection::is_throttled() {
+  constexpr int64_t kRecheckQuotaMs = 1000;
+  const auto traffic = traffic_of(next_->header.key);
+  const uint32_t wait_ms =
+      traffic ? backend_.security().quotas.throttle_ms(backend_.principal(), *traffic) : 0;
+  if (wait_ms > 0 && (!throttle_timer_ || throttle_timer_->is_done()))
+    throttle_timer_.emplace(wake_after(std::min<int64_t>(wait_ms, kRecheckQuotaMs)));
+  return wait_ms > 0;
+}
+
 bool KafkaConnection::may_read(Allowance allowance) const {
-  if (is_held_back_ || stream_.unsent_bytes() > kMaxUnsentBytes) return false;
+  if (is_held_back_ || login_.has_failed() || stream_.unsent_bytes() > kMaxUnsentBytes)
+    return false;
   if (in_flight_.empty()) return true;
   return in_flight_.back().is_produce && allowance.may_pipeline &&
          in_flight_.size() < kMaxInFlight && in_flight_bytes_ < kMaxInFlightBytes;
@@ -88,12 +144,17 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   }
   if (!next_) {
     ASSIGN(const auto frame,
-           stream_.read(backend_.now(), backend_.config().kafka.max_request_bytes));
+           stream_.read(backend_.now(), login_.is_stranger()
+                                            ? KafkaLogin::kMaxRequestBytes
+                                            : backend_.config().kafka.max_request_bytes));
     if (!frame) return {std::nullopt};
+    if (login_.expects_bare_token()) return start_bare_token(*frame);
     ASSIGN(next_, kafka::decode_header(*frame));
   }
   const bool is_produce = next_->header.key == kafka::ProduceRequest::kApi.key;
   if (!backend_.is_ready() || (!is_produce && !in_flight_.empty())) return {std::nullopt};
+  TRY(login_.admit(next_->header.key));
+  if (is_throttled()) return {std::nullopt};
   const kafka::RawRequest raw = *std::exchange(next_, std::nullopt);
   ASSIGN(auto response, start(raw, allowance.is_short_of_memory));
   const size_t bytes = raw.rest.size() + raw.header.client_id.size();
@@ -103,20 +164,24 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
 }
 
 Result<void> KafkaConnection::flush() {
+  // A failed login gets its response. A revoked credential gets none.
+  if (!login_.has_failed()) TRY(login_.check());
   for (; !in_flight_.empty() && in_flight_.front().response.is_done(); in_flight_.pop_front()) {
     in_flight_bytes_ -= in_flight_.front().bytes;
     ASSIGN(auto pieces, in_flight_.front().response.take());
     stream_.send(std::move(pieces), backend_.now());
   }
-  return stream_.flush(backend_.now());
+  TRY(stream_.flush(backend_.now()));
+  return login_.has_failed() ? login_.check() : Result<void>();
 }
 
-Result<void> KafkaConnection::check_timeouts() const {
+Result<void> KafkaConnection::check_timeouts() {
+  TRY(login_.check());
   const Time now = backend_.now();
   if (waits_for_broker() && now >= stream_.reading_since().plus_ms(kWaitForBrokerMs)) {
     return Error{Code::kBlank, "this broker is not in a cluster at feature level " +
                                    std::to_string(kLevelKafka) +
-                                   " yet, or its data directory is stale"};
+                                   " yet, is still starting, or has a stale data directory"};
   }
   if (!in_flight_.empty()) return {};
   if (stream_.buffer_bytes() > 0 && now >= stream_.reading_since().plus_ms(kReceiveRequestMs)) {

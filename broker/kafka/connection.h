@@ -14,6 +14,11 @@
 
 namespace strandlog::broker {
 
+struct KafkaPort {
+  StreamServer* server = nullptr;        ///< null: the broker has no Kafka port
+  PasswordChecker* passwords = nullptr;  ///< null: no SASL PLAIN
+};
+
 /// Produce requests start as soon as they are read, so that several share one flush. Any other
 /// request runs alone, as in Kafka. The connection stops reading while its limits are reached, so a
 /// client that sends too fast or does not read is held back by TCP.
@@ -38,10 +43,12 @@ class KafkaConnection {
   };
 
   /// `wake` is called when a response is ready; flush() must follow.
-  KafkaConnection(Backend& backend, StreamServer& server, const StreamEvent& opened,
+  KafkaConnection(Backend& broker, KafkaPort port, const StreamEvent& opened,
                   std::function<void()> wake)
-      : backend_(backend),
-        stream_(server, opened.stream, backend.now()),
+      : broker_(broker),
+        backend_(broker),
+        login_(backend_, port.passwords, opened),
+        stream_(*port.server, opened.stream, broker.now()),
         host_(opened.peer_host),
         wake_(std::move(wake)) {}
 
@@ -51,8 +58,9 @@ class KafkaConnection {
   Result<std::optional<size_t>> start_next(Allowance allowance);
   /// Writes the responses that are ready. Errors as start_next().
   Result<void> flush();
-  /// An error if the client has taken too long to send a request, or has been idle for too long.
-  Result<void> check_timeouts() const;
+  /// An error if the client has taken too long to send a request or to log in, has been idle for
+  /// too long, or has lost its credential.
+  Result<void> check_timeouts();
 
   Usage usage() const;
   /// start_next() may find a request without a new event from the stream.
@@ -73,11 +81,18 @@ class KafkaConnection {
   };
 
   bool may_read(Allowance allowance) const;
+  Result<std::optional<size_t>> start_bare_token(const Bytes& token);
+  Task<Response> run_bare_token(std::string token);
+  /// The next request must wait for its user's quota.
+  bool is_throttled();
+  Task<bool> wake_after(int64_t ms);
   Result<Task<Response>> start(const kafka::RawRequest& raw, bool is_short_of_memory);
   template <class Request>
   Task<Response> run(Request request, kafka::RequestHeader header, bool is_short_of_memory);
 
-  Backend& backend_;
+  Backend& broker_;
+  Backend backend_;  ///< with the client's principal
+  KafkaLogin login_;
   FramedStream stream_;
   std::string host_;
   std::function<void()> wake_;
@@ -86,6 +101,7 @@ class KafkaConnection {
   std::optional<kafka::RawRequest> next_;  ///< read, and waiting for its turn
   std::list<InFlight> in_flight_;
   size_t in_flight_bytes_ = 0;
+  std::optional<Task<bool>> throttle_timer_;
 };
 
 }  // namespace strandlog::broker

@@ -44,10 +44,10 @@ Result<std::optional<Bytes>> FramedStream::read(Time now, uint64_t max_bytes) {
   if (!has_size) return {std::nullopt};
   const size_t size = load_be<uint32_t>(size_field_.data());
   if (size > max_bytes) {
-    return Error{Code::kTooLarge,
-                 "a request of " + std::to_string(size) +
-                     " bytes exceeds socket.request.max.bytes = " + std::to_string(max_bytes) +
-                     "; the client may be using TLS or another protocol"};
+    return Error{Code::kTooLarge, "a request of " + std::to_string(size) +
+                                      " bytes exceeds the limit of " + std::to_string(max_bytes) +
+                                      " (socket.request.max.bytes, or 64 KiB before a login); the "
+                                      "client may be using TLS or another protocol"};
   }
   if (!body_) reading_since_ = now;
   while (body_filled_ < size) {

@@ -19,13 +19,14 @@ constexpr int64_t kLogClosedMs = 1000;
 }  // namespace
 
 void KafkaListener::receive() {
-  if (!server_) return;
-  server_->poll(events_);
+  if (!port_.server) return;
+  port_.server->poll(events_);
+  if (port_.passwords) port_.passwords->poll();
   for (const StreamEvent& event : events_) {
     const StreamId stream = event.stream;
     if (event.kind == StreamEvent::Kind::kOpened) {
       connections_[stream].connection = std::make_unique<KafkaConnection>(
-          backend_, *server_, event, [this, stream] { responding_.insert(stream); });
+          backend_, port_, event, [this, stream] { responding_.insert(stream); });
     }
     const auto entry = connections_.find(stream);
     if (entry == connections_.end()) continue;
@@ -76,7 +77,7 @@ size_t KafkaListener::start_requests(StreamId stream) {
 }
 
 void KafkaListener::respond() {
-  if (!server_) return;
+  if (!port_.server) return;
   backend_.scheduler().run(backend_.now());
   for (const StreamId stream : std::exchange(responding_, {})) {
     const auto found = connections_.find(stream);

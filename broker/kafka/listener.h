@@ -21,8 +21,7 @@ class KafkaListener {
   /// partition refuses records, so producers are held back instead of getting errors.
   static constexpr size_t kMaxPipelinedBytes = 24u << 20;
 
-  /// `server` is null if the broker has no Kafka port.
-  KafkaListener(Backend& backend, StreamServer* server) : backend_(backend), server_(server) {}
+  KafkaListener(Backend& backend, KafkaPort port) : backend_(backend), port_(port) {}
 
   /// Takes new connections and requests. Call at the start of a turn.
   void receive();
@@ -49,7 +48,7 @@ class KafkaListener {
   void sweep();
 
   Backend& backend_;
-  StreamServer* server_;
+  KafkaPort port_;
   std::vector<StreamEvent> events_;
   std::deque<StreamId> queue_;     ///< connections that may be able to start a request
   std::set<StreamId> responding_;  ///< connections that may have something to write

@@ -85,7 +85,7 @@ Task<kafka::ElectLeadersResponse> serve(const KafkaCall& call, kafka::ElectLeade
   const auto topics = named_or_all(call.backend.catalog(), std::move(request.topics));
   kafka::ElectLeadersResponse response;
   for (const auto& asked : topics) {
-    auto described = describe_topic(call.backend, translate_topic_name(asked.name));
+    auto described = describe_topic(call.broker, translate_topic_name(asked.name));
     const auto topic = co_await described;
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;

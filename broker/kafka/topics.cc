@@ -30,6 +30,7 @@ KafkaError controller_error(const wire::WireError& error, kafka::ErrorCode inval
   const std::map<Code, kafka::ErrorCode> codes = {
       {Code::kInvalidArgument, invalid},
       {Code::kConflict, conflict},
+      {Code::kDenied, kafka::ErrorCode::kTopicAuthorizationFailed},
       {Code::kNotFound, kafka::ErrorCode::kUnknownTopicOrPartition},
       {Code::kBusy, kafka::ErrorCode::kPolicyViolation},  // a limit, or too few brokers
       {Code::kTooLarge, kafka::ErrorCode::kPolicyViolation},

@@ -63,7 +63,7 @@ Task<kafka::CreateTopicsResponse> serve(const KafkaCall& call, kafka::CreateTopi
     KafkaError error = plan_topic(call.backend, asked, native);
     size_t replicas = replica_count(call.backend.catalog(), native);
     if (!error.is_error() && request.validate_only) {
-      const auto existing = co_await current_topic(call.backend, asked.name, deadline);
+      const auto existing = co_await current_topic(call.broker, asked.name, deadline);
       if (!existing.error) {
         error = {ErrorCode::kTopicAlreadyExists, "topic \"" + asked.name + "\" already exists"};
       } else if (existing.error->code != Code::kNotFound) {
@@ -92,7 +92,7 @@ Task<kafka::CreateTopicsResponse> serve(const KafkaCall& call, kafka::CreateTopi
     }
   }
   if (request.timeout_ms > 0)
-    co_await wait_for_leaders(call.backend, created, catalog_index, deadline);
+    co_await wait_for_leaders(call.broker, created, catalog_index, deadline);
   co_return response;
 }
 
@@ -110,7 +110,7 @@ Task<kafka::DeleteTopicsResponse> serve(const KafkaCall& call, kafka::DeleteTopi
       // This broker's catalog may lag. The name must still belong to that ID on the controller.
       const CatalogTopic* known = call.backend.catalog().topic(TopicId{asked.id});
       if (known) native.name = known->name;
-      const auto current = co_await current_topic(call.backend, native.name, deadline);
+      const auto current = co_await current_topic(call.broker, native.name, deadline);
       if (current.id != TopicId{asked.id} || current.error) {
         answered.error = current.error && is_retriable(current.error->code)
                              ? ErrorCode::kRequestTimedOut
@@ -139,7 +139,7 @@ Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
   for (const auto& asked : request.topics) {
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
-    const auto topic = co_await current_topic(call.backend, asked.name, deadline);
+    const auto topic = co_await current_topic(call.broker, asked.name, deadline);
     KafkaError error;
     if (topic.error) {
       error = controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
@@ -163,7 +163,7 @@ Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
     error.copy_to(answered);
   }
   if (request.timeout_ms > 0)
-    co_await wait_for_leaders(call.backend, grown, catalog_index, deadline);
+    co_await wait_for_leaders(call.broker, grown, catalog_index, deadline);
   co_return response;
 }
 

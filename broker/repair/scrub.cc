@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replication/replicas.h"
+
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kScrubLookMs = 1000;

@@ -27,7 +27,7 @@ void Peers::meet(const wire::BrokerAddress& address) {
   }
   peer.address = address.peer_address;
   peer.control = transport_.connect(peer.address);
-  peer.bulk = transport_.connect(peer.address);
+  peer.bulk = transport_.connect_bulk(peer.address);
   links_[peer.control] = links_[peer.bulk] = address.broker;
 }
 

@@ -25,7 +25,7 @@ std::vector<BalanceDescription::Step> steps_of(
 Result<void> AdminCore::set_replication(const std::string& topic, uint32_t replication) {
   auto answer = metadata({.topics = {topic}, .complete = true});
   if (!answer.ok()) return answer.error();
-  if (answer->topics.empty() || answer->topics.front().error) return no_topic(topic);
+  if (answer->topics.empty() || answer->topics.front().error) return no_topic(topic, *answer);
   wire::ReassignRequest request;
   for (const auto& partition : answer->topics.front().partitions) {
     request.items.push_back({{answer->topics.front().id, partition.partition},

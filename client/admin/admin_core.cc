@@ -125,6 +125,7 @@ ClusterDescription cluster_of(const wire::MetadataAnswer& metadata) {
   out.cluster = metadata.cluster.text();
   out.catalog_leader = number_of(metadata.catalog_leader);
   out.feature_level = metadata.feature_level;
+  out.may_hide_topics = metadata.may_hide_topics;
   for (const auto& broker : metadata.brokers) {
     BrokerDescription& shown = out.brokers.emplace_back();
     shown.broker = number_of(broker.address.broker);
@@ -185,6 +186,9 @@ Result<TopicDescription> AdminCore::create_topic(const TopicSpec& spec) {
     port_.require_catalog(created->catalog_index);
   }
   auto topic = await_leaders(spec.name);
+  // The permission to create a topic does not imply the one to describe it.
+  if (!own && !topic.ok() && topic.error().code == Code::kDenied)
+    return TopicDescription{spec.name, {}, spec.settings, {}};
   if (!topic.ok()) return topic.error();
   if (own && !is_as_asked(*topic, spec)) {
     return public_error(strandlog::Code::kConflict, "topic \"" + spec.name + "\" already exists");
@@ -197,6 +201,7 @@ Result<wire::MetadataAnswer::Topic> AdminCore::await_leaders(const std::string& 
   while (true) {
     auto answer = metadata(about_topic(name));
     if (!answer.ok()) return answer.error();
+    if (Error why = no_topic(name, *answer); why.code == Code::kDenied) return why;
     size_t ready = 0;
     size_t all = 1;
     if (!answer->topics.empty() && !answer->topics.front().error) {
@@ -255,7 +260,7 @@ Result<std::vector<TopicSummary>> AdminCore::list_topics() {
 Result<TopicSummary> AdminCore::find_topic(const std::string& name) {
   auto answer = metadata(about_topic(name));
   if (!answer.ok()) return answer.error();
-  if (answer->topics.empty() || answer->topics.front().error) return no_topic(name);
+  if (answer->topics.empty() || answer->topics.front().error) return no_topic(name, *answer);
   return summary_of(answer->topics.front());
 }
 
@@ -266,7 +271,7 @@ Result<TopicDescription> AdminCore::describe_topic(const std::string& name) {
     auto answer = metadata(about_topic(name));
     if (!answer.ok()) return answer.error();
     if (answer->topics.empty() || answer->topics.front().error) {
-      return no_topic(name);
+      return no_topic(name, *answer);
     }
     const auto& topic = answer->topics.front();
     out = outline(topic);

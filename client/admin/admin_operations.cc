@@ -108,7 +108,7 @@ Result<AdminCore::Place> AdminCore::find_partition(const std::string& topic, int
   request.complete = true;
   auto answer = metadata(std::move(request));
   if (!answer.ok()) return answer.error();
-  if (answer->topics.empty() || answer->topics.front().error) return no_topic(topic);
+  if (answer->topics.empty() || answer->topics.front().error) return no_topic(topic, *answer);
   const auto& found = answer->topics.front();
   if (partition < 0 || static_cast<size_t>(partition) >= found.partitions.size()) {
     return no_partition(topic, found.partitions.size(), partition);

@@ -146,6 +146,7 @@ void ConsumerCore::turn(Time now) {
   auto leaders = by_leader(now);
   std::erase_if(rotation_, [&](const auto& one) { return !leaders.contains(one.first); });
   for (auto& [address, partitions] : leaders) {
+    if (throttles_.is_paused(now, address)) continue;
     auto waiting = fetches_.find(address);
     if (waiting != fetches_.end()) {
       // A long poll must not hold up a partition that came (back) to this leader meanwhile.
@@ -224,6 +225,7 @@ void ConsumerCore::on_reply(const std::string& address, Reply reply) {
   Fetch fetch = std::move(fetches_[address]);
   fetches_.erase(address);
   learn_pace(address, fetch.bytes, reply);
+  throttles_.note(now_, address, reply.answer.throttle_ms);
   const auto* answer = std::get_if<wire::FetchAnswer>(&reply.answer.body);
   if (reply.failure || reply.answer.error || answer == nullptr) {
     wire::WireError error{strandlog::Code::kTimeout, "no response", {}, {}};
@@ -365,7 +367,7 @@ void ConsumerCore::stop(const Asked& asked, Partition& partition, Error error) {
 }
 
 Time ConsumerCore::next_deadline() const {
-  Time next = kNoDeadline;
+  Time next = throttles_.next_deadline(now_);
   for (const auto& [where, partition] : partitions_) {
     if (partition.paused) continue;
     if (partition.retry_at > now_) next = std::min(next, partition.retry_at);

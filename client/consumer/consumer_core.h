@@ -9,6 +9,7 @@
 #include "client/consumer/run_reader.h"
 #include "client/rpc/request_table.h"
 #include "client/rpc/router.h"
+#include "client/rpc/throttles.h"
 #include "strandlog/consumer.h"
 
 namespace strandlog::client {
@@ -121,6 +122,7 @@ class ConsumerCore {
   ConsumerConfig config_;
   int64_t request_timeout_ms_;
   Time now_;
+  Throttles throttles_;
   Time leaders_only_until_;
   std::map<TopicPartition, Partition> partitions_;
   std::map<std::string, Fetch> fetches_;            ///< by leader address

@@ -95,7 +95,10 @@ void GroupCore::reads(const std::set<TopicPartition>& partitions) {
 std::string GroupCore::coordinator(Time now) {
   const TopicRoute* route = router_.topic(kGroups);
   if (route == nullptr) {
-    if (router_.why_gone({kGroups, 0})) make_topic(now);
+    const auto gone = router_.why_gone({kGroups, 0});
+    if (gone && gone->code != Code::kDenied) make_topic(now);
+    if (gone && gone->code == Code::kDenied && wants_to_be_in_)
+      give_up(gone->text.find(kGroups) == std::string::npos ? *gone : no_group_permission());
     router_.want(kGroups);
     return {};
   }
@@ -253,6 +256,13 @@ void GroupCore::beat(Time now, const std::string& address) {
                               [this](Reply reply) { on_heartbeat(std::move(reply)); });
 }
 
+void GroupCore::give_up(Error why) {
+  patterns_.look_for({});
+  topics_.clear();
+  wants_to_be_in_ = false;
+  lose(std::move(why));
+}
+
 void GroupCore::on_heartbeat(Reply reply) {
   heartbeat_ = 0;
   if (!reply.failure && reply.answer.error) {
@@ -264,15 +274,10 @@ void GroupCore::on_heartbeat(Reply reply) {
     }
     // Nobody came in its place: it may take it again.
     if (returning_ > 0 && error.code == strandlog::Code::kFenced) return become_another();
-    const bool is_over = is_final(error.code);
-    if (is_over) {
-      patterns_.look_for({});
-      topics_.clear();
-      wants_to_be_in_ = false;
-    }
-    if (is_over || error.code == strandlog::Code::kFenced) {
-      Error why = public_error(error, "");
-      if (!is_over) why.retry = Retry::kSafe;  // it joins again by itself
+    Error why = public_error(error, "");
+    if (is_final(error.code)) return give_up(std::move(why));
+    if (error.code == strandlog::Code::kFenced) {
+      why.retry = Retry::kSafe;  // it joins again by itself
       return lose(std::move(why));
     }
   }

@@ -87,6 +87,8 @@ class GroupCore : private GroupCommits::Owner {
   void tell_gone(Time now);
   void make_topic(Time now);
   void beat(Time now, const std::string& address);
+  /// The member stops trying to join.
+  void give_up(Error why);
   void on_heartbeat(Reply reply);
   void take(const std::vector<wire::TopicPartition>& assigned);
   void lose(Error why);

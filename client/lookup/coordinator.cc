@@ -23,6 +23,7 @@ class Coordinators {
       if (!topic.ok()) return topic.error();
       if (!topic->error) return static_cast<uint32_t>(topic->partitions.size());
       const bool is_missing = topic->error->code == strandlog::Code::kNotFound;
+      if (topic->error->code == strandlog::Code::kDenied) return no_group_permission();
       if (!is_missing || !may_create_) return public_error(*topic->error, "");
       auto made = body_of<wire::CreateTopicAnswer>(
           port_.ask_any(wire::CreateTopicRequest{wire::kGroupsTopic, 1, 0, {}}, left_ms(), 0));

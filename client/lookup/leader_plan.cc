@@ -25,6 +25,8 @@ std::optional<Error> ask_for(Port& port, std::vector<std::string> names, int64_t
     out.addresses[broker.address.broker] = std::move(broker.address.client_address);
   }
   for (auto& topic : answer->topics) {
+    if (topic.error && topic.error->code == strandlog::Code::kDenied)
+      return public_error(*topic.error, "");
     std::string name = topic.name;
     out.topics[std::move(name)] = std::move(topic);
   }

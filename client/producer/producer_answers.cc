@@ -26,6 +26,7 @@ void ProducerCore::on_reply(uint64_t key, Reply reply) {
   sent_.erase(key);
   request_ids_.erase(key);
   --in_flight_[sent.address];
+  throttles_.note(now_, sent.address, reply.answer.throttle_ms);
   const auto* answer = std::get_if<wire::ProduceAnswer>(&reply.answer.body);
   Error whole = public_error(strandlog::Code::kInternal,
                              sent.address + ": the response does not match the request");

@@ -221,7 +221,9 @@ std::map<std::string, std::vector<Slot>> ProducerCore::sendable(Time now) {
 }
 
 void ProducerCore::send_all(Time now, const std::string& address, std::vector<Slot> slots) {
-  while (in_flight_[address] < pace_.requests_per_leader && !slots.empty()) {
+  if (throttles_.is_paused(now, address)) return;
+  const size_t window = throttles_.needs_caution(now, address) ? 1 : pace_.requests_per_leader;
+  while (in_flight_[address] < window && !slots.empty()) {
     Outgoing outgoing;
     outgoing.address = address;
     wire::ProduceRequest request;
@@ -331,7 +333,7 @@ void ProducerCore::stop(Time now, Queue& queue) {
 Time ProducerCore::next_deadline() const {
   if (closed_) return kNoDeadline;
   if (!settled_.empty()) return Time{0};
-  Time next = next_linger_;
+  Time next = std::min(next_linger_, throttles_.next_deadline(now_));
   if (id_ < 0 && asks_number_ == 0 && !active_.empty()) next = std::min(next, asks_again_);
   for (Slot slot : active_) {
     const Queue& queue = queues_.at(slot);

@@ -12,6 +12,7 @@
 #include "client/rpc/any_broker.h"
 #include "client/rpc/request_table.h"
 #include "client/rpc/router.h"
+#include "client/rpc/throttles.h"
 
 namespace strandlog::client {
 
@@ -147,6 +148,7 @@ class ProducerCore {
   Time asks_again_;
   ProducerPace pace_;
   Time now_;
+  Throttles throttles_;
   bool closed_ = false;
   std::map<Slot, Queue> queues_;
   std::set<Slot> active_;                    ///< with batches

@@ -28,6 +28,8 @@ void ProducerCore::on_number(AnyReply reply) {
                                 : public_error(strandlog::Code::kInternal,
                                                "the response does not match the request");
     for (Slot slot : active_) queues_.at(slot).last_error = error;
+    if (error.code != Code::kDenied) return;
+    for (const Slot slot : std::set(active_)) fail_gone(queues_.at(slot), error);
     return;
   }
   id_ = answer->id;

@@ -159,17 +159,37 @@ void AnyBroker::finish(uint64_t id, AnyReply reply) {
   handler(std::move(reply));
 }
 
+// One broker's refusal is not enough while another may still connect: it may not know a new key
+// yet.
+std::optional<Error> AnyBroker::denial(const Inquiry& inquiry) const {
+  if (inquiry.request != 0) return std::nullopt;
+  const bool has_waited =
+      now_ >= inquiry.started.plus_ms(std::min(2 * kHintMs, limits_.connect_timeout_ms));
+  std::optional<Error> found;
+  for (const std::string& server : servers_) {
+    const auto refusal = requests_.refusal(now_, server);
+    const bool denies = refusal && refusal->code == Code::kDenied;
+    if (!denies && (!has_waited || requests_.is_up(server))) return std::nullopt;
+    if (denies && !found) found = refusal;
+  }
+  if (found && inquiry.repeated) found->written = Written::kMaybe;
+  return found;
+}
+
 Error AnyBroker::give_up(const Inquiry& inquiry) {
+  if (auto denied = denial(inquiry)) return *denied;
   // The catalog may have lost what this client has seen of it: not asked for again.
   bool was_metadata = std::holds_alternative<wire::MetadataRequest>(inquiry.body);
   if (was_metadata && inquiry.is_stale) catalog_index_ = 0;
   Written written = inquiry.repeated ? Written::kMaybe : Written::kNo;
   if (!inquiry.heard) {
     int64_t waited_ms = (now_.us - inquiry.started.us) / 1000;
-    return public_error(
-        strandlog::Code::kUnreachable,
-        "no broker responded within " + std::to_string(waited_ms) + " ms; tried " + addresses(),
-        written);
+    const auto refusal =
+        servers_.empty() ? std::nullopt : requests_.refusal(now_, servers_.front());
+    return public_error(strandlog::Code::kUnreachable,
+                        "no broker responded within " + std::to_string(waited_ms) + " ms; tried " +
+                            addresses() + (refusal ? "; " + refusal->text : ""),
+                        written);
   }
   Error error = inquiry.last_error.value_or(
       public_error(strandlog::Code::kTimeout, "the request timed out; tried " + addresses()));
@@ -182,7 +202,7 @@ void AnyBroker::turn(Time now) {
   std::vector<uint64_t> over;
   for (auto& [id, inquiry] : inquiries_) {
     bool silent = !inquiry.heard && now >= inquiry.started.plus_ms(limits_.connect_timeout_ms);
-    if (silent || now >= inquiry.deadline) {
+    if (silent || now >= inquiry.deadline || denial(inquiry)) {
       over.push_back(id);
     } else {
       attempt(now, id, inquiry);

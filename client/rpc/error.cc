@@ -70,6 +70,19 @@ Error no_topic(const std::string& name) {
   return public_error(strandlog::Code::kNotFound, "topic \"" + name + "\" does not exist");
 }
 
+Error no_topic(const std::string& name, const wire::MetadataAnswer& answer) {
+  for (const auto& topic : answer.topics) {
+    if (topic.name == name && topic.error && topic.error->code == strandlog::Code::kDenied)
+      return public_error(*topic.error, "");
+  }
+  return no_topic(name);
+}
+
+Error no_group_permission() {
+  return public_error(strandlog::Code::kDenied,
+                      "this user has no permission on any consumer group");
+}
+
 Error topic_replaced(const std::string& name) {
   return public_error(strandlog::Code::kNotFound,
                       "topic \"" + name +

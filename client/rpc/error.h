@@ -4,9 +4,9 @@
 #include <string>
 
 #include "base/result.h"
+#include "strandlog/client.h"
 #include "strandlog/result.h"
 #include "wire/messages.h"
-#include "strandlog/client.h"
 
 namespace strandlog::client {
 
@@ -29,10 +29,15 @@ inline bool may_be_asked_again(const Error& error) {
 
 /// kNotFound.
 Error no_topic(const std::string& name);
+/// The same, unless the response has the topic with kDenied.
+Error no_topic(const std::string& name, const wire::MetadataAnswer& answer);
 /// The same: another topic has its name by now.
 Error topic_replaced(const std::string& name);
 /// The same: the topic has `partitions`, none with this number.
 Error no_partition(const std::string& name, size_t partitions, int64_t number);
+
+/// kDenied, for a user who may not see the topic of the groups.
+Error no_group_permission();
 
 /// True when a broker that answers a produce request with `code` has certainly not appended it.
 /// A broker that appended and then stepped down answers stale, one without a majority timeout.

@@ -125,15 +125,60 @@ void RequestTable::handle(Time now, NetEvent event) {
     case NetEvent::Kind::kDown:
       drop(now, std::string(address->second), "the connection was lost");
       break;
+    case NetEvent::Kind::kRefused:
+      refused(now, address->second, event.refusal);
+      break;
     case NetEvent::Kind::kMessage:
       answered(now, event);
       break;
   }
 }
 
+std::optional<Error> RequestTable::refusal(Time now, const std::string& address) const {
+  constexpr int64_t kRefusalValidMs = 3000;  // the transport tries again every second
+  const auto link = links_.find(address);
+  if (link == links_.end() || now >= link->second.refused_at.plus_ms(kRefusalValidMs))
+    return std::nullopt;
+  switch (link->second.refusal) {
+    case Refusal::kNone:
+      break;
+    case Refusal::kKeyRequired:
+      return public_error(strandlog::Code::kDenied,
+                          address +
+                              " requires a key: pass a key file with --key-file, "
+                              "STRANDLOG_KEY_FILE or security.key.file");
+    case Refusal::kNotEncrypted:
+      return public_error(strandlog::Code::kDenied,
+                          address +
+                              " does not encrypt: leave out the key file, or allow plaintext with "
+                              "--allow-plaintext or security.allow.plaintext");
+    case Refusal::kKeyRejected:
+      return public_error(
+          strandlog::Code::kDenied,
+          address + " rejected this client's key: it was revoked, or belongs to no user");
+    case Refusal::kNoHandshake:
+      return public_error(strandlog::Code::kUnreachable,
+                          address +
+                              " ended the handshake: the key file may be for another cluster, or "
+                              "lack a new cluster key");
+  }
+  return std::nullopt;
+}
+
+void RequestTable::refused(Time now, const std::string& address, Refusal why) {
+  Link& link = links_[address];
+  if (why == Refusal::kNoHandshake && link.refusal != why && refusal(now, address)) return;
+  link.refusal = why;
+  link.refused_at = now;
+  const std::optional<Error> error = refusal(now, address);
+  while (error && error->code == Code::kDenied && !link.waiting.empty())
+    fail(link.waiting.front().first, *error);
+}
+
 void RequestTable::went_up(Time now, const std::string& address) {
   Link& link = links_[address];
   link.state = State::kUp;
+  link.refusal = Refusal::kNone;
   link.backoff.reset();
   auto waiting = std::move(link.waiting);
   link.waiting.clear();

@@ -55,6 +55,9 @@ class RequestTable {
   /// and nothing has come for half a second: it may be paused or cut off, and what it led be led by
   /// another.
   bool is_silent(Time now, const std::string& address) const;
+  /// Why the handshake has just failed, if it has. kDenied if this client will not get in with its
+  /// key, and kUnreachable if that is not certain.
+  std::optional<Error> refusal(Time now, const std::string& address) const;
   /// Gives its link up: what is out over it fails (written: maybe).
   void drop(Time now, const std::string& address, const std::string& reason);
   /// Sends now, or as soon as the link is up. The handler is called exactly once, unless cancelled.
@@ -83,6 +86,8 @@ class RequestTable {
     std::deque<std::pair<uint64_t, Outgoing>> waiting;  ///< until the link is up
     std::multiset<Time> due;  ///< of what is unanswered: when it should have been
     Time heard;               ///< last
+    Refusal refusal = Refusal::kNone;
+    Time refused_at;
     /// With something unanswered, unless anything comes before.
     Time silent_at() const;
   };
@@ -102,6 +107,7 @@ class RequestTable {
   void dispatch(Time now, Link& link, uint64_t id, Outgoing outgoing);
   bool transmit(Time now, LinkId link, uint64_t id, Outgoing outgoing);
   void went_up(Time now, const std::string& address);
+  void refused(Time now, const std::string& address, Refusal why);
   void fail(uint64_t id, Error error);
   void deliver();
   void answered(Time now, const NetEvent& event);

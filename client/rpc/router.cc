@@ -77,6 +77,8 @@ bool Router::is_missing(const std::string& name) const {
 }
 
 std::optional<Error> Router::why_gone(const TopicPartition& where) {
+  if (last_error_ && last_error_->code == Code::kDenied && now_ <= failed_at_.plus_ms(kFreshMs))
+    return last_error_;
   const Told* told = find(where.topic);
   if (told == nullptr) return std::nullopt;
   if (!told->missing && !told->route) return std::nullopt;
@@ -86,7 +88,7 @@ std::optional<Error> Router::why_gone(const TopicPartition& where) {
   // It may have been made anew since, or with more of them.
   const bool is_current = told->catalog_index >= any_.required_catalog();
   if (is_current && now_ <= told->told_at.plus_ms(kFreshMs)) {
-    if (told->missing) return no_topic(where.topic);
+    if (told->missing) return why_missing(where.topic);
     if (told->looked_for >= needed) return no_partition(where.topic, partitions, where.partition);
   }
   if (told->missing) {
@@ -182,13 +184,15 @@ void Router::absorb(const wire::MetadataAnswer& answer, const Question& question
 
 void Router::absorb_topic(const wire::MetadataAnswer::Topic& topic, uint64_t catalog_index,
                           const Question& question) {
-  bool missing = topic.error && topic.error->code == strandlog::Code::kNotFound;
+  const bool is_denied = topic.error && topic.error->code == strandlog::Code::kDenied;
+  bool missing = is_denied || (topic.error && topic.error->code == strandlog::Code::kNotFound);
   const bool is_unsure = topic.error && !missing;
   if (is_unsure || is_outdated(topic, catalog_index)) want_later(topic.name);
   if ((is_unsure && topic.partitions.empty()) || is_outdated(topic, catalog_index)) return;
   Told& told = this->told(topic.name);
   told.catalog_index = std::max(told.catalog_index, catalog_index);
   told.missing = missing;
+  told.denial = is_denied ? std::optional(public_error(*topic.error, "")) : std::nullopt;
   if (is_unsure) return merge(topic, told.route);  // who leads the partitions that it knows
   told.backoff.reset();
   told.asked_at = question.asked_at;
@@ -262,6 +266,7 @@ void Router::on_metadata(const Question& question, AnyReply reply) {
   if (reply.failure) {
     last_error_ = std::move(reply.failure);
     failed_start_ = question.asked_at;
+    failed_at_ = now_;
     for (const auto& [id, lookup] : lookups_) want_later(lookup.topic);
     return;
   }
@@ -291,11 +296,13 @@ std::optional<Result<TopicRoute>> Router::outcome(Time now, const Lookup& lookup
     if (is_sure || route->partitions.size() >= lookup.partitions) return Result<TopicRoute>(*route);
   }
   if (is_missing(lookup.topic)) {
-    return Result<TopicRoute>(no_topic(lookup.topic));
+    return Result<TopicRoute>(why_missing(lookup.topic));
   }
   // Nobody at all answered during a whole inquiry that began after this lookup did.
   bool unreachable =
-      last_error_ && last_error_->code == Code::kUnreachable && failed_start_ >= lookup.started;
+      last_error_ &&
+      (last_error_->code == Code::kUnreachable || last_error_->code == Code::kDenied) &&
+      failed_start_ >= lookup.started;
   if (!unreachable && now < lookup.deadline) return std::nullopt;
   return Result<TopicRoute>(last_error_.value_or(
       public_error(strandlog::Code::kTimeout, "the metadata request for topic \"" + lookup.topic +

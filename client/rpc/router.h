@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/rpc/any_broker.h"
+#include "client/rpc/error.h"
 #include "strandlog/client.h"
 
 namespace strandlog::client {
@@ -45,6 +46,7 @@ class Router {
   /// kNotFound when a broker said that the topic does not exist (only the catalog's leader does,
   /// and only with a majority's word), or when it has no such partition: made anew with fewer, say.
   /// Of a partition that it never heard of it asks first, unless it has just done so.
+  /// kDenied when this client may not see the topic, or its key is refused.
   std::optional<Error> why_gone(const TopicPartition& where);
   /// kNotFound when that name is of another topic than `id` by now; none when `id` is nil.
   std::optional<Error> why_replaced(const std::string& topic, const TopicId& id) const;
@@ -80,8 +82,9 @@ class Router {
   struct Told {
     std::optional<TopicRoute> route;
     bool missing = false;
-    size_t looked_for = 0;  ///< so many partitions, when it was asked for that answer
-    size_t missed = 0;      ///< so many somebody looks for since, and the answer had fewer
+    std::optional<Error> denial;  ///< with `missing`: it may exist, but this user may not see it
+    size_t looked_for = 0;        ///< so many partitions, when it was asked for that answer
+    size_t missed = 0;            ///< so many somebody looks for since, and the answer had fewer
     /// Of the newest answer. It stays when the topic is gone: a broker that lags must not bring it
     /// back.
     uint64_t catalog_index = 0;
@@ -103,6 +106,9 @@ class Router {
   Told& told(const std::string& name);
   void forget_unused();
   bool is_missing(const std::string& name) const;
+  Error why_missing(const std::string& name) const {
+    return told_.at(name).denial.value_or(no_topic(name));
+  }
   void miss(const std::string& name, size_t partitions);
   void want_later(const std::string& topic);
   void refresh(Time now);
@@ -136,6 +142,7 @@ class Router {
   std::map<uint64_t, Lookup> lookups_;
   std::optional<Error> last_error_;
   Time failed_start_;  ///< the inquiry that ended in last_error_ began then
+  Time failed_at_;
 };
 
 }  // namespace strandlog::client

@@ -29,8 +29,10 @@ constexpr int64_t kLongestWaitUs = 1'000'000;
 }  // namespace
 
 struct ThreadRuntime::Loop {
-  explicit Loop(const ClientConfig& config)
-      : core(transport, {config.servers, config.client_id, config.connect_timeout.count()}) {}
+  Loop(const ClientConfig& config, KeySource source)
+      : keys(std::move(source)),
+        transport({.curve = keys.curve_options()}),
+        core(transport, {config.servers, config.client_id, config.connect_timeout.count()}) {}
 
   void work() {
     std::vector<Command> taken;
@@ -48,6 +50,7 @@ struct ThreadRuntime::Loop {
       Time now = clock.now();
       for (Command& command : taken) command(core, now);
       taken.clear();
+      if (keys.reload(now)) transport.reconnect();
       transport.poll(events);
       for (NetEvent& event : events) core.handle(now, std::move(event));
       events.clear();
@@ -57,6 +60,7 @@ struct ThreadRuntime::Loop {
 
   SystemClock clock;
   LockedRandom random;
+  KeySource keys;
   wire::ZmqTransport transport;
   Core core;
   std::mutex mutex;
@@ -66,7 +70,8 @@ struct ThreadRuntime::Loop {
   std::thread thread;
 };
 
-ThreadRuntime::ThreadRuntime(const ClientConfig& config) : loop_(std::make_unique<Loop>(config)) {
+ThreadRuntime::ThreadRuntime(const ClientConfig& config, KeySource keys)
+    : loop_(std::make_unique<Loop>(config, std::move(keys))) {
   loop_->thread = background_thread([loop = loop_.get()] { loop->work(); });
 }
 

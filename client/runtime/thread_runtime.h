@@ -3,13 +3,14 @@
 
 #include <memory>
 
+#include "client/runtime/key_source.h"
 #include "client/runtime/runtime.h"
 
 namespace strandlog::client {
 
 class ThreadRuntime final : public Runtime {
  public:
-  explicit ThreadRuntime(const ClientConfig& config);
+  explicit ThreadRuntime(const ClientConfig& config, KeySource keys = {});
   /// Ends the thread. Nobody may be inside a call.
   ~ThreadRuntime() override;
 

@@ -10,5 +10,6 @@ strandlog_test(base_test
     log_writer_test.cc
     text_file_test.cc
     record_batch_test.cc
-  DEPS base)
+    security_test.cc
+  DEPS security base)
 target_compile_definitions(base_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

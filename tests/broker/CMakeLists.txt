@@ -3,6 +3,7 @@ strandlog_test(broker_test
     api/admin_test.cc
     api/native_listener_test.cc
     balance/plans_test.cc
+    catalog/access_tables_test.cc
     catalog/catalog_moves_test.cc
     catalog/catalog_tables_test.cc
     catalog/catalog_test.cc
@@ -47,6 +48,8 @@ strandlog_test(broker_test
     replication/raft_wire_test.cc
     replication/replicas_test.cc
     replication/restore_pace_test.cc
+    security/authorizer_test.cc
+    security/login_limiter_test.cc
   DEPS broker fake_disk)
 
 add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "strandlog/admin.h"
 #include "wire/messages.h"
 
 namespace strandlog::client {

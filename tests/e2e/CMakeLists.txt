@@ -2,7 +2,7 @@
 # Sanitizers watch one run of everything; their builds are too slow for rows about amounts.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(STRANDLOG_SANITIZE)
-  set(rows sixty_seconds http_port)
+  set(rows sixty_seconds http_port security)
 else()
   foreach(source faults.cc slow_disk.cc)
     get_filename_component(preloaded ${source} NAME_WE)
@@ -12,13 +12,13 @@ else()
   endforeach()
   set(rows command installed one_broker three_brokers groups group_flow operations recovery returning retention resources hostile network disk_faults
     surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow scale
-    balance service http_port console)
+    balance service http_port console security security_flow)
 endif()
 set(port 18000)
 foreach(row ${rows})
-  math(EXPR next "${port} + 540")
+  math(EXPR next "${port} + 500")
   set(python ${Python3_EXECUTABLE})
-  if(row MATCHES "^(kafka_|console|balance)")
+  if(row MATCHES "^(kafka_|console|balance|security)")
     set(python /usr/bin/python3)  # the one that has Debian's Kafka clients and Selenium
   endif()
   add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)

@@ -100,8 +100,9 @@ class Cluster:
     `faults` the file "fault" what shall go wrong (faults.py).
     """
 
-    def __init__(self, brokers=3, settings=None, slow_disk=False, faults=False):
+    def __init__(self, brokers=3, settings=None, slow_disk=False, faults=False, secure=False):
         self.brokers = brokers
+        self.secure = secure
         self.inside = []  # words in front of every command that decide where it runs
         self.started = []
         self.work = tempfile.mkdtemp(prefix="strandlog-e2e.", dir=os.environ.get("TMPDIR", "/var/tmp"))
@@ -123,7 +124,9 @@ class Cluster:
     def __enter__(self):
         began = time.monotonic()
         self.run("dev", "up", "-n", str(self.brokers), "--dir", self.dir, "--port-base",
-                 str(self.base))
+                 str(self.base), *(["--secure"] if self.secure else []))
+        if self.secure:  # also for programs that read no profile
+            self.env["STRANDLOG_KEY_FILE"] = os.path.join(self.dir, "security", "admin.key")
         self.up_seconds = time.monotonic() - began
         print(f"   {self.brokers} brokers up: {self.up_seconds:.2f} s", flush=True)
         return self
@@ -161,7 +164,8 @@ class Cluster:
         return ",".join(f"127.0.0.1:{self.base + 10 * i + 1}" for i in range(self.brokers))
 
     def http(self, broker):
-        return f"http://127.0.0.1:{self.base + 10 * (broker - 1) + 2}"
+        scheme = "https" if self.secure else "http"
+        return f"{scheme}://127.0.0.1:{self.base + 10 * (broker - 1) + 2}"
 
     def path(self, name):
         return os.path.join(self.work, name)

@@ -7,6 +7,7 @@ import subprocess
 import time
 
 import cluster as c
+import secure
 import web
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
@@ -25,6 +26,7 @@ class Browser:
             "disable-dev-shm-usage",
             "window-size=1280,1110",
             "no-proxy-server",
+            "ignore-certificate-errors",
             "disable-background-networking",
             "disable-component-update",
             "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
@@ -172,5 +174,32 @@ def the_console_shows_a_cluster():
         c.require(refused, "the content security policy allows markup from strings")
 
 
+def the_console_needs_a_login():
+    with c.Cluster(1, secure=True) as k, contextlib.closing(Browser(k)) as browser:
+        for topic in ("orders", "hidden"):
+            k.on_cluster("topic", "create", topic)
+        secure.create_user(k, "alice", "read --topic orders")
+
+        def log_in(password):
+            browser.shows("Log in")
+            for name, value in (("user", "alice"), ("password", password)):
+                browser.run("document.forms.login[arguments[0]].value = arguments[1]", name, value)
+            browser.run("document.forms.login.requestSubmit()")
+
+        browser.driver.get(k.http(1) + "/#/topics")
+        log_in("wrong")
+        browser.shows("the password is wrong", picture="login")
+        log_in(secure.PASSWORD)
+        browser.shows("orders", "alice", "Log out", picture="logged-in")
+        c.require(
+            "hidden" not in browser.run("return document.body.innerText"), "a topic without a right is shown"
+        )
+        browser.run("document.querySelector('#logout').click()")
+        log_in(secure.PASSWORD)
+        browser.shows("orders")
+        k.on_cluster("user", "delete", "alice")
+        browser.shows("Log in")
+
+
 if __name__ == "__main__":
-    c.main({"the_console_shows_a_cluster": the_console_shows_a_cluster})
+    c.main({row.__name__: row for row in (the_console_shows_a_cluster, the_console_needs_a_login)})

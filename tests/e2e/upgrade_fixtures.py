@@ -15,6 +15,7 @@ import tarfile
 
 import cluster as c
 import kafka_wire as wire
+import secure
 from daemons import Daemons
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
@@ -33,7 +34,28 @@ def record(offset):
 
 
 def start(k, **options):
-    k.start(1, *SETTINGS, "--listen.kafka", k.kafka_servers, **options)
+    """Anonymous clients can manage users in the mode prepare."""
+    if not os.path.exists(k.path("keys")):
+        k.run("security", "init", k.path("keys"), "-n", "1")
+    k.start(1, *SETTINGS, "--listen.kafka", k.kafka_servers, "--security.dir", k.path("keys/broker-1"),
+            "--security.mode", "prepare", **options)
+
+
+def add_access_state(k):
+    """Feature level 6."""
+    secure.create_user(k, "alice", "read --topic key --prefix", "all --topic long --deny")
+    secure.create_user(k, "deleted", "all --cluster")
+    k.on_cluster("user", "delete", "deleted")
+    k.on_cluster("quota", "set", "alice", "--fetch", "1000", "--connections", "5")
+
+
+def check_access_state(k):
+    c.require([(user["user"], len(user["keys"]), len(user["mechanisms"])) for user in k.json("user", "list")]
+              == [("admin", 1, 2), ("alice", 1, 2)], "the users differ")
+    c.require([(acl["permission"], acl["pattern"], acl["name"]) for acl in k.json("acl", "list")]
+              == [("deny", "literal", "long"), ("allow", "prefix", "key")], "the ACLs differ")
+    c.require([list(quota.values()) for quota in k.json("quota", "list")] == [["alice", None, 1000, 5]],
+              "the quotas differ")
 
 
 def add_kafka_state(k):
@@ -80,6 +102,7 @@ def make(programs, name):
             k.produce("large", value + b"\n", "-z", "none")
         k.on_cluster("topic", "set-replicas", "large", "-r", "1")  # feature level 5
         k.on_cluster("cluster", "balance", "--pause")
+        add_access_state(k)
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
         subprocess.run(["tar", "-cJf", os.path.join(FIXTURES, name + ".tar.xz"), "--sort=name",
@@ -90,6 +113,8 @@ def make(programs, name):
 def check_contents(k, appended, level):
     first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1}
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 6:
+        check_access_state(k)
     if level >= 5:
         c.require(k.json("cluster", "balance")["state"] == "paused", "balancing is not paused")
     if level >= 4:

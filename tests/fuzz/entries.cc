@@ -21,6 +21,7 @@ const std::vector<Target>& targets() {
                                                {"segment", feed_segment},
                                                {"options", feed_options},
                                                {"text", feed_text},
+                                               {"credentials", feed_credentials},
                                                {"http_target", feed_http_target},
                                                {"kafka_request", feed_kafka_request},
                                                {"segment_reference", feed_segment_reference}};

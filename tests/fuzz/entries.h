@@ -40,6 +40,7 @@ void feed_segment(ByteView input);            // segment.cc
 void feed_segment_reference(ByteView input);  // segment_reference.cc
 void feed_kafka_request(ByteView input);      // kafka.cc
 void feed_http_target(ByteView input);        // http_target.cc
+void feed_credentials(ByteView input);        // credentials.cc
 void feed_options(ByteView input);            // options.cc
 void feed_text(ByteView input);               // text.cc
 

@@ -102,6 +102,17 @@ void add_http_targets(std::vector<Seed>& seeds) {
     seeds.push_back({"http_target", Bytes8(text.begin(), text.end())});
 }
 
+void add_credentials(std::vector<Seed>& seeds) {
+  const std::string key(64, 'a');
+  const std::string file = "own secret-" + key + "\nlistener secret-" + key + "\ncluster pub-" +
+                           key + " # c\nbroker 1 pub-" + key + "\nadmin a pub-" + key +
+                           "\nadmin a SCRAM-SHA-256 4096 00 " + key + " " + key + "\n";
+  const std::string scram =
+      "n,,n=a=2Cb,r=client\nc=biws,r=clientserver,p=" + std::string(43, 'A') + "=";
+  for (const std::string& text : {file, scram, std::string("\0user\0password", 14)})
+    seeds.push_back({"credentials", Bytes8(text.begin(), text.end())});
+}
+
 void add_kafka_requests(std::vector<Seed>& seeds) {
   kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
     for (const int16_t version : {Request::kApi.min_version, Request::kApi.max_version}) {
@@ -202,6 +213,7 @@ std::vector<Seed> more_seeds() {
   add_options(seeds);
   add_kafka_requests(seeds);
   add_http_targets(seeds);
+  add_credentials(seeds);
   add_journals(seeds);
   add_segments(seeds);
   add_segment_references(seeds);

@@ -4,6 +4,7 @@ target_link_libraries(history PUBLIC strandlog_flags client base)
 
 add_library(sim STATIC
   aborts.cc
+  access_workload.cc
   acknowledged.cc
   broker.cc
   client.cc
@@ -47,6 +48,7 @@ strandlog_test(history_test SOURCES history_test.cc DEPS history)
 strandlog_test(sim_test
   SOURCES
     aborts_test.cc
+    access_test.cc
     acknowledged_test.cc
     addresses_test.cc
     balance_test.cc

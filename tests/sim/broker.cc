@@ -80,7 +80,7 @@ Result<void> SimBroker::compose(Process& p) {
   config.kafka.listen = config.kafka.advertise = kafka_address();
   p.kafka = network_.streams().listen(config.kafka.listen, wake_now);
   ASSIGN(p.shard, broker::Shard::open(config, store_id(), p.clock, p.dice, *p.store,
-                                      directory_.state, *p.transport, *p.events, p.kafka.get()));
+                                      directory_.state, *p.transport, *p.events, {p.kafka.get()}));
   return {};
 }
 

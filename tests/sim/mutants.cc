@@ -151,6 +151,11 @@ const std::vector<MutantRow>& all_mutants() {
        "the balancer removes a replica before the new one exists",
        {"I31"},
        "Balance.AGrownClusterEvensOutWhileBrokersFail"},
+      {Mutant::kRevocationNotSaved,
+       "33",
+       "the stored catalog keeps an ACL that was deleted",
+       {"I33"},
+       "Access.ARevocationOutlivesRestarts"},
   };
   return all;
 }

@@ -97,6 +97,8 @@ void draw_late_knobs(uint64_t seed, Plan& plan) {
                       .min_mean_bytes = balance.pick<uint64_t>({64u << 10, 16u << 20})};
     plan.racks = balance.pick<size_t>({0, 2, 3});
   }
+  if (Dice(seed * 0x9e3779b97f4a7c15u + 35).percent(30))
+    config.security.mode = broker::SecurityMode::kPrepare;
   config.delete_grace_ms = Dice(seed * 0x9e3779b97f4a7c15u + 7).pick<int64_t>({0, 0, 2'000});
   if (Dice groups(seed * 0x9e3779b97f4a7c15u + 8); groups.percent(25)) {
     plan.members = std::min<size_t>(plan.clients, 1 + groups.below(4));

@@ -65,6 +65,7 @@ class Life {
     if (goes_on()) cluster_.read_everything();
     if (goes_on() && all_are_up()) cluster_.compare_replicas();
     if (goes_on() && all_are_up()) cluster_.compare_catalogs();
+    if (is_well() && all_are_up()) workload_->access().check();
     cluster_.judge();
     return outcome();
   }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "tests/sim/access_workload.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/plan.h"
 
@@ -29,6 +30,7 @@ class Workload {
   void run();
   /// Replicas, leaderships or brokers were sent about.
   bool has_operated() const { return has_operated_; }
+  AccessWorkload& access() { return access_; }
 
  private:
   void schedule(size_t client);
@@ -49,6 +51,7 @@ class Workload {
   std::vector<Place> all_places() const;
 
   SimCluster& cluster_;
+  AccessWorkload access_{cluster_};
   std::vector<SimMember*> members_;
   const Plan plan_;
   Dice dice_;

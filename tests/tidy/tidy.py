@@ -50,7 +50,9 @@ INNER_ARROWS = {
     "broker/coordinator": ["broker/view"],
     "broker/balance": [],
     "broker/controller": ["broker/cluster", "broker/balance"],
-    "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller"],
+    "broker/security": ["broker/catalog"],
+    "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller",
+                   "broker/security"],
     "broker/kafka": ["broker/api"],
     "broker/http": ["broker/api"],
     "broker": ["broker/kafka", "broker/http"],
@@ -74,7 +76,8 @@ INNER_ARROWS = {
     "tools/cli/frame": [],
     "tools/cli/records": ["tools/cli/frame"],
     "tools/cli/admin": ["tools/cli/frame"],
-    "tools/cli/dev": ["tools/cli/frame"],
+    "tools/cli/security": ["tools/cli/frame"],
+    "tools/cli/dev": ["tools/cli/security"],
     "tools/cli": ["tools/cli/records", "tools/cli/admin", "tools/cli/dev"],
     "tools/sim": ["tools/cli/frame"],
 }
@@ -83,7 +86,9 @@ MAX_FILES_IN_FOLDER = 45  # sources and headers of the product
 # Each library and the files that may include it; tests may include any.
 LIBRARIES = [
     ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_*"]),
-    ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h"]),
+    ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h",
+                                                 "wire/security/codec.*"]),
+    ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc"]),
     ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",
      ["base/compression.cc"]),
@@ -125,7 +130,8 @@ NONDETERMINISM = [
 MAY_BE_REAL = (
     r"base/(system_env|mailbox|background_thread|log|log_writer)\..*|"
     r"store/(disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
-    r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|"
+    r"broker/(security_files|password_thread)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )

@@ -16,6 +16,7 @@ target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURC
 # Real sockets and real time, on loopback only.
 strandlog_test(wire_transport_test
   SOURCES
+    zmq_curve_test.cc
     zmq_hostile_test.cc
     zmq_recovery_test.cc
     zmq_transport_test.cc

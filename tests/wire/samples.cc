@@ -111,6 +111,30 @@ StatusAnswer status() {
   return s;
 }
 
+security::User sample_user() {
+  const std::string digest(64, '\1');
+  return {"alice",
+          {{security::Hash::kSha512, 4096, std::string("s\0t", 3), digest, digest}},
+          {{std::string(32, '\2')}},
+          true};
+}
+
+security::Acl sample_acl() {
+  return {"*", security::Resource::kGroup, true, "g", security::Operation::kDescribe, "::1", true};
+}
+
+ChangeAccess sample_access_change() {
+  return {{{UserChange::Action::kUpsert,
+            sample_user(),
+            {security::Hash::kSha256},
+            sample_user().keys,
+            true},
+           {}},
+          {sample_acl()},
+          {{}},
+          {{"alice", 0, INT64_MAX, std::nullopt}}};
+}
+
 }  // namespace
 
 GroupState sample_group() {
@@ -157,6 +181,8 @@ std::vector<Request> sample_requests() {
       OffsetsForTimesRequest{{{{TopicId{{1}}, 2}, kMaxTimestamp}}},
       SetLogStartRequest{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
       ReassignRequest{{{{TopicId{{1}}, 2}, Reassignment::Action::kAssign, 3, {{1}, {kBig}}}, {}}},
+      AlterAccessRequest{sample_access_change()},
+      DescribeAccessRequest{DescribeAccessRequest::Part::kQuotas, "alice"},
       BalanceRequest{BalanceRequest::Action::kResume},
       ReportSizesRequest{{{{TopicId{{1}}, 2}, kBig}}},
       TransferLeaderRequest{{}, {2}, true},
@@ -238,6 +264,8 @@ std::vector<Answer> sample_answers() {
       StatusAnswer{},
       EventsAnswer{},
       OffsetsForTimesAnswer{{{{}, std::nullopt, Offset{kBig}, 0}, {}}},
+      DescribeAccessAnswer{
+          {sample_user()}, {{"admin"}}, {sample_acl()}, {{"", 1, 2, 3}}, sample_user().keys},
       BalanceAnswer{"waiting",
                     "why",
                     {{{1}, "east", 2, 3, kBig}},
@@ -343,6 +371,7 @@ std::vector<catalog::Command> sample_commands() {
           catalog::RegisterBroker{{}, {3}, {"9.1.0", 5, 4}},
           catalog::Reassign{{{{TopicId{{1}}, 2}, Reassignment::Action::kSetCopies, 5}}, -7},
           catalog::PauseBalancing{true},
+          sample_access_change(),
           catalog::MoveReplica{{}, 1, {2}, {}, 99},
           catalog::RegisterBroker{{}, {3}, {"9.1.0", 5, 4, "host:9092", "east"}},
           catalog::WriteOff{},
@@ -382,6 +411,9 @@ std::vector<catalog::Row> sample_catalog_rows() {
           catalog::TopicRow{uuid<TopicId>(1), "orders", settings(), 7, -8},
           catalog::PartitionRow{},
           partition,
+          sample_user(),
+          sample_acl(),
+          security::Quota{"alice", 1, std::nullopt, 3},
           catalog::TombstoneRow{},
           catalog::TombstoneRow{uuid<TopicId>(1), replicas(30).front()}};
 }

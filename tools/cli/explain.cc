@@ -77,8 +77,10 @@ constexpr Explanation kExplanations[] = {
      "Create a new one. Unacknowledged records were reported as failed."},
     {Code::kStale, "The request used an outdated term, epoch or session.",
      "Retry: the response updates the client's state."},
-    {Code::kDenied, "This user is not permitted to perform the operation.",
-     "Ask the cluster's administrator for access."},
+    {Code::kDenied,
+     "The cluster did not accept this client's key, or no ACL permits the operation.",
+     "Pass a key file with --key-file. An administrator can check `strandlog user list` and "
+     "`strandlog acl list`."},
     {Code::kInterrupted, "The user interrupted the operation.", "No action is needed."},
     {Code::kExpired, "The record is before the start of the log: retention deleted it.",
      "Consumers resume at the start of the log automatically. To keep records longer, raise "

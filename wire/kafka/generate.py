@@ -17,6 +17,7 @@ PRIMITIVES = {
     "int16": "int16_t",
     "int32": "int32_t",
     "int64": "int64_t",
+    "float64": "double",
     "uuid": "Uuid",
     "error": "ErrorCode",
     "string": "std::string",

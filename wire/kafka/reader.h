@@ -1,6 +1,7 @@
 // Reader: decodes the fields of one Kafka message from untrusted bytes.
 #pragma once
 
+#include <bit>
 #include <concepts>
 #include <utility>
 
@@ -29,6 +30,11 @@ class Reader {
     uint64_t bits = 0;
     for (const uint8_t byte : take(sizeof value)) bits = bits << 8 | byte;
     value = static_cast<Number>(bits);
+  }
+  void field(double& value) {
+    uint64_t bits = 0;
+    field(bits);
+    value = std::bit_cast<double>(bits);
   }
   void field(ErrorCode& value);
   void field(Uuid& value);

@@ -1,6 +1,7 @@
 // Writer: encodes the fields of one Kafka message.
 #pragma once
 
+#include <bit>
 #include <concepts>
 #include <utility>
 
@@ -25,6 +26,7 @@ class Writer {
       fields_.push_back(static_cast<uint8_t>(static_cast<uint64_t>(value) >> (8 * i)));
     }
   }
+  void field(double value) { field(std::bit_cast<uint64_t>(value)); }
   void field(ErrorCode value) { field(static_cast<int16_t>(value)); }
   void field(const Uuid& value) { append(value); }
   /// Only the first 32767 bytes, which is the protocol's limit.

@@ -2,11 +2,34 @@
 
 export const HISTORY_MS = 300000;
 
-export async function get(path) {
-  const response = await fetch(`api/v1/${path}`, {signal: AbortSignal.timeout(20000)});
+// Browsers send a cookie to every port of a host, and with requests that other sites cause. A token
+// in sessionStorage stays with this broker and this tab.
+const TOKEN = "token";
+
+export class LoginNeeded extends Error {}
+
+async function request(method, path, authorization) {
+  const token = sessionStorage.getItem(TOKEN);
+  authorization ??= token && `Bearer ${token}`;
+  const headers = authorization ? {Authorization: authorization} : {};
+  const response = await fetch(`api/v1/${path}`, {method, headers, signal: AbortSignal.timeout(20000)});
   const document = await response.json();
-  if (!response.ok) throw new Error(document.error.message);
+  if (response.status === 401) throw new LoginNeeded(document.error.message);
+  if (!response.ok) throw Object.assign(new Error(document.error.message), {code: document.error.code});
   return document;
+}
+
+export const get = path => request("GET", path);
+
+export async function logIn(user, password) {
+  const bytes = new TextEncoder().encode(`${user}:${password}`);
+  const session = await request("POST", "session", `Basic ${btoa(String.fromCharCode(...bytes))}`);
+  sessionStorage.setItem(TOKEN, session.token);
+}
+
+export async function logOut() {
+  await request("DELETE", "session").catch(() => {});
+  sessionStorage.removeItem(TOKEN);
 }
 
 const samples = [];

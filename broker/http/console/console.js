@@ -1,5 +1,6 @@
 // Chooses the page by the address's fragment, and refreshes it.
-import {get} from "./api.js";
+import {get, LoginNeeded} from "./api.js";
+import {loginForm, showUser} from "./login.js";
 import * as pages from "./pages.js";
 import {records} from "./records.js";
 import {badge, el} from "./ui.js";
@@ -35,20 +36,26 @@ async function show(isNavigation) {
     if (isNavigation || !isUnchanged) main.replaceChildren(content);
   } catch (error) {
     if (visit !== newestVisit) return;
-    if (isNavigation) main.replaceChildren();
+    if (error instanceof LoginNeeded) {
+      errorLine.hidden = true;
+      if (!document.querySelector("#login")) main.replaceChildren(loginForm());
+      return;
+    }
+    if (isNavigation || error.code === "denied") main.replaceChildren();
     errorLine.textContent = `Cannot load this page: ${error.message}`;
     errorLine.hidden = false;
   }
 }
 
 async function showHealth() {
-  const state = await get("health").then(health => health.state, () => "unreachable");
-  document.querySelector("#health").replaceChildren(badge(state));
+  const state = await get("health").then(health => health.state,
+    error => error instanceof LoginNeeded || error.code === "denied" ? null : "unreachable");
+  document.querySelector("#health").replaceChildren(state ? badge(state) : "");
 }
 
 addEventListener("hashchange", () => show(true));
-await Promise.all([show(true), showHealth()]);
+await Promise.all([show(true), showHealth(), showUser()]);
 for (;;) {
   await new Promise(resolve => setTimeout(resolve, REFRESH_MS));
-  if (!document.hidden) await Promise.all([show(false), showHealth()]);
+  if (!document.hidden && !document.querySelector("#login")) await Promise.all([show(false), showHealth()]);
 }

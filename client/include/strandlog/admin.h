@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "strandlog/access.h"
 #include "strandlog/client.h"
 
 namespace strandlog::client {
@@ -133,6 +134,7 @@ struct ClusterDescription {
   int32_t catalog_leader = 0;  ///< 0: none known
   std::vector<BrokerDescription> brokers;
   uint32_t feature_level = 1;
+  bool may_hide_topics = false;  ///< listings show only the topics that this user may describe
 };
 
 /// The result of Admin::initialize_if_needed().
@@ -303,6 +305,26 @@ class STRANDLOG_API Admin {
   Result<BalanceDescription> describe_balance();
   /// Running moves finish. A pause lasts until it is taken back, also across restarts.
   Result<void> pause_balancing(bool is_paused);
+
+  // These calls need a secure cluster; otherwise kUnsupported. A change returns when all reachable
+  // brokers have applied it.
+  /// kConflict if the user exists.
+  Result<void> create_user(const UserChange& user);
+  /// Connections that use a revoked or replaced credential stop working. kNotFound.
+  Result<void> alter_user(const UserChange& change);
+  /// Deletes its ACLs and its quota too. kNotFound.
+  Result<void> delete_user(const std::string& name);
+  /// All users, or the one with this name.
+  Result<UserList> list_users(const std::string& name = {});
+  /// An ACL that exists already is no error.
+  Result<void> create_acls(const std::vector<Acl>& acls);
+  /// An ACL that does not exist is no error.
+  Result<void> delete_acls(const std::vector<Acl>& acls);
+  /// All ACLs, or those that name this user.
+  Result<std::vector<Acl>> list_acls(const std::string& user = {});
+  /// An unset limit stays as it is, and 0 removes it.
+  Result<void> set_quota(const Quota& quota);
+  Result<std::vector<Quota>> list_quotas();
 
  private:
   friend class Client;

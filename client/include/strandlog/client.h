@@ -24,6 +24,12 @@ struct ClientConfig {
   std::string client_id = "strandlog";
   milliseconds request_timeout{5000};  ///< one request to one broker
   milliseconds connect_timeout{5000};  ///< reaching any broker at all
+  /// security.key.file: the user's key file, for a secure cluster. The client reloads it when it
+  /// changes. Empty: the variable STRANDLOG_KEY_FILE, if that is set.
+  std::string key_file = {};
+  /// security.allow.plaintext, or STRANDLOG_ALLOW_PLAINTEXT=true: a client with a key also uses
+  /// brokers that do not encrypt. Only for the time in which a cluster is being secured.
+  bool allow_plaintext = false;
 };
 
 /// Sets one by its Kafka name ("linger.ms") and a text, as files have them: "5", "5ms", "128KiB",
@@ -43,7 +49,7 @@ struct ConsumerConfig;
 class STRANDLOG_API Client {
  public:
   /// Starts the thread; connects lazily, so an absent cluster is reported by the first request.
-  /// kInvalidArgument for an address that is not HOST:PORT.
+  /// kInvalidArgument for an address that is not HOST:PORT, or a key file that cannot be used.
   static Result<Client> connect(ClientConfig config);
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;

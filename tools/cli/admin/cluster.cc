@@ -178,7 +178,11 @@ Statuses ask_brokers(client::Admin& admin, const client::ClusterDescription& clu
 Result<Health> measure(client::Admin& admin, const std::optional<int32_t>& if_stop) {
   HealthFindings findings;
   ASSIGN(findings.cluster, lift(admin.describe_cluster()));
+  TRY(require_all_topics(findings.cluster));
   findings.statuses = ask_brokers(admin, findings.cluster);
+  for (const auto& [broker, status] : findings.statuses) {
+    if (!status.ok() && status.error().code == client::Code::kDenied) return lifted(status.error());
+  }
   if (if_stop) {
     ASSIGN(const auto known, lift(admin.describe_broker(*if_stop)));
     findings.in_danger.broker = known.broker.broker;

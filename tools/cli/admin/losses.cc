@@ -128,6 +128,10 @@ Result<Stranded> list_stranded(const Invocation& invocation, client::Admin& admi
 Result<Exit> plan(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
+  if (invocation.values.has("key-file")) {
+    if (const auto cluster = admin.describe_cluster(); cluster.ok())
+      TRY(require_all_topics(*cluster));
+  }
   TRY(check_partitions(invocation, admin));
   const auto stranded = list_stranded(invocation, admin);
   if (!stranded.ok()) return explained(invocation, stranded.error());

@@ -29,6 +29,8 @@ Result<client::Client> dev_client(const DevCluster& cluster) {
   config.servers = cluster.endpoints();
   config.request_timeout = kAskPatience;
   config.connect_timeout = kAskPatience;
+  if (cluster.is_secure()) config.key_file = cluster.security_path() + "/admin.key";
+  config.allow_plaintext = !cluster.is_secure();  // STRANDLOG_KEY_FILE may be for another cluster
   return lift(client::Client::connect(std::move(config)));
 }
 
@@ -182,7 +184,10 @@ Result<void> select_profile(const DevCluster& cluster) {
   std::string servers;
   for (const auto& endpoint : cluster.endpoints())
     servers += (servers.empty() ? "" : ",") + endpoint;
-  return write_file(path, kOurs + cluster.directory() + "\nserver = " + servers + "\n");
+  return write_file(
+      path,
+      kOurs + cluster.directory() + "\nserver = " + servers + "\n" +
+          (cluster.is_secure() ? "key-file = " + cluster.security_path() + "/admin.key\n" : ""));
 }
 
 /// Forgets the profile if it is the one this cluster selected.
@@ -218,13 +223,31 @@ std::optional<int> given(const OptionValues& values, const char* name) {
   return static_cast<int>(values.integer(name));
 }
 
+void suggest_first_steps(const Invocation& invocation, const DevCluster& cluster) {
+  invocation.note(
+      "try:  printf 'a\\nb\\n' | strandlog produce hello --create && strandlog cat hello");
+  if (const auto kafka = cluster.kafka_endpoint(1)) {
+    const std::string kcat = cluster.is_secure()
+                                 ? "kcat -F " + shell_word(cluster.directory() + "/admin.kcat.conf")
+                                 : "kcat -b " + *kafka;
+    invocation.note("or:   printf 'a\\nb\\n' | " + kcat + " -P -t hello && " + kcat +
+                    " -C -t hello -e");
+  }
+  if (const auto http = cluster.http_endpoint(1)) {
+    invocation.note(cluster.is_secure() ? "see:  https://" + *http + "   user admin, password in " +
+                                              cluster.security_path() + "/admin.password"
+                                        : "see:  http://" + *http);
+  }
+}
+
 Result<Exit> up(Invocation& invocation) {
   const auto begun = Clock::now();
   const OnInterrupt on_interrupt({});
   const auto& values = invocation.values;
   ASSIGN(const auto program, program_beside("strandlogd"));
   ASSIGN(auto cluster, DevCluster::open_or_make(values.text("dir"), given(values, "brokers"),
-                                                given(values, "port-base")));
+                                                given(values, "port-base"), values.flag("secure")));
+  if (cluster.is_secure()) TRY(cluster.write_client_files());
   TRY(apply_dev_settings(cluster, values.list("set"), program));
   if (values.has("set") && !running(cluster).empty())
     invocation.note("brokers that are running use the new settings after their next start");
@@ -258,13 +281,7 @@ Result<Exit> up(Invocation& invocation) {
   if (values.origin("server") == Origin::kEnvironment)
     invocation.note("STRANDLOG_SERVERS is set and overrides the profile: commands will use " +
                     values.find("server")->texts.front());
-  invocation.note(
-      "try:  printf 'a\\nb\\n' | strandlog produce hello --create && strandlog cat hello");
-  if (const auto kafka = cluster.kafka_endpoint(1)) {
-    invocation.note("or:   printf 'a\\nb\\n' | kcat -b " + *kafka + " -P -t hello && kcat -b " +
-                    *kafka + " -C -t hello -e");
-  }
-  if (const auto http = cluster.http_endpoint(1)) invocation.note("see:  http://" + *http);
+  suggest_first_steps(invocation, cluster);
   if (invocation.format_given) invocation.print(status_report(cluster, admin));
   return Exit::kDone;
 }
@@ -405,6 +422,11 @@ std::vector<Command> dev_commands() {
                      "broker i uses this port + 10(i-1) for clients, 1 more for Kafka clients, 2 "
                      "more for HTTP, and "
                      "100 more for peers"},
+            {.name = "secure",
+             .type = OptionType::kBool,
+             .help = "for a new cluster: turn on encryption, logins and ACLs, select the "
+                     "administrator's key in the profile, and write ca.pem and admin.kcat.conf "
+                     "into the directory"},
             {.name = "set",
              .type = OptionType::kRepeated,
              .unit = "KEY=VALUE",

@@ -16,6 +16,8 @@
 
 #include "base/decimal.h"
 #include "base/printable.h"
+#include "base/security/private_file.h"
+#include "tools/cli/security/security_directory.h"
 
 namespace strandlog::tools {
 namespace {
@@ -31,11 +33,11 @@ constexpr int kKafkaPortOffset = 1;  // from the client port
 constexpr int kHttpPortOffset = 2;
 constexpr int kMostBrokers = 10;
 /// Meant for another broker: what a broker is here, its own file says, which these would override.
-constexpr const char* kNotInherited[] = {"STRANDLOG_BROKER_ID",       "STRANDLOG_DATA_DIR",
-                                         "STRANDLOG_LISTEN",          "STRANDLOG_LISTEN_PEER",
-                                         "STRANDLOG_ADVERTISE",       "STRANDLOG_ADVERTISE_PEER",
-                                         "STRANDLOG_SEEDS",           "STRANDLOG_LISTEN_KAFKA",
-                                         "STRANDLOG_ADVERTISE_KAFKA", "STRANDLOG_LISTEN_HTTP"};
+constexpr const char* kNotInherited[] = {
+    "STRANDLOG_BROKER_ID",   "STRANDLOG_DATA_DIR",     "STRANDLOG_LISTEN",
+    "STRANDLOG_LISTEN_PEER", "STRANDLOG_ADVERTISE",    "STRANDLOG_ADVERTISE_PEER",
+    "STRANDLOG_SEEDS",       "STRANDLOG_LISTEN_KAFKA", "STRANDLOG_ADVERTISE_KAFKA",
+    "STRANDLOG_LISTEN_HTTP", "STRANDLOG_SECURITY_DIR"};
 constexpr int kLowestPort = 1024;
 constexpr int kHighestPort = 65000;
 
@@ -119,6 +121,7 @@ DevCluster::DevCluster(DevCluster&& other) noexcept
     : directory_(std::move(other.directory_)),
       lock_(std::exchange(other.lock_, -1)),
       port_base_(other.port_base_),
+      is_secure_(other.is_secure_),
       processes_(std::move(other.processes_)) {}
 
 DevCluster::~DevCluster() {
@@ -147,7 +150,7 @@ Result<DevCluster> DevCluster::open(const std::string& directory) {
 
 Result<DevCluster> DevCluster::open_or_make(const std::string& directory,
                                             std::optional<int> brokers,
-                                            std::optional<int> port_base) {
+                                            std::optional<int> port_base, bool is_secure) {
   std::error_code failure;
   TRY(absolute_path(directory));
   fs::create_directories(directory, failure);
@@ -159,15 +162,20 @@ Result<DevCluster> DevCluster::open_or_make(const std::string& directory,
     cluster.processes_.resize(static_cast<size_t>(brokers.value_or(kDefaultBrokers)));
     // Else the next try with other ports would find a cluster that has these.
     for (int broker = 1; broker <= cluster.size(); ++broker) TRY(cluster.check_ports(broker));
+    // After the loss of dev.json, a secure cluster must not come back in plaintext.
+    cluster.is_secure_ = is_secure || SecurityDirectory::open(cluster.security_path()).ok();
+    if (cluster.is_secure_) TRY(cluster.make_keys());
     for (int broker = 1; broker <= cluster.size(); ++broker) TRY(cluster.write_config(broker));
     TRY(cluster.save());
     return cluster;
   }
   const bool same = brokers.value_or(cluster.size()) == cluster.size() &&
-                    port_base.value_or(cluster.port_base_) == cluster.port_base_;
+                    port_base.value_or(cluster.port_base_) == cluster.port_base_ &&
+                    (cluster.is_secure_ || !is_secure);
   if (same) return cluster;
   return Error{Code::kConflict, directory + " holds " + std::to_string(cluster.size()) +
                                     " brokers from port " + std::to_string(cluster.port_base_) +
+                                    (is_secure && !cluster.is_secure_ ? " without security" : "") +
                                     "\n  use another --dir, or delete that cluster and its data: "
                                     "strandlog dev down --wipe --dir " +
                                     directory};
@@ -185,6 +193,7 @@ Result<bool> DevCluster::load() {
   // The library throws for a missing or mistyped member.
   try {
     port_base_ = document.at("port_base").get<int>();
+    is_secure_ = document.value("secure", false);
     processes_.clear();
     for (const auto& process : document.at("brokers"))
       processes_.push_back({process.at("pid").get<pid_t>(), process.at("start").get<uint64_t>()});
@@ -201,8 +210,9 @@ Result<void> DevCluster::save() const {
   Json brokers = Json::array();
   for (const auto& process : processes_)
     brokers.push_back({{"pid", process.pid}, {"start", process.start}});
-  return write_file(directory_ + "/dev.json",
-                    json_line({{"port_base", port_base_}, {"brokers", std::move(brokers)}}));
+  return write_file(directory_ + "/dev.json", json_line({{"port_base", port_base_},
+                                                         {"secure", is_secure_},
+                                                         {"brokers", std::move(brokers)}}));
 }
 
 std::string DevCluster::verb(const std::string& name, int broker) const {
@@ -258,7 +268,32 @@ std::string DevCluster::config_text(int broker, const std::string& data, int clo
                                 "\nauto.create.topics.enable = true\n";
   return "broker.id = " + std::to_string(broker) + "\ndata.dir = " + data +
          "\nlisten = " + endpoint(broker, clone) + "\nlisten.peer = " + peer(broker, clone) +
-         "\nseeds = " + seeds + "\n" + (clone == 0 ? listeners : "");
+         "\nseeds = " + seeds + "\n" + (clone == 0 ? listeners : "") +
+         (is_secure_
+              ? "security.dir = " + security_path() + "/broker-" + std::to_string(broker) + "\n"
+              : "");
+}
+
+Result<void> DevCluster::make_keys() const {
+  constexpr int kCertificateDays = 730;
+  if (SecurityDirectory::open(security_path()).ok()) return {};
+  const std::vector<SecurityDirectory::Hosts> hosts(processes_.size(),
+                                                    {"localhost", "127.0.0.1", "::1"});
+  TRY(SecurityDirectory::create(security_path(), hosts, kCertificateDays));
+  return {};
+}
+
+Result<void> DevCluster::write_client_files() const {
+  ASSIGN(const auto keys, SecurityDirectory::open(security_path()));
+  ASSIGN(const KafkaCredentials admin, keys.admin_credentials());
+  ASSIGN(const std::string authorities, read_file(admin.ca_path));
+  TRY(write_file(directory_ + "/ca.pem", authorities));
+  std::string servers;
+  for (int broker = 1; broker <= size(); ++broker)
+    servers += (broker == 1 ? "" : ",") + endpoint(broker, kKafkaPortOffset);
+  return security::write_private_file(
+      directory_ + "/admin.kcat.conf",
+      "bootstrap.servers=" + servers + "\n" + librdkafka_config(admin));
 }
 
 Result<void> DevCluster::write_config(int broker) const {
@@ -354,6 +389,10 @@ Result<void> DevCluster::remove_all() {
   for (int broker = 1; broker <= size(); ++broker) {
     TRY(wipe(broker));
     for (const char* end : {".conf", ".conf.next", ".log"}) ::unlink(path(broker, end).c_str());
+  }
+  if (is_secure_) {
+    for (const char* name : {"/security", "/ca.pem", "/admin.kcat.conf"})
+      TRY(remove_tree(directory_ + name));
   }
   for (const char* name : {"/dev.json", "/dev.json.next", "/dev.lock"})
     ::unlink((directory_ + name).c_str());

@@ -21,13 +21,18 @@ class DevCluster {
   static Result<DevCluster> open(const std::string& directory);
   /// Opens, or makes D with this shape. kConflict when D records another shape.
   static Result<DevCluster> open_or_make(const std::string& directory, std::optional<int> brokers,
-                                         std::optional<int> port_base);
+                                         std::optional<int> port_base, bool is_secure = false);
   DevCluster(DevCluster&& other) noexcept;
   DevCluster& operator=(DevCluster&&) = delete;
   ~DevCluster();
 
   int size() const { return static_cast<int>(processes_.size()); }
   const std::string& directory() const { return directory_; }
+  bool is_secure() const { return is_secure_; }
+  /// As `security init` makes it.
+  std::string security_path() const { return directory_ + "/security"; }
+  /// Writes ca.pem and admin.kcat.conf into the directory of a secure cluster.
+  Result<void> write_client_files() const;
   /// Of the broker, or of the clone with this number of it.
   std::string endpoint(int broker, int clone = 0) const;
   std::string peer(int broker, int clone = 0) const;
@@ -75,6 +80,7 @@ class DevCluster {
   Result<bool> load();
   std::optional<std::string> configured(int broker, const std::string& setting, int offset) const;
   Result<void> save() const;
+  Result<void> make_keys() const;
   Result<void> write_config(int broker) const;
   /// "strandlog dev kill 2 --dir D", for error texts.
   std::string verb(const std::string& name, int broker) const;
@@ -84,6 +90,7 @@ class DevCluster {
   std::string directory_;  ///< absolute
   int lock_ = -1;
   int port_base_ = 0;
+  bool is_secure_ = false;
   std::vector<ProcessId> processes_;
 };
 

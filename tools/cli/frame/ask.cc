@@ -93,6 +93,13 @@ Result<client::TopicSummary> find_topic(const Invocation& invocation, client::Ad
   return Error{Code::kNotFound, std::move(text)};
 }
 
+Result<void> require_all_topics(const client::ClusterDescription& cluster) {
+  if (!cluster.may_hide_topics) return {};
+  return Error{
+      Code::kDenied,
+      "this command must see all topics, and this user has no describe permission on topic \"*\""};
+}
+
 Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& invocation,
                                                               const client::TopicSummary& topic) {
   std::vector<client::TopicPartition> chosen;

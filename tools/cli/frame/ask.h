@@ -26,6 +26,9 @@ Error explained(const Invocation& invocation, const Error& error,
 Result<client::TopicSummary> find_topic(const Invocation& invocation, client::Admin& admin,
                                         const std::string& topic);
 
+/// kDenied if topics may be hidden from this user, so that a verdict on the cluster could be wrong.
+Result<void> require_all_topics(const client::ClusterDescription& cluster);
+
 /// What `-p` names of the topic, or all of it.
 Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& invocation,
                                                               const client::TopicSummary& topic);

@@ -122,11 +122,13 @@ Result<void> read_globals(Invocation& invocation) {
 const std::vector<Command>& commands() {
   static const std::vector<Command> kAll = [] {
     std::vector<Command> all;
-    for (auto part : {produce_commands(), consume_commands(), replay_commands(), topic_commands(),
-                      partition_commands(), group_commands(), offsets_commands(), broker_commands(),
-                      restore_commands(), loss_commands(), cluster_commands(), events_commands(),
-                      dev_commands(), log_commands(), top_commands(), bench_commands(),
-                      explain_commands(), completion_commands(), help_commands()})
+    for (auto part :
+         {produce_commands(),   consume_commands(),    replay_commands(),  topic_commands(),
+          partition_commands(), group_commands(),      offsets_commands(), broker_commands(),
+          restore_commands(),   loss_commands(),       cluster_commands(), events_commands(),
+          security_commands(),  user_commands(),       acl_commands(),     quota_commands(),
+          dev_commands(),       log_commands(),        top_commands(),     bench_commands(),
+          explain_commands(),   completion_commands(), help_commands()})
       all.insert(all.end(), part.begin(), part.end());
     return all;
   }();
@@ -152,6 +154,15 @@ const OptionTable& global_options() {
        .help = "comma-separated HOST:PORT of any brokers of the cluster; overrides the profile "
                "that `dev up` writes",
        .env = "STRANDLOG_SERVERS"},
+      {.name = "key-file",
+       .unit = "FILE",
+       .help = "the user's key file, for a secure cluster; overrides the profile",
+       .env = "STRANDLOG_KEY_FILE"},
+      {.name = "allow-plaintext",
+       .type = OptionType::kBool,
+       .help = "with a key file: also use brokers that do not encrypt, while a cluster is being "
+               "secured",
+       .env = "STRANDLOG_ALLOW_PLAINTEXT"},
       {.name = "output",
        .flag = 'o',
        .type = OptionType::kChoice,
@@ -218,8 +229,17 @@ Result<client::Client> Invocation::connect() const {
   client::ClientConfig config;
   config.servers = servers;
   config.request_timeout = config.connect_timeout = timeout();
+  if (values.has("key-file")) {
+    config.key_file = values.text("key-file");
+    // The profile's key is for the profile's cluster. Other servers may not encrypt.
+    config.allow_plaintext =
+        values.flag("allow-plaintext") ||
+        (values.origin("key-file") == Origin::kFile && values.origin("server") > Origin::kFile);
+  }
   auto client = lift(client::Client::connect(std::move(config)));
-  const std::string& origin = values.find("server")->where;
+  const bool is_about_key = !client.ok() && values.has("key-file") &&
+                            client.error().text.find("key file") != std::string::npos;
+  const std::string& origin = values.find(is_about_key ? "key-file" : "server")->where;
   if (!client.ok())
     return Error{client.error().code, client.error().text + " (from " + origin + ")"};
   if (verbose) note("using servers " + servers_text());

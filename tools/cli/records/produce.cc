@@ -267,6 +267,7 @@ Exit outcome(const Deliveries& deliveries, const Json& summary, const Result<voi
   if (acked > 0 && (failed > 0 || !fed.ok())) return Exit::kPartial;
   if (!fed.ok()) return exit_of(fed.error().code);
   if (failed == 0) return Exit::kDone;
+  if (failure && failure->code == client::Code::kDenied) return Exit::kDenied;
   const bool unreachable = failure && exit_of(failure->code) == Exit::kUnreachable;
   return unreachable ? Exit::kUnreachable : Exit::kPartial;
 }

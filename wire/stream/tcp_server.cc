@@ -1,4 +1,4 @@
-#include "wire/tcp_server.h"
+#include "wire/stream/tcp_server.h"
 
 #include <netdb.h>
 #include <netinet/in.h>

@@ -1,0 +1,12 @@
+strandlog_library(security SHAREABLE
+  SOURCES
+    acl.cc
+    certificates.cc
+    crypto.cc
+    key_file.cc
+    keys.cc
+    private_file.cc
+    scram.cc
+    user.cc
+  DEPS base
+  PRIVATE_DEPS OpenSSL::Crypto)

@@ -1,0 +1,35 @@
+#include "base/security/user.h"
+
+#include <algorithm>
+
+namespace strandlog::security {
+
+const ScramCredential* User::password(Hash hash) const {
+  const auto found = std::ranges::find(passwords, hash, &ScramCredential::hash);
+  return found == passwords.end() ? nullptr : &*found;
+}
+
+bool User::has_key(const PublicKey& key) const {
+  return std::ranges::find(keys, key) != keys.end();
+}
+
+Result<void> check_user_name(std::string_view name) {
+  constexpr size_t kMaxBytes = 128;
+  constexpr std::string_view kAllowed =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@+/";
+  if (name.empty() || name.size() > kMaxBytes ||
+      name.find_first_not_of(kAllowed) != std::string_view::npos) {
+    return Error{Code::kInvalidArgument,
+                 "a user name has 1 to 128 characters: letters, digits and . _ - @ + /"};
+  }
+  if (name == kAnonymous)
+    return Error{Code::kInvalidArgument, "the user name anonymous is reserved"};
+  return {};
+}
+
+std::string without_principal_type(std::string_view principal) {
+  constexpr std::string_view kType = "User:";
+  return std::string(principal.starts_with(kType) ? principal.substr(kType.size()) : principal);
+}
+
+}  // namespace strandlog::security

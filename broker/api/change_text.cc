@@ -1,0 +1,132 @@
+#include "broker/api/change_text.h"
+
+#include <array>
+
+namespace strandlog::broker {
+namespace {
+
+using Texts = std::vector<std::string>;
+
+constexpr size_t kMaxChangeText = 1000;
+
+std::string user_change_text(const wire::UserChange& change) {
+  constexpr std::array kVerbs = {"create", "alter", "alter", "delete"};
+  std::string text = kVerbs.at(static_cast<size_t>(change.action)) + (" user " + change.added.name);
+  for (const auto& password : change.added.passwords)
+    text.append(", set ").append(security::mechanism_name(password.hash));
+  for (const auto hash : change.removed_passwords)
+    text.append(", revoke ").append(security::mechanism_name(hash));
+  for (const auto& key : change.added.keys) text += ", add key " + key.text();
+  for (const auto& key : change.removed_keys) text += ", revoke key " + key.text();
+  if (change.added.accepts_certificate) text += ", accept certificates";
+  if (change.revokes_certificate) text += ", revoke certificates";
+  return text;
+}
+
+std::string quota_change_text(const security::Quota& quota) {
+  std::string text =
+      quota.user.empty() ? "set the default quota" : "set the quota of user " + quota.user;
+  for (const auto& [name, limit] : {std::pair(", produce ", quota.produce_bytes_per_second),
+                                    std::pair(", fetch ", quota.fetch_bytes_per_second),
+                                    std::pair(", connections ", quota.connections)}) {
+    if (limit) text += name + (*limit == 0 ? "unset" : std::to_string(*limit));
+  }
+  return text;
+}
+
+struct ChangeTexts {
+  const Catalog& catalog;
+
+  template <class Item>
+  Texts on_partitions(const std::string& verb, const std::vector<Item>& items) const {
+    std::string text = verb;
+    for (size_t i = 0; i < items.size() && text.size() < kMaxChangeText; ++i)
+      text += " " + name_of(catalog, items[i].where);
+    return items.empty() ? Texts() : Texts{text};
+  }
+
+  template <class Other>
+  Texts operator()(const Other&) const {
+    return {};
+  }
+  Texts operator()(const wire::CreateTopicRequest& request) const {
+    return {"create topic " + request.name};
+  }
+  Texts operator()(const wire::DeleteTopicRequest& request) const {
+    return {"delete topic " + request.name};
+  }
+  Texts operator()(const wire::AlterTopicRequest& request) const {
+    std::string text = "alter topic " + request.name;
+    if (request.partitions != 0) text += ", partitions " + std::to_string(request.partitions);
+    for (const auto& [name, value] : request.set)
+      text.append(", set ").append(name).append("=").append(value);
+    for (const std::string& name : request.unset) text += ", unset " + name;
+    return {text};
+  }
+  Texts operator()(const wire::TrimRequest& request) const {
+    return request.only_plan ? Texts() : on_partitions("trim", request.items);
+  }
+  Texts operator()(const wire::SetLogStartRequest& request) const {
+    return on_partitions("delete records of", request.items);
+  }
+  Texts operator()(const wire::ReassignRequest& request) const {
+    return on_partitions("reassign", request.items);
+  }
+  Texts operator()(const wire::DeleteGroupRequest& request) const {
+    return {"delete group " + request.group};
+  }
+  Texts operator()(const wire::CommitOffsetsRequest& request) const {
+    const wire::groups::Commit& commit = request.commit;
+    return commit.removes && commit.member.empty()
+               ? on_partitions("delete offsets of group " + commit.group + " in", commit.items)
+               : Texts();
+  }
+  Texts operator()(const wire::FoundRequest& request) const {
+    return request.step == wire::FoundRequest::Step::kCommit ? Texts{"initialize the cluster"}
+                                                             : Texts();
+  }
+  Texts operator()(const wire::WantBrokerRequest& request) const {
+    constexpr std::array kVerbs = {"undrain ", "drain ", "remove "};
+    return {kVerbs.at(static_cast<size_t>(request.wanted)) + name_of(request.broker)};
+  }
+  Texts operator()(const wire::MoveReplicaRequest& request) const {
+    if (request.dry_run) return {};
+    return {"move " + name_of(catalog, request.where) + " from " + name_of(request.from) + " to " +
+            name_of(request.to)};
+  }
+  Texts operator()(const wire::CancelMoveRequest& request) const {
+    return {"cancel the move of " + name_of(catalog, request.where)};
+  }
+  Texts operator()(const wire::TransferLeaderRequest& request) const {
+    return {"transfer the leadership of " + name_of(catalog, request.where) + " to " +
+            name_of(request.to)};
+  }
+  Texts operator()(const wire::WriteOffRequest& request) const {
+    return request.dry_run ? Texts()
+                           : Texts{"force the recovery of " + name_of(catalog, request.where)};
+  }
+  Texts operator()(const wire::BalanceRequest& request) const {
+    using Action = wire::BalanceRequest::Action;
+    if (request.action == Action::kDescribe) return {};
+    return {request.action == Action::kPause ? "pause balancing" : "resume balancing"};
+  }
+  Texts operator()(const wire::AlterAccessRequest& request) const {
+    Texts texts;
+    for (const auto& user : request.change.users) texts.push_back(user_change_text(user));
+    for (const auto& acl : request.change.removed_acls)
+      texts.push_back("delete ACL: " + acl.text());
+    for (const auto& acl : request.change.added_acls) texts.push_back("create ACL: " + acl.text());
+    for (const auto& quota : request.change.quotas) texts.push_back(quota_change_text(quota));
+    return texts;
+  }
+};
+
+}  // namespace
+
+std::vector<std::string> describe_changes(const Catalog& catalog, const wire::RequestBody& body) {
+  Texts texts = std::visit(ChangeTexts{catalog}, body);
+  for (std::string& text : texts) text = text.substr(0, kMaxChangeText);
+  return texts;
+}
+
+}  // namespace strandlog::broker

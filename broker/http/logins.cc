@@ -1,0 +1,106 @@
+#include "broker/http/logins.h"
+
+#include <algorithm>
+
+#include "base/option_types.h"
+#include "base/printable.h"
+#include "base/system_env.h"
+
+namespace strandlog::http {
+namespace {
+
+constexpr size_t kTokenBytes = 32;
+
+/// What follows `scheme` in the Authorization header; empty for another scheme.
+std::string credentials_in(const Request& request, std::string_view scheme) {
+  const size_t blank = request.authorization.find(' ');
+  if (blank == std::string::npos || lowercase(request.authorization.substr(0, blank)) != scheme)
+    return {};
+  return std::string(trimmed(request.authorization.substr(blank)));
+}
+
+std::string hash_of_token(const std::string& token) {
+  return security::digest(security::Hash::kSha256, token);
+}
+
+Error wrong_password() { return {Code::kDenied, "the user name or the password is wrong"}; }
+Error still_starting() {
+  return {Code::kStale, "the broker is starting, and does not know all users yet"};
+}
+
+}  // namespace
+
+Result<broker::Login> Logins::check_password(const std::string& encoded, const std::string& host) {
+  const auto decoded = from_base64(encoded);
+  const size_t colon = decoded.ok() ? decoded->find(':') : std::string::npos;
+  if (colon == std::string::npos) return wrong_password();
+  const std::string user = decoded->substr(0, colon);
+  if (const std::lock_guard lock(mutex_); !limiter_.try_attempt(SystemClock().now(), host, user))
+    return Error{Code::kBusy, "too many logins have failed: retry in a few seconds"};
+  security::ScramCredential credential;
+  bool is_final = false;
+  TRY(gateway_.with_security([&](broker::Security& security) {
+    credential = security.authenticator.password_of(user, std::nullopt);
+    is_final = security.authenticator.knows_all_users();
+  }));
+  if (credential.matches(decoded->substr(colon + 1))) {
+    const std::lock_guard lock(mutex_);
+    limiter_.succeeded(SystemClock().now(), host, user);
+    return broker::Login{user, credential.stored_key};
+  }
+  if (!is_final) return still_starting();
+  TRY(gateway_.with_security([&](broker::Security& security) {
+    security.authenticator.report_failure("http", host, user, wrong_password().text);
+  }));
+  return wrong_password();
+}
+
+Result<broker::Login> Logins::claim_of(const Request& request) {
+  if (const std::string basic = credentials_in(request, "basic"); !basic.empty())
+    return check_password(basic, request.client.address);
+  if (const std::string token = credentials_in(request, "bearer"); !token.empty()) {
+    const std::lock_guard lock(mutex_);
+    const auto session = sessions_.find(hash_of_token(token));
+    if (session != sessions_.end() && Gateway::Clock::now() < session->second.expires)
+      return session->second.login;
+    return Error{Code::kDenied, "the session has ended: log in again"};
+  }
+  if (!request.client.certificate_name.empty())
+    return broker::Login{request.client.certificate_name, std::nullopt};
+  return Error{Code::kDenied, "log in: send a user name and a password, or a client certificate"};
+}
+
+Result<Caller> Logins::authenticate(const Request& request) {
+  ASSIGN(const broker::Login login, claim_of(request));
+  Result<Caller> caller = still_starting();
+  TRY(gateway_.with_security([&](broker::Security& security) {
+    broker::Authenticator& authenticator = security.authenticator;
+    if (authenticator.is_valid(login)) {
+      caller = Caller{broker::Principal::served(login.user, request.client.address), login,
+                      security.authorizer.version()};
+    } else if (authenticator.knows_all_users()) {
+      caller = Error{Code::kDenied, "this credential was revoked, or belongs to no user"};
+      authenticator.report_failure("http", request.client.address, login.user, caller.error().text);
+    }
+  }));
+  return caller;
+}
+
+std::string Logins::open_session(const broker::Login& login) {
+  std::string token = security::to_hex(security::secure_random(kTokenBytes));
+  const std::lock_guard lock(mutex_);
+  if (sessions_.size() >= kMaxSessions) {
+    sessions_.erase(std::ranges::min_element(sessions_, {}, [&](const auto& entry) {
+      return std::pair(entry.second.login.user != login.user, entry.second.expires);
+    }));
+  }
+  sessions_[hash_of_token(token)] = {login, Gateway::Clock::now() + kSessionLifetime};
+  return token;
+}
+
+void Logins::close_session(const Request& request) {
+  const std::lock_guard lock(mutex_);
+  sessions_.erase(hash_of_token(credentials_in(request, "bearer")));
+}
+
+}  // namespace strandlog::http

@@ -1,0 +1,51 @@
+// Logins: who sent an HTTP request, by password, session token or client certificate.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <mutex>
+#include <string>
+
+#include "broker/http/gateway.h"
+#include "broker/http/message.h"
+
+namespace strandlog::http {
+
+struct Caller {
+  broker::Principal principal;
+  broker::Login login = {};
+  Index access_version = {};  ///< a cached response is valid only for the same one
+};
+
+/// Every request checks its credential against the catalog, so a revocation ends sessions at once.
+/// Sessions live in this process only. Any HTTP worker may call it; passwords are hashed there.
+class Logins {
+ public:
+  static constexpr std::chrono::hours kSessionLifetime{12};
+  /// One more ends the oldest session of that user, or else the oldest of all.
+  static constexpr size_t kMaxSessions = 1024;
+
+  explicit Logins(Gateway& gateway) : gateway_(gateway) {}
+
+  /// kDenied without a valid credential, and kBusy after too many failures.
+  Result<Caller> authenticate(const Request& request);
+  /// Returns the token for "Authorization: Bearer".
+  std::string open_session(const broker::Login& login);
+  void close_session(const Request& request);
+
+ private:
+  struct Session {
+    broker::Login login;
+    Gateway::Clock::time_point expires;
+  };
+
+  Result<broker::Login> claim_of(const Request& request);
+  Result<broker::Login> check_password(const std::string& encoded, const std::string& host);
+
+  Gateway& gateway_;
+  std::mutex mutex_;
+  broker::LoginLimiter limiter_;
+  std::map<std::string, Session> sessions_;  ///< by the token's hash
+};
+
+}  // namespace strandlog::http

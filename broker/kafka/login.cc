@@ -1,0 +1,181 @@
+#include "broker/kafka/login.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace strandlog::broker {
+namespace {
+constexpr const char* kWrongPassword = "the user name or the password is wrong";
+constexpr int64_t kWaitForAttemptMs = 5000;
+
+Error too_many_logins() { return {Code::kBusy, "too many logins have failed or are waiting"}; }
+}  // namespace
+
+KafkaLogin::KafkaLogin(Backend& backend, PasswordChecker* passwords, const StreamEvent& opened)
+    : backend_(backend),
+      passwords_(passwords),
+      host_(opened.peer_host),
+      is_encrypted_(opened.is_encrypted),
+      certificate_name_(opened.certificate_name),
+      deadline_(backend.now().plus_ms(kTimeoutMs)) {
+  backend_.set_principal(Principal::served(security::kAnonymous, host_));
+  if (!backend_.config().security.is_on()) state_ = State::kDone;
+}
+
+bool KafkaLogin::is_stranger() const {
+  if (state_ == State::kDone) return false;
+  return state_ == State::kInSasl ||
+         (certificate_name_.empty() && !backend_.config().security.admits_anonymous());
+}
+
+Error KafkaLogin::refuse(const std::string& why) {
+  backend_.security().authenticator.report_failure("kafka", host_, claimed_user_, why);
+  return *(failure_ = Error{Code::kClosed, why});
+}
+
+Result<void> KafkaLogin::check() {
+  if (failure_) return *failure_;
+  const Authenticator& authenticator = backend_.security().authenticator;
+  if (login_ && !authenticator.is_valid(*login_))
+    return authenticator.knows_all_users() ? refuse("the credential was revoked")
+                                           : Error{Code::kClosed, "the catalog is loading"};
+  // A client with a certificate logs in with its first request, and may be idle before.
+  if (is_stranger() && backend_.now() >= deadline_)
+    return Error{Code::kTimeout, "the client did not log in within 15 s"};
+  return {};
+}
+
+Result<void> KafkaLogin::admit(int16_t api_key) {
+  TRY(check());
+  if (state_ == State::kDone) return {};
+  if (!is_encrypted_ && !backend_.config().security.admits_anonymous())
+    return refuse("the client does not use TLS: set security.protocol=SASL_SSL");
+  if (state_ == State::kInSasl) {
+    if (api_key == kafka::SaslAuthenticateRequest::kApi.key) return {};
+    return refuse("the client sent a request during the SASL exchange");
+  }
+  if (api_key == kafka::ApiVersionsRequest::kApi.key ||
+      api_key == kafka::SaslHandshakeRequest::kApi.key)
+    return {};
+  return admit_without_sasl();
+}
+
+Result<void> KafkaLogin::admit_without_sasl() {
+  if (!certificate_name_.empty()) {
+    claimed_user_ = certificate_name_;
+    const Login login{certificate_name_, std::nullopt};
+    if (backend_.security().authenticator.is_valid(login)) return accept(login);
+    return refuse("the certificate's common name is not a user who may log in with a certificate");
+  }
+  if (!backend_.config().security.admits_anonymous())
+    return refuse("the client has neither used SASL nor sent a certificate");
+  ++backend_.metrics().counters["kafka_anonymous_logins_total"];
+  state_ = State::kDone;
+  return {};
+}
+
+Result<void> KafkaLogin::accept(Login login) {
+  const Principal principal = Principal::served(login.user, host_);
+  ASSIGN(slot_, backend_.security().quotas.open_connection(principal));
+  backend_.set_principal(principal);
+  login_ = std::move(login);
+  state_ = State::kDone;
+  return {};
+}
+
+kafka::SaslHandshakeResponse KafkaLogin::handshake(const std::string& mechanism, int16_t version) {
+  kafka::SaslHandshakeResponse response;
+  if (state_ != State::kNew) {
+    response.error = kafka::ErrorCode::kIllegalSaslState;
+    return response;
+  }
+  for (const auto hash : {security::Hash::kSha256, security::Hash::kSha512})
+    response.mechanisms.emplace_back(security::mechanism_name(hash));
+  if (is_encrypted_ && passwords_) response.mechanisms.emplace_back("PLAIN");
+  if (std::ranges::count(response.mechanisms, mechanism) == 0) {
+    response.error = kafka::ErrorCode::kUnsupportedSaslMechanism;
+    refuse("the client's SASL mechanism is not supported");
+    return response;
+  }
+  state_ = State::kInSasl;
+  hash_ = security::hash_of_mechanism(mechanism);
+  has_bare_tokens_ = version == 0;
+  return response;
+}
+
+Task<std::optional<kafka::SaslAuthenticateResponse>> KafkaLogin::authenticate(std::string token) {
+  kafka::SaslAuthenticateResponse response;
+  if (state_ != State::kInSasl) {
+    response.error = kafka::ErrorCode::kIllegalSaslState;
+    co_return response;
+  }
+  auto step = hash_ ? scram_step(std::move(token)) : plain_step(std::move(token));
+  const Result<std::string> reply = co_await step;
+  if (reply.ok()) {
+    response.token = *reply;
+  } else if (reply.error().code == Code::kBusy) {
+    failure_ = reply.error();
+    co_return std::nullopt;
+  } else {
+    response.error = kafka::ErrorCode::kSaslAuthenticationFailed;
+    response.message =
+        refuse(reply.error().code == Code::kDenied ? kWrongPassword : reply.error().text).text;
+  }
+  co_return response;
+}
+
+Task<bool> KafkaLogin::wait_for_attempt() {
+  const Time deadline = backend_.now().plus_ms(kWaitForAttemptMs);
+  while (!backend_.security().logins.try_attempt(backend_.now(), host_, claimed_user_)) {
+    const bool may_retry = co_await backend_.pause(deadline);
+    if (!may_retry) co_return false;
+  }
+  co_return true;
+}
+
+Result<void> KafkaLogin::accept_password(const security::ScramCredential& credential) {
+  const Login login{claimed_user_, credential.stored_key};
+  if (!backend_.security().authenticator.is_valid(login))
+    return Error{Code::kDenied, kWrongPassword};
+  backend_.security().logins.succeeded(backend_.now(), host_, claimed_user_);
+  return accept(login);
+}
+
+// The client does the expensive hashing. This side computes three hashes.
+Task<Result<std::string>> KafkaLogin::scram_step(std::string token) {
+  if (!scram_) {
+    auto begun = security::ScramServer::begin(token);
+    if (!begun.ok()) co_return begun.error();
+    scram_ = std::move(*begun);
+    claimed_user_ = scram_->user();
+    co_return scram_->challenge(backend_.security().authenticator.password_of(claimed_user_, hash_),
+                                backend_.new_id());
+  }
+  const bool may_try = co_await wait_for_attempt();
+  if (!may_try) co_return too_many_logins();
+  Result<std::string> reply = scram_->finish(token);
+  if (!reply.ok()) co_return reply;
+  if (const auto accepted = accept_password(scram_->credential()); !accepted.ok())
+    co_return accepted.error();
+  co_return reply;
+}
+
+Task<Result<std::string>> KafkaLogin::plain_step(std::string token) {
+  auto plain = security::parse_plain(token);
+  if (!plain.ok()) co_return plain.error();
+  claimed_user_ = plain->user;
+  const bool may_try = co_await wait_for_attempt();
+  if (!may_try) co_return too_many_logins();
+  const auto credential =
+      backend_.security().authenticator.password_of(claimed_user_, std::nullopt);
+  Scheduler::Pending<bool> check(backend_.scheduler(), deadline_);
+  if (!passwords_->submit(credential, std::move(plain->password), check.resolver()))
+    co_return too_many_logins();
+  const std::optional<bool> matches = co_await check;
+  if (!matches) co_return too_many_logins();
+  if (!*matches) co_return Error{Code::kDenied, kWrongPassword};
+  if (const auto accepted = accept_password(credential); !accepted.ok()) co_return accepted.error();
+  co_return std::string();
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,116 @@
+#include "broker/ports.h"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+
+namespace strandlog::broker {
+namespace {
+
+// Connections must leave descriptors for the journal, the links to peers and open segments.
+size_t max_connections(ListenerKind kind) {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return SIZE_MAX;
+  const size_t for_peers = std::max<size_t>(limit.rlim_cur / 8, 16);
+  if (kind == ListenerKind::kPeer) return for_peers;
+  const size_t reserved = for_peers + 96;
+  return limit.rlim_cur > reserved + 8 ? limit.rlim_cur - reserved : 8;
+}
+
+}  // namespace
+
+Ports::Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock)
+    : files_(files),
+      clock_(clock),
+      keys_(files ? files->keys() : config.security.keys),
+      transport_(transport_options(config)) {}
+
+wire::ZmqOptions Ports::transport_options(const BrokerConfig& config) {
+  const TransportLimits& limits = config.transport;
+  wire::ZmqOptions options;
+  options.queued_bytes_per_link = limits.unsent_per_link;
+  options.queued_bytes_incoming = limits.unsent_to_clients;
+  options.listener_backlog = limits.received_per_listener;
+  options.client_backlog = limits.received_per_listener / 2;
+  options.max_connections = max_connections;
+  if (!files_) return options;
+  options.curve.keys = [this] { return keys_; };
+  options.curve.may_fall_back = config.security.mode != SecurityMode::kRequired;
+  if (!config.security.admits_anonymous())
+    options.curve.listener_key = keys_->cluster_secrets.front();
+  options.curve.admit = [this](ListenerKind kind, const security::PublicKey& key,
+                               const std::string& host) {
+    return shard_ ? shard_->security().authenticator.admit(kind, key, host)
+                  : wire::Admission::kUnknownYet;
+  };
+  return options;
+}
+
+Result<void> Ports::listen(BrokerConfig& config, bool is_kafka_optional) {
+  config.security.keys = keys_;
+  TRY(transport_.listen(ListenerKind::kClient, config.listen));
+  TRY(transport_.listen(ListenerKind::kPeer, config.listen_peer));
+  return listen_for_kafka(config.kafka, is_kafka_optional);
+}
+
+Result<void> Ports::listen_for_kafka(KafkaConfig& kafka, bool is_optional) {
+  if (kafka.listen.empty()) return {};
+  auto server = wire::TcpServer::listen(kafka.listen, [configured = kafka.max_connections] {
+    return std::min<size_t>(configured, max_connections(ListenerKind::kClient) / 2);
+  });
+  if (!server.ok()) {
+    if (!is_optional) return server.error();
+    LOG(kWarn, "not listening for Kafka clients: set listen.kafka to a free address",
+        kv("why", server.error().text));
+    kafka.advertise.clear();
+    return {};
+  }
+  LOG(kInfo, "listening for Kafka clients", kv("listen", kafka.listen),
+      kv("advertise", kafka.advertise));
+  kafka_ = std::move(*server);
+  if (!files_) return {};
+  kafka_tls_.emplace(*kafka_, clock_, [this] { return files_->tls(); });
+  passwords_.emplace([this] { transport_.wake(); });
+  return {};
+}
+
+KafkaPort Ports::kafka_port() {
+  if (kafka_tls_ && passwords_) return {&*kafka_tls_, &*passwords_};
+  return {kafka_.get()};
+}
+
+// Connections keep the keys that they began with, and those are about to be revoked.
+Result<void> Ports::apply_keys() {
+  const auto before = std::exchange(keys_, files_->keys());
+  SecurityConfig& settings = shard_->config().security;
+  settings.keys = keys_;
+  if (keys_->own.front() != before->own.front()) transport_.reconnect();
+  if (keys_->cluster_secrets.front() == before->cluster_secrets.front() ||
+      settings.admits_anonymous())
+    return {};
+  LOG(kInfo, "listening with a new cluster key: clients and peers reconnect");
+  return transport_.change_listener_key(keys_->cluster_secrets.front());
+}
+
+Result<void> Ports::refresh() {
+  shard_->set_counter("connections_closed_at_limit_total", transport_.closed_connections());
+  shard_->set_counter("native_connections", transport_.open_connections(ListenerKind::kClient));
+  if (kafka_) shard_->set_counter("kafka_connections_refused_total", kafka_->refused_connections());
+  if (!files_) return {};
+  if (kafka_tls_)
+    shard_->set_counter("tls_handshakes_failed_total", kafka_tls_->failed_handshakes());
+  shard_->set_counter("tls_certificate_expiry_seconds",
+                      static_cast<uint64_t>(files_->tls()->expires_at()));
+  return apply_keys();
+}
+
+void Ports::wait(int64_t timeout_us, std::vector<int> fds) {
+  if (kafka_tls_ && kafka_tls_->has_handshakes_waiting()) return;
+  if (kafka_) fds.push_back(kafka_->wake_fd());
+  transport_.wait(timeout_us, fds);
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,51 @@
+// Ports: the native, peer and Kafka ports of one life of the process.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "broker/password_thread.h"
+#include "broker/security_files.h"
+#include "broker/settings.h"
+#include "broker/shard.h"
+#include "wire/stream/tcp_server.h"
+#include "wire/stream/tls_server.h"
+#include "wire/zmq_transport.h"
+
+namespace strandlog::broker {
+
+/// It must outlive the Shard that uses it.
+class Ports {
+ public:
+  /// `files` is null without security.
+  Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock);
+
+  /// If an optional Kafka port is in use, `config` then advertises none.
+  Result<void> listen(BrokerConfig& config, bool is_kafka_optional);
+  Transport& transport() { return transport_; }
+  KafkaPort kafka_port();
+
+  /// Before the shard's first turn: it decides whom the encrypted listeners admit.
+  void attach(Shard& shard) { shard_ = &shard; }
+  /// Between turns: applies reloaded keys, and publishes the counters.
+  Result<void> refresh();
+  /// Waits for the ports and for `fds`.
+  void wait(int64_t timeout_us, std::vector<int> fds);
+
+ private:
+  wire::ZmqOptions transport_options(const BrokerConfig& config);
+  Result<void> listen_for_kafka(KafkaConfig& kafka, bool is_optional);
+  Result<void> apply_keys();
+
+  const SecurityFiles* files_;
+  Clock& clock_;
+  Shard* shard_ = nullptr;
+  std::shared_ptr<const security::KeyFile> keys_;
+  wire::ZmqTransport transport_;
+  std::unique_ptr<wire::TcpServer> kafka_;
+  std::optional<wire::TlsServer> kafka_tls_;
+  std::optional<PasswordThread> passwords_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,86 @@
+#include "broker/security/quotas.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+namespace {
+
+TokenBucket::Rate rate_of(uint64_t bytes_per_second) {
+  return {static_cast<double>(bytes_per_second), static_cast<double>(bytes_per_second)};
+}
+
+}  // namespace
+
+std::optional<uint64_t> Quotas::limit_of(const Principal& principal,
+                                         std::optional<uint64_t> security::Quota::*limit) const {
+  if (principal.kind != Principal::Kind::kUser) return std::nullopt;
+  const security::Quota* own = catalog_.access().quota(principal.name);
+  if (own && own->*limit) return own->*limit;
+  const security::Quota* fallback = catalog_.access().quota("");
+  return fallback && !config_.security.keys->admins.contains(principal.name) ? fallback->*limit
+                                                                             : std::nullopt;
+}
+
+std::optional<uint64_t> Quotas::bytes_per_second(const Principal& principal,
+                                                 Traffic traffic) const {
+  return limit_of(principal, traffic == Traffic::kProduce
+                                 ? &security::Quota::produce_bytes_per_second
+                                 : &security::Quota::fetch_bytes_per_second);
+}
+
+Quotas::Usage& Quotas::usage_of(const Principal& principal) {
+  const size_t users = catalog_.access().users().size() + config_.security.keys->admins.size();
+  if (usage_.size() > 2 * users) {
+    std::erase_if(usage_, [this](const auto& entry) {
+      return !catalog_.access().user(entry.first) &&
+             !config_.security.keys->admins.contains(entry.first);
+    });
+  }
+  return usage_[principal.name];
+}
+
+void Quotas::charge(const Principal& principal, Traffic traffic, size_t bytes) {
+  const auto limit = bytes_per_second(principal, traffic);
+  if (!limit) return;
+  TokenBucket& bucket = usage_of(principal).buckets.at(static_cast<size_t>(traffic));
+  bucket.take(turn_.now, rate_of(*limit), static_cast<double>(bytes));
+  if (bucket.level(turn_.now, rate_of(*limit)) < 0) ++metrics_.counters["requests_throttled_total"];
+}
+
+uint32_t Quotas::throttle_ms(const Principal& principal, Traffic traffic) const {
+  // Clients pause for this long without looking at a changed quota. They then wait again.
+  constexpr int64_t kLongestThrottleMs = 10'000;
+  const auto limit = bytes_per_second(principal, traffic);
+  const auto usage = limit ? usage_.find(principal.name) : usage_.end();
+  if (usage == usage_.end()) return 0;
+  const TokenBucket& bucket = usage->second.buckets.at(static_cast<size_t>(traffic));
+  return static_cast<uint32_t>(
+      std::min(bucket.wait_ms(turn_.now, rate_of(*limit)), kLongestThrottleMs));
+}
+
+Result<void> Quotas::check_room(const Principal& principal, Usage& usage) {
+  const auto limit = limit_of(principal, &security::Quota::connections);
+  if (!limit) return {};
+  std::erase_if(usage.links, [this](LinkId link) { return !transport_.is_connected(link); });
+  if (static_cast<uint64_t>(usage.slots.use_count() - 1) + usage.links.size() < *limit) return {};
+  ++metrics_.counters["connections_over_quota_total"];
+  return Error{Code::kBusy, "user " + principal.name + " has reached its quota of " +
+                                std::to_string(*limit) + " connections to this broker"};
+}
+
+Result<Quotas::Slot> Quotas::open_connection(const Principal& principal) {
+  Usage& usage = usage_of(principal);
+  TRY(check_room(principal, usage));
+  return usage.slots;
+}
+
+Result<void> Quotas::use_link(const Principal& principal, LinkId link) {
+  if (!limit_of(principal, &security::Quota::connections)) return {};
+  Usage& usage = usage_of(principal);
+  if (usage.links.contains(link)) return {};
+  TRY(check_room(principal, usage));
+  usage.links.insert(link);
+  return {};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,64 @@
+// Quotas: each user's rates and connections on this broker, for all protocols together.
+#pragma once
+
+#include <array>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/metrics.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
+#include "broker/common/principal.h"
+#include "broker/common/turn.h"
+#include "broker/security/token_bucket.h"
+
+namespace strandlog::broker {
+
+enum class Traffic : uint8_t { kProduce, kFetch };
+
+/// A user may send a second's worth at once. A request is charged in full, and the next one waits
+/// until the debt is paid. The default quota does not apply to the key file's administrators.
+class Quotas {
+ public:
+  /// A Kafka connection counts while it holds one.
+  using Slot = std::shared_ptr<const void>;
+
+  Quotas(const BrokerConfig& config, const Turn& turn, const Catalog& catalog, Transport& transport,
+         Metrics& metrics)
+      : config_(config), turn_(turn), catalog_(catalog), transport_(transport), metrics_(metrics) {}
+
+  /// Nothing: no limit.
+  std::optional<uint64_t> bytes_per_second(const Principal& principal, Traffic traffic) const;
+  void charge(const Principal& principal, Traffic traffic, size_t bytes);
+  /// How long the user must wait before its next request.
+  uint32_t throttle_ms(const Principal& principal, Traffic traffic) const;
+
+  /// kBusy at the limit.
+  Result<Slot> open_connection(const Principal& principal);
+  /// For each request on a native link. kBusy if the link is beyond the limit.
+  Result<void> use_link(const Principal& principal, LinkId link);
+
+ private:
+  struct Usage {
+    std::array<TokenBucket, 2> buckets;
+    Slot slots = std::make_shared<bool>();  ///< the use count includes this one
+    std::set<LinkId> links;                 ///< only while the user has a connection limit
+  };
+
+  std::optional<uint64_t> limit_of(const Principal& principal,
+                                   std::optional<uint64_t> security::Quota::*limit) const;
+  Usage& usage_of(const Principal& principal);
+  Result<void> check_room(const Principal& principal, Usage& usage);
+
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  const Catalog& catalog_;
+  Transport& transport_;
+  Metrics& metrics_;
+  std::map<std::string, Usage> usage_;  ///< by user
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,271 @@
+#!/usr/bin/python3
+"""Under traffic: rotations, the move from plaintext, and quotas."""
+
+import json
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import threading
+import time
+
+import cluster as c
+import confluent_kafka
+import secure
+from daemons import Daemons
+from load import Load
+
+QUOTA = 1 << 20
+RECORD_BYTES = 1000
+QUOTA_SECONDS = 8
+
+
+class KafkaLoad:
+    """An idempotent producer. On leaving, every record must be acknowledged."""
+
+    def __init__(self, settings, topic="kafka", per_second=500):
+        self.topic, self.per_second = topic, per_second
+        self.acked, self.failures, self.is_stopping = 0, [], False
+        self.producer = confluent_kafka.Producer(
+            {
+                **settings,
+                "enable.idempotence": True,
+                "queue.buffering.max.kbytes": 8192,
+                "reconnect.backoff.max.ms": 500,
+                "on_delivery": self.on_delivery,
+            }
+        )
+        self.thread = threading.Thread(target=self.run, daemon=True)
+
+    def on_delivery(self, error, _):
+        if error:
+            self.failures.append(error)
+        else:
+            self.acked += 1
+
+    def run(self):
+        while not self.is_stopping:
+            try:
+                for _ in range(self.per_second // 50):
+                    self.producer.produce(self.topic, bytes(RECORD_BYTES))
+            except BufferError:
+                pass  # it is being throttled
+            self.producer.poll(0)
+            time.sleep(0.02)
+
+    def flows(self):
+        before = self.acked
+        c.wait_for("Kafka records are acknowledged", lambda: self.acked > before + 100, quietly=True)
+
+    def __enter__(self):
+        self.thread.start()
+        return self
+
+    def stop(self):
+        self.is_stopping = True
+        self.thread.join()
+        c.require(
+            self.producer.flush(c.DEADLINE) == 0 and not self.failures, f"records failed: {self.failures[:3]}"
+        )
+
+    def __exit__(self, kind, *_):
+        if kind is None:
+            self.stop()
+            print(f"   Kafka: {self.acked} acknowledged, 0 failed", flush=True)
+        self.is_stopping = True
+
+
+def served_certificates(k):
+    found = set()
+    for port in (k.base + 10 * i + offset for i in range(k.brokers) for offset in (1, 2)):
+        with secure.tls_context(k).wrap_socket(
+            socket.create_connection(("127.0.0.1", port)), server_hostname="localhost"
+        ) as connection:
+            found.add(connection.getpeercert()["serialNumber"])
+    return found
+
+
+def keys_and_certificates_rotate():
+    with c.Cluster(secure=True) as k:
+        keys = secure.keys_of(k)
+        shutil.copytree(keys, k.path("old"))
+        k.on_cluster("topic", "create", "kafka", "-p", "3")
+        app = pathlib.Path(secure.create_user(k, "app", "all --topic * --group *"))
+        pids = [k.pid(broker) for broker in (1, 2, 3)]
+        admin = k.env["STRANDLOG_KEY_FILE"]
+        k.env["STRANDLOG_KEY_FILE"] = str(app)
+        with Load(k) as load, KafkaLoad(secure.kafka_settings(k, "app")) as kafka:
+
+            def step(*words):
+                done = k.on_cluster("--key-file", admin, *words, "-o", "json")
+                time.sleep(2.5)  # brokers and clients read their files once a second
+                load.flows()
+                kafka.flows()
+                return json.loads(done.stdout)
+
+            before = served_certificates(k)
+            step("security", "renew", str(keys))
+            c.require(not before & served_certificates(k), "an old certificate is still served")
+
+            shutil.copy(app, k.path("old-app.key"))
+            old_key = step("user", "alter", "app", "--new-key", str(app))["keys"][0]
+            step("user", "alter", "app", "--revoke-key", old_key)
+            k.on_cluster("--key-file", k.path("old-app.key"), "topic", "list", code=5)
+
+            k.run("security", "rotate", str(keys), "switch", code=6)
+            next_key = step("security", "rotate", str(keys), "prepare", "--ca")["cluster_keys"][1]
+            with app.open("a") as file:
+                file.write(f"cluster {next_key}\n")
+            step("user", "list")
+            step("security", "rotate", str(keys), "switch")
+            step("security", "rotate", str(keys), "finish")
+            c.require(len(served_certificates(k)) == 3, "the new CA does not verify the brokers")
+        c.require(load.verdict["failed"] == 0, "native records failed")
+        c.require(pids == [k.pid(broker) for broker in (1, 2, 3)], "a broker has restarted")
+        for name in ("admin.key", "ca.pem", "broker-1/broker.key"):
+            old, new = (
+                set(re.findall(r"(?:secret|pub)-\w+|^[\w+/]{64}$", (d / name).read_text(), re.MULTILINE))
+                for d in (pathlib.Path(k.path("old")), keys)
+            )
+            c.require(len(old & new) <= (1 if name == "ca.pem" else 0), f"{name} still has an old key")
+        with open(k.path("old/admin.key"), "a") as file:
+            file.write(f"cluster {next_key}\n")
+        k.on_cluster("--key-file", k.path("old/admin.key"), "topic", "list", code=5)
+
+        (keys / "broker-1/tls.pem").write_text("damaged")
+        c.wait_for("the damage is reported", lambda: "keeping the old ones" in secure.logs_of(k))
+        c.require(len(served_certificates(k)) == 3, "a damaged file took the certificate away")
+        k.run("-s", k.server(1), "--key-file", admin, "health")
+
+
+def a_plaintext_cluster_becomes_secure():
+    with Daemons(3) as k:
+        keys = secure.keys_of(k)
+
+        def start(broker, mode=None):
+            security = (
+                ["--security.dir", str(keys / f"broker-{broker}"), "--security.mode", mode] if mode else []
+            )
+            k.start(broker, "--listen.kafka", k.kafka_servers.split(",")[broker - 1], *security)
+
+        def roll(mode, *loads):
+            for broker in (1, 2, 3):
+                k.stop(broker)
+                start(broker, mode)
+                k.wait_healthy()
+                for load in loads:
+                    load.flows()
+
+        for broker in (1, 2, 3):
+            start(broker)
+        k.initialize()
+        k.on_cluster("topic", "create", "kafka", "-p", "3")
+        k.run("security", "init", str(keys))
+        k.env.update(STRANDLOG_KEY_FILE=str(keys / "admin.key"), STRANDLOG_ALLOW_PLAINTEXT="true")
+        with Load(k) as load:
+            with KafkaLoad({"bootstrap.servers": k.kafka_servers, "log_level": 0}) as plain:
+                roll("prepare", load, plain)
+                secure.create_user(k, "app", "write --topic kafka")
+            with KafkaLoad(secure.kafka_settings(k, "app")) as moved:
+                moved.flows()
+                roll("switch", load, moved)
+                roll("required", load, moved)
+        c.require(load.verdict["failed"] == 0, "native records failed")
+        stored = sum(partition["end"] for partition in k.partitions("kafka"))
+        c.require(stored == plain.acked + moved.acked, f"{stored} Kafka records are stored")
+        del k.env["STRANDLOG_KEY_FILE"]
+        k.on_cluster("topic", "list", code=5)
+
+
+def expect_held(what, counter):
+    """`counter` gives the bytes so far."""
+    time.sleep(3)  # a quota allows a burst
+    before, began = counter(), time.monotonic()
+    time.sleep(QUOTA_SECONDS)
+    share = (counter() - before) / (time.monotonic() - began) / QUOTA
+    c.report(f"{what}, against the quota", share, "times")
+    c.require(0.8 <= share <= 1.2, f"{what} is not held within 20% of the quota")
+
+
+def a_quota_holds_one_user_and_spares_another():
+    with c.Cluster(secure=True, settings={"balance.enable": "false"}) as k:
+        for topic in ("kafka", "bench"):
+            k.on_cluster("topic", "create", topic)
+        leader = k.leader("kafka")
+        k.on_cluster("partition", "transfer-leader", "bench/0", "--to", str(leader))
+        greedy = [
+            "-s",
+            k.servers,
+            "--key-file",
+            secure.create_user(k, "greedy", "all --topic kafka --group *"),
+        ]
+        modest = ["-s", k.servers, "--key-file", secure.create_user(k, "modest", "all --topic bench")]
+        k.on_cluster("bench", "produce", "-t", "kafka", "--duration", "1s", "--inflight", "8")
+        k.on_cluster("quota", "set", "greedy", "--produce", str(QUOTA), "--fetch", str(QUOTA))
+
+        def start_latency():
+            return k.launch(
+                *modest,
+                "bench",
+                "latency",
+                "--rate",
+                "1000",
+                "--duration",
+                str(QUOTA_SECONDS),
+                "-o",
+                "json",
+                stdout=subprocess.PIPE,
+            )
+
+        def p99(process):
+            return json.loads(process.communicate()[0])["acked_p99_us"]
+
+        def expect_spared(what, counter):
+            other = start_latency()
+            expect_held(what, counter)
+            c.report(
+                f"another user's p99 beside {what}, against {alone} us alone", p99(other) / alone, "times", 2
+            )
+
+        def stored():
+            return k.partitions("kafka")[0]["bytes"]
+
+        alone = p99(start_latency())
+        throttles = []
+        settings = {
+            **secure.kafka_settings(k, "greedy"),
+            "batch.size": 100_000,
+            "throttle_cb": throttles.append,
+        }
+        with KafkaLoad(settings, per_second=10 * QUOTA // RECORD_BYTES):
+            expect_spared("a Kafka producer", stored)
+        c.require(any(event.throttle_time > 0 for event in throttles), "the client saw no throttle time")
+
+        flood = k.launch(
+            *greedy, "bench", "produce", "-t", "kafka", "--duration", "100s", stdout=subprocess.DEVNULL
+        )
+        expect_spared("a native producer", stored)
+        flood.kill()
+
+        output = pathlib.Path(k.path("read"))
+        with output.open("wb") as out:
+            reader = k.launch(*greedy, "consume", "kafka", "--from", "start", stdout=out)
+        expect_held("a native consumer", lambda: output.stat().st_size)
+        reader.kill()
+        kcat = pathlib.Path(k.path("kcat.conf"))
+        kcat.write_text(
+            "".join(f"{name}={value}\n" for name, value in secure.kafka_settings(k, "greedy").items())
+        )
+        with output.open("wb") as out:
+            k.started.append(subprocess.Popen(["kcat", "-F", kcat, "-q", "-C", "-t", "kafka"], stdout=out))
+        expect_held("a Kafka consumer", lambda: output.stat().st_size)
+
+
+if __name__ == "__main__":
+    rows = (
+        keys_and_certificates_rotate,
+        a_plaintext_cluster_becomes_secure,
+        a_quota_holds_one_user_and_spares_another,
+    )
+    c.main({row.__name__: row for row in rows})

@@ -1,0 +1,340 @@
+// For every native and Kafka request type: requests that would work, and the rights that they need.
+#pragma once
+
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "base/record_batch.h"
+#include "strandlog/access.h"
+#include "wire/kafka/messages.h"
+#include "wire/messages.h"
+
+namespace strandlog::matrix {
+
+// security.py makes these. Every name and record that a stranger must not see begins with kSecret.
+constexpr const char* kSecret = "secret";
+constexpr const char* kSecretTopic = "secret-topic";  ///< one partition with one replica
+constexpr const char* kSecretGroup = "secret-group";
+
+struct Right {
+  client::AclOperation operation;
+  client::AclResource resource;
+  std::string name = {};
+};
+
+enum class Without {
+  kDenied,    ///< an error
+  kFiltered,  ///< a listing without the names
+  kPublic,    ///< the brokers and their APIs are shown to every user
+};
+
+template <class Request>
+struct Case {
+  Request request;
+  std::vector<Right> rights;
+  Without without = Without::kDenied;
+  /// For a request that needs a state which a healthy cluster lacks: its handler's own error, as a
+  /// Code or a kafka::ErrorCode.
+  int expected_error = 0;
+};
+
+/// No overload is a template, so a request type without a case does not compile.
+class Cases {
+  using enum client::AclOperation;
+  template <class Request>
+  using Type = std::type_identity<Request>;
+  template <class Request>
+  using List = std::vector<Case<Request>>;
+  using KafkaError = kafka::ErrorCode;
+
+  static Right topic(client::AclOperation operation, const std::string& name = kSecretTopic) {
+    return {operation, client::AclResource::kTopic, name};
+  }
+  static Right group(client::AclOperation operation, const std::string& name = kSecretGroup) {
+    return {operation, client::AclResource::kGroup, name};
+  }
+  static Right cluster(client::AclOperation operation) {
+    return {operation, client::AclResource::kCluster};
+  }
+  template <class Request, class Error>
+  static Case<Request> reaching(Request request, Right right, Error error) {
+    return {std::move(request), {std::move(right)}, Without::kDenied, static_cast<int>(error)};
+  }
+
+ public:
+  wire::TopicPartition where;  ///< of kSecretTopic
+  BrokerId leader;
+  uint32_t group_partition = 0;
+
+  static Bytes batch() {
+    BatchBuilder builder;
+    CHECK(builder.add({.value = view_of("value")}).ok());
+    return Bytes::take(builder.build(Codec::kNone, {}).value());
+  }
+
+  // ---- native
+  List<wire::MetadataRequest> of(Type<wire::MetadataRequest>) const {
+    return {{{{kSecretTopic}}, {topic(kDescribe)}},
+            {{.topics = {}, .all = true, .page_partitions = 20},
+             {topic(kDescribe, "*")},
+             Without::kFiltered}};
+  }
+  List<wire::ProduceRequest> of(Type<wire::ProduceRequest>) const {
+    return {{{2, {{where, 1, wire::kNoAttempt}}}, {topic(kWrite)}}};
+  }
+  List<wire::FetchRequest> of(Type<wire::FetchRequest>) const {
+    return {{{.items = {{where, {}}}}, {topic(kRead)}},
+            {{.items = {{where, {}}}, .of_copy = true}, {topic(kRead)}}};
+  }
+  List<wire::ListOffsetsRequest> of(Type<wire::ListOffsetsRequest>) const {
+    return {{{{{where}}}, {topic(kDescribe)}}};
+  }
+  List<wire::OffsetsForTimesRequest> of(Type<wire::OffsetsForTimesRequest>) const {
+    return {{{{{where}}}, {topic(kDescribe)}}};
+  }
+  List<wire::DescribePartitionsRequest> of(Type<wire::DescribePartitionsRequest>) const {
+    return {{{{where}}, {topic(kDescribe)}}, {{{wire::TopicPartition{}}}, {cluster(kDescribe)}}};
+  }
+  List<wire::TrimRequest> of(Type<wire::TrimRequest>) const {
+    return {{{{{where, Offset{0}}}}, {topic(kDelete)}}};
+  }
+  List<wire::ProducerIdRequest> of(Type<wire::ProducerIdRequest>) const {
+    return {{{}, {cluster(kIdempotentWrite), topic(kWrite, "*")}}};
+  }
+  List<wire::CreateTopicRequest> of(Type<wire::CreateTopicRequest>) const {
+    return {{{"new-1", 1, 0, {}}, {topic(kCreate, "new-1"), cluster(kCreate)}}};
+  }
+  List<wire::DeleteTopicRequest> of(Type<wire::DeleteTopicRequest>) const {
+    return {{{"secret-doomed-1"}, {topic(kDelete, "secret-doomed-1")}}};
+  }
+  List<wire::AlterTopicRequest> of(Type<wire::AlterTopicRequest>) const {
+    return {{{kSecretTopic, {{"retention.ms", "-1"}}, {}}, {topic(kAlterConfigs)}},
+            {{"secret-grown", {}, {}, 2}, {topic(kAlter, "secret-grown")}}};
+  }
+  List<wire::GroupHeartbeatRequest> of(Type<wire::GroupHeartbeatRequest>) const {
+    return {{{.group = "native",
+              .member = {"m", "", "", {kSecretTopic}, 60'000},
+              .owned = {},
+              .wait_ms = 100},
+             {group(kRead, "native"), topic(kDescribe)}}};
+  }
+  List<wire::CommitOffsetsRequest> of(Type<wire::CommitOffsetsRequest>) const {
+    return {{{{kSecretGroup, "", {{where, Offset{1}}}}}, {group(kRead), topic(kRead)}}};
+  }
+  List<wire::DescribeGroupsRequest> of(Type<wire::DescribeGroupsRequest>) const {
+    return {{{0, {kSecretGroup}}, {group(kDescribe)}},
+            {{group_partition, {}}, {group(kDescribe), cluster(kDescribe)}, Without::kFiltered}};
+  }
+  List<wire::DeleteGroupRequest> of(Type<wire::DeleteGroupRequest>) const {
+    return {{{"secret-doomed-1"}, {group(kDelete, "secret-doomed-1")}}};
+  }
+  List<wire::StatusRequest> of(Type<wire::StatusRequest>) const {
+    return {{{}, {cluster(kDescribe)}}};
+  }
+  List<wire::EventsRequest> of(Type<wire::EventsRequest>) const {
+    return {{{}, {cluster(kDescribe)}}};
+  }
+  List<wire::FoundRequest> of(Type<wire::FoundRequest>) const { return {{{}, {cluster(kAlter)}}}; }
+  List<wire::WantBrokerRequest> of(Type<wire::WantBrokerRequest>) const {
+    return {{{leader, wire::Wanted::kDraining}, {cluster(kAlter)}}};
+  }
+  List<wire::MoveReplicaRequest> of(Type<wire::MoveReplicaRequest>) const {
+    return {{{where, leader, {leader.value % 3 + 1}, true}, {cluster(kAlter)}}};
+  }
+  List<wire::CancelMoveRequest> of(Type<wire::CancelMoveRequest>) const {
+    return {reaching(wire::CancelMoveRequest{where}, cluster(kAlter), Code::kNotFound)};
+  }
+  List<wire::TransferLeaderRequest> of(Type<wire::TransferLeaderRequest>) const {
+    return {{{where, leader}, {cluster(kAlter)}}};
+  }
+  List<wire::WriteOffRequest> of(Type<wire::WriteOffRequest>) const {
+    return {reaching(wire::WriteOffRequest{where}, cluster(kAlter), Code::kConflict)};
+  }
+  List<wire::ReassignRequest> of(Type<wire::ReassignRequest>) const {
+    return {{{{{where}}}, {cluster(kAlter)}}};
+  }
+  List<wire::BalanceRequest> of(Type<wire::BalanceRequest>) const {
+    return {{{}, {cluster(kDescribe)}},
+            {{wire::BalanceRequest::Action::kPause}, {cluster(kAlter)}}};
+  }
+  // Only brokers may send these two.
+  List<wire::SetLogStartRequest> of(Type<wire::SetLogStartRequest>) const {
+    return {
+        reaching(wire::SetLogStartRequest{{{where, Offset{1}}}}, topic(kDelete), Code::kDenied)};
+  }
+  List<wire::ReportSizesRequest> of(Type<wire::ReportSizesRequest>) const {
+    return {reaching(wire::ReportSizesRequest{{{where, 1}}}, cluster(kAll), Code::kDenied)};
+  }
+  List<wire::AlterAccessRequest> of(Type<wire::AlterAccessRequest>) const {
+    return {{{{.users = {{wire::UserChange::Action::kCreate, {"new-1", {}, {}, true}}}}},
+             {cluster(kAlter)}},
+            {{{.quotas = {{"new-1", 1}}}}, {cluster(kAlterConfigs)}},
+            {{{.added_acls = {{.user = "new-1", .name = "t"}}, .quotas = {{"new-1", 2}}}},
+             {cluster(kAlter), cluster(kAlterConfigs)}}};
+  }
+  List<wire::DescribeAccessRequest> of(Type<wire::DescribeAccessRequest>) const {
+    using enum wire::DescribeAccessRequest::Part;
+    return {{{kUsers}, {cluster(kDescribe)}},
+            {{kAcls}, {cluster(kDescribe)}},
+            {{kQuotas}, {cluster(kDescribeConfigs)}}};
+  }
+
+  // ---- Kafka
+  List<kafka::ApiVersionsRequest> of(Type<kafka::ApiVersionsRequest>) const {
+    return {{{}, {}, Without::kPublic}};
+  }
+  List<kafka::DescribeClusterRequest> of(Type<kafka::DescribeClusterRequest>) const {
+    return {{{}, {}, Without::kPublic}};
+  }
+  // A connection that has logged in cannot become another user's.
+  List<kafka::SaslHandshakeRequest> of(Type<kafka::SaslHandshakeRequest>) const {
+    return {{{"PLAIN"}, {}, Without::kPublic, static_cast<int>(KafkaError::kIllegalSaslState)}};
+  }
+  List<kafka::SaslAuthenticateRequest> of(Type<kafka::SaslAuthenticateRequest>) const {
+    return {{{}, {}, Without::kPublic, static_cast<int>(KafkaError::kIllegalSaslState)}};
+  }
+  List<kafka::ProduceRequest> of(Type<kafka::ProduceRequest>) const {
+    return {{{{}, -1, 5000, {{kSecretTopic, {{0, {{batch()}}}}}}}, {topic(kWrite)}}};
+  }
+  List<kafka::FetchRequest> of(Type<kafka::FetchRequest>) const {
+    return {
+        {{.max_bytes = 9999, .topics = {{kSecretTopic, {{.max_bytes = 9999}}}}}, {topic(kRead)}}};
+  }
+  List<kafka::ListOffsetsRequest> of(Type<kafka::ListOffsetsRequest>) const {
+    return {{{.topics = {{kSecretTopic, {{}}}}}, {topic(kDescribe)}}};
+  }
+  List<kafka::OffsetForLeaderEpochRequest> of(Type<kafka::OffsetForLeaderEpochRequest>) const {
+    return {{{.topics = {{kSecretTopic, {{}}}}}, {topic(kDescribe)}}};
+  }
+  List<kafka::DeleteRecordsRequest> of(Type<kafka::DeleteRecordsRequest>) const {
+    return {{{{{kSecretTopic, {{0, 1}}}}}, {topic(kDelete)}}};
+  }
+  List<kafka::InitProducerIdRequest> of(Type<kafka::InitProducerIdRequest>) const {
+    return {{{}, {cluster(kIdempotentWrite), topic(kWrite, "*")}},
+            reaching(kafka::InitProducerIdRequest{"tx"},
+                     {kWrite, client::AclResource::kTransactionalId, "tx"},
+                     KafkaError::kUnsupportedVersion)};
+  }
+  List<kafka::MetadataRequest> of(Type<kafka::MetadataRequest>) const {
+    using Topics = std::vector<kafka::MetadataRequest::Topic>;
+    return {
+        {{Topics{{{}, kSecretTopic}}}, {topic(kDescribe)}},
+        {{Topics{{where.topic.bytes}}}, {topic(kDescribe)}},
+        {{Topics{{{}, "automatic"}}}, {topic(kDescribe, "automatic"), topic(kCreate, "automatic")}},
+        {{}, {topic(kDescribe, "*")}, Without::kFiltered}};
+  }
+  List<kafka::CreateTopicsRequest> of(Type<kafka::CreateTopicsRequest>) const {
+    return {{{{{"new-2", 1, 1}}}, {topic(kCreate, "new-2"), cluster(kCreate)}}};
+  }
+  List<kafka::DeleteTopicsRequest> of(Type<kafka::DeleteTopicsRequest>) const {
+    return {{{{{"secret-doomed-2"}}, {"secret-doomed-2"}}, {topic(kDelete, "secret-doomed-2")}}};
+  }
+  List<kafka::CreatePartitionsRequest> of(Type<kafka::CreatePartitionsRequest>) const {
+    return {{{{{"secret-grown", 3}}}, {topic(kAlter, "secret-grown")}}};
+  }
+  List<kafka::DescribeConfigsRequest> of(Type<kafka::DescribeConfigsRequest>) const {
+    return {{{{{2, kSecretTopic}}}, {topic(kDescribeConfigs)}},
+            {{{{4, "1"}}}, {cluster(kDescribeConfigs)}}};
+  }
+  List<kafka::AlterConfigsRequest> of(Type<kafka::AlterConfigsRequest>) const {
+    return {{{{{2, kSecretTopic, {{"retention.ms", "99999999"}}}}}, {topic(kAlterConfigs)}}};
+  }
+  List<kafka::IncrementalAlterConfigsRequest> of(
+      Type<kafka::IncrementalAlterConfigsRequest>) const {
+    return {{{{{2, kSecretTopic, {{"retention.ms", 0, "88888888"}}}}}, {topic(kAlterConfigs)}}};
+  }
+  List<kafka::FindCoordinatorRequest> of(Type<kafka::FindCoordinatorRequest>) const {
+    return {{{kSecretGroup, 0, {kSecretGroup}}, {group(kDescribe)}}};
+  }
+  List<kafka::JoinGroupRequest> of(Type<kafka::JoinGroupRequest>) const {
+    return {reaching(kafka::JoinGroupRequest{"classic", 10'000, 1000, "", {}, "own", {{"p"}}},
+                     group(kRead, "classic"), KafkaError::kMemberIdRequired)};
+  }
+  List<kafka::SyncGroupRequest> of(Type<kafka::SyncGroupRequest>) const {
+    return {reaching(kafka::SyncGroupRequest{kSecretGroup}, group(kRead),
+                     KafkaError::kUnknownMemberId)};
+  }
+  List<kafka::HeartbeatRequest> of(Type<kafka::HeartbeatRequest>) const {
+    return {reaching(kafka::HeartbeatRequest{kSecretGroup}, group(kRead),
+                     KafkaError::kUnknownMemberId)};
+  }
+  List<kafka::LeaveGroupRequest> of(Type<kafka::LeaveGroupRequest>) const {
+    return {reaching(kafka::LeaveGroupRequest{kSecretGroup, "m", {{"m"}}}, group(kRead),
+                     KafkaError::kUnknownMemberId)};
+  }
+  List<kafka::ConsumerGroupHeartbeatRequest> of(Type<kafka::ConsumerGroupHeartbeatRequest>) const {
+    return {
+        {{.group = "modern", .member_id = "m", .rebalance_timeout_ms = 1000, .topic_regex = ".*"},
+         {group(kRead, "modern")}}};
+  }
+  List<kafka::OffsetCommitRequest> of(Type<kafka::OffsetCommitRequest>) const {
+    return {{{.group = kSecretGroup, .topics = {{kSecretTopic, {{0, 2}}}}},
+             {group(kRead), topic(kRead)}}};
+  }
+  List<kafka::OffsetFetchRequest> of(Type<kafka::OffsetFetchRequest>) const {
+    const std::vector<kafka::OffsetFetchRequest::Topic> topics = {{kSecretTopic, {0}}};
+    return {{{kSecretGroup, topics, {{.group = kSecretGroup, .topics = topics}}},
+             {group(kDescribe), topic(kDescribe)}}};
+  }
+  List<kafka::OffsetDeleteRequest> of(Type<kafka::OffsetDeleteRequest>) const {
+    return {{{kSecretGroup, {{kSecretTopic, {{0}}}}}, {group(kDelete), topic(kRead)}}};
+  }
+  List<kafka::ListGroupsRequest> of(Type<kafka::ListGroupsRequest>) const {
+    return {{{}, {group(kDescribe, "*"), cluster(kDescribe)}, Without::kFiltered}};
+  }
+  List<kafka::DescribeGroupsRequest> of(Type<kafka::DescribeGroupsRequest>) const {
+    return {{{{kSecretGroup}}, {group(kDescribe)}}};
+  }
+  List<kafka::ConsumerGroupDescribeRequest> of(Type<kafka::ConsumerGroupDescribeRequest>) const {
+    return {{{{"modern"}}, {group(kDescribe, "modern")}}};
+  }
+  List<kafka::DeleteGroupsRequest> of(Type<kafka::DeleteGroupsRequest>) const {
+    return {{{{"secret-doomed-2"}}, {group(kDelete, "secret-doomed-2")}}};
+  }
+  List<kafka::DescribeLogDirsRequest> of(Type<kafka::DescribeLogDirsRequest>) const {
+    return {{{}, {cluster(kDescribe)}}};
+  }
+  List<kafka::AlterReplicaLogDirsRequest> of(Type<kafka::AlterReplicaLogDirsRequest>) const {
+    return {reaching(kafka::AlterReplicaLogDirsRequest{{{"/", {{kSecretTopic, {0}}}}}},
+                     cluster(kAlter), KafkaError::kLogDirNotFound)};
+  }
+  List<kafka::ElectLeadersRequest> of(Type<kafka::ElectLeadersRequest>) const {
+    return {reaching(kafka::ElectLeadersRequest{0, {{{kSecretTopic, {0}}}}}, cluster(kAlter),
+                     KafkaError::kElectionNotNeeded)};
+  }
+  List<kafka::AlterPartitionReassignmentsRequest> of(
+      Type<kafka::AlterPartitionReassignmentsRequest>) const {
+    return {{{.topics = {{kSecretTopic, {{0, std::vector{static_cast<int32_t>(leader.value)}}}}}},
+             {cluster(kAlter)}}};
+  }
+  List<kafka::ListPartitionReassignmentsRequest> of(
+      Type<kafka::ListPartitionReassignmentsRequest>) const {
+    return {{{}, {cluster(kDescribe)}}};
+  }
+  List<kafka::DescribeAclsRequest> of(Type<kafka::DescribeAclsRequest>) const {
+    return {{{1, {}, 1, {}, {}, 1, 1}, {cluster(kDescribe)}}};
+  }
+  List<kafka::CreateAclsRequest> of(Type<kafka::CreateAclsRequest>) const {
+    return {{{{{2, "t", 3, "User:new-2", "*", 3, 3}}}, {cluster(kAlter)}}};
+  }
+  List<kafka::DeleteAclsRequest> of(Type<kafka::DeleteAclsRequest>) const {
+    return {{{{{1, {}, 1, "User:secret-user", {}, 1, 1}}}, {cluster(kAlter)}}};
+  }
+  List<kafka::DescribeUserScramCredentialsRequest> of(
+      Type<kafka::DescribeUserScramCredentialsRequest>) const {
+    return {{{}, {cluster(kDescribe)}}};
+  }
+  List<kafka::AlterUserScramCredentialsRequest> of(
+      Type<kafka::AlterUserScramCredentialsRequest>) const {
+    return {{{{}, {{"new-2", 1, 4096, "salt", std::string(32, 'p')}}}, {cluster(kAlter)}}};
+  }
+  List<kafka::DescribeClientQuotasRequest> of(Type<kafka::DescribeClientQuotasRequest>) const {
+    return {{{}, {cluster(kDescribeConfigs)}}};
+  }
+  List<kafka::AlterClientQuotasRequest> of(Type<kafka::AlterClientQuotasRequest>) const {
+    return {{{{{{{"user", "new-2"}}, {{"producer_byte_rate", 5}}}}}, {cluster(kAlterConfigs)}}};
+  }
+};
+
+}  // namespace strandlog::matrix
