@@ -18,7 +18,7 @@ groups:
           severity: warning
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
-          description: "Check that the broker runs, and that listen.http is set."
+          description: "Check that the broker runs, that listen.http is set, and that the scrape's login is valid."
 
       - alert: StrandlogUnderReplicatedPartitions
         expr: sum by (job) (strandlog_under_replicated_partitions) > 0
@@ -109,6 +109,24 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is wrong by {{ $value }} s"
           description: "Check its time synchronization."
+
+      - alert: StrandlogCertificateExpiring
+        expr: (strandlog_tls_certificate_expiry_seconds > 0) - time() < 30 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has less than 30 days left"
+          description: "Run `strandlog security renew`, and copy the folders to the brokers."
+
+      - alert: StrandlogLoginsFailing
+        expr: increase(strandlog_logins_failed_total[5m]) > 10
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Logins on {{ $labels.instance }} keep failing"
+          description: "The login-failed events in `strandlog events` have the address and the reason."
 
       - alert: StrandlogGroupLagGrowing
         expr: strandlog_group_lag_records > 10000 and deriv(strandlog_group_lag_records[10m]) > 0

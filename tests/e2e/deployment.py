@@ -5,6 +5,7 @@ Each container's rendered command and environment run as a plain process, in a n
 own and as the image's user. Volumes become directories, and a hosts file stands in for DNS.
 """
 
+import base64
 import contextlib
 import json
 import os
@@ -19,6 +20,7 @@ import netns
 import yaml
 
 DEPLOY = pathlib.Path(c.ROOT, "deploy")
+CHART = str(DEPLOY / "helm/strandlog")
 CONTAINERFILE = (DEPLOY / "container/Containerfile").read_text()
 USER = int(re.search(r"^USER (\d+)", CONTAINERFILE, re.MULTILINE)[1])
 IMAGE_ENVIRONMENT = dict(re.findall(r"^ENV (\w+)=(\S+)", CONTAINERFILE, re.MULTILINE))
@@ -48,13 +50,16 @@ class Containers:
 
     def start(self, host, command, environment=None, config="", **more):
         root = self.work / str(host)
-        for directory in (root, root / "etc", root / "volume"):
+        for directory in (root, root / "etc", root / "volume", root / "run"):
             directory.mkdir(exist_ok=True)
-        os.chown(root / "volume", USER, USER)
+        for directory in (root / "volume", root / "run"):
+            os.chown(directory, USER, USER)
 
         def moved(text):
-            return text.replace("/etc/strandlog", str(root / "etc")).replace(
-                "/var/lib/strandlog", str(root / "volume")
+            return (
+                text.replace("/etc/strandlog", str(root / "etc"))
+                .replace("/var/lib/strandlog", str(root / "volume"))
+                .replace("/run/strandlog", str(root / "run"))
             )
 
         (root / "etc/strandlogd.conf").write_text(moved(config))
@@ -70,10 +75,26 @@ class Containers:
             [*self.net.inside(host), "sh", "-c", enter, "sh", *map(moved, command)], env=variables, **more
         )
 
-    def call(self, *command, text=""):
+    def mount_secret(self, host, files, mode):
+        """Writes /etc/strandlog-keys as the kubelet does: an update swaps one symbolic link."""
+        volume = self.work / str(host) / "etc-keys"
+        volume.mkdir(parents=True, exist_ok=True)
+        version = pathlib.Path(tempfile.mkdtemp(prefix="..", dir=volume))
+        version.chmod(0o755)
+        for name, content in files.items():
+            (version / name).write_bytes(base64.b64decode(content))
+            os.chown(version / name, 0, USER)
+            (version / name).chmod(mode)
+            if not (volume / name).is_symlink():
+                (volume / name).symlink_to(f"..data/{name}")
+        (volume / "..next").symlink_to(version.name)
+        (volume / "..next").replace(volume / "..data")
+
+    def call(self, *command, text="", environment=None):
         process = self.start(
             "client",
             command,
+            environment,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
@@ -82,8 +103,8 @@ class Containers:
         out, errors = process.communicate(text, timeout=c.DEADLINE)
         return process.returncode, out, errors
 
-    def run(self, *command, text=""):
-        code, out, errors = self.call(*command, text=text)
+    def run(self, *command, text="", environment=None):
+        code, out, errors = self.call(*command, text=text, environment=environment)
         c.require(code == 0, f"{command}: exit {code}\n{errors}")
         return out
 
@@ -99,55 +120,180 @@ class Containers:
         )
 
 
+def render(values):
+    rendered = output("helm", "template", "log", CHART, "--namespace", "prod", "--set", values)
+    return {one["kind"]: one for one in yaml.safe_load_all(rendered) if one}
+
+
+class Release:
+    """The chart's pods and its job. The name of its service resolves to the first pod."""
+
+    SERVICE = "log-strandlog.prod.svc.cluster.local"
+    KEYS = "/var/lib/strandlog/secrets"  # on the host "client"
+
+    def __init__(self, stack, values):
+        self.objects = render(values)
+        brokers = self.objects["StatefulSet"]
+        self.pods = [f"{brokers['metadata']['name']}-{i}" for i in range(brokers["spec"]["replicas"])]
+        self.domain = f"{brokers['spec']['serviceName']}.prod.svc.cluster.local"
+        self.names = [f"{name}.{self.domain}" for name in self.pods]
+        self.ports = {port["name"]: port["containerPort"] for port in self.container("StatefulSet")["ports"]}
+        self.world = Containers(stack, [f"{self.names[0]} {self.SERVICE}", *self.names[1:]])
+        self.processes = {}
+        self.secrets = {}
+
+    def pod(self, kind):
+        return self.objects[kind]["spec"]["template"]["spec"]
+
+    def container(self, kind):
+        return self.pod(kind)["containers"][0]
+
+    def address(self, i, port):
+        return f"{self.names[i]}:{self.ports[port]}"
+
+    def make_keys(self):
+        self.change_keys("init", self.KEYS, "--name", f"*.{self.domain},{self.SERVICE}")
+
+    def change_keys(self, *arguments):
+        self.world.run("strandlog", "security", *arguments)
+        printed = self.world.run(
+            "sh", "-s", self.KEYS, "keys", text=(DEPLOY / "helm/make-secrets").read_text()
+        )
+        self.secrets = {one["metadata"]["name"]: one["data"] for one in yaml.safe_load_all(printed)}
+        for i in self.processes:
+            self.mount_secrets(i, "StatefulSet")
+
+    def mount_secrets(self, host, kind):
+        mounts = {mount["name"]: mount for mount in self.container(kind).get("volumeMounts", [])}
+        for volume in self.pod(kind).get("volumes", []):
+            if secret := volume.get("secret"):
+                mount = mounts[volume["name"]]
+                c.require(mount["mountPath"] == "/etc/strandlog-keys" and "subPath" not in mount, str(mount))
+                files = self.secrets[secret["secretName"]]
+                c.require("ca.key" not in files, f"the {kind} mounts ca.key")
+                c.require(("admin.key" in files) == (kind == "Job"), "only the job must mount admin.key")
+                self.world.mount_secret(host, files, secret["defaultMode"])
+
+    def start(self, i):
+        self.mount_secrets(i, "StatefulSet")
+        container = self.container("StatefulSet")
+        self.processes[i] = self.world.start(
+            i,
+            container["command"] + container["args"],
+            {"POD_NAME": self.pods[i]},
+            self.objects["ConfigMap"]["data"]["strandlogd.conf"],
+        )
+
+    def passes(self, i, probe):
+        target = self.container("StatefulSet")[probe]["httpGet"]
+        return self.world.probe(self.names[i], self.ports[target["port"]], target["path"])
+
+    def run_job(self):
+        self.mount_secrets("client", "Job")
+        job = self.container("Job")
+        environment = {one["name"]: one["value"] for one in job.get("env", [])}
+        print("   " + self.world.run(*job["command"], *job["args"], environment=environment).strip())
+
+    def install(self):
+        for i in range(len(self.pods)):
+            self.start(i)
+        c.wait_for("the pods are live", lambda: all(self.passes(i, "livenessProbe") for i in self.processes))
+        c.require(not self.passes(0, "readinessProbe"), "a broker initialized the cluster by itself")
+        self.run_job()
+
+    def roll(self, wiped=None):
+        """A rolling update, in which the pod `wiped` loses its volume."""
+        for i in reversed(range(len(self.pods))):
+            self.processes[i].terminate()
+            c.require(self.processes[i].wait(timeout=c.DEADLINE) == 0, "SIGTERM did not reach the broker")
+            if i == wiped:
+                shutil.rmtree(self.world.work / f"{i}/volume")
+            self.start(i)
+            c.wait_for(f"{self.pods[i]} is ready", lambda i=i: self.passes(i, "readinessProbe"))
+        self.run_job()
+
+    def as_admin(self, *arguments, text=""):
+        options = ("-s", self.address(0, "native"), "--key-file", f"{self.KEYS}/admin.key")
+        return self.world.run("strandlog", *options, *arguments, text=text)
+
+    def require_secure(self):
+        """Only the administrator reads the record."""
+        c.require(self.as_admin("cat", "t") == "hello\n", "the record is gone")
+        kcat = ("kcat", "-F", f"{self.KEYS}/admin.kcat.conf", "-b", f"{self.SERVICE}:{self.ports['kafka']}")
+        c.require(self.world.run(*kcat, "-C", "-t", "t", "-e", "-q") == "hello\n", "kcat read something else")
+        code, out, _ = self.world.call("strandlog", "-s", self.address(0, "native"), "cat", "t")
+        c.require(code != 0 and not out, "a client without a key was served")
+        c.require(not self.world.probe(self.names[0], self.ports["http"], "/api/v1/topics"), "an open API")
+
+    def certificate_expiry(self, i):
+        """From /metrics, which must be open."""
+        url = f"http://{self.address(i, 'http')}/metrics"
+        script = f"import urllib.request; print(urllib.request.urlopen('{url}', timeout=5).read().decode())"
+        page = self.world.run("/usr/bin/python3", "-c", script)
+        return float(re.search(r"^strandlog_tls_certificate_expiry_seconds (\S+)", page, re.MULTILINE)[1])
+
+
 def the_helm_chart_runs():
-    chart = str(DEPLOY / "helm/strandlog")
-    print("   " + output("helm", "lint", "--strict", chart).splitlines()[-1])
+    print("   " + output("helm", "lint", "--strict", CHART).splitlines()[-1])
     options = (
         "replicas=6,rackLabel=zone,podMonitor.enabled=true,requireSeparateNodes=false,storage.className=fast"
     )
-    c.require("PodMonitor" in output("helm", "template", "log", chart, "--set", options), "no PodMonitor")
-    rendered = output("helm", "template", "log", chart, "--namespace", "prod")
-    objects = {one["kind"]: one for one in yaml.safe_load_all(rendered) if one}
-    c.require(objects["PodDisruptionBudget"]["spec"]["maxUnavailable"] == 1, "the disruption budget")
-    brokers = objects["StatefulSet"]
-    pod = brokers["spec"]["template"]["spec"]
-    c.require(pod["securityContext"]["runAsUser"] == USER, "the chart and the image name different users")
-    container = pod["containers"][0]
-    job = objects["Job"]["spec"]["template"]["spec"]["containers"][0]
-    pods = [f"{brokers['metadata']['name']}-{i}" for i in range(brokers["spec"]["replicas"])]
-    names = [f"{name}.{brokers['spec']['serviceName']}.prod.svc.cluster.local" for name in pods]
-    ports = {port["name"]: port["containerPort"] for port in container["ports"]}
+    c.require("PodMonitor" in render(options), "no PodMonitor")
     with contextlib.ExitStack() as stack:
-        world = Containers(stack, names)
-
-        def start(i):
-            return world.start(
-                i,
-                container["command"] + container["args"],
-                {"POD_NAME": pods[i]},
-                objects["ConfigMap"]["data"]["strandlogd.conf"],
-            )
-
-        def passes(i, probe):
-            target = container[probe]["httpGet"]
-            return world.probe(names[i], ports[target["port"]], target["path"])
-
-        processes = [start(i) for i in range(len(pods))]
-        c.wait_for("the pods are live", lambda: all(passes(i, "livenessProbe") for i in range(len(pods))))
-        c.require(not passes(0, "readinessProbe"), "a broker initialized the cluster by itself")
-        print("   " + world.run(*job["command"], *job["args"]).strip())
-        world.require_round_trip(f"{names[0]}:{ports['native']}", f"{names[1]}:{ports['kafka']}")
-        for i in reversed(range(len(pods))):  # a rolling update, in which the first pod loses its volume
-            processes[i].terminate()
-            c.require(processes[i].wait(timeout=c.DEADLINE) == 0, "SIGTERM did not reach the broker")
-            if i == 0:
-                shutil.rmtree(world.work / "0/volume")
-            processes[i] = start(i)
-            c.wait_for(f"{pods[i]} is ready", lambda i=i: passes(i, "readinessProbe"))
-        print("   " + world.run(*job["command"], *job["args"]).strip())
+        release = Release(stack, "replicas=3")
+        budget = release.objects["PodDisruptionBudget"]
+        c.require(budget["spec"]["maxUnavailable"] == 1, "the disruption budget")
+        user = release.pod("StatefulSet")["securityContext"]["runAsUser"]
+        c.require(user == USER, "the chart and the image name different users")
+        release.install()
+        release.world.require_round_trip(release.address(0, "native"), release.address(1, "kafka"))
+        release.roll(wiped=0)
         c.require(
-            world.run("strandlog", "-s", f"{names[0]}:{ports['native']}", "cat", "t") == "hello\n",
+            release.world.run("strandlog", "-s", release.address(0, "native"), "cat", "t") == "hello\n",
             "the record is gone",
+        )
+
+
+def the_secure_helm_chart_runs():
+    secure = "security.secretName=keys"
+    monitored = f"{secure},podMonitor.enabled=true,podMonitor.loginSecretName=login"
+    print("   " + output("helm", "lint", "--strict", CHART, "--set", monitored).splitlines()[-1])
+    three, six = render(monitored), render(f"{monitored},replicas=6")
+    c.require(
+        three["StatefulSet"]["spec"]["template"] == six["StatefulSet"]["spec"]["template"],
+        "adding brokers restarts the others",
+    )
+    c.require("plaintext" not in three["ConfigMap"]["data"]["strandlogd.conf"], "plaintext is allowed")
+    scrape = three["PodMonitor"]["spec"]["podMetricsEndpoints"][0]
+    c.require(scrape["tlsConfig"]["serverName"] == Release.SERVICE and "basicAuth" in scrape, str(scrape))
+    with contextlib.ExitStack() as stack:
+        release = Release(stack, f"{secure},security.openMetrics=true")
+        release.make_keys()
+        release.install()
+        release.as_admin("produce", "t", "--create", text="hello\n")
+        release.roll(wiped=0)
+        before = max(release.certificate_expiry(i) for i in release.processes)
+        release.change_keys("renew", release.KEYS, "--days", "1000")
+        c.wait_for(
+            "the brokers reload the Secret",
+            lambda: all(release.certificate_expiry(i) > before for i in release.processes),
+        )
+        release.require_secure()
+
+
+def upgrades_secure_the_helm_chart():
+    with contextlib.ExitStack() as stack:
+        release = Release(stack, "replicas=3")
+        release.install()
+        release.world.require_round_trip(release.address(0, "native"), release.address(1, "kafka"))
+        release.make_keys()
+        for mode in ("prepare", "switch", "required"):
+            release.objects = render(f"security.secretName=keys,security.mode={mode}")
+            release.run_job()  # Kubernetes starts it before the first pod is replaced
+            release.roll()
+        release.require_secure()
+        c.require(
+            not release.world.probe(release.names[0], release.ports["http"], "/metrics"), "open metrics"
         )
 
 
@@ -185,6 +331,11 @@ def the_systemd_unit_is_valid():
 
 
 if __name__ == "__main__":
-    c.main(
-        {row.__name__: row for row in (the_helm_chart_runs, the_compose_file_runs, the_systemd_unit_is_valid)}
+    ROWS = (
+        the_helm_chart_runs,
+        the_secure_helm_chart_runs,
+        upgrades_secure_the_helm_chart,
+        the_compose_file_runs,
+        the_systemd_unit_is_valid,
     )
+    c.main({row.__name__: row for row in ROWS})

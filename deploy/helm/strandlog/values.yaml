@@ -14,6 +14,16 @@ settings:
   memory.budget: 1GiB
   log.format: json
 
+# Encryption, logins and ACLs; see docs/DEPLOYMENT.md.
+security:
+  # The NAME that you gave to deploy/helm/make-secrets. The brokers mount the Secret NAME, and the
+  # bootstrap job mounts NAME-admin. Empty: plaintext, and every client has all rights.
+  secretName: ""
+  # To secure a running plaintext cluster, upgrade three times: prepare, switch, required.
+  mode: required
+  # True serves /metrics without a login and without TLS. It shows the names of topics and groups.
+  openMetrics: false
+
 # The pod label that holds broker.rack, such as topology.kubernetes.io/zone if your cluster copies
 # it from nodes to pods. Empty: no racks.
 rackLabel: ""
@@ -40,3 +50,6 @@ clusterDomain: cluster.local
 # Needs the Prometheus Operator.
 podMonitor:
   enabled: false
+  # For a secure cluster without security.openMetrics: a Secret with the keys username and password.
+  # That user needs the describe permission on the cluster.
+  loginSecretName: ""

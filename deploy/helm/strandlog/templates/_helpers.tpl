@@ -7,6 +7,10 @@
 {{ include "strandlog.name" . }}-brokers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{- define "strandlog.serviceHost" -}}
+{{ include "strandlog.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
 {{- define "strandlog.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end -}}
@@ -36,8 +40,21 @@ app.kubernetes.io/component: broker
   "listen.peer" "0.0.0.0:7500"
   "listen.kafka" "0.0.0.0:9092"
   "listen.http" "0.0.0.0:7402"
-  "seeds" (include "strandlog.addresses" (dict "root" . "port" 7500 "count" (min 3 (int .Values.replicas))))
-  "security.allow.plaintext" "true" -}}
+  "seeds" (include "strandlog.addresses" (dict "root" . "port" 7500 "count" (min 3 (int .Values.replicas)))) -}}
+{{- $security := .Values.security -}}
+{{- if not (has $security.mode (list "prepare" "switch" "required")) -}}
+{{- fail "security.mode must be prepare, switch or required" -}}
+{{- end -}}
+{{- if $security.secretName -}}
+{{- $_ := set $fixed "security.dir" "/run/strandlog" -}}
+{{- $_ = set $fixed "security.mode" $security.mode -}}
+{{- $_ = set $fixed "http.metrics.open" (toString $security.openMetrics) -}}
+{{- else if ne $security.mode "required" -}}
+{{- fail "security.mode needs security.secretName" -}}
+{{- end -}}
+{{- if or (not $security.secretName) (ne $security.mode "required") -}}
+{{- $_ := set $fixed "security.allow.plaintext" "true" -}}
+{{- end -}}
 {{- range $key, $value := merge $fixed .Values.settings }}
 {{ $key }} = {{ if kindIs "float64" $value }}{{ int64 $value }}{{ else }}{{ $value }}{{ end }}
 {{- end }}

@@ -22,3 +22,17 @@ spec:
           command: [strandlog, cluster, init, --if-needed, --wait, -s]
           args:
             - {{ include "strandlog.addresses" (dict "root" . "port" 7400 "count" .Values.replicas) }}
+          {{- if .Values.security.secretName }}
+          env:
+            - {name: STRANDLOG_KEY_FILE, value: /etc/strandlog-keys/admin.key}
+            {{- if ne .Values.security.mode "required" }}
+            - {name: STRANDLOG_ALLOW_PLAINTEXT, value: "true"}
+            {{- end }}
+          volumeMounts:
+            - {name: keys, mountPath: /etc/strandlog-keys, readOnly: true}
+      volumes:
+        - name: keys
+          secret:
+            secretName: {{ printf "%s-admin" .Values.security.secretName | quote }}
+            defaultMode: 0440
+          {{- end }}

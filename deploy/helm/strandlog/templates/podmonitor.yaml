@@ -12,4 +12,16 @@ spec:
       {{- include "strandlog.brokerLabels" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
+      {{- if and .Values.security.secretName (not .Values.security.openMetrics) }}
+      {{- $login := required "set podMonitor.loginSecretName, or security.openMetrics=true" .Values.podMonitor.loginSecretName }}
+      scheme: https
+      tlsConfig:
+        # Prometheus connects to the pod's IP address, which is in no certificate.
+        serverName: {{ include "strandlog.serviceHost" . }}
+        ca:
+          secret: {name: {{ .Values.security.secretName | quote }}, key: ca.pem}
+      basicAuth:
+        username: {name: {{ $login | quote }}, key: username}
+        password: {name: {{ $login | quote }}, key: password}
+      {{- end }}
 {{- end }}

@@ -47,6 +47,12 @@ spec:
           args:
             - |
               host="$POD_NAME.{{ include "strandlog.domain" . }}"
+              {{- if .Values.security.secretName }}
+              # Links, unlike copies or a subPath mount, follow the updates of the Secret.
+              for file in broker.key tls.pem tls.key ca.pem; do
+                ln -sf "/etc/strandlog-keys/broker-$((${POD_NAME##*-} + 1)).$file" "/run/strandlog/$file"
+              done
+              {{- end }}
               exec strandlogd --config /etc/strandlog/strandlogd.conf \
                 --broker.id "$((${POD_NAME##*-} + 1))" --advertise "$host:7400" \
                 --advertise.peer "$host:7500" --advertise.kafka "$host:9092"
@@ -81,10 +87,23 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/strandlog, readOnly: true}
             - {name: data, mountPath: /var/lib/strandlog}
+            {{- if .Values.security.secretName }}
+            - {name: keys, mountPath: /etc/strandlog-keys, readOnly: true}
+            - {name: own-keys, mountPath: /run/strandlog}
+            {{- end }}
       volumes:
         - name: config
           configMap:
             name: {{ include "strandlog.name" . }}
+        {{- with .Values.security.secretName }}
+        # It does not list the files, so that adding brokers does not restart the others.
+        - name: keys
+          secret:
+            secretName: {{ . | quote }}
+            defaultMode: 0440
+        - name: own-keys
+          emptyDir: {}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
