@@ -302,6 +302,11 @@ bool ZmqTransport::Impl::send(LinkId link, Message message) {
 }
 
 bool ZmqTransport::Impl::send_incoming(IncomingLinks::Entry& link, Message message) {
+  // A client that chose the routing ID of another must not get the responses for that one.
+  if (link.socket_cookie != 0 && cookie_of(link.fd) != link.socket_cookie) {
+    incoming_.forget(link.link);
+    return false;
+  }
   size_t bytes = message.byte_count();
   if (link.unsent->bytes() + bytes > options_.queued_bytes_per_link) return false;
   // The last quarter is for those who read what they get, whatever others leave unread.

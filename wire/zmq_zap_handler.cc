@@ -3,6 +3,8 @@
 #include <array>
 #include <vector>
 
+#include "base/security/acl.h"
+
 namespace strandlog::wire {
 namespace {
 
@@ -53,8 +55,6 @@ void ZapHandler::protect(zmq::socket_t& listener, ListenerKind kind,
   listener.set(zmq::sockopt::zap_domain, zap_domain(kind));
   if (zmq_setsockopt(listener.handle(), kEnforceZapDomain, &on, sizeof on) != 0)
     throw zmq::error_t();
-  // A client that chose another's routing ID would get that client's responses.
-  listener.set(zmq::sockopt::router_handover, false);
 }
 
 void ZapHandler::serve() {
@@ -68,15 +68,15 @@ void ZapHandler::serve() {
     const auto kind = request[kZapDomain] == zap_domain(ListenerKind::kPeer)
                           ? ListenerKind::kPeer
                           : ListenerKind::kClient;
-    const Admission admission = is_curve
-                                    ? options_.admit(kind, {request[kZapKey]}, request[kZapAddress])
-                                    : Admission::kRejected;
+    const std::string host = security::canonical_host(request[kZapAddress]);
+    const Admission admission =
+        is_curve ? options_.admit(kind, {request[kZapKey]}, host) : Admission::kRejected;
     // With 300, "temporary error", libzmq would leave the client waiting.
     const char* status = admission == Admission::kAdmitted   ? "200"
                          : admission == Admission::kRejected ? "400"
                                                              : "500";
     // A client's own "User-Id" property counts unless this one is set.
-    const std::string user_id = security::to_hex(request[kZapKey]) + request[kZapAddress];
+    const std::string user_id = security::to_hex(request[kZapKey]) + host;
     const std::array<std::string, 6> reply = {"1.0", request[kZapId], status, "", user_id, ""};
     for (size_t i = 0; i < reply.size(); ++i) {
       const int flags = ZMQ_DONTWAIT | (i + 1 < reply.size() ? ZMQ_SNDMORE : 0);

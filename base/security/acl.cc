@@ -15,10 +15,18 @@ bool is_canonical_address(const std::string& host) {
   in6_addr address{};
   std::array<char, INET6_ADDRSTRLEN> text{};
   return inet_pton(family, host.c_str(), &address) == 1 &&
-         inet_ntop(family, &address, text.data(), text.size()) != nullptr && host == text.data();
+         inet_ntop(family, &address, text.data(), text.size()) != nullptr &&
+         host == canonical_host(text.data());
 }
 
 }  // namespace
+
+std::string canonical_host(std::string_view address) {
+  constexpr std::string_view kMappedPrefix = "::ffff:";
+  if (address.starts_with(kMappedPrefix) && address.find('.') != std::string_view::npos)
+    address.remove_prefix(kMappedPrefix.size());
+  return std::string(address);
+}
 
 std::string_view name_of(Operation operation) {
   for (const auto& [known, name] : kOperationNames) {

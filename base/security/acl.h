@@ -62,6 +62,9 @@ constexpr std::array<std::pair<Operation, std::string_view>, 11> kOperationNames
     {Operation::kIdempotentWrite, "idempotent-write"},
 }};
 
+/// A client's address as ACLs name it. An IPv6 socket reports an IPv4 client as ::ffff:a.b.c.d.
+std::string canonical_host(std::string_view address);
+
 /// Empty for a number that is not in the enumeration.
 std::string_view name_of(Operation operation);
 std::string_view name_of(Resource resource);

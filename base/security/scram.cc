@@ -54,6 +54,18 @@ ScramCredential ScramCredential::of_salted_password(Hash hash, uint32_t iteratio
           hmac(hash, salted_password, "Server Key")};
 }
 
+ScramCredential ScramCredential::decoy(std::string_view seed) const {
+  constexpr std::string_view kJavaDigits = "0123456789abcdefghijklmnopqrstuvwxyz";
+  std::string other;
+  while (other.size() < salt.size()) other += hmac(Hash::kSha512, seed, other);
+  other.resize(salt.size());
+  if (salt.find_first_not_of(kJavaDigits) == std::string::npos) {
+    for (char& byte : other) byte = kJavaDigits[static_cast<uint8_t>(byte) % kJavaDigits.size()];
+  }
+  const std::string no_key(digest_bytes(hash), '\0');
+  return {hash, iterations, std::move(other), no_key, no_key};
+}
+
 bool ScramCredential::matches(std::string_view password) const {
   const std::string salted = pbkdf2(hash, password, salt, iterations);
   return equal_secrets(of_salted_password(hash, iterations, salt, salted).stored_key, stored_key);

@@ -29,6 +29,9 @@ struct ScramCredential {
   static ScramCredential of_password(Hash hash, std::string_view password);
   static ScramCredential of_salted_password(Hash hash, uint32_t iterations, std::string salt,
                                             std::string_view salted_password);
+  /// One that matches no password, with a salt of the same length and alphabet and the same count.
+  /// The same `seed` gives the same salt.
+  ScramCredential decoy(std::string_view seed) const;
   /// Takes milliseconds.
   bool matches(std::string_view password) const;
   Result<void> check() const;

@@ -310,9 +310,10 @@ Result<void> AccessRules::check(const wire::DescribeGroupsRequest& request) {
 
 /// A fetch may wait for minutes. If its user has lost a right or a key meanwhile, it must be sent
 /// again.
-void guard_waiting_fetch(const Catalog& catalog, ReplyTo& to) {
-  to.add_filter([&catalog, before = catalog.access_version()](PendingResponse& response) {
-    if (catalog.access_version() != before && !response.records.empty())
+void guard_waiting_fetch(const Authorizer& authorizer, ReplyTo& to) {
+  to.add_filter([&authorizer, principal = to.principal,
+                 before = authorizer.basis_for(to.principal)](PendingResponse& response) {
+    if (!response.records.empty() && authorizer.basis_for(principal) != before)
       response = {wire::WireError{
           Code::kStale, "users or ACLs have changed during the fetch: retry", {}, {}}};
   });
@@ -351,7 +352,7 @@ bool apply_access_rules(Security& security, const Catalog& catalog, const Partit
     }
   }
   if (std::holds_alternative<wire::FetchRequest>(request.body))
-    guard_waiting_fetch(catalog, request.to);
+    guard_waiting_fetch(security.authorizer, request.to);
   if (auto changes = describe_changes(catalog, request.body); !changes.empty())
     audit_change(security.audit, std::move(changes), request.to);
   return true;

@@ -50,6 +50,8 @@ struct ChangeTexts {
     return {};
   }
   Texts operator()(const wire::CreateTopicRequest& request) const {
+    // Every member of a group may send this one.
+    if (request.name == wire::kGroupsTopic && catalog.topic_named(request.name)) return {};
     return {"create topic " + request.name};
   }
   Texts operator()(const wire::DeleteTopicRequest& request) const {

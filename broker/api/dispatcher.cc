@@ -30,7 +30,6 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
 // A Kafka connection stops reading while its user is throttled. ZeroMQ cannot do that for one
 // client, so a native client that ignores the throttle time gets errors.
 bool Dispatcher::apply_quota(PendingRequest& request) {
-  constexpr uint32_t kToleratedDebtMs = 1000;  // for requests that were in flight already
   const auto* produce = std::get_if<wire::ProduceRequest>(&request.body);
   auto* fetch = std::get_if<wire::FetchRequest>(&request.body);
   const Traffic traffic = produce ? Traffic::kProduce : Traffic::kFetch;
@@ -42,7 +41,7 @@ bool Dispatcher::apply_quota(PendingRequest& request) {
     if (!response.records.empty()) quotas.charge(principal, traffic, total_bytes(response.records));
     response.throttle_ms = quotas.throttle_ms(principal, traffic);
   });
-  if (!principal.is_via_broker && quotas.throttle_ms(principal, traffic) > kToleratedDebtMs) {
+  if (!principal.is_via_broker && !quotas.admit(principal, traffic, request.to.link)) {
     const wire::WireError busy{Code::kBusy,
                                "user " + principal.name + " exceeds its quota of " +
                                    std::to_string(*limit) + " bytes per second: retry",
@@ -198,7 +197,14 @@ void Dispatcher::route(const Call& call, const wire::TransferLeaderRequest& requ
 }
 
 void Dispatcher::route(const Call& call, const wire::GroupHeartbeatRequest& request) {
-  groups_.handle(call.to, request, call.deadline_ms, visible_to(call.to.principal));
+  const Principal& principal = call.to.principal;
+  TopicFilter may_match;
+  if (!security_.authorizer.is_unrestricted(principal)) {
+    may_match = [&authorizer = security_.authorizer, principal](const std::string& topic) {
+      return authorizer.allows(principal, Access::topic(security::Operation::kDescribe, topic));
+    };
+  }
+  groups_.handle(call.to, request, call.deadline_ms, may_match);
 }
 
 void Dispatcher::route(const Call& call, const wire::CommitOffsetsRequest& request) {

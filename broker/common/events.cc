@@ -6,6 +6,9 @@
 namespace strandlog::broker {
 namespace {
 
+/// Of a full buffer.
+constexpr size_t kBytesForRefusals = Events::kMostBytes / 4;
+
 /// In memory, about; less on the wire.
 size_t weight_of(const wire::Event& event) {
   constexpr size_t kMapNode = 96;
@@ -32,10 +35,16 @@ void Events::tell(int64_t wall_ms, const EventKind& kind, std::vector<LogField> 
       wall_ms, level_name(kind.level), std::string(kind.name), std::string(kind.text), {}};
   for (const LogField& one : fields)
     event.fields.emplace(one.key, one.value.substr(0, kLongestValue));
-  bytes_ += weight_of(event);
-  kept_.push_back(std::move(event));
-  for (; bytes_ > kMostBytes; kept_.pop_front()) bytes_ -= weight_of(kept_.front());
-  ++told_;
+  const bool is_refusal =
+      kind.name == events::kLoginFailed.name || kind.name == events::kAccessDenied.name;
+  Queue& queue = is_refusal ? refusals_ : others_;
+  queue.bytes += weight_of(event);
+  queue.events.emplace_back(++told_, std::move(event));
+  while (refusals_.bytes + others_.bytes > kMostBytes) {
+    Queue& shrinking = refusals_.bytes > kBytesForRefusals ? refusals_ : others_;
+    shrinking.bytes -= weight_of(shrinking.events.front().second);
+    shrinking.events.pop_front();
+  }
   ++counters_[counter_name(kind)];
   if (kind.level < log_level()) return;
   fields.push_back(kv("event", kind.name));
@@ -44,12 +53,15 @@ void Events::tell(int64_t wall_ms, const EventKind& kind, std::vector<LogField> 
 
 wire::EventsAnswer Events::answer(const wire::EventsRequest& request) const {
   const uint64_t known = request.series == series_ ? std::min(request.after, told_) : 0;
-  const uint64_t given = std::min<uint64_t>(told_ - known, kept_.size());
-  return {.broker = {},
-          .series = series_,
-          .last = told_,
-          .missed = told_ - known - given,
-          .events = {kept_.end() - static_cast<ptrdiff_t>(given), kept_.end()}};
+  std::map<uint64_t, const wire::Event*> newer;
+  for (const Queue* queue : {&refusals_, &others_}) {
+    for (auto one = queue->events.rbegin(); one != queue->events.rend() && one->first > known;
+         ++one)
+      newer[one->first] = &one->second;
+  }
+  wire::EventsAnswer answer{{}, series_, told_, told_ - known - newer.size(), {}};
+  for (const auto& [number, event] : newer) answer.events.push_back(*event);
+  return answer;
 }
 
 }  // namespace strandlog::broker

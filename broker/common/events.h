@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/common/event_kinds.h"
@@ -30,10 +31,15 @@ class Events {
   const std::map<std::string, uint64_t>& counters() const { return counters_; }
 
  private:
+  struct Queue {
+    std::deque<std::pair<uint64_t, wire::Event>> events;  ///< with their numbers, from 1
+    size_t bytes = 0;
+  };
+
   uint64_t series_;
   uint64_t told_ = 0;
-  size_t bytes_ = 0;  ///< of kept_
-  std::deque<wire::Event> kept_;
+  Queue refusals_;  ///< any client can cause these, so they get a quarter of a full buffer
+  Queue others_;
   std::map<std::string, uint64_t> counters_;
 };
 

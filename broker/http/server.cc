@@ -26,6 +26,7 @@
 // clang-format on
 
 #include "base/background_thread.h"
+#include "base/security/acl.h"
 #include "wire/host_address.h"
 
 namespace strandlog::http {
@@ -168,7 +169,8 @@ void BeastServer::admit(tcp::socket socket) {
   }
   beast::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
-  const std::string address = socket.remote_endpoint(ignored).address().to_string();
+  const std::string address =
+      security::canonical_host(socket.remote_endpoint(ignored).address().to_string());
   const auto connection = std::make_shared<Connection>(std::move(socket));
   connection->client.address = address;
   connections_.push_back(connection);

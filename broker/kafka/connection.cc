@@ -122,11 +122,17 @@ Task<bool> KafkaConnection::wake_after(int64_t ms) {
 bool KafkaConnection::is_throttled() {
   constexpr int64_t kRecheckQuotaMs = 1000;
   const auto traffic = traffic_of(next_->header.key);
-  const uint32_t wait_ms =
-      traffic ? backend_.security().quotas.throttle_ms(backend_.principal(), *traffic) : 0;
-  if (wait_ms > 0 && (!throttle_timer_ || throttle_timer_->is_done()))
-    throttle_timer_.emplace(wake_after(std::min<int64_t>(wait_ms, kRecheckQuotaMs)));
-  return wait_ms > 0;
+  if (!traffic) return false;
+  const Time paid = backend_.security().quotas.paid_at(backend_.principal(), *traffic);
+  next_starts_at_ = std::min(next_starts_at_.value_or(paid), paid);
+  const int64_t wait_ms = (next_starts_at_->us - backend_.now().us + 999) / 1000;
+  if (wait_ms <= 0) {
+    next_starts_at_.reset();
+    return false;
+  }
+  if (!throttle_timer_ || throttle_timer_->is_done())
+    throttle_timer_.emplace(wake_after(std::min(wait_ms, kRecheckQuotaMs)));
+  return true;
 }
 
 bool KafkaConnection::may_read(Allowance allowance) const {

@@ -99,6 +99,7 @@ class KafkaConnection {
   RefusedBatches refused_;
   bool is_held_back_ = false;
   std::optional<kafka::RawRequest> next_;  ///< read, and waiting for its turn
+  std::optional<Time> next_starts_at_;     ///< while it waits for the quota
   std::list<InFlight> in_flight_;
   size_t in_flight_bytes_ = 0;
   std::optional<Task<bool>> throttle_timer_;

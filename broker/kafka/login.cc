@@ -24,8 +24,9 @@ KafkaLogin::KafkaLogin(Backend& backend, PasswordChecker* passwords, const Strea
 
 bool KafkaLogin::is_stranger() const {
   if (state_ == State::kDone) return false;
-  return state_ == State::kInSasl ||
-         (certificate_name_.empty() && !backend_.config().security.admits_anonymous());
+  if (state_ == State::kInSasl) return true;
+  return !backend_.config().security.admits_anonymous() &&
+         !backend_.security().authenticator.is_valid({certificate_name_, std::nullopt});
 }
 
 Error KafkaLogin::refuse(const std::string& why) {

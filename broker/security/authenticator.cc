@@ -1,6 +1,9 @@
 #include "broker/security/authenticator.h"
 
 #include <algorithm>
+#include <iterator>
+
+#include "base/endian.h"
 
 namespace strandlog::broker {
 
@@ -59,12 +62,22 @@ security::ScramCredential Authenticator::password_of(const std::string& name,
   const std::string seed =
       security::hmac(Hash::kSha512, secrets.empty() ? "" : secrets.front().bytes,
                      std::string(security::mechanism_name(wanted)) + name);
+  // Kafka's tools choose salts and counts of their own, so the decoy imitates some user's.
+  const auto& users = catalog_.access().users();
+  const size_t chosen =
+      load_be<uint32_t>(reinterpret_cast<const uint8_t*>(seed.data())) % (users.size() + 1);
+  const security::ScramCredential standard{
+      wanted, security::kMinIterations, std::string(security::kSaltBytes, '\0'), {}, {}};
+  const security::ScramCredential* model =
+      chosen < users.size()
+          ? std::next(users.begin(), static_cast<ptrdiff_t>(chosen))->second.password(wanted)
+          : nullptr;
+  security::ScramCredential decoy = (model ? *model : standard).decoy(seed);
   if (const security::User* known = user(name)) {
     if (const auto* password = known->password(wanted)) return *password;
     if (!hash && !known->passwords.empty()) return known->passwords.front();
   }
-  const std::string no_key(security::digest_bytes(wanted), '\0');
-  return {wanted, security::kMinIterations, seed.substr(0, security::kSaltBytes), no_key, no_key};
+  return decoy;
 }
 
 bool Authenticator::is_valid(const Login& login) const {

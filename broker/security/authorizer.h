@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "broker/security/authenticator.h"
 
@@ -45,6 +46,10 @@ class Authorizer {
   bool may_see_topic(const Principal& principal, const std::string& name) const;
   /// Differs whenever users or ACLs may have changed.
   Index version() const { return catalog_.access_version(); }
+  /// Differs whenever the principal may have lost a right or a credential.
+  auto basis_for(const Principal& principal) const {
+    return std::tuple(version(), config_.security.keys, is_unrestricted(principal));
+  }
   /// kDenied, with an audit event.
   Result<void> require(const Principal& principal, const Access& access) const;
 

@@ -47,15 +47,37 @@ void Quotas::charge(const Principal& principal, Traffic traffic, size_t bytes) {
   if (bucket.level(turn_.now, rate_of(*limit)) < 0) ++metrics_.counters["requests_throttled_total"];
 }
 
+Time Quotas::paid_at(const Principal& principal, Traffic traffic) const {
+  const auto limit = bytes_per_second(principal, traffic);
+  const auto usage = limit ? usage_.find(principal.name) : usage_.end();
+  if (usage == usage_.end()) return turn_.now;
+  const TokenBucket& bucket = usage->second.buckets.at(static_cast<size_t>(traffic));
+  return turn_.now.plus_ms(bucket.wait_ms(turn_.now, rate_of(*limit)));
+}
+
 uint32_t Quotas::throttle_ms(const Principal& principal, Traffic traffic) const {
   // Clients pause for this long without looking at a changed quota. They then wait again.
   constexpr int64_t kLongestThrottleMs = 10'000;
-  const auto limit = bytes_per_second(principal, traffic);
-  const auto usage = limit ? usage_.find(principal.name) : usage_.end();
-  if (usage == usage_.end()) return 0;
-  const TokenBucket& bucket = usage->second.buckets.at(static_cast<size_t>(traffic));
-  return static_cast<uint32_t>(
-      std::min(bucket.wait_ms(turn_.now, rate_of(*limit)), kLongestThrottleMs));
+  const int64_t wait_ms = (paid_at(principal, traffic).us - turn_.now.us) / 1000;
+  return static_cast<uint32_t>(std::min(wait_ms, kLongestThrottleMs));
+}
+
+bool Quotas::admit(const Principal& principal, Traffic traffic, LinkId link) {
+  constexpr int64_t kToleratedDebtMs = 1000;  // for requests that were in flight already
+  constexpr int64_t kKeepTurnMs = 30'000;
+  auto& turns = usage_of(principal).turns;
+  const auto own = turns.find({link, traffic});
+  const Time paid = paid_at(principal, traffic);
+  if (paid <= turn_.now.plus_ms(kToleratedDebtMs) ||
+      (own != turns.end() && own->second <= turn_.now)) {
+    turns.erase({link, traffic});
+    return true;
+  }
+  if (own != turns.end()) return false;
+  const Time oldest = turn_.now.plus_ms(-kKeepTurnMs);
+  std::erase_if(turns, [oldest](const auto& entry) { return entry.second < oldest; });
+  turns[{link, traffic}] = paid;
+  return false;
 }
 
 Result<void> Quotas::check_room(const Principal& principal, Usage& usage) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/metrics.h"
 #include "broker/catalog/catalog.h"
@@ -33,8 +34,13 @@ class Quotas {
   /// Nothing: no limit.
   std::optional<uint64_t> bytes_per_second(const Principal& principal, Traffic traffic) const;
   void charge(const Principal& principal, Traffic traffic, size_t bytes);
-  /// How long the user must wait before its next request.
+  /// When the user's present debt is paid. A connection waits until then and not for later debt, so
+  /// that the user's connections take turns.
+  Time paid_at(const Principal& principal, Traffic traffic) const;
+  /// How long a client should pause before its next request.
   uint32_t throttle_ms(const Principal& principal, Traffic traffic) const;
+  /// For a request on a native link. False if it comes before its turn.
+  bool admit(const Principal& principal, Traffic traffic, LinkId link);
 
   /// kBusy at the limit.
   Result<Slot> open_connection(const Principal& principal);
@@ -44,8 +50,9 @@ class Quotas {
  private:
   struct Usage {
     std::array<TokenBucket, 2> buckets;
-    Slot slots = std::make_shared<bool>();  ///< the use count includes this one
-    std::set<LinkId> links;                 ///< only while the user has a connection limit
+    std::map<std::pair<LinkId, Traffic>, Time> turns;  ///< of links that were refused
+    Slot slots = std::make_shared<bool>();             ///< the use count includes this one
+    std::set<LinkId> links;  ///< only while the user has a connection limit
   };
 
   std::optional<uint64_t> limit_of(const Principal& principal,

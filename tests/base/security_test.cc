@@ -109,7 +109,7 @@ TEST(KeyFile, NoErrorShowsASecret) {
 TEST(Acl, RefusesWhatWouldNeverMatch) {
   const Acl valid{"alice", Resource::kTopic, false, "orders", Operation::kRead, "::1"};
   EXPECT_TRUE(valid.check().ok());
-  for (const char* host : {"example.com", "10.0.0.0/8", "0:0::1", ""}) {
+  for (const char* host : {"example.com", "10.0.0.0/8", "0:0::1", "::ffff:10.0.0.1", ""}) {
     Acl acl = valid;
     acl.host = host;
     EXPECT_FALSE(acl.check().ok()) << host;

@@ -63,12 +63,11 @@ def run_once(secure, seconds, megabytes):
                 k, "native", lambda: bench("produce", *size, "--duration", str(seconds))
             ),
             "native consume": measure(k, "native", lambda: bench("consume")),
+            # Without idempotence: with it, librdkafka polls in a busy loop and limits both runs.
             "Kafka produce": measure(
                 k,
                 "kafka",
-                lambda: kcat(
-                    "-P", "-l", "-X", "enable.idempotence=true", "-X", f"batch.size={BATCH_BYTES}", lines
-                ),
+                lambda: kcat("-P", "-l", "-X", "acks=all", "-X", f"batch.size={BATCH_BYTES}", lines),
             ),
             "Kafka consume": measure(
                 k,
@@ -104,7 +103,7 @@ def main():
     print("|---|---|---|---|---|---|")
     for load in runs[False][0]:
         plain, secure = (
-            [statistics.median(column) for column in zip(*(run[load] for run in results))]
+            [statistics.median(column) for column in zip(*(run[load] for run in results), strict=True)]
             for results in runs.values()
         )
         print(

@@ -40,7 +40,8 @@ def fetch_content_gives_the_client_alone():
             "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON")
         subprocess.run(["cmake", "--build", build, "-j2"], check=True, stdout=subprocess.DEVNULL)
         built = {os.path.basename(path) for path in glob.glob(build + "/**/lib*.a", recursive=True)}
-        c.require(built == {"libbase.a", "libwire.a", "libwire_schema.a", "libsecurity.a", "libclient.a"}, built)
+        c.require(built == {"libbase.a", "libwire.a", "libwire_schema.a", "libsecurity.a", "libclient.a"},
+                  built)
 
         k.on_cluster("topic", "create", "t")
         run(os.path.join(build, "produce"), k.servers, "t")

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """A secure cluster admits nobody without credentials, and shows nothing without a right."""
 
+import contextlib
 import json
 import os
 import pathlib
 import re
+import signal
 import socket
 import subprocess
 
@@ -308,10 +310,77 @@ def strangers_cannot_hold_the_kafka_port():
             for _ in range(2)
         )
         large.sendall((1 << 20).to_bytes(4, "big"))
-        for connection in (large, silent, partial, idle):
+        k.run("security", "certificate", str(secure.keys_of(k)), "nobody", k.path("nobody.pem"))
+        certified = secure.tls_context(k, k.path("nobody.pem")).wrap_socket(
+            socket.create_connection(address), server_hostname="localhost"
+        )
+        for connection in (large, silent, partial, idle, certified):
             connection.settimeout(c.DEADLINE)
             c.require(connection.recv(1) == b"", "the broker responded")
         c.require("64 KiB before a login" in secure.logs_of(k), "a stranger may send a large request")
+
+
+@contextlib.contextmanager
+def lone_broker(host="127.0.0.1"):
+    """It listens on `host`, reads the file "settings", and has the topic t."""
+    with Daemons() as k:
+        keys = secure.keys_of(k)
+        k.run("security", "init", str(keys))
+        k.env["STRANDLOG_KEY_FILE"] = str(keys / "admin.key")
+        pathlib.Path(k.path("settings")).write_text("super.users = root\n")
+        k.start(
+            1,
+            *("--config", k.path("settings"), "--security.dir", str(keys / "broker-1")),
+            *("--advertise", k.servers, "--advertise.kafka", k.kafka_servers),
+            *("--listen.kafka", f"{host}:{k.base + 1}", "--listen.http", f"{host}:{k.base + 2}"),
+            listen=f"{host}:{k.base}",
+        )
+        k.wait_healthy()
+        k.on_cluster("topic", "create", "t")
+        yield k
+
+
+def a_host_rule_holds_on_a_dual_stack_listener():
+    if not os.path.exists("/proc/net/if_inet6"):
+        print("   skipped: this machine has no IPv6", flush=True)
+        return
+    with lone_broker("[::ffff:127.0.0.1]") as k:
+        key = secure.create_user(k, "bob", "describe --topic t")
+
+        def open_ports():
+            return [
+                k.on_cluster("--key-file", key, "topic", "describe", "t", code=None).returncode == 0,
+                kafka_can_list(secure.kafka_settings(k, "bob")),
+                secure.request(k, "/api/v1/topics/t", secure.basic("bob"))[0] == 200,
+            ]
+
+        c.require(all(open_ports()), "an ACL for all hosts does not apply")
+        k.on_cluster("acl", "create", "bob", "all", "--topic", "t", "--deny", "--host", "127.0.0.1")
+        c.require(not any(open_ports()), "an ACL for an IPv4 host does not apply")
+
+
+def a_reload_ends_the_waiting_fetch_of_a_former_super_user():
+    with lone_broker() as k:
+        key = secure.create_user(k, "root")
+        k.produce("t", b"before\n")
+        reader = confluent_kafka.Consumer(
+            {
+                **secure.kafka_settings(k, "root"),
+                "group.id": "g",
+                "fetch.wait.max.ms": 20_000,
+                "enable.auto.commit": False,
+            }
+        )
+        reader.assign([confluent_kafka.TopicPartition("t", 0, 0)])
+        c.require(reader.poll(c.DEADLINE).value() == b"before", "a super user cannot read")
+        pathlib.Path(k.path("settings")).write_text("")
+        k.processes[1].send_signal(signal.SIGHUP)
+        c.wait_for(
+            "the user is denied",
+            lambda: k.on_cluster("--key-file", key, "user", "list", code=None).returncode == 5,
+        )
+        k.produce("t", b"after\n")
+        c.require(reader.poll(c.DEADLINE).error(), "a former super user got a record")
 
 
 if __name__ == "__main__":
@@ -323,5 +392,7 @@ if __name__ == "__main__":
         a_wiped_broker_rejoins_with_its_users,
         a_broker_refuses_unsafe_settings,
         strangers_cannot_hold_the_kafka_port,
+        a_host_rule_holds_on_a_dual_stack_listener,
+        a_reload_ends_the_waiting_fetch_of_a_former_super_user,
     )
     c.main({row.__name__: row for row in rows})

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import socket
+import statistics
 import subprocess
 import threading
 import time
@@ -262,10 +263,40 @@ def a_quota_holds_one_user_and_spares_another():
         expect_held("a Kafka consumer", lambda: output.stat().st_size)
 
 
+def the_clients_of_a_user_share_its_quota():
+    with c.Cluster(1, secure=True) as k:
+        user = ["-s", k.servers, "--key-file", secure.create_user(k, "app", "all --topic *")]
+        k.on_cluster("quota", "set", "app", "--produce", str(QUOTA // 4))
+        topics = [f"{protocol}-{number}" for protocol in ("kafka", "native") for number in range(3)]
+        for topic in topics:
+            k.on_cluster("topic", "create", topic)
+        settings = {**secure.kafka_settings(k, "app"), "batch.size": 100_000}
+        loads = [KafkaLoad(settings, topic, per_second=1000) for topic in topics[:3]]
+        for load in loads:
+            load.thread.start()
+        for topic in topics[3:]:
+            size = ["--batch-bytes", "100000", "--inflight", "1", "--duration", "100s"]
+            k.launch(*user, "bench", "produce", "-t", topic, *size, stdout=subprocess.DEVNULL)
+
+        def stored():
+            return [k.partitions(topic)[0]["bytes"] for topic in topics]
+
+        time.sleep(4)
+        before = stored()
+        time.sleep(2 * QUOTA_SECONDS)
+        gains = [after - earlier for after, earlier in zip(stored(), before, strict=True)]
+        for load in loads:
+            load.is_stopping = True
+        print(f"   bytes of each client: {gains}", flush=True)
+        c.require(min(gains) >= statistics.mean(gains) / 4, "a client starves")
+        c.require(0.8 <= sum(gains) / (2 * QUOTA_SECONDS) / (QUOTA // 4) <= 1.2, "the quota does not hold")
+
+
 if __name__ == "__main__":
     rows = (
         keys_and_certificates_rotate,
         a_plaintext_cluster_becomes_secure,
         a_quota_holds_one_user_and_spares_another,
+        the_clients_of_a_user_share_its_quota,
     )
     c.main({row.__name__: row for row in rows})

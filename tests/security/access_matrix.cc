@@ -332,6 +332,49 @@ TEST_F(Matrix, TheKafkaPortAdmitsNoStranger) {
   EXPECT_EQ(state(), before);
 }
 
+TEST_F(Matrix, AChallengeDoesNotTellWhoExists) {
+  const auto shape_for = [](const std::string& user) {
+    KafkaConnection stranger(port_of(1, kKafkaOffset), true);
+    CHECK(stranger.call(kafka::SaslHandshakeRequest{"SCRAM-SHA-256"}));
+    const auto response = stranger.call(kafka::SaslAuthenticateRequest{"n,,n=" + user + ",r=1"});
+    CHECK(response);
+    const std::string salt_and_count = response->token.substr(response->token.find(",s="));
+    return std::pair(salt_and_count.size(), salt_and_count.substr(salt_and_count.find(",i=")));
+  };
+  // Kafka's tools choose the salt and the iteration count themselves.
+  wire::AlterAccessRequest request;
+  request.change.users.push_back({wire::UserChange::Action::kCreate, {.name = "salty"}});
+  request.change.users.back().added.passwords.push_back(
+      security::ScramCredential::of_salted_password(security::Hash::kSha256, 8192,
+                                                    std::string(64, 's'), std::string(32, 'p')));
+  for (int broker = 1; broker <= kBrokers; ++broker)  // one of them is the controller
+    ZmqConnection(port_of(broker), admin_keys_).call(request, {});
+  create_user("plain");
+  std::set<std::pair<size_t, std::string>> decoys;
+  for (int i = 0; i < 200; ++i) decoys.insert(shape_for("nobody-" + std::to_string(i)));
+  EXPECT_EQ(shape_for("salty").second, ",i=8192");
+  EXPECT_TRUE(decoys.contains(shape_for("salty")));
+  EXPECT_TRUE(decoys.contains(shape_for("plain")));
+}
+
+TEST_F(Matrix, APatternMatchesOnlyTopicsWithAnAcl) {
+  const security::KeyFile keys = create_user("matcher");
+  using enum client::AclResource;
+  const auto read = client::AclOperation::kRead;
+  ASSERT_TRUE(admin_
+                  .create_acls(acls_for(
+                      "matcher", {{read, kGroup, "any"}, {read, kTopic, kSecretTopic}}, false))
+                  .ok());
+  Session session("matcher", keys);
+  std::optional<size_t> topics;
+  for (KafkaConnection& connection : session.kafka) {
+    const auto response = connection.call(kafka::ConsumerGroupHeartbeatRequest{
+        .group = "any", .member_id = "m", .rebalance_timeout_ms = 1000, .topic_regex = ".*"});
+    if (response && response->assignment) topics = response->assignment->topics.size();
+  }
+  EXPECT_EQ(topics, 1u);
+}
+
 TEST_F(Matrix, ARevocationEndsLiveConnections) {
   const security::KeyFile keys = create_user("revoked");
   allow_everything("revoked");

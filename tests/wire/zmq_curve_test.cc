@@ -1,5 +1,6 @@
 // CURVE and ZAP on real sockets: who is admitted, and what the others are told.
 #include <algorithm>
+#include <zmq.hpp>
 
 #include "tests/wire/node.h"
 
@@ -117,6 +118,32 @@ TEST_F(Curve, ALinkFollowsTheListenerToItsNextKey) {
   EXPECT_TRUE(run_until({&server_, &client}, [&] { return client.count(kUp) == 2; }));
   EXPECT_EQ(attempt(server_, ListenerKind::kClient, client_options(user_, {cluster_})),
             Refusal::kNoHandshake);
+}
+
+/// A client of the user's key that chooses its routing ID.
+zmq::socket_t connect_named(zmq::context_t& context, uint16_t port, const SecretKey& own,
+                            const SecretKey& cluster) {
+  zmq::socket_t socket(context, zmq::socket_type::dealer);
+  socket.set(zmq::sockopt::linger, 0);
+  socket.set(zmq::sockopt::reconnect_ivl, -1);
+  socket.set(zmq::sockopt::routing_id, "same");
+  socket.set(zmq::sockopt::curve_serverkey, zmq::buffer(cluster.public_key().bytes));
+  socket.set(zmq::sockopt::curve_publickey, zmq::buffer(own.public_key().bytes));
+  socket.set(zmq::sockopt::curve_secretkey, zmq::buffer(own.bytes));
+  socket.connect("tcp://" + at(port));
+  return socket;
+}
+
+TEST_F(Curve, MessagesUnderATakenRoutingIdAreDroppedAndNotKept) {
+  zmq::context_t context;
+  std::vector<zmq::socket_t> clients;
+  for (uint64_t count = 1; count <= 2; ++count) {
+    clients.push_back(connect_named(context, server_.transport.bound_port(ListenerKind::kClient),
+                                    user_, cluster_));
+    ASSERT_TRUE(clients.back().send(zmq::str_buffer("hello")));
+    ASSERT_TRUE(
+        run_until({&server_}, [&] { return server_.transport.dropped_messages() == count; }));
+  }
 }
 
 TEST_F(Curve, TheLargestFrameStillFits) {

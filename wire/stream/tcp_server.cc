@@ -13,6 +13,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/security/acl.h"
 #include "wire/host_address.h"
 
 namespace strandlog::wire {
@@ -121,7 +122,8 @@ void TcpServer::accept_from(int listener, std::vector<StreamEvent>& events) {
     sockets_[last_stream_] = socket;
     std::array<char, NI_MAXHOST> host{};
     getnameinfo(peer, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST);
-    events.push_back({StreamEvent::Kind::kOpened, last_stream_, host.data()});
+    events.push_back(
+        {StreamEvent::Kind::kOpened, last_stream_, security::canonical_host(host.data())});
   }
   may_accept_ = true;
 }

@@ -43,6 +43,21 @@ TEST(Events, WhoKnewAnEarlierProcessGetsAll) {
   EXPECT_EQ(times_in(three_events().answer({kSeries + 1, 2})), (std::vector<int64_t>{10, 20, 30}));
 }
 
+TEST(Events, RefusalsOfClientsDoNotPushOutOtherEvents) {
+  constexpr int64_t kMany = 20'000;
+  constexpr EventKind kRefusal{events::kLoginFailed.name, LogLevel::kDebug, ""};
+  Events told = three_events();
+  for (int64_t time = 31; time <= kMany; ++time) told.tell(time, kRefusal, {});
+  told.tell(kMany + 1, kUnlogged, {});
+  const wire::EventsAnswer answer = told.answer({kSeries, 1});
+  const std::vector<int64_t> times = times_in(answer);
+  EXPECT_EQ(times.front(), 20);
+  EXPECT_EQ(times.back(), kMany + 1);
+  EXPECT_TRUE(std::is_sorted(times.begin(), times.end()));
+  EXPECT_GT(answer.missed, 0u);
+  EXPECT_EQ(1 + answer.missed + times.size(), answer.last);
+}
+
 TEST(Events, TheOldestGoAndTheRestFitsOneAnswerThatSaysSo) {
   constexpr int64_t kMany = 20'000;
   for (size_t length : {0, 70'000}) {
