@@ -41,7 +41,7 @@ struct Acl {
   Operation operation = Operation::kAll;
   std::string host = kWildcard;  ///< an IP address
   bool is_deny = false;
-  auto operator<=>(const Acl&) const = default;
+  auto operator<=>(const Acl&) const = default;  // NOLINT(modernize-use-nullptr)
 
   Result<void> check() const;
   /// Such as: allow alice read on topic orders

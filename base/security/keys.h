@@ -13,7 +13,7 @@ constexpr size_t kKeyBytes = 32;
 
 struct PublicKey {
   std::string bytes;  ///< kKeyBytes
-  auto operator<=>(const PublicKey&) const = default;
+  auto operator<=>(const PublicKey&) const = default;  // NOLINT(modernize-use-nullptr)
 
   /// "pub-" and 64 hexadecimal digits.
   std::string text() const;
