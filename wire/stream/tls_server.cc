@@ -122,8 +122,8 @@ Result<bool> TlsServer::Session::shake_hands() {
   const int result = SSL_do_handshake(ssl_.get());
   const Result<void> outcome = result == 1 ? Result<void>() : outcome_of(result);
   const auto flushed = flush();  // also an alert
-  TRY(outcome);
-  TRY(flushed);
+  if (!outcome.ok()) return outcome.error();
+  if (!flushed.ok()) return flushed.error();
   if (result != 1) return false;
   opened_.is_encrypted = true;
   opened_.certificate_name = verified_client_name(ssl_.get());
@@ -190,7 +190,7 @@ Result<bool> TlsServer::Session::flush() {
   unsent_ = std::vector<uint8_t>(rest.begin(), rest.end());
   output.clear();
   if (is_stuck) return Error{Code::kClosed, "the client does not read"};
-  TRY(count);
+  if (!count.ok()) return count.error();
   return unsent_.empty();
 }
 
