@@ -371,6 +371,9 @@ TEST_F(Matrix, APatternMatchesOnlyTopicsWithAnAcl) {
     const auto response = connection.call(kafka::ConsumerGroupHeartbeatRequest{
         .group = "any", .member_id = "m", .rebalance_timeout_ms = 1000, .topic_regex = ".*"});
     if (response && response->assignment) topics = response->assignment->topics.size();
+    // Otherwise the member's session expires during a later test, which sees a change of state.
+    ASSERT_TRUE(connection.call(kafka::ConsumerGroupHeartbeatRequest{
+        .group = "any", .member_id = "m", .member_epoch = -1}));
   }
   EXPECT_EQ(topics, 1u);
 }
