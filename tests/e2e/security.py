@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import select
 import signal
 import socket
 import subprocess
@@ -363,24 +364,26 @@ def a_reload_ends_the_waiting_fetch_of_a_former_super_user():
     with lone_broker() as k:
         key = secure.create_user(k, "root")
         k.produce("t", b"before\n")
-        reader = confluent_kafka.Consumer(
-            {
-                **secure.kafka_settings(k, "root"),
-                "group.id": "g",
-                "fetch.wait.max.ms": 20_000,
-                "enable.auto.commit": False,
-            }
-        )
-        reader.assign([confluent_kafka.TopicPartition("t", 0, 0)])
-        c.require(reader.poll(c.DEADLINE).value() == b"before", "a super user cannot read")
-        pathlib.Path(k.path("settings")).write_text("")
-        k.processes[1].send_signal(signal.SIGHUP)
-        c.wait_for(
-            "the user is denied",
-            lambda: k.on_cluster("--key-file", key, "user", "list", code=None).returncode == 5,
-        )
-        k.produce("t", b"after\n")
-        c.require(reader.poll(c.DEADLINE).error(), "a former super user got a record")
+        settings = {**secure.kafka_settings(k, "root"), "fetch.wait.max.ms": 20_000}
+        options = [word for name, value in settings.items() for word in ("-X", f"{name}={value}")]
+        with subprocess.Popen(
+            ["kcat", *options, "-q", "-u", "-C", "-t", "t", "-p", "0", "-o", "0"], stdout=subprocess.PIPE
+        ) as reader:
+            try:
+                c.require(select.select([reader.stdout], [], [], c.DEADLINE)[0], "a super user cannot read")
+                c.require(reader.stdout.readline() == b"before\n", "a super user cannot read")
+                pathlib.Path(k.path("settings")).write_text("")
+                k.processes[1].send_signal(signal.SIGHUP)
+                c.wait_for(
+                    "the user is denied",
+                    lambda: k.on_cluster("--key-file", key, "user", "list", code=None).returncode == 5,
+                )
+                k.produce("t", b"after\n")
+                # Depending on timing, librdkafka reports the denial or retries in silence.
+                select.select([reader.stdout], [], [], 3)
+            finally:
+                reader.kill()
+            c.require(not reader.stdout.read(), "a former super user got a record")
 
 
 if __name__ == "__main__":
