@@ -14,7 +14,6 @@ namespace {
 enum EntryAt : size_t {
   kEntryAtMagic = 0,
   kEntryAtVersion = 2,
-  kEntryAtKind = 3,
   kEntryAtFlags = 4,
   kEntryAtSpare = 6,
   kEntryAtCrc = 8,
@@ -160,6 +159,8 @@ Result<void> check_kind_is_known(const EntryHeader& header) {
     case EntryKind::kLossMarker:
     case EntryKind::kCatalog:
     case EntryKind::kGroups:
+    case EntryKind::kCompacted:
+    case EntryKind::kMarker:
       return {};
   }
   if ((header.flags & EntryHeader::kSkippable) != 0) return {};

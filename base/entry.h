@@ -22,19 +22,22 @@ enum class EntryKind : uint8_t {
   kLossMarker = 5,     ///< body: empty; its offsets may have held records that are lost
   kCatalog = 6,        ///< body: one catalog command (wire/schema/catalog.capnp); group 0 only
   kGroups = 7,         ///< body: one command of groups (wire/schema/groups.capnp); __groups only
+  kCompacted = 8,      ///< body: one batch of records that survived compaction; takes no offsets
+  kMarker = 9,         ///< body: one control batch that ends a transaction; takes one offset
 };
 
 /// The 64 bytes before every body, little-endian.
 struct EntryHeader {
   static constexpr uint16_t kMagic = 0x4c53;  // "SL"
   static constexpr uint8_t kVersion = 1;
-  static constexpr uint16_t kSkippable = 1;  ///< flag: a reader may ignore an unknown kind
+  static constexpr uint16_t kSkippable = 1;         ///< flag: a reader may ignore an unknown kind
+  static constexpr uint16_t kOpensTransaction = 2;  ///< flag: a transaction's first batch here
 
   EntryKind kind = EntryKind::kNoop;
   uint16_t flags = 0;
   uint32_t body_bytes = 0;
   uint32_t body_crc = 0;      ///< CRC32C of the body as stored
-  uint32_t record_count = 0;  ///< offsets it takes; 0 for all but kData and kLossMarker
+  uint32_t record_count = 0;  ///< offsets it takes; 0 for all but kData, kLossMarker and kMarker
   Index index;
   Term term;
   Offset base_offset;          ///< of its first record; of the next record when it has none
@@ -50,7 +53,8 @@ constexpr size_t kEntryHeaderBytes = 64;
 /// kUnsupported for a kind that this build does not know, unless the entry is skippable.
 Result<void> check_kind_is_known(const EntryHeader& header);
 
-/// Where two fields of it begin, for those who read them before they know its group.
+/// Where some fields of it begin, for those who read them before they know its group.
+constexpr size_t kEntryAtKind = 3;
 constexpr size_t kEntryAtBodyBytes = 12;
 constexpr size_t kEntryAtBodyCrc = 16;
 /// No entry is longer than this, header included; a length beyond it is damage, not a request.

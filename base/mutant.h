@@ -42,6 +42,14 @@ enum class Mutant {
   kReferenceOmitsProducers,
   kBalancerRemovesFirst,
   kRevocationNotSaved,
+  kAbortedNotListed,
+  kStableEndIgnoresOpen,
+  kFencingKeepsEpoch,
+  kMarkersNotRetried,
+  kAbortCommitsOffsets,
+  kCompactionKeepsAborted,
+  kCompactionKeepsFirst,
+  kPrefixNotCheckpointed,
 };
 
 #ifdef STRANDLOG_MUTANTS

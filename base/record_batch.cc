@@ -166,7 +166,7 @@ bool read_record(Cursor& records, const BatchHeader& header, RecordView& record,
 
 // Without `records` it only checks them.
 Result<void> walk_records(const BatchHeader& header, ByteView unpacked,
-                          std::vector<RecordView>* records) {
+                          std::vector<RecordView>* records, bool needs_keys = false) {
   if (header.record_count < 0 ||
       static_cast<size_t>(header.record_count) > unpacked.size() / kMinRecordBytes) {
     return corrupt("count " + std::to_string(header.record_count) + ", but the records take " +
@@ -179,7 +179,9 @@ Result<void> walk_records(const BatchHeader& header, ByteView unpacked,
   int64_t previous = -1;
   for (size_t i = 0; i < count; ++i) {
     int64_t delta = 0;
-    if (!read_record(cursor, header, records ? (*records)[i] : unused, delta, records != nullptr)) {
+    RecordView& record = records ? (*records)[i] : unused;
+    record.key.reset();
+    if (!read_record(cursor, header, record, delta, records != nullptr)) {
       return corrupt("record " + std::to_string(i) + " of " + std::to_string(count) +
                      " cannot be read");
     }
@@ -187,6 +189,9 @@ Result<void> walk_records(const BatchHeader& header, ByteView unpacked,
       return corrupt("record " + std::to_string(i) + " has offset delta " + std::to_string(delta) +
                      " after " + std::to_string(previous) + ", the last is " +
                      std::to_string(header.last_offset_delta));
+    }
+    if (needs_keys && !record.key) {
+      return corrupt("record " + std::to_string(i) + " has no key, which a compacted topic needs");
     }
     previous = delta;
   }
@@ -266,8 +271,9 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes) {
   TRY(check_crc(h, batch));  // first: what a damaged header says means nothing
   ASSIGN(Codec codec, h.codec());
   if ((h.attributes & BatchHeader::kControl) != 0) return unsupported("control bit is set");
-  if ((h.attributes & BatchHeader::kTransactional) != 0) {
-    return unsupported("transactional bit is set");
+  const bool is_numbered = h.producer_id >= 0 && h.producer_epoch >= 0 && h.base_sequence >= 0;
+  if ((h.attributes & BatchHeader::kTransactional) != 0 && !is_numbered) {
+    return unsupported("transactional bit is set without a producer ID, epoch and sequence");
   }
   if (h.record_count < 1) return corrupt("count " + std::to_string(h.record_count));
   if (h.last_offset_delta != h.record_count - 1) {
@@ -284,7 +290,7 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes) {
 }
 
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
-                                size_t max_unpacked_bytes) {
+                                size_t max_unpacked_bytes, bool needs_keys) {
   ASSIGN(Codec codec, header.codec());
   ByteView records = batch.subspan(kBatchHeaderBytes);
   std::vector<uint8_t> unpacked;
@@ -292,7 +298,7 @@ Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
     ASSIGN(unpacked, decompress(codec, records, max_unpacked_bytes));
     records = unpacked;
   }
-  TRY(walk_records(header, records, nullptr));
+  TRY(walk_records(header, records, nullptr, needs_keys));
   return records.size();
 }
 
@@ -301,6 +307,11 @@ void stamp_batch(MutableByteView batch, Offset base, Term leader_epoch) {
   store_be<uint64_t>(batch.data() + kAtBaseOffset, base.value);
   store_i32(batch.data() + kAtLeaderEpoch,
             static_cast<int32_t>(std::min<uint64_t>(leader_epoch.value, kMaxInt32)));
+}
+
+void set_base_offset(MutableByteView batch, Offset base) {
+  CHECK(batch.size() >= kBatchHeaderBytes);
+  store_be<uint64_t>(batch.data() + kAtBaseOffset, base.value);
 }
 
 uint32_t stored_body_crc(ByteView stamped_batch) {
@@ -343,7 +354,7 @@ void put_nullable(std::vector<uint8_t>& out, const std::optional<ByteView>& byte
 BatchBuilder::Sizes BatchBuilder::sizes_of(const RecordView& record) const {
   Sizes sizes;
   sizes.time_delta = empty() ? 0 : difference(record.timestamp_ms, base_timestamp_ms_);
-  sizes.inside = 1 + varint_bytes(sizes.time_delta) + varint_bytes(record_count_) +
+  sizes.inside = 1 + varint_bytes(sizes.time_delta) + varint_bytes(next_delta_) +
                  nullable_bytes(record.key) + nullable_bytes(record.value) +
                  varint_bytes(static_cast<int64_t>(record.headers.size()));
   for (const HeaderView& header : record.headers) {
@@ -367,7 +378,7 @@ Result<void> BatchBuilder::add(const RecordView& record) {
   put_varint(records_, static_cast<int64_t>(sizes.inside));
   records_.push_back(0);  // attributes: none are defined
   put_varint(records_, sizes.time_delta);
-  put_varint(records_, record_count_);
+  put_varint(records_, next_delta_++);
   put_nullable(records_, record.key);
   put_nullable(records_, record.value);
   put_varint(records_, static_cast<int64_t>(record.headers.size()));
@@ -392,8 +403,8 @@ Result<std::vector<uint8_t>> BatchBuilder::build(Codec codec, const ProducerStam
 
   BatchHeader h;
   h.batch_length = static_cast<int32_t>(whole - kBeforeLengthBytes);
-  h.attributes = static_cast<uint16_t>(codec);
-  h.last_offset_delta = record_count_ - 1;
+  h.attributes = static_cast<uint16_t>(codec) | producer.attributes;
+  h.last_offset_delta = next_delta_ - 1;
   h.base_timestamp_ms = base_timestamp_ms_;
   h.max_timestamp_ms = max_timestamp_ms_;
   h.producer_id = producer.id;
@@ -441,7 +452,7 @@ std::vector<uint8_t> restamped(ByteView batch, const ProducerStamp& producer) {
 
 void BatchBuilder::clear() {
   records_.clear();
-  record_count_ = 0;
+  record_count_ = next_delta_ = 0;
   base_timestamp_ms_ = max_timestamp_ms_ = 0;
 }
 

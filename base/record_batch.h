@@ -54,7 +54,7 @@ struct BatchHeader {
 Result<BatchHeader> decode_batch_header(ByteView batch);
 
 /// What a leader requires of a producer's batch: at most `max_bytes` (else kTooLarge); magic 2, a
-/// known codec, neither control nor transactional (else kUnsupported); exact length, valid CRC, a
+/// known codec, no control batch (else kUnsupported); exact length, valid CRC, a
 /// count of at least 1, last offset delta = count - 1, and not more records than uncompressed bytes
 /// can hold (else kCorruptBatch). Does not look at the records: validate_records() does.
 Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes);
@@ -63,7 +63,7 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes);
 /// deltas 0, 1, 2, …. Returns the size of the uncompressed records. kCorruptBatch, or kTooLarge
 /// when they unpack to more than `max_unpacked_bytes`.
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
-                                size_t max_unpacked_bytes);
+                                size_t max_unpacked_bytes, bool needs_keys = false);
 
 /// Writes base offset and leader epoch, which the batch's CRC does not cover. Needs a whole header.
 /// A term beyond the field's 31 bits is stored as 2^31 - 1.
@@ -92,6 +92,7 @@ struct ProducerStamp {
   int64_t id = -1;  ///< -1: none
   int16_t epoch = -1;
   int32_t base_sequence = -1;
+  uint16_t attributes = 0;  ///< BatchHeader::kTransactional and kControl; restamped() ignores them
 };
 
 /// The same batch of another producer, or at another place of its sequence. Needs a whole header.
@@ -105,11 +106,17 @@ std::vector<uint8_t> with_max_timestamp(ByteView batch, int64_t timestamp_ms, bo
 /// them.
 std::vector<uint8_t> empty_batch(Offset base, int32_t count);
 
+/// Gives a built batch its base offset, which its CRC does not cover.
+void set_base_offset(MutableByteView batch, Offset base);
+
 /// Packs records into one batch. Copies what it is given.
 class BatchBuilder {
  public:
   /// kTooLarge when the batch would pass 2^31 - 1 bytes uncompressed; the batch is unchanged then.
   Result<void> add(const RecordView& record);
+  /// Leaves `count` offsets without records before the next record, or at the batch's end. All
+  /// offsets of a batch together must stay below 2^31.
+  void skip(int32_t count) { next_delta_ += count; }
 
   int32_t record_count() const { return record_count_; }
   bool empty() const { return record_count_ == 0; }
@@ -130,6 +137,7 @@ class BatchBuilder {
 
   std::vector<uint8_t> records_;
   int32_t record_count_ = 0;
+  int32_t next_delta_ = 0;
   int64_t base_timestamp_ms_ = 0;
   int64_t max_timestamp_ms_ = 0;
 };

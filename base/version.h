@@ -23,7 +23,11 @@ constexpr uint32_t kLevelDirectWrites = 4;
 constexpr uint32_t kLevelBalancing = 5;
 /// Users, ACLs and quotas: the command ChangeAccess.
 constexpr uint32_t kLevelSecurity = 6;
-constexpr uint32_t kSupportedFeatureLevel = 6;
+/// Compacted topics: entries of kind kCompacted, trim entries that list them, and their settings.
+constexpr uint32_t kLevelCompaction = 7;
+/// Transactional batches, markers, and the commands of the transaction coordinator.
+constexpr uint32_t kLevelTransactions = 7;
+constexpr uint32_t kSupportedFeatureLevel = 7;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -11,6 +11,7 @@ strandlog_library(broker
     api/native_listener.cc
     api/peer_gate.cc
     api/peer_listener.cc
+    api/transaction_gate.cc
     balance/cluster_load.cc
     balance/leader_plan.cc
     balance/replica_plan.cc
@@ -37,6 +38,11 @@ strandlog_library(broker
     common/memory_budget.cc
     common/responder.cc
     common/topic_settings.cc
+    compaction/cleaner.cc
+    compaction/compactor.cc
+    compaction/key_map.cc
+    compaction/part_builder.cc
+    compaction/schedule.cc
     controller/access_changes.cc
     controller/balancer.cc
     controller/broker_registry.cc
@@ -63,9 +69,14 @@ strandlog_library(broker
     coordinator/group_plan.cc
     coordinator/group_rows.cc
     coordinator/group_table.cc
+    coordinator/group_transactions.cc
     coordinator/groups.cc
+    coordinator/marker_writer.cc
     coordinator/staged_rows.cc
     coordinator/subscriptions.cc
+    coordinator/transaction_coordinator.cc
+    coordinator/transaction_rows.cc
+    coordinator/transaction_rules.cc
     kafka/access_screen.cc
     kafka/acls_api.cc
     kafka/backend.cc
@@ -86,11 +97,13 @@ strandlog_library(broker
     kafka/topic_configs.cc
     kafka/topics.cc
     kafka/topics_api.cc
+    kafka/transactions_api.cc
     kafka/users_api.cc
     partition/fence.cc
     partition/fetch.cc
     partition/list_offsets.cc
     partition/produce.cc
+    partition/produce_transactions.cc
     partition/retention.cc
     partition/time_index.cc
     partition/time_lookups.cc
@@ -121,5 +134,6 @@ strandlog_library(broker
 add_subdirectory(http)
 
 add_executable(strandlogd main.cc daemon_options.cc directory_labels.cc lost_space.cc
-  password_thread.cc ports.cc runtime_settings.cc security_files.cc service_manager.cc settings.cc)
+  password_thread.cc ports.cc runtime_settings.cc security_files.cc service_manager.cc settings.cc
+  worker_thread.cc)
 target_link_libraries(strandlogd PRIVATE broker http stream_server)

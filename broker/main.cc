@@ -231,7 +231,7 @@ Result<int> live(Process& process) {
   }
   config.is_unverified_copy = directory.is_copy() && !settings.accepts_copied_directory;
   ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, *state,
-                                 ports.transport(), told, ports.kafka_port()));
+                                 ports.transport(), told, ports.kafka_port(), &ports.worker()));
   ports.attach(*shard);
   const ClusterId& marked = directory.identity().cluster;
   if (!marked.is_nil() && shard->cluster() != marked) {

@@ -9,6 +9,7 @@
 #include "broker/security_files.h"
 #include "broker/settings.h"
 #include "broker/shard.h"
+#include "broker/worker_thread.h"
 #include "wire/stream/tcp_server.h"
 #include "wire/stream/tls_server.h"
 #include "wire/zmq_transport.h"
@@ -25,6 +26,8 @@ class Ports {
   Result<void> listen(BrokerConfig& config, bool is_kafka_optional);
   Transport& transport() { return transport_; }
   KafkaPort kafka_port();
+  /// It interrupts wait() when it has finished.
+  Worker& worker() { return worker_; }
 
   /// Before the shard's first turn: it decides whom the encrypted listeners admit.
   void attach(Shard& shard) { shard_ = &shard; }
@@ -46,6 +49,7 @@ class Ports {
   std::unique_ptr<wire::TcpServer> kafka_;
   std::optional<wire::TlsServer> kafka_tls_;
   std::optional<PasswordThread> passwords_;
+  WorkerThread worker_{[this] { transport_.wake(); }};
 };
 
 }  // namespace strandlog::broker

@@ -26,6 +26,8 @@ void visit_runtime_settings(BrokerConfig& config, const Visit& visit) {
   visit("disk.budget", config.disk_budget);
   visit("group.min.session.timeout.ms", config.kafka.min_session_ms);
   visit("max.message.bytes", config.max_message_bytes);
+  visit("log.cleaner.backoff.ms", config.cleaner.backoff_ms);
+  visit("log.cleaner.io.max.bytes.per.second", config.cleaner.bytes_per_second);
   visit("max.partitions", config.max_cluster_partitions);
   visit("max.unpacked.bytes", config.max_unpacked_bytes);
   visit("num.partitions", config.kafka.default_partitions);
@@ -37,6 +39,8 @@ void visit_runtime_settings(BrokerConfig& config, const Visit& visit) {
   visit("retention.bytes", config.retention_bytes);
   visit("retention.check.interval", config.retention_check_ms);
   visit("retention.ms", config.retention_ms);
+  visit("transaction.max.timeout.ms", config.transactions.max_timeout_ms);
+  visit("transactional.id.expiration.ms", config.transactions.id_expiration_ms);
   visit("validate.compressed", config.validates_compressed);
 }
 

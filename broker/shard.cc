@@ -18,7 +18,7 @@ constexpr uint32_t kInternalRequestMs = 5000;
 
 Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random,
              store::Store& store, store::StateStore& state, Transport& transport, Events& told,
-             KafkaPort kafka_port)
+             KafkaPort kafka_port, Worker* worker)
     : config_(config),
       self_(std::move(self)),
       clock_(clock),
@@ -27,20 +27,21 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
       state_store_(state),
       transport_(transport),
       events_(told),
+      worker_(worker),
       kafka_listener_(kafka_backend_, kafka_port) {}
 
 Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId store_id,
                                            Clock& clock, Random& random, store::Store& store,
                                            store::StateStore& state_store, Transport& transport,
-                                           Events& told, KafkaPort kafka_port) {
+                                           Events& told, KafkaPort kafka_port, Worker* worker) {
   Self self{{config.id, store_id, config.advertise, config.advertise_peer},
             store.boot_epoch(),
             store.boot_id(),
             {kVersion, config.supported_feature_level,
              std::min(config.supported_feature_level, config.max_feature_level),
              config.kafka.advertise, config.rack}};
-  std::unique_ptr<Shard> shard(
-      new Shard(config, self, clock, random, store, state_store, transport, told, kafka_port));
+  std::unique_ptr<Shard> shard(new Shard(config, self, clock, random, store, state_store, transport,
+                                         told, kafka_port, worker));
   shard->turn_.now = clock.now();
   shard->turn_.wall_ms = clock.wall_ms();
   shard->next_tick_ = shard->turn_.now;
@@ -89,7 +90,10 @@ void Shard::run_once() {
   tick();
   settle();
   time_lookups_.run();
+  compactor_.run();
+  run_transactions();
   kafka_listener_.respond();
+  run_transactions();
   settle();  // a Kafka request may have gone on to its next step
   send();    // before the write: the leader's disk is not on the path
   submit();  // one write, one flush
@@ -171,6 +175,7 @@ void Shard::on_read(const store::ReadDone& event) {
   if (owner == kMendTickets) mending_.on_read(event);
   if (owner == kListTickets) list_offsets_.on_read(event);
   if (owner == kTimeTickets) time_lookups_.on_read(event);
+  if (owner == kCompactionTickets) compactor_.on_read(event);
 }
 
 // Another replica has what this one cannot read any more; where all are damaged, each in another
@@ -217,13 +222,13 @@ void Shard::tick() {
     if (machine_.is_full()) policy_.give_way_to_space();
     transfers_.tick();
     time_index_.tick();
+    transactions_.tick();
     forwarder_.expire();
   }
   machine_.watch_disk();
   if (stop_deadline_) policy_.hand_over();
   control_.tick();
-  for (auto& [broker, request] : control_.take_requests())
-    internal_client_.send(Principal::broker(), broker, std::move(request), kInternalRequestMs);
+  for (OutgoingRequest& request : control_.take_requests()) send_own(std::move(request));
   retention_.tick();
   scrub_.tick();
   cut_logs_.tick();
@@ -238,6 +243,27 @@ void Shard::settle() {
        events = replicas_.settle(turn_.now)) {
     for (const ReplicaEvent& event : events) act(event);
   }
+}
+
+// A request to this broker may get its response at once, and lead to the next one.
+void Shard::run_transactions() {
+  for (;;) {
+    transactions_.run();
+    transaction_gate_.run();
+    if (outbox_.empty()) return;
+    for (OutgoingRequest& request : std::exchange(outbox_, {})) send_own(std::move(request));
+  }
+}
+
+void Shard::send_own(OutgoingRequest request) {
+  InternalClient::Callback done;
+  if (request.done) {
+    done = [inner = std::move(request.done)](Outcome<wire::AnswerBody> outcome) {
+      inner({std::move(outcome.error), std::move(outcome.answer)});
+    };
+  }
+  internal_client_.send(Principal::broker(), request.broker, std::move(request.body),
+                        kInternalRequestMs, std::move(done));
 }
 
 void Shard::act(const ReplicaEvent& event) {
@@ -394,7 +420,9 @@ bool Shard::has_ended_all() const {
 Time Shard::next_deadline() const {
   if (is_sealing_) return turn_.now.plus_ms(config_.tick_ms);  // or the disk wakes it
   Time next = std::min({next_tick_, produce_.next_deadline(), fetch_.next_deadline(),
-                        list_offsets_.next_deadline(), kafka_listener_.next_deadline()});
+                        list_offsets_.next_deadline(), kafka_listener_.next_deadline(),
+                        compactor_.next_deadline()});
+  if (transactions_.is_ready() || transaction_gate_.is_ready()) next = turn_.now;
   if (appends_.is_ready() || time_lookups_.is_ready() || store_.is_ready()) next = turn_.now;
   if (store_.dirty() && !store_.writing()) next = turn_.now;
   if (auto send = replicas_.next_send()) next = std::min(next, *send);

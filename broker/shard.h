@@ -26,7 +26,8 @@ class Shard {
   static Result<std::unique_ptr<Shard>> open(const BrokerConfig& config, StoreId store_id,
                                              Clock& clock, Random& random, store::Store& store,
                                              store::StateStore& state_store, Transport& transport,
-                                             Events& told, KafkaPort kafka_port = {});
+                                             Events& told, KafkaPort kafka_port = {},
+                                             Worker* worker = nullptr);
 
   /// One turn.
   void run_once();
@@ -69,13 +70,15 @@ class Shard {
 
  private:
   Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random, store::Store& store,
-        store::StateStore& state, Transport& transport, Events& told, KafkaPort kafka_port);
+        store::StateStore& state, Transport& transport, Events& told, KafkaPort kafka_port,
+        Worker* worker);
 
   // ---- the turn, in order
   void receive();
   void finish_disk();
   void tick();
   void settle();
+  void run_transactions();
   void send();
   void submit();
   void expire();
@@ -86,6 +89,7 @@ class Shard {
   void on_damage(const store::EntriesDamaged& event);
   void act(const ReplicaEvent& event);
   void watch_copy();
+  void send_own(OutgoingRequest request);
 
   // Each member takes references to earlier ones only.
   BrokerConfig config_;
@@ -96,6 +100,7 @@ class Shard {
   store::StateStore& state_store_;
   Transport& transport_;
   Events& events_;
+  Worker* worker_;
   Turn turn_{config_.max_clock_skew_ms};
   BrokerState broker_state_;
   Metrics metrics_;
@@ -121,7 +126,9 @@ class Shard {
                         peers_,  health_, metrics_, reporter_, policy_};
 
   // ---- partitions and groups
-  Produce produce_{config_, self_, turn_, store_, replicas_, catalog_, locator_, health_, metrics_};
+  ProducerIds producer_ids_{self_, catalog_};
+  Produce produce_{config_,  producer_ids_, turn_,   store_,  replicas_,
+                   catalog_, locator_,      health_, metrics_};
   Fetch fetch_{config_, turn_, store_, replicas_, locator_, health_, metrics_};
   ListOffsets list_offsets_{config_, turn_, store_, replicas_, locator_, health_};
   TimeIndex time_index_{turn_, store_, state_store_, replicas_};
@@ -130,6 +137,12 @@ class Shard {
                        catalog_, locator_, health_, metrics_};
   Groups groups_{config_,   turn_,    broker_state_, store_,  state_store_, random_,
                  replicas_, catalog_, locator_,      health_, reporter_};
+
+  Compactor compactor_{config_,  turn_,   store_,   replicas_, catalog_,
+                       locator_, health_, metrics_, reporter_, worker_};
+  RequestOutbox outbox_;
+  TransactionCoordinator transactions_{config_,       turn_,   catalog_, locator_, groups_,
+                                       producer_ids_, outbox_, metrics_, reporter_};
 
   // ---- repair
   Scrub scrub_{config_, self_, turn_, store_, reporter_};
@@ -140,10 +153,13 @@ class Shard {
   Admin admin_{self_,    turn_,   broker_state_, store_,  replicas_, catalog_,
                locator_, health_, metrics_,      events_, control_,  copy_guard_};
   AppendQueue appends_{config_, turn_, broker_state_, store_, replicas_, metrics_, produce_};
-  Dispatcher dispatcher_{self_,         turn_,         broker_state_, catalog_, metrics_,
-                         founding_,     control_,      appends_,      produce_, fetch_,
-                         list_offsets_, time_lookups_, retention_,    groups_,  admin_,
-                         transfers_,    locator_,      security_};
+  TransactionGate transaction_gate_{config_,  turn_,    catalog_, locator_,
+                                    appends_, produce_, groups_,  outbox_};
+  Dispatcher dispatcher_{
+      self_,      turn_,         broker_state_,    catalog_,   metrics_,      founding_,
+      control_,   appends_,      produce_,         fetch_,     list_offsets_, time_lookups_,
+      retention_, groups_,       admin_,           transfers_, locator_,      security_,
+      compactor_, transactions_, transaction_gate_};
   Forwarder forwarder_{self_, turn_, peers_, health_, dispatcher_};
   InternalClient internal_client_{self_, dispatcher_, forwarder_};
   Inspector inspector_{self_,    broker_state_, replicas_, catalog_,

@@ -7,6 +7,7 @@ strandlog_library(client SHAREABLE
     admin/admin_groups.cc
     admin/admin_losses.cc
     admin/admin_operations.cc
+    admin/admin_transactions.cc
     admin/founding.cc
     admin/log_trim.cc
     admin/restoration.cc
@@ -21,6 +22,7 @@ strandlog_library(client SHAREABLE
     lookup/coordinator.cc
     lookup/leader_plan.cc
     lookup/offset_lookup.cc
+    lookup/transaction_session.cc
     named_settings.cc
     producer.cc
     producer/accumulator.cc
@@ -29,6 +31,7 @@ strandlog_library(client SHAREABLE
     producer/producer_core.cc
     producer/producer_numbers.cc
     producer/producer_split.cc
+    producer_transactions.cc
     rpc/any_broker.cc
     rpc/error.cc
     rpc/port.cc

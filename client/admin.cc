@@ -8,6 +8,7 @@
 #include "client/admin/founding.h"
 #include "client/admin/log_trim.h"
 #include "client/rpc/error.h"
+#include "client/rpc/settings.h"
 #include "client/runtime/runtime.h"
 
 namespace strandlog::client {
@@ -37,6 +38,24 @@ Result<std::map<TopicPartition, TrimmedLog>> Admin::trim(
 Result<std::map<TopicPartition, TrimmedLog>> Admin::plan_trim(
     const std::map<TopicPartition, int64_t>& before) {
   return trim_logs(impl_->runtime, before, true, impl_->config.request_timeout.count());
+}
+Result<std::map<TopicPartition, int64_t>> Admin::compact(
+    const std::vector<TopicPartition>& partitions, milliseconds patience) {
+  return compact_logs(impl_->runtime, partitions, impl_->config.request_timeout.count(),
+                      std::min(patience.count(), kLongestMs));
+}
+Result<std::vector<TransactionDescription>> Admin::list_transactions() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).list_transactions();
+}
+Result<TransactionDescription> Admin::describe_transaction(const std::string& id) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_transaction(id);
+}
+Result<void> Admin::abort_transaction(const std::string& id) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).abort_transaction(id);
+}
+Result<void> Admin::abort_transaction_in(const TopicPartition& where, int64_t producer_id) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .abort_transaction_in(where, producer_id);
 }
 Result<void> Admin::delete_topic(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_topic(name);

@@ -55,7 +55,8 @@ Result<void> Consumer::Impl::check_exists(const TopicPartition& where) {
 Result<std::map<TopicPartition, Ends>> Consumer::Impl::ends(
     const std::vector<TopicPartition>& partitions) {
   const int64_t timeout_ms = client_->config.request_timeout.count();
-  if (config_.copy_at.empty()) return look_up_ends(runtime(), partitions, timeout_ms);
+  if (config_.copy_at.empty())
+    return look_up_ends(runtime(), partitions, timeout_ms, config_.isolation_level);
   std::map<TopicPartition, TopicId> topics;
   for (const TopicPartition& where : partitions) {
     auto route = runtime().lookup(where, timeout_ms);
@@ -370,6 +371,7 @@ Result<Consumer> Client::consumer(ConsumerConfig config) {
       {"the length of group.id", std::ssize(config.group_id), 0, 255},
       {"the length of group.instance.id", std::ssize(config.group_instance_id), 0, 255},
       {"auto.offset.reset", static_cast<int64_t>(config.auto_offset_reset), 0, 2},
+      {"isolation.level", static_cast<int64_t>(config.isolation_level), 0, 1},
       {"auto.commit.interval.ms", config.auto_commit_interval.count(), 0, kLongestMs},
       {"session.timeout.ms", config.session_timeout.count(), 1'000, 3'600'000},
       {"max.poll.interval.ms", config.max_poll_interval.count(), 3'000, kLongestMs},
@@ -407,6 +409,9 @@ Result<void> Consumer::commit(const std::map<TopicPartition, int64_t>& offsets) 
 Result<std::map<TopicPartition, int64_t>> Consumer::committed(
     const std::vector<std::string>& topics) {
   return impl_->alone([&] { return impl_->committed(topics); });
+}
+Result<GroupMetadata> Consumer::group_metadata() {
+  return impl_->alone([&] { return impl_->group_metadata(); });
 }
 Result<Polled> Consumer::poll(size_t max_records, milliseconds wait) {
   const auto lasts = impl_;  // a listener may end this consumer

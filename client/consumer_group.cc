@@ -227,12 +227,13 @@ void Consumer::Impl::let_go(const std::set<TopicPartition>& partitions) {
 Result<void> Consumer::Impl::take_in(const std::set<TopicPartition>& partitions, Polled& out) {
   std::set<std::string> names;
   for (const TopicPartition& where : partitions) names.insert(where.topic);
-  auto known = kept_of({names.begin(), names.end()});
+  auto known = stable_of({names.begin(), names.end()}, &partitions, kBeginPatienceMs);
   if (!known.ok()) return known.error();
   subscribed_to_.insert(known->partitions.begin(), known->partitions.end());  // found by a pattern
   std::map<TopicPartition, int64_t> starts;
   std::vector<TopicPartition> unknown;
   for (const TopicPartition& where : partitions) {
+    if (known->unstable.contains(where)) continue;  // a later poll() takes it in
     auto committed = known->offsets.find(where);
     if (committed != known->offsets.end()) {
       starts[where] = committed->second;
@@ -244,7 +245,8 @@ Result<void> Consumer::Impl::take_in(const std::set<TopicPartition>& partitions,
   }
   // One without a leader does not hold up the others.
   FoundEnds found;
-  if (!unknown.empty()) found = find_ends(runtime(), unknown, kBeginPatienceMs);
+  if (!unknown.empty())
+    found = find_ends(runtime(), unknown, kBeginPatienceMs, config_.isolation_level);
   std::map<TopicPartition, int64_t> begun;
   for (const auto& [where, ends] : found.ends) {
     const bool at_end = config_.auto_offset_reset == OffsetReset::kEnd && !is_added(where);
@@ -426,9 +428,46 @@ void Consumer::Impl::commit_now_and_then() {
 Result<std::map<TopicPartition, int64_t>> Consumer::Impl::committed(
     const std::vector<std::string>& topics) {
   if (config_.group_id.empty()) return no_group("committed()");
-  auto kept = kept_of(topics);
+  auto kept = config_.isolation_level == IsolationLevel::kReadCommitted
+                  ? stable_of(topics, nullptr, client_->config.request_timeout.count())
+                  : kept_of(topics);
   if (!kept.ok()) return kept.error();
+  if (config_.isolation_level == IsolationLevel::kReadCommitted && !kept->unstable.empty())
+    return public_error(strandlog::Code::kTimeout,
+                        "an open transaction has offsets for group " + config_.group_id);
   return std::move(kept->offsets);
+}
+
+Result<GroupMetadata> Consumer::Impl::group_metadata() {
+  if (config_.group_id.empty()) return no_group("group_metadata()");
+  if (runtime().on_own_thread())
+    return public_error(strandlog::Code::kInvalidArgument,
+                        "group_metadata() cannot be called from a callback");
+  std::optional<GroupMetadata> metadata = GroupMetadata{config_.group_id};
+  if (is_subscribed_) runtime().run([&](Core&, Time) { metadata = group_->metadata(); });
+  if (!metadata) return no_member_now(Written::kNo);
+  return *metadata;
+}
+
+Result<Consumer::Impl::Kept> Consumer::Impl::stable_of(const std::vector<std::string>& topics,
+                                                       const std::set<TopicPartition>* partitions,
+                                                       int64_t patience_ms) {
+  constexpr int64_t kUnstablePauseMs = 10;
+  const Time deadline = runtime().now().plus_ms(patience_ms);
+  auto kept = kept_of(topics);
+  if (!kept.ok()) return kept;
+  if (partitions != nullptr)
+    std::erase_if(kept->unstable, [&](const auto& where) { return !partitions->contains(where); });
+  // Busy partitions are seldom all stable at once, so each needs to be stable only once.
+  while (!kept->unstable.empty() && runtime().now() < deadline) {
+    runtime().pause(kUnstablePauseMs);
+    auto later = kept_of(topics);
+    if (!later.ok()) return later;
+    std::erase_if(kept->unstable,
+                  [&](const auto& where) { return !later->unstable.contains(where); });
+    for (const auto& [where, offset] : later->offsets) kept->offsets[where] = offset;
+  }
+  return kept;
 }
 
 Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::string>& topics) {
@@ -452,6 +491,11 @@ Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::stri
     if (name == names.end()) continue;
     kept.offsets[{name->second, static_cast<int32_t>(one.where.partition)}] =
         static_cast<int64_t>(one.offset.value);
+  }
+  for (const wire::TopicPartition& where : described->groups[0].unstable) {
+    const auto name = names.find(where.topic);
+    if (name != names.end())
+      kept.unstable.insert({name->second, static_cast<int32_t>(where.partition)});
   }
   for (const wire::TopicPartition& highest : described->groups[0].expired) {
     auto name = names.find(highest.topic);

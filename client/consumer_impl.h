@@ -61,6 +61,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   std::map<TopicPartition, int64_t> proven_positions() const;
   void processed(const std::map<TopicPartition, int64_t>& offsets);
   Result<std::map<TopicPartition, int64_t>> committed(const std::vector<std::string>& topics);
+  Result<GroupMetadata> group_metadata();
   void assigned(std::set<TopicPartition> partitions) override;
   void lost(Error why) override;
   void unheard(Error why) override;
@@ -110,6 +111,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     std::map<TopicPartition, int64_t> offsets;
     std::map<std::string, int32_t> expired;    ///< up to this partition of a topic
     std::map<std::string, size_t> partitions;  ///< how many each topic has
+    std::set<TopicPartition> unstable;         ///< an open transaction may change their offsets
     bool has_expired(const TopicPartition& where) const {
       const auto topic = expired.find(where.topic);
       return topic != expired.end() && where.partition <= topic->second;
@@ -142,6 +144,10 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   void give_away(const std::set<TopicPartition>& partitions);
   Result<void> take_in(const std::set<TopicPartition>& partitions, Polled& out);
   Result<Kept> kept_of(const std::vector<std::string>& topics);
+  /// The same, after waiting for open transactions that may change the offsets of `partitions`, or
+  /// without those of any partition. `unstable` is empty unless time is up.
+  Result<Kept> stable_of(const std::vector<std::string>& topics,
+                         const std::set<TopicPartition>* partitions, int64_t patience_ms);
   void tell_resets(const Kept& kept, const std::map<TopicPartition, int64_t>& starts, Polled& out);
   bool is_added(const TopicPartition& where) const;
   void say_where_it_began(const std::map<TopicPartition, int64_t>& offsets);

@@ -96,6 +96,10 @@ const std::vector<Named<ProducerConfig>> kOfProducers = {
      [](auto& c, const auto&, int64_t ms) { c.max_block = milliseconds(ms); }},
     {"metadata.max.age.ms", kTime,
      [](auto& c, const auto&, int64_t ms) { c.metadata_max_age = milliseconds(ms); }},
+    {"transactional.id", kText,
+     [](auto& c, const auto& text, int64_t) { c.transactional_id = text; }},
+    {"transaction.timeout.ms", kTime,
+     [](auto& c, const auto&, int64_t ms) { c.transaction_timeout = milliseconds(ms); }},
     {"enable.idempotence", kBool,
      [](auto& c, const auto&, int64_t on) { c.enable_idempotence = on != 0; }}};
 
@@ -141,6 +145,13 @@ const std::vector<Named<ConsumerConfig>> kOfConsumers = {
      },
      {},
      UINT32_MAX},
+    {"isolation.level",
+     kChoice,
+     [](auto& c, const auto& text, int64_t) {
+       c.isolation_level = text == "read_committed" ? IsolationLevel::kReadCommitted
+                                                    : IsolationLevel::kReadUncommitted;
+     },
+     {"read_committed", "read_uncommitted"}},
     {"enable.partition.eof", kBool,
      [](auto& c, const auto&, int64_t on) { c.enable_partition_eof = on != 0; }}};
 

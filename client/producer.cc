@@ -5,6 +5,7 @@
 
 #include "base/record_batch.h"
 #include "client/producer/producer_core.h"
+#include "client/producer_impl.h"
 #include "client/rpc/error.h"
 #include "client/rpc/settings.h"
 #include "client/runtime/runtime.h"
@@ -12,7 +13,6 @@
 namespace strandlog::client {
 namespace {
 
-constexpr milliseconds kDestructorPatience{5000};
 // What a message carries with room for what describes it.
 constexpr int64_t kMostRequestBytes = 12 << 20;
 constexpr int64_t kLongestDeliveryMs = 600'000;  // what is sent again later, logs may not know
@@ -31,9 +31,15 @@ Result<void> check_config(const ProducerConfig& config) {
       {"request.timeout.ms", config.request_timeout.count(), 1, kLongestMs},
       {is_idempotent ? "delivery.timeout.ms with enable.idempotence" : "delivery.timeout.ms",
        config.delivery_timeout.count(), 1, is_idempotent ? kLongestDeliveryMs : kLongestMs},
+      {"the length of transactional.id", std::ssize(config.transactional_id), 0, 255},
+      {"transaction.timeout.ms", config.transaction_timeout.count(), 1, INT32_MAX},
       {"metadata.max.age.ms", config.metadata_max_age.count(), 1, kLongestMs},
   });
   if (!checked.ok()) return checked;
+  if (!config.transactional_id.empty() && !is_idempotent) {
+    return public_error(strandlog::Code::kInvalidArgument,
+                        "transactional.id needs acks=all and enable.idempotence");
+  }
   if (config.linger >= config.delivery_timeout) {
     return public_error(strandlog::Code::kInvalidArgument,
                         "linger.ms must be below delivery.timeout.ms = " +
@@ -65,66 +71,13 @@ int64_t new_fence_id(Random& random) {
 
 }  // namespace
 
-class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
- public:
-  Impl(std::shared_ptr<Client::Impl> client, const ProducerConfig& config)
-      : client_(std::move(client)),
-        config_(config),
-        accumulator_(config, static_cast<uint32_t>(runtime().random().next())) {
-    runtime().run([this](Core& core, Time) {
-      core_ = std::make_unique<ProducerCore>(core.requests(), core.router(), core.any(), *this,
-                                             config_, new_fence_id(runtime().random()));
-      core.add(*core_);
-    });
-    runtime().watch(gate_);
-  }
-  ~Impl() override {
-    (void)close(kDestructorPatience).ok();
-    runtime().unwatch(gate_);
-  }
-
-  Result<void> send(const Record& record, Callback done);
-  Result<Ack> send_sync(const Record& record);
-  Result<void> flush(milliseconds patience);
-  Result<Totals> close(milliseconds patience);
-  Totals totals() {
-    return gate_.with([this] { return accumulator_.totals(); });
-  }
-
-  void collect(const MayTakeOpen& may_take, std::vector<GatheredBatch>& out) override {
-    gate_.with([&] { accumulator_.collect(may_take, out); });
-  }
-  void settle(Settled settled) override {
-    gate_.with([&] {
-      accumulator_.settle(std::move(settled));
-      ++settles_;
-    });
-    gate_.notify();
-  }
-  void set_partitions(const std::string& topic, uint32_t count) override {
-    gate_.with([&] { accumulator_.set_partitions(topic, count); });
-  }
-  void forget_topic(const std::string& topic) override {
-    gate_.with([&] { accumulator_.forget_topic(topic); });
-  }
-
- private:
-  Runtime& runtime() { return client_->runtime; }
-  Result<void> learn_topic(const Record& record, Time deadline);
-  Result<void> await_room(uint64_t seen, Time deadline);
-  uint64_t let_all_leave();
-  bool await_completion(uint64_t below, milliseconds patience, bool interruptible);
-  void end();
-  int64_t left_ms(Time deadline) { return (deadline.us - runtime().now().us + 999) / 1000; }
-
-  std::shared_ptr<Client::Impl> client_;
-  ProducerConfig config_;
-  Gate gate_{runtime().turns()};
-  Accumulator accumulator_;             // under gate_
-  uint64_t settles_ = 0;                // under gate_
-  bool closed_ = false;                 // under gate_
-  std::unique_ptr<ProducerCore> core_;  // of the library's thread
-};
+void Producer::Impl::start_core() {
+  runtime().run([this](Core& core, Time) {
+    core_ = std::make_unique<ProducerCore>(core.requests(), core.router(), core.any(), *this,
+                                           config_, new_fence_id(runtime().random()));
+    core.add(*core_);
+  });
+}
 
 Result<void> Producer::Impl::send(const Record& record, Callback done) {
   Time now = runtime().now();
@@ -138,6 +91,10 @@ Result<void> Producer::Impl::send(const Record& record, Callback done) {
       closed = closed_;
       seen = settles_;
       if (closed) return Accumulator::Verdict::kRefused;
+      if (phase_ != Phase::kPlain && phase_ != Phase::kOpen) {
+        refusal = wrong_phase("send()", phase_);
+        return Accumulator::Verdict::kRefused;
+      }
       return accumulator_.append(now, wall_ms, record, done, refusal);
     });
     if (closed) return public_error(strandlog::Code::kClosed, "the producer is closed");
@@ -233,6 +190,8 @@ Result<void> Producer::Impl::flush(milliseconds patience) {
 
 Result<Producer::Totals> Producer::Impl::close(milliseconds patience) {
   if (runtime().on_own_thread()) return in_a_callback("close()");
+  if (require("close()", {Phase::kOpen, Phase::kMustAbort}).ok())
+    (void)abort_transaction(patience).ok();  // otherwise its timeout does that
   bool first = gate_.with([this] { return !std::exchange(closed_, true); });
   gate_.notify();
   if (!first) return totals();

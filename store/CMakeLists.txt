@@ -1,5 +1,6 @@
 strandlog_library(store
   SOURCES
+    compacted_prefix.cc
     directory/copy_stamp.cc
     directory/data_directory.cc
     directory/identity_file.cc
@@ -46,6 +47,7 @@ strandlog_library(store
     state/memory_state_store.cc
     state/rocks_state_store.cc
     state/state_store.cc
+    transactions.cc
     verify_run.cc
   DEPS base
   PRIVATE_DEPS RocksDB::rocksdb-shared)

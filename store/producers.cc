@@ -71,6 +71,7 @@ ProducerTable::Judgement ProducerTable::judge(const ProducerBatch& batch) const 
 // One more than the window: when all that was on its way is cut off again, what was acknowledged
 // before it still tells where the sequence goes on.
 void ProducerTable::add(const EntryHeader& header, ByteView body) {
+  transactions_.add(header, body);
   if (body.size() < kBatchHeaderBytes) return;
   auto batch = producer_batch_of(body);
   if (!batch || batch->records != header.record_count) return;
@@ -125,6 +126,7 @@ void ProducerTable::forget_oldest(size_t producers, size_t batches) {
 // Who loses its first batch with the rest has written nothing, or nothing since its epoch before.
 // Of another, something may be there that is forgotten here.
 void ProducerTable::cut(Index last) {
+  transactions_.cut(last);
   for (auto next = producers_.begin(); next != producers_.end();) {
     auto at = next++;
     std::vector<Batch>& all = at->second.batches;
@@ -162,6 +164,7 @@ std::vector<uint8_t> ProducerTable::encode() const {
       before = batch;
     }
   }
+  if (!transactions_.empty()) transactions_.encode(w);
   return w.take();
 }
 
@@ -188,6 +191,7 @@ Result<ProducerTable> ProducerTable::decode(ByteView bytes) {
     }
     table.batches_ += producer.batches.size();
   }
+  if (r.ok() && r.left() > 0) table.transactions_ = TransactionTable::decode(r);
   if (!r.finished()) return Error{Code::kCorruption, "malformed table of producers"};
   return table;
 }

@@ -8,6 +8,7 @@
 
 #include "base/entry.h"
 #include "base/result.h"
+#include "store/transactions.h"
 
 namespace strandlog::store {
 
@@ -75,16 +76,23 @@ class ProducerTable {
   };
   Judgement judge(const ProducerBatch& batch) const;
 
-  /// The log has grown by this data entry.
+  /// The log has grown by this data entry or marker.
   void add(const EntryHeader& header, ByteView body);
   /// Entries behind `last` are gone.
   void cut(Index last);
   /// As it was when that entry was the last, as far as it matters to who goes on from there.
   ProducerTable up_to(Index last) const;
 
+  const TransactionTable& transactions() const { return transactions_; }
+  /// The entries up to `last` are gone.
+  void trim(Index last) { transactions_.trim(last); }
+  void limit_ended_transactions(size_t count) { transactions_.limit_ended(count); }
+
   std::vector<uint8_t> encode() const;
   static Result<ProducerTable> decode(ByteView bytes);
-  bool operator==(const ProducerTable& other) const { return producers_ == other.producers_; }
+  bool operator==(const ProducerTable& other) const {
+    return producers_ == other.producers_ && transactions_ == other.transactions_;
+  }
   size_t size() const { return producers_.size(); }
   /// About, of encode().
   size_t bytes() const { return producers_.size() * 32 + batches_ * 12; }
@@ -104,6 +112,7 @@ class ProducerTable {
   void forget_idle(const EntryHeader& now);
 
   std::map<int64_t, Producer> producers_;
+  TransactionTable transactions_;
   size_t batches_ = 0;  ///< of all of them
   int64_t swept_ms_ = 0;
 };

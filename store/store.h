@@ -5,6 +5,7 @@
 // store/format.md.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <deque>
 #include <map>
@@ -16,6 +17,7 @@
 
 #include "base/entry.h"
 #include "base/env.h"
+#include "store/compacted_prefix.h"
 #include "store/producers.h"
 
 namespace strandlog::store {
@@ -96,6 +98,7 @@ struct LogPiece {
 struct WantedTrim {
   Index index;
   LogStart start;
+  SharedPrefix prefix = {};  ///< what stays of the records below `start`
   bool operator==(const WantedTrim&) const = default;
 };
 
@@ -127,6 +130,9 @@ struct ReplicaState {
   /// The last few trim entries that trim() has not carried out, oldest first.
   std::vector<WantedTrim> trims;
   ProducerTable producers;  ///< of the whole log, what was trimmed included
+  /// The compacted records below `start`, and the trim entry that lists them.
+  SharedPrefix prefix;
+  Index prefix_listed_at;
   /// Where the log ended when a start found the journal damaged, and cut it; zero once it is as
   /// long again. Raft must know: what was acknowledged of that counts.
   LogEnd had;
@@ -135,6 +141,12 @@ struct ReplicaState {
   uint64_t bytes = 0;  ///< of all kept entries, headers included; segments that a trim cut count
                        ///< as wholes
   LogEnd end() const { return {terms.empty() ? start.term : terms.back().term, last}; }
+  /// A log may begin only there: a follower that gets this start needs the configuration.
+  bool knows_configuration_at(Index index) const {
+    return std::any_of(configurations.begin(), configurations.end(), [&](const auto& one) {
+      return one.index <= index && one.index >= forgotten;
+    });
+  }
   /// It does not go as far again as before it was cut.
   bool is_short() const { return end() < had; }
 };
@@ -268,6 +280,8 @@ class Store {
   virtual bool may_have_died(Uid uid) const = 0;
   /// Ends the replica's segments at this size, if it is below `segment_bytes`. Not stored.
   virtual void limit_segments(Uid uid, uint64_t bytes) = 0;
+  /// Ends them also once their entries span this much append time. Not stored.
+  virtual void limit_segment_age(Uid uid, std::optional<int64_t> ms) = 0;
   virtual void set_hard_state(Uid uid, Term term, Uid vote) = 0;
   virtual void truncate(Uid uid, Index from) = 0;  ///< drops `from` and later; above log start
   /// Moves the log start up to `start`, which is an entry of this log, durable here and committed
@@ -391,6 +405,9 @@ class Store {
 /// The body of a trim entry; store/format.md, "Entry bodies".
 std::vector<uint8_t> encode_log_start(const LogStart& start);
 Result<LogStart> decode_log_start(ByteView body);
+/// The same with the compacted prefix that the log keeps below that start.
+std::vector<uint8_t> encode_trim_entry(const LogStart& start, const SharedPrefix& prefix);
+Result<WantedTrim> decode_trim_entry(Index index, ByteView body);
 
 /// Checks a run of stored entries received for a replica: header and body CRCs under `group`,
 /// indexes dense from `first`, terms not falling, chain and offsets continuing inside the run.

@@ -3,6 +3,7 @@ strandlog_library(strandlog_tools
     cli/admin/balance.cc
     cli/admin/broker.cc
     cli/admin/cluster.cc
+    cli/admin/compact.cc
     cli/admin/events.cc
     cli/admin/group.cc
     cli/admin/health.cc
@@ -12,6 +13,7 @@ strandlog_library(strandlog_tools
     cli/admin/restore.cc
     cli/admin/top.cc
     cli/admin/topic.cc
+    cli/admin/txn.cc
     cli/completion.cc
     cli/dev/dev.cc
     cli/dev/dev_cluster.cc

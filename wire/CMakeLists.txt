@@ -34,6 +34,7 @@ strandlog_library(wire SHAREABLE
     security/codec.cc
     security/greeting_probe.cc
     tcp_counters.cc
+    transaction/codec.cc
     zmq_inbound_guard.cc
     zmq_outgoing_link.cc
     zmq_send.cc

@@ -49,9 +49,17 @@ struct ProduceRequest {
     /// How often the producer began anew with this partition: after a failure it waits for what is
     /// under way, then sends again from the first unacknowledged batch as the next attempt.
     uint32_t attempt = 0;
+    // Only inside a broker, never encoded: the serial of the transaction that the coordinator has
+    // confirmed for the item, or why it has not.
+    uint64_t serial = 0;
+    std::optional<Error> refusal = {};
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
+  /// For transactional batches. With a `transaction` number, the broker adds the partitions to
+  /// that transaction; see TransactionRequest::number.
+  std::string transactional_id = {};
+  uint64_t transaction = 0;
   bool operator==(const ProduceRequest&) const = default;
 };
 
@@ -70,6 +78,8 @@ struct FetchRequest {
   /// The consumer's rack. A leader in another rack may name a follower in this one, which then
   /// serves the fetch.
   std::string rack = {};
+  bool reads_compacted = false;  ///< the client can read entries of kind kCompacted
+  bool reads_committed = false;  ///< only up to the last stable offset, with `aborted`
   bool operator==(const FetchRequest&) const = default;
 };
 
@@ -146,6 +156,13 @@ struct TrimRequest {
   std::vector<Item> items;
   bool only_plan = false;  ///< nothing goes: what would?
   bool operator==(const TrimRequest&) const = default;
+};
+
+/// Starts a compaction of the records below `before`. It gets a TrimAnswer, whose `start` is the
+/// end of what is compacted. The client repeats it until `start` is `next`.
+struct CompactRequest {
+  std::vector<TrimRequest::Item> items;
+  bool operator==(const CompactRequest&) const = default;
 };
 
 struct StatusRequest {  ///< every counter and histogram of the asked broker
@@ -240,7 +257,8 @@ using RequestBody =
                  ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
                  DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
                  SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
-                 AlterAccessRequest, DescribeAccessRequest>;
+                 AlterAccessRequest, DescribeAccessRequest, CompactRequest, TransactionRequest,
+                 WriteMarkersRequest, DescribeTransactionsRequest>;
 
 struct Request {
   uint64_t id = 0;
@@ -351,6 +369,8 @@ struct FetchAnswer {
     bool is_end = false;     ///< nothing is committed behind them
     BrokerId follower = {};  ///< not 0: the consumer should fetch from this broker
     std::string follower_address = {};  ///< its client address
+    bool is_compacted = false;  ///< the frames hold entries of kind kCompacted, and they count
+    std::vector<TransactionRange> aborted = {};  ///< that overlap the frames
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -362,7 +382,9 @@ struct ListOffsetsAnswer {
     TopicPartition where;
     std::optional<WireError> error;
     Offset start;
-    Offset end;  ///< the high watermark, confirmed by a quorum
+    Offset end;             ///< the high watermark, confirmed by a quorum
+    uint64_t unstable = 0;  ///< offsets between the last stable offset and `end`
+    Offset stable_end() const { return {end.value - unstable}; }
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -429,6 +451,8 @@ struct DescribePartitionsAnswer {
     std::vector<Replica> replicas;  ///< with the one on its way
     Offset start, high_watermark, end;
     uint64_t bytes = 0;
+    Offset compacted_to = {};  ///< the end of the compacted prefix; 0: there is none
+    std::vector<TransactionRange> open_transactions = {};  ///< the oldest 16
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -526,7 +550,8 @@ using AnswerBody =
                  CreateTopicAnswer, DeleteTopicAnswer, DescribePartitionsAnswer, StatusAnswer,
                  FoundAnswer, DoneAnswer, TrimAnswer, ProducerIdAnswer, GroupHeartbeatAnswer,
                  CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer,
-                 BalanceAnswer, DescribeAccessAnswer>;
+                 BalanceAnswer, DescribeAccessAnswer, TransactionAnswer,
+                 DescribeTransactionsAnswer>;
 
 struct Answer {
   uint64_t id = 0;

@@ -26,6 +26,7 @@ Bytes encode(const catalog::Row& row);
 Bytes encode(const FoundingDocument& document);
 Bytes encode(const groups::Command& command);
 Bytes encode(const GroupState& group);
+Bytes encode_transaction_row(const TransactionRow& row);
 Bytes encode(const Configuration& configuration);
 Bytes encode(const std::vector<RememberedStore>& stores);
 
@@ -40,6 +41,7 @@ Result<catalog::Row> decode_catalog_row(ByteView frame);
 Result<FoundingDocument> decode_founding_document(ByteView frame);
 Result<groups::Command> decode_group_command(ByteView frame);
 Result<GroupState> decode_group(ByteView frame);
+Result<TransactionRow> decode_transaction_row(ByteView frame);
 Result<Configuration> decode_configuration(ByteView frame);
 Result<std::vector<RememberedStore>> decode_remembered_stores(ByteView frame);
 

@@ -3,6 +3,7 @@
 #include "wire/codec_groups.h"
 #include "wire/schema/client.capnp.h"
 #include "wire/security/codec.h"
+#include "wire/transaction/codec.h"
 
 namespace strandlog::wire {
 
@@ -96,6 +97,8 @@ static void put(const FetchAnswer::Item& item, schema::FetchAnswer::Item::Builde
   builder.setLogStart(item.log_start.value);
   builder.setFrames(item.frames);
   builder.setIsEnd(item.is_end);
+  builder.setIsCompacted(item.is_compacted);
+  if (!item.aborted.empty()) put_all(item.aborted, builder.initAborted(count_of(item.aborted)));
   if (item.follower == BrokerId{}) return;
   builder.setFollower(item.follower.value);
   builder.setFollowerAddress(text_ptr(item.follower_address));
@@ -106,6 +109,7 @@ static void put(const ListOffsetsAnswer::Item& item,
   put_head(item, builder);
   builder.setStart(item.start.value);
   builder.setEnd(item.end.value);
+  builder.setUnstable(item.unstable);
 }
 
 static void put(const OffsetsForTimesAnswer::Item& item, schema::TimeResult::Builder builder) {
@@ -139,6 +143,9 @@ static void put(const DescribePartitionsAnswer::Item& item,
   builder.setHighWatermark(item.high_watermark.value);
   builder.setEnd(item.end.value);
   builder.setBytes(item.bytes);
+  builder.setCompactedTo(item.compacted_to.value);
+  const auto& open = item.open_transactions;
+  if (!open.empty()) put_all(open, builder.initOpenTransactions(count_of(open)));
 }
 
 static void put(const std::pair<const std::string, uint64_t>& counter,
@@ -243,6 +250,10 @@ struct PutAnswer {
     if (answer.document) put(*answer.document, builder.initDocument());
   }
   void operator()(const DescribeAccessAnswer& answer) { put(answer, body.initDescribeAccess()); }
+  void operator()(const TransactionAnswer& answer) { put(answer, body.initTransaction()); }
+  void operator()(const DescribeTransactionsAnswer& answer) {
+    put(answer, body.initDescribeTransactions());
+  }
   void operator()(const BalanceAnswer& answer) { put(answer, body.initBalance()); }
   void operator()(const OffsetsForTimesAnswer& answer) {
     put_all(answer.items, body.initOffsetsForTimes(count_of(answer.items)));
@@ -359,6 +370,8 @@ static FetchAnswer::Item get(schema::FetchAnswer::Item::Reader reader, Reading& 
   item.log_start = {reader.getLogStart()};
   item.frames = reader.getFrames();
   item.is_end = reader.getIsEnd();
+  item.is_compacted = reader.getIsCompacted();
+  item.aborted = reading.all(reader.getAborted());
   item.follower = {reader.getFollower()};
   item.follower_address = reading.text(reader.getFollowerAddress());
   return item;
@@ -369,6 +382,7 @@ static ListOffsetsAnswer::Item get(schema::ListOffsetsAnswer::Item::Reader reade
   auto item = get_head<ListOffsetsAnswer::Item>(reader, reading);
   item.start = {reader.getStart()};
   item.end = {reader.getEnd()};
+  item.unstable = reader.getUnstable();
   return item;
 }
 
@@ -405,6 +419,8 @@ static DescribePartitionsAnswer::Item get(schema::DescribePartitionsAnswer::Item
   item.high_watermark = {reader.getHighWatermark()};
   item.end = {reader.getEnd()};
   item.bytes = reader.getBytes();
+  item.compacted_to = {reader.getCompactedTo()};
+  item.open_transactions = reading.all(reader.getOpenTransactions());
   return item;
 }
 
@@ -485,6 +501,10 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return DescribeGroupsAnswer{reading.all(body.getDescribeGroups())};
     case Which::DESCRIBE_ACCESS:
       return get(body.getDescribeAccess(), reading);
+    case Which::TRANSACTION:
+      return get(body.getTransaction(), reading);
+    case Which::DESCRIBE_TRANSACTIONS:
+      return get(body.getDescribeTransactions(), reading);
     case Which::BALANCE:
       return get(body.getBalance(), reading);
     case Which::OFFSETS_FOR_TIMES:

@@ -2,6 +2,7 @@
 #include "wire/codec_groups.h"
 
 #include "base/crc32c.h"
+#include "wire/transaction/codec.h"
 
 namespace strandlog::wire {
 
@@ -66,6 +67,8 @@ void put(const GroupState& group, schema::GroupState::Builder builder) {
   put_all(group.expired, builder.initExpired(count_of(group.expired)));
   if (group.classic) put(*group.classic, builder.initClassic());
   builder.setPhase(static_cast<uint8_t>(group.phase));
+  if (!group.unstable.empty())
+    put_all(group.unstable, builder.initUnstable(count_of(group.unstable)));
 }
 
 void put(const groups::Commit& commit, schema::GroupCommit::Builder builder) {
@@ -76,6 +79,12 @@ void put(const groups::Commit& commit, schema::GroupCommit::Builder builder) {
   builder.setNumber(commit.number);
   builder.setChecked(commit.is_checked);
   builder.setRemoves(commit.removes);
+  if (!commit.transactional_id.empty())
+    builder.setTransactionalId(text_ptr(commit.transactional_id));
+  builder.setProducer(commit.producer);
+  builder.setEpoch(commit.epoch);
+  builder.setTransaction(commit.transaction);
+  builder.setSerial(commit.serial);
 }
 
 namespace {
@@ -114,6 +123,8 @@ struct PutGroupCommand {
     builder.setGroup(text_ptr(command.group));
     put(command.generation, builder.initGeneration());
   }
+  void operator()(const TransactionState& state) { put(state, body.initSetTransaction()); }
+  void operator()(const WriteMarkersRequest& marker) { put(marker, body.initEndOffsets()); }
   void operator()(const SnapshotPart& part) { put(part, body.initSnapshotPart()); }
 };
 }  // namespace
@@ -170,6 +181,7 @@ GroupState get(schema::GroupState::Reader reader, Reading& reading) {
   group.offsets = reading.all(reader.getOffsets());
   group.used_ms = reader.getUsedMs();
   group.expired = reading.all(reader.getExpired());
+  group.unstable = reading.all(reader.getUnstable());
   if (reader.hasClassic()) group.classic = get(reader.getClassic(), reading);
   group.phase =
       reading.choice(reader.getPhase(), GroupPhase::kStable, GroupPhase::kAssigning, "group phase");
@@ -183,7 +195,12 @@ groups::Commit get(schema::GroupCommit::Reader reader, Reading& reading) {
           reader.getGeneration(),
           reader.getNumber(),
           reader.getChecked(),
-          reader.getRemoves()};
+          reader.getRemoves(),
+          reading.text(reader.getTransactionalId()),
+          reader.getProducer(),
+          reader.getEpoch(),
+          reader.getTransaction(),
+          reader.getSerial()};
 }
 
 static groups::Give::Item get(schema::GroupGive::Item::Reader reader, Reading& reading) {
@@ -211,6 +228,10 @@ static groups::Command get_body(schema::GroupCommand::Body::Reader body, Reading
     case Which::SET_GENERATION:
       return groups::SetGeneration{reading.text(body.getSetGeneration().getGroup()),
                                    get(body.getSetGeneration().getGeneration(), reading)};
+    case Which::SET_TRANSACTION:
+      return get(body.getSetTransaction(), reading);
+    case Which::END_OFFSETS:
+      return get(body.getEndOffsets(), reading);
     case Which::SNAPSHOT_PART:
       return get(body.getSnapshotPart(), reading);
     case Which::NONE:

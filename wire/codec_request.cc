@@ -3,6 +3,7 @@
 #include "wire/codec_groups.h"
 #include "wire/schema/client.capnp.h"
 #include "wire/security/codec.h"
+#include "wire/transaction/codec.h"
 
 namespace strandlog::wire {
 
@@ -55,6 +56,9 @@ struct PutRequest {
     auto builder = body.initProduce();
     builder.setAcks(request.acks);
     put_all(request.items, builder.initItems(count_of(request.items)));
+    if (!request.transactional_id.empty())
+      builder.setTransactionalId(text_ptr(request.transactional_id));
+    builder.setTransaction(request.transaction);
   }
   void operator()(const FetchRequest& request) {
     auto builder = body.initFetch();
@@ -63,6 +67,8 @@ struct PutRequest {
     builder.setMaxBytes(request.max_bytes);
     put_all(request.items, builder.initItems(count_of(request.items)));
     builder.setOfCopy(request.of_copy);
+    builder.setReadsCompacted(request.reads_compacted);
+    builder.setReadsCommitted(request.reads_committed);
     if (!request.rack.empty()) builder.setRack(text_ptr(request.rack));
   }
   void operator()(const ListOffsetsRequest& request) {
@@ -117,6 +123,14 @@ struct PutRequest {
   void operator()(const DescribeAccessRequest& request) { put(request, body.initDescribeAccess()); }
   void operator()(const ReportSizesRequest& request) {
     put_all(request.items, body.initReportSizes(count_of(request.items)));
+  }
+  void operator()(const CompactRequest& request) {
+    put_all(request.items, body.initCompact(count_of(request.items)));
+  }
+  void operator()(const TransactionRequest& request) { put(request, body.initTransaction()); }
+  void operator()(const WriteMarkersRequest& request) { put(request, body.initWriteMarkers()); }
+  void operator()(const DescribeTransactionsRequest& request) {
+    put(request, body.initDescribeTransactions());
   }
   void operator()(const ProducerIdRequest&) { body.setProducerId(); }
   void operator()(const GroupHeartbeatRequest& request) {
@@ -199,13 +213,15 @@ static MetadataRequest get(schema::MetadataRequest::Reader reader, Reading& read
 }
 
 static ProduceRequest get(schema::ProduceRequest::Reader reader, Reading& reading) {
-  return {reader.getAcks(), reading.all(reader.getItems())};
+  return {reader.getAcks(), reading.all(reader.getItems()),
+          reading.text(reader.getTransactionalId()), reader.getTransaction()};
 }
 
 static FetchRequest get(schema::FetchRequest::Reader reader, Reading& reading) {
-  return {reader.getMaxWaitMs(), reader.getMinBytes(),
-          reader.getMaxBytes(),  reading.all(reader.getItems()),
-          reader.getOfCopy(),    reading.text(reader.getRack()).substr(0, kMaxRackBytes)};
+  return {reader.getMaxWaitMs(),      reader.getMinBytes(),
+          reader.getMaxBytes(),       reading.all(reader.getItems()),
+          reader.getOfCopy(),         reading.text(reader.getRack()).substr(0, kMaxRackBytes),
+          reader.getReadsCompacted(), reader.getReadsCommitted()};
 }
 
 static CreateTopicRequest get(schema::CreateTopicRequest::Reader reader, Reading& reading) {
@@ -283,6 +299,14 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return AlterAccessRequest{get(body.getAlterAccess(), reading)};
     case Which::DESCRIBE_ACCESS:
       return get(body.getDescribeAccess(), reading);
+    case Which::COMPACT:
+      return CompactRequest{reading.all(body.getCompact())};
+    case Which::TRANSACTION:
+      return get(body.getTransaction(), reading);
+    case Which::WRITE_MARKERS:
+      return get(body.getWriteMarkers(), reading);
+    case Which::DESCRIBE_TRANSACTIONS:
+      return get(body.getDescribeTransactions(), reading);
     case Which::PRODUCER_ID:
       return ProducerIdRequest{};
     case Which::GROUP_HEARTBEAT: {

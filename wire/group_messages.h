@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "wire/snapshot_part.h"
 #include "wire/topic_partition.h"
+#include "wire/transaction/messages.h"
 
 namespace strandlog::wire {
 
@@ -49,6 +50,19 @@ struct CommittedOffset {
   int64_t time_ms = 0;  ///< by the log's own time
   bool operator==(const CommittedOffset&) const = default;
 };
+
+/// The offsets that a producer's last transaction has sent to a group.
+struct PendingOffsets {
+  std::string group;
+  int64_t producer = -1;
+  uint64_t serial = 0;
+  int64_t ended_ms = 0;  ///< when its marker came; 0: it is open
+  std::vector<CommittedOffset> offsets = {};
+  bool operator==(const PendingOffsets&) const = default;
+};
+
+/// A row of a snapshot, or of the state store.
+using TransactionRow = std::variant<TransactionState, PendingOffsets>;
 
 /// A member of a group of Kafka's classic protocol. The broker passes its bytes on unread.
 struct ClassicMember {
@@ -93,6 +107,8 @@ struct GroupState {
   /// In a response, `members` and `owners` show these members too, as far as they are consumers.
   std::optional<ClassicGeneration> classic = {};
   GroupPhase phase = GroupPhase::kStable;  ///< only in a response
+  /// Only in a response: an open transaction may still change the offsets of these.
+  std::vector<TopicPartition> unstable = {};
   bool operator==(const GroupState&) const = default;
 };
 
@@ -134,6 +150,13 @@ struct Commit {
   // From feature level 3.
   bool is_checked = false;  ///< the coordinator has checked a classic member: every item counts
   bool removes = false;     ///< removes the items' offsets; without a member, every item counts
+  // From feature level 7: the offsets count once this producer's transaction commits. They count
+  // all or none.
+  std::string transactional_id = {};
+  int64_t producer = -1;
+  int16_t epoch = -1;
+  uint64_t transaction = 0;  ///< TransactionRequest::number
+  uint64_t serial = 0;       ///< set by the broker
   bool operator==(const Commit&) const = default;
 };
 /// With its offsets, if it has no members, and nobody used it since `used_ms`: it expires, which
@@ -151,7 +174,8 @@ struct SetGeneration {
 };
 using wire::SnapshotPart;
 
-using Command = std::variant<Join, Leave, Give, Commit, Forget, SnapshotPart, SetGeneration>;
+using Command = std::variant<Join, Leave, Give, Commit, Forget, SnapshotPart, SetGeneration,
+                             TransactionState, WriteMarkersRequest>;
 
 }  // namespace groups
 

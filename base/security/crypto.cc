@@ -25,6 +25,21 @@ std::string digest(Hash hash, std::string_view bytes) {
   return out;
 }
 
+Sha256::Sha256()
+    : algorithm_(EVP_MD_fetch(nullptr, "SHA256", nullptr), EVP_MD_free),
+      context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
+  CHECK(algorithm_ && context_);
+}
+
+std::array<uint8_t, 32> Sha256::operator()(ByteView bytes) {
+  std::array<uint8_t, 32> out{};
+  auto* context = static_cast<EVP_MD_CTX*>(context_.get());
+  CHECK(EVP_DigestInit_ex2(context, static_cast<EVP_MD*>(algorithm_.get()), nullptr) == 1);
+  CHECK(EVP_DigestUpdate(context, bytes.data(), bytes.size()) == 1);
+  CHECK(EVP_DigestFinal_ex(context, out.data(), nullptr) == 1);
+  return out;
+}
+
 std::string hmac(Hash hash, std::string_view key, std::string_view bytes) {
   std::string out(digest_bytes(hash), '\0');
   CHECK(HMAC(algorithm_of(hash), key.empty() ? "" : key.data(), static_cast<int>(key.size()),

@@ -1,10 +1,14 @@
 // The cryptographic primitives that passwords and keys need, from OpenSSL.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "base/bytes.h"
 
 namespace strandlog::security {
 
@@ -14,6 +18,15 @@ enum class Hash : uint8_t { kSha256 = 1, kSha512 = 2 };
 constexpr size_t digest_bytes(Hash hash) { return hash == Hash::kSha256 ? 32 : 64; }
 
 std::string digest(Hash hash, std::string_view bytes);
+/// SHA-256 of many short inputs, several times faster than digest(). For one thread at a time.
+class Sha256 {
+ public:
+  Sha256();
+  std::array<uint8_t, 32> operator()(ByteView bytes);
+
+ private:
+  std::shared_ptr<void> algorithm_, context_;
+};
 std::string hmac(Hash hash, std::string_view key, std::string_view bytes);
 /// Takes milliseconds. Do not call it on the event loop.
 std::string pbkdf2(Hash hash, std::string_view password, std::string_view salt,

@@ -45,11 +45,12 @@ class AccessRules {
   Result<void> check(wire::OffsetsForTimesRequest& request) {
     return on_items<wire::OffsetsForTimesAnswer>(Operation::kDescribe, request.items);
   }
-  Result<void> check(wire::DescribePartitionsRequest& request) {
-    return on_items<wire::DescribePartitionsAnswer>(Operation::kDescribe, request.items);
-  }
+  Result<void> check(wire::DescribePartitionsRequest& request);
   Result<void> check(wire::TrimRequest& request) {
     return on_items<wire::TrimAnswer>(Operation::kDelete, request.items);
+  }
+  Result<void> check(wire::CompactRequest& request) {
+    return on_items<wire::TrimAnswer>(Operation::kAlter, request.items);
   }
   Result<void> check(const wire::SetLogStartRequest& request) {
     return on_all_topics(Operation::kDelete, request.items);
@@ -64,7 +65,8 @@ class AccessRules {
   // ---- topics
   Result<void> check(const wire::CreateTopicRequest& request) {
     if (request.name == wire::kGroupsTopic &&
-        authorizer_.allows_any(principal_, Operation::kRead, Resource::kGroup))
+        (authorizer_.allows_any(principal_, Operation::kRead, Resource::kGroup) ||
+         authorizer_.allows_any(principal_, Operation::kWrite, Resource::kTransactionalId)))
       return {};
     if (authorizer_.allows(principal_, Access::cluster(Operation::kCreate))) return {};
     return on_topic(Operation::kCreate, request.name);
@@ -88,6 +90,7 @@ class AccessRules {
   }
   Result<void> check(const wire::CommitOffsetsRequest& request) {
     const wire::groups::Commit& commit = request.commit;
+    TRY(on_transaction(commit.transactional_id));
     // A removal without a member takes effect even while the group is active.
     const bool may_remove =
         commit.removes &&
@@ -99,6 +102,15 @@ class AccessRules {
   Result<void> check(const wire::DeleteGroupRequest& request) {
     return on_group(Operation::kDelete, request.group);
   }
+
+  // ---- transactions
+  Result<void> check(const wire::TransactionRequest& request) {
+    TRY(authorizer_.require(principal_, Access::transactional_id(Operation::kWrite, request.id)));
+    for (const std::string& group : request.groups) TRY(on_group(Operation::kRead, group));
+    return on_all_topics(Operation::kWrite, request.partitions);
+  }
+  Result<void> check(const wire::WriteMarkersRequest&) { return on_cluster(Operation::kAlter); }
+  Result<void> check(const wire::DescribeTransactionsRequest& request);
 
   // ---- the cluster
   Result<void> check(const wire::StatusRequest&) { return on_cluster(Operation::kDescribe); }
@@ -142,6 +154,11 @@ class AccessRules {
   Result<void> on_group(Operation operation, const std::string& name) const {
     return authorizer_.require(principal_, Access::group(operation, name));
   }
+  /// An empty ID means that the request is in no transaction.
+  Result<void> on_transaction(const std::string& id) const {
+    if (id.empty()) return {};
+    return authorizer_.require(principal_, Access::transactional_id(Operation::kWrite, id));
+  }
   Result<void> on_topic_id(Operation operation, const TopicId& id) const;
   template <class Item>
   Result<void> on_all_topics(Operation operation, const std::vector<Item>& items) const;
@@ -175,7 +192,7 @@ Result<void> AccessRules::on_topic_id(Operation operation, const TopicId& id) co
 template <class Item>
 Result<void> AccessRules::on_all_topics(Operation operation, const std::vector<Item>& items) const {
   std::set<TopicId> topics;
-  for (const Item& item : items) topics.insert(item.where.topic);
+  for (const Item& item : items) topics.insert(where_of(item).topic);
   for (const TopicId& id : topics) {
     const auto allowed = on_topic_id(operation, id);
     if (allowed.ok()) continue;
@@ -249,6 +266,7 @@ Result<void> AccessRules::check(wire::MetadataRequest& request) {
 }
 
 Result<void> AccessRules::check(wire::ProduceRequest& request) {
+  TRY(on_transaction(request.transactional_id));
   uint64_t counted = 0;
   for (const auto& item : request.items) counted += item.frames;
   if (counted != pending_.frames.size())
@@ -299,10 +317,51 @@ Result<void> AccessRules::check(const wire::DescribeGroupsRequest& request) {
     for (wire::GroupState& group : answer->groups) {
       std::erase_if(group.offsets, is_of_hidden);
       std::erase_if(group.owners, is_of_hidden);
+      std::erase_if(group.unstable, is_of_hidden);
       for (wire::GroupMember& member : group.members) {
         std::erase_if(member.topics, is_hidden);
         std::erase_if(member.named_topics, is_hidden);
       }
+    }
+  });
+  return {};
+}
+
+// Open transactions need Read, as Kafka's DescribeProducers does.
+Result<void> AccessRules::check(wire::DescribePartitionsRequest& request) {
+  pending_.to.add_filter([&authorizer = authorizer_, &catalog = catalog_,
+                          principal = principal_](PendingResponse& response) {
+    auto* answer = std::get_if<wire::DescribePartitionsAnswer>(&response.body);
+    if (!answer) return;
+    for (auto& item : answer->items) {
+      const CatalogTopic* topic = catalog.topic(item.where.topic);
+      if (!topic || !authorizer.allows(principal, Access::topic(Operation::kRead, topic->name)))
+        item.open_transactions.clear();
+    }
+  });
+  return on_items<wire::DescribePartitionsAnswer>(Operation::kDescribe, request.items);
+}
+
+Result<void> AccessRules::check(const wire::DescribeTransactionsRequest& request) {
+  if (!request.id.empty())
+    TRY(authorizer_.require(principal_,
+                            Access::transactional_id(Operation::kDescribe, request.id)));
+  pending_.to.add_filter([&authorizer = authorizer_, &catalog = catalog_,
+                          principal = principal_](PendingResponse& response) {
+    auto* answer = std::get_if<wire::DescribeTransactionsAnswer>(&response.body);
+    if (!answer) return;
+    std::erase_if(answer->transactions, [&](const wire::TransactionState& state) {
+      return !authorizer.allows(principal,
+                                Access::transactional_id(Operation::kDescribe, state.id));
+    });
+    for (wire::TransactionState& state : answer->transactions) {
+      std::erase_if(state.partitions, [&](const wire::TopicPartition& where) {
+        const CatalogTopic* topic = catalog.topic(where.topic);
+        return topic && !authorizer.may_see_topic(principal, topic->name);
+      });
+      std::erase_if(state.groups, [&](const std::string& group) {
+        return !authorizer.allows(principal, Access::group(Operation::kDescribe, group));
+      });
     }
   });
   return {};

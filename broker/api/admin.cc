@@ -47,6 +47,16 @@ std::string add_page(const Catalog& catalog, const wire::MetadataRequest& reques
   return {};
 }
 
+std::vector<wire::TransactionRange> oldest_open_transactions(const store::ReplicaState& log) {
+  constexpr size_t kMaxShown = 16;
+  std::vector<wire::TransactionRange> open;
+  for (const auto& [producer, one] : log.producers.transactions().open())
+    open.push_back({producer, one.epoch, one.first_offset, {}});
+  std::ranges::sort(open, {}, &wire::TransactionRange::first);
+  open.resize(std::min(open.size(), kMaxShown));
+  return open;
+}
+
 /// Of a log in pieces; inside of one, as if its entries were equally long.
 uint64_t bytes_up_to(Index match, Index start, const std::vector<store::LogPiece>& pieces) {
   uint64_t bytes = 0;
@@ -224,6 +234,8 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
   item.high_watermark = here->high_watermark;
   item.end = state.next_offset;
   item.bytes = state.bytes;
+  if (state.prefix) item.compacted_to = state.start.offset;
+  item.open_transactions = oldest_open_transactions(state);
   if (located.replica) {
     item.replicas = conditions(*here, *partition);
   } else {

@@ -68,6 +68,18 @@ struct ChangeTexts {
   Texts operator()(const wire::TrimRequest& request) const {
     return request.only_plan ? Texts() : on_partitions("trim", request.items);
   }
+  Texts operator()(const wire::TransactionRequest& request) const {
+    if (request.action != wire::TransactionRequest::Action::kTerminate) return {};
+    return {"abort the transaction of " + request.id};
+  }
+  Texts operator()(const wire::WriteMarkersRequest& request) const {
+    Texts texts;
+    for (size_t i = 0; i < std::min<size_t>(request.partitions.size(), 10); ++i) {
+      texts.push_back("abort the transaction of producer " + std::to_string(request.producer) +
+                      " in " + name_of(catalog, request.partitions[i]));
+    }
+    return texts;
+  }
   Texts operator()(const wire::SetLogStartRequest& request) const {
     return on_partitions("delete records of", request.items);
   }

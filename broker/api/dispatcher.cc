@@ -88,6 +88,11 @@ Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& p
   }
   if (std::holds_alternative<wire::ReportSizesRequest>(body) && !principal.is_via_broker)
     return Error{Code::kDenied, "only brokers can report the sizes of partitions"};
+  if (const auto* markers = std::get_if<wire::WriteMarkersRequest>(&body)) {
+    const bool is_operators = markers->serial == 0 && !markers->commits && markers->group.empty();
+    if (!is_operators && !principal.is_via_broker)
+      return Error{Code::kDenied, "only a transaction's coordinator can send its markers"};
+  }
   const bool needs_security = std::holds_alternative<wire::AlterAccessRequest>(body) ||
                               std::holds_alternative<wire::DescribeAccessRequest>(body);
   if (needs_security && !security_.settings.is_on()) {
@@ -123,6 +128,9 @@ void Dispatcher::route(const Call& call, const wire::MetadataRequest& request) {
 }
 
 void Dispatcher::route(const Call& call, wire::ProduceRequest& request) {
+  if (!request.transactional_id.empty())
+    return transaction_gate_.add(call.to, std::move(request), turn_.now.plus_ms(call.deadline_ms),
+                                 call.frames);
   appends_.add_produce(call.to, std::move(request), turn_.now.plus_ms(call.deadline_ms),
                        call.frames);
 }
@@ -208,6 +216,8 @@ void Dispatcher::route(const Call& call, const wire::GroupHeartbeatRequest& requ
 }
 
 void Dispatcher::route(const Call& call, const wire::CommitOffsetsRequest& request) {
+  if (!request.commit.transactional_id.empty())
+    return transaction_gate_.add(call.to, request, turn_.now.plus_ms(call.deadline_ms));
   groups_.handle(call.to, request);
 }
 
@@ -238,6 +248,23 @@ void Dispatcher::route(const Call& call, const wire::FoundRequest& request) {
 
 void Dispatcher::route(const Call& call, const wire::AlterAccessRequest& request) {
   control_.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::CompactRequest& request) {
+  compactor_.handle(call.to, request);
+}
+
+void Dispatcher::route(const Call& call, const wire::TransactionRequest& request) {
+  transactions_.handle(call.to, request, turn_.now.plus_ms(call.deadline_ms));
+}
+
+void Dispatcher::route(const Call& call, const wire::WriteMarkersRequest& request) {
+  if (!request.group.empty()) return groups_.handle(call.to, request);
+  produce_.handle(call.to, request, turn_.now.plus_ms(call.deadline_ms));
+}
+
+void Dispatcher::route(const Call& call, const wire::DescribeTransactionsRequest& request) {
+  transactions_.handle(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::DescribeAccessRequest& request) {

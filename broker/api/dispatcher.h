@@ -8,13 +8,16 @@
 #include "broker/api/access_rules.h"
 #include "broker/api/admin.h"
 #include "broker/api/append_queue.h"
+#include "broker/api/transaction_gate.h"
 #include "broker/catalog/catalog.h"
 #include "broker/cluster/founding.h"
 #include "broker/cluster/leader_transfers.h"
 #include "broker/common/broker_state.h"
 #include "broker/common/turn.h"
+#include "broker/compaction/compactor.h"
 #include "broker/controller/control_plane.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/transaction_coordinator.h"
 #include "broker/partition/fetch.h"
 #include "broker/partition/list_offsets.h"
 #include "broker/partition/produce.h"
@@ -36,7 +39,9 @@ class Dispatcher {
              const Catalog& catalog, Metrics& metrics, Founding& founding, ControlPlane& control,
              AppendQueue& appends, Produce& produce, Fetch& fetch, ListOffsets& list_offsets,
              TimeLookups& time_lookups, Retention& retention, Groups& groups, Admin& admin,
-             LeaderTransfers& transfers, const PartitionLocator& locator, Security& security)
+             LeaderTransfers& transfers, const PartitionLocator& locator, Security& security,
+             Compactor& compactor, TransactionCoordinator& transactions,
+             TransactionGate& transaction_gate)
       : self_(self),
         turn_(turn),
         broker_state_(broker_state),
@@ -54,7 +59,10 @@ class Dispatcher {
         admin_(admin),
         transfers_(transfers),
         locator_(locator),
-        security_(security) {}
+        security_(security),
+        compactor_(compactor),
+        transactions_(transactions),
+        transaction_gate_(transaction_gate) {}
 
   /// `frames` are the record batches of a produce. The response may reach `to` during the call.
   void dispatch(const ReplyTo& to, wire::Request request, const std::vector<Bytes>& frames);
@@ -127,6 +135,10 @@ class Dispatcher {
   void route(const Call& call, const wire::FoundRequest& request);
   void route(const Call& call, const wire::AlterAccessRequest& request);
   void route(const Call& call, const wire::DescribeAccessRequest& request);
+  void route(const Call& call, const wire::CompactRequest& request);
+  void route(const Call& call, const wire::TransactionRequest& request);
+  void route(const Call& call, const wire::WriteMarkersRequest& request);
+  void route(const Call& call, const wire::DescribeTransactionsRequest& request);
 
   const Self& self_;
   const Turn& turn_;
@@ -146,6 +158,9 @@ class Dispatcher {
   LeaderTransfers& transfers_;
   const PartitionLocator& locator_;
   Security& security_;
+  Compactor& compactor_;
+  TransactionCoordinator& transactions_;
+  TransactionGate& transaction_gate_;
 };
 
 }  // namespace strandlog::broker

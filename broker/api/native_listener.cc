@@ -36,7 +36,11 @@ constexpr std::string_view kRequestNames[] = {"Metadata",
                                               "Balance",
                                               "ReportSizes",
                                               "AlterAccess",
-                                              "DescribeAccess"};
+                                              "DescribeAccess",
+                                              "Compact",
+                                              "Transaction",
+                                              "WriteMarkers",
+                                              "DescribeTransactions"};
 static_assert(std::size(kRequestNames) == std::variant_size_v<wire::RequestBody>);
 
 void count_response(const ReplyTo& to, Time now) {

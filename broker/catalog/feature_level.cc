@@ -16,6 +16,14 @@ Result<void> check_feature_level(uint32_t level, uint32_t supported) {
 Result<void> require_feature_level(const Catalog& catalog, uint32_t level,
                                    const std::string& feature) {
   if (catalog.feature_level() >= level) return {};
+  // A new cluster reaches its level a moment after it is ready. Programs expect kUnsupported for
+  // the earlier levels.
+  const bool is_coming = std::ranges::all_of(catalog.brokers(), [&](const auto& entry) {
+    return entry.second.boot_epoch == BootEpoch{} || entry.second.software.allowed_level >= level;
+  });
+  if (is_coming && level >= kLevelSecurity)
+    return Error{Code::kBusy, "the cluster reaches feature level " + std::to_string(level) +
+                                  " when all brokers are running: retry"};
   return Error{Code::kUnsupported, feature + " needs feature level " + std::to_string(level) +
                                        ", but the cluster is at level " +
                                        std::to_string(catalog.feature_level()) +

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "broker/catalog/catalog.h"
 #include "broker/common/address.h"
 #include "wire/codec.h"
 

@@ -38,6 +38,18 @@ struct BalanceConfig {
   uint64_t min_mean_bytes = 16u << 20;
 };
 
+struct CleanerConfig {
+  int64_t backoff_ms = 15'000;             ///< between searches for partitions to compact
+  uint64_t memory_bytes = 128u << 20;      ///< for the keys and the superseded records of one pass
+  uint64_t bytes_per_second = 128u << 20;  ///< read and written; 0: no limit
+  uint64_t part_bytes = 256u << 10;        ///< of one compacted entry. Not a setting
+};
+
+struct TransactionConfig {
+  int64_t max_timeout_ms = 900'000;
+  int64_t id_expiration_ms = 604'800'000;
+};
+
 /// The modes between kOff and kRequired are the steps of the move from plaintext.
 enum class SecurityMode : uint8_t {
   kOff,
@@ -95,6 +107,8 @@ struct BrokerConfig {
   store::StoreOptions store;
   KafkaConfig kafka;
   BalanceConfig balance;
+  CleanerConfig cleaner;
+  TransactionConfig transactions;
   SecurityConfig security;
   std::string rack;      ///< empty: none
   std::string data_dir;  ///< only shown

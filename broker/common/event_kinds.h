@@ -110,6 +110,12 @@ constexpr EventKind kWrittenOff{
     "written-off", LogLevel::kWarn,
     "forced recovery: a partition continues without the replicas whose disks are lost"};
 
+// ---- compaction and transactions
+constexpr EventKind kCompactionFailed{"compaction-failed", LogLevel::kWarn,
+                                      "cannot compact a partition: its records stay as they are"};
+constexpr EventKind kTransactionTimedOut{"transaction-timed-out", LogLevel::kWarn,
+                                         "aborted a transaction that exceeded its timeout"};
+
 // ---- audit
 constexpr EventKind kLoginFailed{"login-failed", LogLevel::kWarn,
                                  "a client or peer failed to authenticate"};

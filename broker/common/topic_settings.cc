@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <set>
 
 #include "base/decimal.h"
@@ -11,7 +12,6 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr const char* kCleanupPolicy = "cleanup.policy";
 constexpr const char* kMaxMessageBytes = "max.message.bytes";
 
 struct NumberSetting {
@@ -24,6 +24,10 @@ constexpr std::array kNumbers = {
     NumberSetting{kRetentionBytes, -1, kMost},
     NumberSetting{kRetentionMs, -1, kMost},
     NumberSetting{"segment.bytes", 1 << 20, 1 << 30},
+    NumberSetting{kSegmentMs, 1, INT64_MAX},
+    NumberSetting{kDeleteRetentionMs, 0, INT64_MAX},
+    NumberSetting{kMinCompactionLagMs, 0, INT64_MAX},
+    NumberSetting{kMaxCompactionLagMs, 1, INT64_MAX},
 };
 
 std::optional<int64_t> number_of(const std::string& text) {
@@ -31,10 +35,25 @@ std::optional<int64_t> number_of(const std::string& text) {
   return parse_decimal<int64_t>(text);
 }
 
+std::optional<double> ratio_of(const std::string& text) {
+  double ratio = -1;
+  const char* end = text.data() + text.size();
+  const bool is_number = text.size() <= 32 && std::from_chars(text.data(), end, ratio).ptr == end;
+  return is_number && ratio >= 0 && ratio <= 1 ? std::optional(ratio) : std::nullopt;
+}
+
+bool is_cleanup_policy(std::string text) {
+  if (text.size() > 32) return false;
+  if (const size_t space = text.find(", "); space != std::string::npos) text.erase(space + 1, 1);
+  return text == "delete" || text == "compact" || text == "compact,delete" ||
+         text == "delete,compact";
+}
+
 Error unknown_setting(const std::string& name) {
   std::vector<std::string> names = {kCleanupPolicy};
   for (const NumberSetting& one : kNumbers) names.emplace_back(one.name);
   names.emplace_back(kTimestampType);
+  names.emplace_back(kMinDirtyRatio);
   std::string all;
   for (const std::string& one : names) all += (all.empty() ? "" : ", ") + one;
   std::string shown = name.substr(0, 40);
@@ -50,8 +69,15 @@ const NumberSetting* find_number(const std::string& name) {
 
 Result<void> check_one(const std::string& name, const std::string& value) {
   if (name == kCleanupPolicy) {
-    if (value == "delete") return {};
-    return Error{Code::kInvalidArgument, "cleanup.policy supports only delete"};
+    if (is_cleanup_policy(value)) return {};
+    return Error{
+        Code::kInvalidArgument,
+        name + " must be delete, compact or compact,delete, not \"" + value.substr(0, 40) + "\""};
+  }
+  if (name == kMinDirtyRatio) {
+    if (ratio_of(value)) return {};
+    return Error{Code::kInvalidArgument,
+                 name + " must be a number from 0 to 1, not \"" + value.substr(0, 40) + "\""};
   }
   if (name == kTimestampType) {
     if (value == "CreateTime" || value == "LogAppendTime") return {};
@@ -78,7 +104,8 @@ Result<void> check_setting_changes(const SettingMap& set, const std::vector<std:
   TRY(check_topic_settings(set));
   std::set<std::string> seen;
   for (const std::string& name : unset) {
-    if (name != kCleanupPolicy && name != kTimestampType && find_number(name) == nullptr)
+    if (name != kCleanupPolicy && name != kTimestampType && name != kMinDirtyRatio &&
+        find_number(name) == nullptr)
       return unknown_setting(name);
     if (!set.contains(name) && seen.insert(name).second) continue;
     return Error{Code::kInvalidArgument, name + " is changed twice in one request"};
@@ -89,6 +116,36 @@ Result<void> check_setting_changes(const SettingMap& set, const std::vector<std:
 std::optional<int64_t> setting_of(const SettingMap& settings, const std::string& name) {
   auto found = settings.find(name);
   return found == settings.end() ? std::nullopt : number_of(found->second);
+}
+
+bool is_compacted(const SettingMap& settings) {
+  const auto found = settings.find(kCleanupPolicy);
+  return found != settings.end() && found->second != "delete";
+}
+
+CleanupPolicy cleanup_policy_of(const SettingMap& settings) {
+  CleanupPolicy policy;
+  policy.compacts = is_compacted(settings);
+  policy.deletes = !policy.compacts || settings.at(kCleanupPolicy) != "compact";
+  const auto take = [&](const char* name, int64_t& value) {
+    value = setting_of(settings, name).value_or(value);
+  };
+  take(kDeleteRetentionMs, policy.delete_retention_ms);
+  take(kMinCompactionLagMs, policy.min_lag_ms);
+  take(kMaxCompactionLagMs, policy.max_lag_ms);
+  take(kSegmentMs, policy.segment_ms);
+  if (const auto ratio = settings.find(kMinDirtyRatio); ratio != settings.end())
+    policy.min_dirty_ratio = ratio_of(ratio->second).value_or(policy.min_dirty_ratio);
+  return policy;
+}
+
+const char* find_compaction_setting(const SettingMap& settings) {
+  if (is_compacted(settings)) return "cleanup.policy=compact";
+  for (const char* name :
+       {kDeleteRetentionMs, kMinCompactionLagMs, kMaxCompactionLagMs, kMinDirtyRatio, kSegmentMs}) {
+    if (settings.contains(name)) return name;
+  }
+  return nullptr;
 }
 
 bool uses_log_append_time(const SettingMap& settings) {

@@ -21,9 +21,31 @@ constexpr uint32_t kMaxBatchBytes = 12u << 20;
 constexpr const char* kRetentionBytes = "retention.bytes";
 constexpr const char* kRetentionMs = "retention.ms";
 constexpr const char* kTimestampType = "message.timestamp.type";
+constexpr const char* kCleanupPolicy = "cleanup.policy";
+constexpr const char* kDeleteRetentionMs = "delete.retention.ms";
+constexpr const char* kMinCompactionLagMs = "min.compaction.lag.ms";
+constexpr const char* kMaxCompactionLagMs = "max.compaction.lag.ms";
+constexpr const char* kMinDirtyRatio = "min.cleanable.dirty.ratio";
+constexpr const char* kSegmentMs = "segment.ms";
+
+/// A topic's settings about compaction, with Kafka's defaults.
+struct CleanupPolicy {
+  bool compacts = false;
+  bool deletes = true;
+  int64_t delete_retention_ms = 86'400'000;
+  int64_t min_lag_ms = 0;
+  int64_t max_lag_ms = INT64_MAX;
+  double min_dirty_ratio = 0.5;
+  int64_t segment_ms = 604'800'000;
+};
+CleanupPolicy cleanup_policy_of(const SettingMap& settings);
+/// Cheaper than the whole policy.
+bool is_compacted(const SettingMap& settings);
+/// The first setting that a broker below kLevelCompaction would reject or ignore; null if none.
+const char* find_compaction_setting(const SettingMap& settings);
 
 /// Kafka's names, numbers and meanings; kInvalidArgument names what there is and what fits.
-/// segment.bytes counts only below the broker's; cleanup.policy has no effect yet.
+/// segment.bytes counts only below the broker's.
 Result<void> check_topic_settings(const SettingMap& settings);
 
 /// What is to be set and what unset of a topic that exists; each setting once.

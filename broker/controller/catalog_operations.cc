@@ -237,13 +237,6 @@ OperatorRequests::Planned OperatorRequests::plan_for(
 
 OperatorRequests::Planned OperatorRequests::plan_for(
     const wire::AlterAccessRequest& request) const {
-  const bool is_level_coming = std::ranges::all_of(catalog_.brokers(), [](const auto& entry) {
-    return entry.second.boot_epoch == BootEpoch{} ||
-           entry.second.software.allowed_level >= kLevelSecurity;
-  });
-  if (catalog_.feature_level() < kLevelSecurity && is_level_coming)
-    return Error{Code::kBusy,
-                 "the cluster reaches feature level 6 when all brokers are running: retry"};
   TRY(require_feature_level(catalog_, kLevelSecurity, "changing users, ACLs or quotas"));
   TRY(check_access_change(catalog_.access(), *config_.security.keys, request.change));
   if (request.change == wire::ChangeAccess{}) return {std::nullopt};

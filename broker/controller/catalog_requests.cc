@@ -33,6 +33,8 @@ Result<void> check_level_of(const SettingMap& settings, const Catalog& catalog) 
   if (max_message_bytes_of(settings) > kMostMessageBytes) {
     TRY(require_feature_level(catalog, kLevelKafka, "max.message.bytes above 3 MiB"));
   }
+  if (const char* setting = find_compaction_setting(settings))
+    TRY(require_feature_level(catalog, kLevelCompaction, setting));
   if (!settings.contains(kTimestampType)) return {};
   return require_feature_level(catalog, kLevelKafka, kTimestampType);
 }

@@ -79,6 +79,10 @@ struct GroupTable::Apply {
            command.number < owner.commits;
   }
   void operator()(const groups::Commit& command) {
+    if (!command.transactional_id.empty()) return add_pending(command);
+    store_offsets(command, false);
+  }
+  void store_offsets(const groups::Commit& command, bool were_pending) {
     ConsumerGroup& group = all[command.group];
     bool has_stored = false;
     for (const auto& item : command.items) {
@@ -88,6 +92,9 @@ struct GroupTable::Apply {
       if (is_owner) owner->second.commits = command.number;
       bool may = command.member.empty() ? command.removes || !group.has_members() : is_owner;
       may |= command.is_checked || is_mutant(Mutant::kEpochsUnchecked);
+      if (may)
+        table.transactions_.supersede(command.group, item.where,
+                                      were_pending ? item.time_ms : INT64_MAX);
       if (!may) {
         refused.push_back(item.where);
       } else if (command.removes ||
@@ -104,6 +111,30 @@ struct GroupTable::Apply {
         !has_stored && !group.has_members() && table.offsets_of(command.group).empty();
     if (is_empty) all.erase(command.group);
   }
+  // A producer that names no member is trusted, as in Kafka: its transactional ID fences it.
+  void add_pending(const groups::Commit& command) {
+    const ConsumerGroup* group = table.find(command.group);
+    const auto is_owned = [&](const wire::CommittedOffset& item) {
+      if (group == nullptr) return false;
+      const auto owner = group->owners.find(item.where);
+      return owner != group->owners.end() && owner->second.member == command.member &&
+             (command.generation == 0 || command.generation >= owner->second.since);
+    };
+    const bool may = command.is_checked || command.member.empty() ||
+                     std::all_of(command.items.begin(), command.items.end(), is_owned);
+    if (may && table.transactions_.add_offsets(command, now_ms)) return;
+    for (const auto& item : command.items) refused.push_back(item.where);
+  }
+
+  void operator()(const wire::WriteMarkersRequest& marker) {
+    const auto offsets = table.transactions_.end_offsets(marker, now_ms);
+    if (offsets.empty() || (!marker.commits && !is_mutant(Mutant::kAbortCommitsOffsets))) return;
+    store_offsets({.group = marker.group, .member = {}, .items = offsets, .is_checked = true},
+                  true);
+  }
+
+  void operator()(const wire::TransactionState& state) { table.transactions_.set(state); }
+
   void operator()(const groups::Forget& command) {
     auto group = all.find(command.group);
     if (group != all.end() && group->second.has_members()) return;
@@ -169,7 +200,8 @@ std::optional<wire::GroupState> GroupTable::describe(const std::string& name) co
   wire::GroupState state = group ? state_of(name, *group) : state_of(name, {});
   state.offsets = offsets_of(name);
   state.expired = expired_.of(name);
-  if (!group && state.expired.empty()) return std::nullopt;
+  state.unstable = transactions_.unstable(name);
+  if (!group && state.expired.empty() && state.unstable.empty()) return std::nullopt;
   return state;
 }
 
@@ -208,13 +240,24 @@ std::vector<std::string> GroupTable::rows() const {
     for (const Bytes& row : in_rows(std::move(whole))) rows.emplace_back(row.text());
   }
   for (const auto& row : expired_.rows()) rows.emplace_back(wire::encode(row).text());
+  for (const Bytes& row : transactions_.rows()) rows.emplace_back(row.text());
   return rows;
 }
 
 Result<void> GroupTable::restore(const std::vector<std::string>& rows) {
-  for (const std::string& row : rows) TRY(wire::decode_group(view_of(row)));
+  std::vector<wire::GroupState> states;
+  TransactionRows transactions;
+  for (const std::string& row : rows) {
+    if (const auto transaction = wire::decode_transaction_row(view_of(row)); transaction.ok()) {
+      transactions.add(*transaction);
+      continue;
+    }
+    ASSIGN(wire::GroupState state, wire::decode_group(view_of(row)));
+    states.push_back(std::move(state));
+  }
   clear();
-  for (const std::string& row : rows) add(wire::decode_group(view_of(row)).value());
+  transactions_ = std::move(transactions);
+  for (wire::GroupState& state : states) add(std::move(state));
   for (const auto& [name, group] : groups_) changed_.insert(name);
   has_expired_changed_ = true;
   return {};
@@ -241,6 +284,7 @@ void GroupTable::add(wire::GroupState state) {
 void GroupTable::clear() {
   groups_.clear();
   expired_ = {};
+  transactions_ = {};
   changed_.clear();
   rows_.clear();
 }
@@ -252,6 +296,7 @@ Result<void> GroupTable::load() {
       add(std::move(state));
     }
   }
+  TRY(transactions_.load(rows_));
   if (rows_.error()) return *rows_.error();
   return {};
 }
@@ -269,6 +314,7 @@ bool GroupTable::save(const Bytes& head) {
     rows_.erase_prefix(kExpiredRows);
     for (const auto& row : expired_.rows()) rows_.put(kExpiredRows + row.name, wire::encode(row));
   }
+  transactions_.stage(rows_);
   return rows_.save(head);
 }
 

@@ -12,6 +12,7 @@
 
 #include "broker/coordinator/expired_groups.h"
 #include "broker/coordinator/staged_rows.h"
+#include "broker/coordinator/transaction_rows.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {
@@ -67,6 +68,7 @@ class GroupTable {
   /// See StagedRows::save().
   bool save(const Bytes& head);
   const StagedRows& staged() const { return rows_; }
+  const TransactionRows& transactions() const { return transactions_; }
 
  private:
   struct Apply;
@@ -74,6 +76,7 @@ class GroupTable {
 
   std::map<std::string, ConsumerGroup> groups_;
   ExpiredGroups expired_;
+  TransactionRows transactions_;
   StagedRows rows_;
   std::set<std::string> changed_;  ///< groups that differ from their rows
   bool has_expired_changed_ = false;

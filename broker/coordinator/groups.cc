@@ -191,7 +191,9 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   if (!led.partition) return;
   wire::groups::Commit commit = request.commit;
   const bool is_deletion = commit.removes && commit.member.empty();  // by an administrator
-  commit.is_checked = !is_deletion && has_classic_members(*led.partition, commit.group);
+  const bool is_transactional = !commit.transactional_id.empty();
+  const bool needs_no_member = is_deletion || (is_transactional && commit.member.empty());
+  commit.is_checked = !needs_no_member && has_classic_members(*led.partition, commit.group);
   if (commit.is_checked && commit.member.empty()) {  // from outside the group
     wire::CommitOffsetsAnswer answer;
     for (const wire::CommittedOffset& item : commit.items) answer.refused.push_back(item.where);
@@ -199,6 +201,8 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   }
   Result<void> allowed;
   if (commit.is_checked) allowed = check_classic_commit(*led.partition, commit);
+  // As in Kafka, a rebalance does not fail a transaction of the current generation.
+  if (is_transactional && !allowed.ok() && allowed.error().code == Code::kInterrupted) allowed = {};
   if (commit.removes && allowed.ok())
     allowed = require_feature_level(catalog_, kLevelKafka, "removing offsets");
   if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
@@ -278,6 +282,7 @@ void Groups::answer_questions() {
       if (question.only_offsets) {
         answer.groups.push_back(state_of(name, {}));
         answer.groups.back().offsets = log.table().offsets_of(name, *question.only_offsets);
+        answer.groups.back().unstable = log.table().transactions().unstable(name);
         continue;
       }
       auto group = log.table().describe(name);
@@ -332,6 +337,7 @@ GroupLog::Applied Groups::applied_in(Partition& partition) {
       const auto classic = partition.classic.find(logged->group);
       if (classic != partition.classic.end()) classic->second.on_applied(index);
     }
+    if (const auto appended = partition.appended.extract(index)) appended.mapped()(true);
     if (pending == partition.pending.end()) return;
     const ReplyTo to = pending->second;
     partition.pending.erase(pending);
@@ -388,6 +394,7 @@ void Groups::lost_leadership(Uid uid) {
     to.fail(Code::kStale,
             "the group coordinator changed: the request may or may not have been committed");
   }
+  for (const auto& [index, done] : std::exchange(partition.appended, {})) done(false);
   for (auto& [name, classic] : std::exchange(partition.classic, {}))
     classic.fail_waiting(kafka::ErrorCode::kNotCoordinator);
   for (const auto& [name, live] : std::exchange(partition.live, {})) {

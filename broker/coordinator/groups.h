@@ -54,6 +54,8 @@ class Groups {
   void handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request);
   void handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::DeleteGroupRequest& request);
+  /// Commits or discards the offsets that a transaction has sent to the group.
+  void handle(const ReplyTo& to, const wire::WriteMarkersRequest& request);
 
   // Kafka's classic protocol (group_classic.cc). A group has either such members or the others.
   void handle(const kafka::JoinGroupRequest& request, const KafkaClient& client,
@@ -64,6 +66,22 @@ class Groups {
               const KafkaReply<kafka::HeartbeatRequest>& reply);
   void handle(const kafka::LeaveGroupRequest& request, const KafkaClient& client,
               const KafkaReply<kafka::LeaveGroupRequest>& reply);
+
+  // For the TransactionCoordinator, whose state is in the same logs (group_transactions.cc).
+  /// A partition of __groups that this broker leads and has loaded.
+  struct LedLog {
+    Uid uid;
+    Term term;
+    const TransactionRows* transactions = nullptr;
+  };
+  /// The log of a transactional ID, or by its number. Without one, `error` says why.
+  std::optional<LedLog> led_log(const std::variant<std::string, uint32_t>& which,
+                                wire::WireError& error);
+  std::vector<LedLog> led_logs();
+  /// `done` runs when the state is applied, or with false when the leadership ends before. It must
+  /// not call this object.
+  Result<void> append(const LedLog& log, const wire::TransactionState& state,
+                      std::function<void(bool)> done);
 
   /// A replica's commit or durable index moved.
   void advanced(const Replica& replica);
@@ -100,6 +118,7 @@ class Groups {
     std::map<std::string, Live> live;             ///< while this replica leads
     std::map<std::string, ClassicGroup> classic;  ///< the same
     std::map<Index, ReplyTo> pending;             ///< commits and deletions, by their entries
+    std::map<Index, std::function<void(bool)>> appended;  ///< by append()
   };
   struct Question {
     ReplyTo to;

@@ -21,6 +21,7 @@ Result<Json> get_topic(ClusterReader& cluster, const std::string& name);
 
 // api_groups.cc
 Result<Json> get_groups(ClusterReader& cluster);
+Result<Json> get_transactions(ClusterReader& cluster);
 Result<Json> get_group(ClusterReader& cluster, const std::string& name);
 
 // api_records.cc

@@ -1,4 +1,4 @@
-// The endpoints about consumer groups.
+// The endpoints about what coordinators know: consumer groups and transactions.
 #include <algorithm>
 #include <set>
 
@@ -36,6 +36,35 @@ Result<Json> get_groups(ClusterReader& cluster) {
   Json list = Json::array();
   for (const GroupDetails& group : groups) list.push_back(group_summary(group));
   return Json{{"complete", is_complete}, {"groups", std::move(list)}};
+}
+
+Result<Json> get_transactions(ClusterReader& cluster) {
+  constexpr size_t kMaxListed = 1000;
+  ASSIGN(const auto coordinators, cluster.coordinators());
+  bool is_complete = true;
+  std::vector<wire::TransactionState> all;
+  for (const auto& [partition, coordinator] : coordinators) {
+    const auto page = cluster.call<wire::DescribeTransactionsAnswer>(
+        coordinator, wire::DescribeTransactionsRequest{partition});
+    is_complete = is_complete && page.ok() && !page->has_more;
+    if (page.ok()) all.insert(all.end(), page->transactions.begin(), page->transactions.end());
+  }
+  // The oldest open transaction comes first: it is the one that holds readers back.
+  std::ranges::sort(all, {}, [](const auto& one) {
+    return std::tuple(one.is_active() ? one.started_ms : INT64_MAX, std::string_view(one.id));
+  });
+  is_complete = is_complete && all.size() <= kMaxListed;
+  all.resize(std::min(all.size(), kMaxListed));
+  Json list = Json::array();
+  for (const wire::TransactionState& one : all) {
+    list.push_back({{"transactional_id", one.id},
+                    {"state", name_of(one.phase)},
+                    {"producer_id", one.producer},
+                    {"epoch", one.epoch},
+                    {"timeout_ms", one.timeout_ms},
+                    {"started_ms", one.is_active() ? Json(one.started_ms) : Json()}});
+  }
+  return Json{{"complete", is_complete}, {"transactions", std::move(list)}};
 }
 
 Result<Json> get_group(ClusterReader& cluster, const std::string& name) {

@@ -6,6 +6,7 @@
 #include "base/printable.h"
 #include "base/record_batch.h"
 #include "broker/http/api.h"
+#include "store/transactions.h"
 
 namespace strandlog::http {
 namespace {
@@ -65,7 +66,11 @@ class Page {
     while (!run.empty() && !is_full()) {
       ASSIGN(const EntryView entry, decode_entry(run, group));
       run = run.subspan(entry.whole.size());
-      if (entry.header.next_offset() > next_) add_entry(entry);
+      if (entry.header.kind == EntryKind::kCompacted) {
+        add_compacted(entry);
+      } else if (entry.header.next_offset() > next_) {
+        add_entry(entry);
+      }
     }
     return {};
   }
@@ -76,15 +81,35 @@ class Page {
   }
 
  private:
+  void add_compacted(const EntryView& entry) {
+    const auto header = decode_batch_header(entry.body);
+    if (!header.ok()) return;
+    const Offset end =
+        header->base_offset.plus(static_cast<uint64_t>(header->last_offset_delta) + 1);
+    add_batch(entry.body, end);
+  }
+
   void add_entry(const EntryView& entry) {
+    if (entry.header.kind == EntryKind::kMarker) {
+      const auto marker = store::Marker::decode(entry.body);
+      items_.push_back(
+          {{"offset", next_.value}, {"marker", marker && marker->commits ? "commit" : "abort"}});
+      next_ = entry.header.next_offset();
+      return;
+    }
     if (entry.header.kind != EntryKind::kData)
       return add_gap(entry.header.next_offset(), "these records were lost in a forced recovery");
-    const auto records = read_records(entry.body, kMaxUnpackedBytes, scratch_);
-    if (!records.ok()) return add_gap(entry.header.next_offset(), records.error().text);
+    add_batch(entry.body, entry.header.next_offset());
+  }
+
+  void add_batch(ByteView batch, Offset end) {
+    const auto records = read_records(batch, kMaxUnpackedBytes, scratch_);
+    if (!records.ok()) return add_gap(end, records.error().text);
     for (const RecordView& record : *records) {
       if (is_full()) return;
       if (record.offset >= next_) add_record(record);
     }
+    next_ = std::max(next_, end);
   }
 
   void add_record(const RecordView& record) {
@@ -136,9 +161,9 @@ Result<void> fill(ClusterReader& cluster, const Metadata::Partition& partition,
                   const wire::TopicPartition& where, Offset end, Page& page) {
   for (int i = 0; i < kMaxFetches && !page.is_full() && page.next() < end; ++i) {
     std::vector<Bytes> runs;
-    const auto fetched = cluster.call<wire::FetchAnswer>(
-        partition.leader,
-        wire::FetchRequest{0, 1, kFetchBytes, {{where, page.next(), kFetchBytes}}}, &runs);
+    auto request = wire::FetchRequest{0, 1, kFetchBytes, {{where, page.next(), kFetchBytes}}};
+    request.reads_compacted = true;
+    const auto fetched = cluster.call<wire::FetchAnswer>(partition.leader, request, &runs);
     if (!fetched.ok() && fetched.error().code == Code::kTooLarge) {
       return Error{Code::kTooLarge, "this batch is too large to forward: use the HTTP port of " +
                                         broker::name_of(partition.leader)};

@@ -85,13 +85,19 @@ Result<Json> get_topic(ClusterReader& cluster, const std::string& name) {
   for (const auto& partition : topic.partitions) {
     const auto found = details.find({topic.id, partition.partition});
     const auto* log = found == details.end() ? nullptr : &found->second;
-    partitions.push_back({{"partition", partition.partition},
-                          {"leader", broker_or_null(partition.leader)},
-                          {"term", partition.term.value},
-                          {"start", log ? Json(log->start.value) : Json()},
-                          {"end", log ? Json(log->high_watermark.value) : Json()},
-                          {"bytes", log ? Json(log->bytes) : Json()},
-                          {"replicas", replicas_json(metadata, partition, log)}});
+    partitions.push_back(
+        {{"partition", partition.partition},
+         {"leader", broker_or_null(partition.leader)},
+         {"term", partition.term.value},
+         {"start", log ? Json(log->start.value) : Json()},
+         {"end", log ? Json(log->high_watermark.value) : Json()},
+         {"bytes", log ? Json(log->bytes) : Json()},
+         {"compacted_to",
+          log && log->compacted_to != Offset{} ? Json(log->compacted_to.value) : Json()},
+         {"first_open_transaction", log && !log->open_transactions.empty()
+                                        ? Json(log->open_transactions.front().first.value)
+                                        : Json()},
+         {"replicas", replicas_json(metadata, partition, log)}});
   }
   Json document = topic_summary(metadata, topic, details);
   document["settings"] = topic.settings;

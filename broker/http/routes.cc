@@ -26,7 +26,7 @@ bool is_session(const Path& path) { return path == Path{"api", "v1", "session"};
 
 /// The other endpoints show a caller only what its permissions cover.
 bool is_about_cluster(const Path& path) {
-  return !is_api(path) || (path[2] != "topics" && path[2] != "groups");
+  return !is_api(path) || (path[2] != "topics" && path[2] != "groups" && path[2] != "transactions");
 }
 
 Error needs_tls() { return {Code::kUnsupported, "this page needs TLS: use https://"}; }
@@ -55,8 +55,13 @@ Response console_file(const Path& path) {
 
 Result<Json> call_endpoint(ClusterReader& cluster, const Target& target) {
   static const std::map<std::string, Result<Json> (*)(ClusterReader&)> kCollections = {
-      {"health", get_health}, {"brokers", get_brokers},   {"topics", get_topics},
-      {"groups", get_groups}, {"rebuilds", get_rebuilds}, {"balance", get_balance},
+      {"health", get_health},
+      {"brokers", get_brokers},
+      {"topics", get_topics},
+      {"groups", get_groups},
+      {"transactions", get_transactions},
+      {"rebuilds", get_rebuilds},
+      {"balance", get_balance},
       {"events", get_events}};
   const Path path(target.path.begin() + 2, target.path.end());
   const auto collection = kCollections.find(path[0]);

@@ -61,6 +61,9 @@ class KafkaRules {
 
   // ---- records
   Screened<kafka::ProduceRequest> rule(kafka::ProduceRequest& request) const {
+    if (request.transactional_id && !may_write_in(*request.transactional_id))
+      return in_all_partitions(request, request.topics,
+                               ErrorCode::kTransactionalIdAuthorizationFailed);
     return on_partitions(request, Operation::kWrite);
   }
   Screened<kafka::FetchRequest> rule(kafka::FetchRequest& request) const {
@@ -153,6 +156,40 @@ class KafkaRules {
     return on_groups(request, Operation::kDelete);
   }
 
+  // ---- transactions
+  Screened<kafka::AddPartitionsToTxnRequest> rule(kafka::AddPartitionsToTxnRequest& request) const {
+    if (!may_write_in(request.transactional_id))
+      return in_all_partitions(request, request.topics,
+                               ErrorCode::kTransactionalIdAuthorizationFailed);
+    const auto screened = on_partitions(request, Operation::kWrite);
+    if (!screened.amend) return {};
+    auto refused = in_all_partitions(request, request.topics, ErrorCode::kOperationNotAttempted);
+    screened.amend(*refused.refusal);
+    return refused;
+  }
+  Screened<kafka::AddOffsetsToTxnRequest> rule(kafka::AddOffsetsToTxnRequest& request) const {
+    auto screened = on_transaction(request);
+    return screened.refusal ? screened : on_group(request, Operation::kRead);
+  }
+  Screened<kafka::EndTxnRequest> rule(kafka::EndTxnRequest& request) const {
+    return on_transaction(request);
+  }
+  Screened<kafka::TxnOffsetCommitRequest> rule(kafka::TxnOffsetCommitRequest& request) const {
+    if (!may_write_in(request.transactional_id))
+      return in_all_partitions(request, request.topics,
+                               ErrorCode::kTransactionalIdAuthorizationFailed);
+    if (!backend_.authorize(Access::group(Operation::kRead, request.group)).ok())
+      return in_all_partitions(request, request.topics, ErrorCode::kGroupAuthorizationFailed);
+    return on_partitions(request, Operation::kRead);
+  }
+  // The Dispatcher checks each ID, and filters the listing.
+  Screened<kafka::DescribeTransactionsRequest> rule(kafka::DescribeTransactionsRequest&) const {
+    return {};
+  }
+  Screened<kafka::ListTransactionsRequest> rule(kafka::ListTransactionsRequest&) const {
+    return {};
+  }
+
   // ---- the cluster
   Screened<kafka::DescribeLogDirsRequest> rule(kafka::DescribeLogDirsRequest& request) const {
     return on_cluster(request, Operation::kDescribe);
@@ -232,6 +269,14 @@ class KafkaRules {
     Screened<Request> screened;
     if (!backend_.authorize(access).ok()) screened.refusal.emplace().error = error;
     return screened;
+  }
+  bool may_write_in(const std::string& transactional_id) const {
+    return backend_.authorize(Access::transactional_id(Operation::kWrite, transactional_id)).ok();
+  }
+  template <class Request>
+  Screened<Request> on_transaction(const Request& request) const {
+    return whole(request, Access::transactional_id(Operation::kWrite, request.transactional_id),
+                 ErrorCode::kTransactionalIdAuthorizationFailed);
   }
   template <class Request>
   Screened<Request> on_cluster(const Request& request, Operation operation) const {

@@ -38,6 +38,19 @@ Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest 
 Task<kafka::InitProducerIdResponse> serve(const KafkaCall& call,
                                           kafka::InitProducerIdRequest request);
 
+// transactions_api.cc
+Task<kafka::InitProducerIdResponse> init_transactions(const KafkaCall& call,
+                                                      kafka::InitProducerIdRequest request);
+Task<kafka::AddPartitionsToTxnResponse> serve(const KafkaCall& call,
+                                              kafka::AddPartitionsToTxnRequest request);
+Task<kafka::AddOffsetsToTxnResponse> serve(const KafkaCall& call,
+                                           kafka::AddOffsetsToTxnRequest request);
+Task<kafka::EndTxnResponse> serve(const KafkaCall& call, kafka::EndTxnRequest request);
+Task<kafka::DescribeTransactionsResponse> serve(const KafkaCall& call,
+                                                kafka::DescribeTransactionsRequest request);
+Task<kafka::ListTransactionsResponse> serve(const KafkaCall& call,
+                                            kafka::ListTransactionsRequest request);
+
 // fetch_api.cc
 Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest request);
 
@@ -89,6 +102,8 @@ Task<kafka::ConsumerGroupHeartbeatResponse> serve(const KafkaCall& call,
                                                   kafka::ConsumerGroupHeartbeatRequest request);
 
 // commits_api.cc
+Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
+                                           kafka::TxnOffsetCommitRequest request);
 Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetCommitRequest request);
 Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetchRequest request);
 Task<kafka::OffsetDeleteResponse> serve(const KafkaCall& call, kafka::OffsetDeleteRequest request);

@@ -53,11 +53,14 @@ Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Ti
 Task<Backend::Untyped> Backend::send_to_controller(wire::RequestBody body, Time deadline) {
   for (;;) {
     if (const wire::LeaderNotice* controller = control_.leader()) {
+      const bool is_new_cluster = catalog_.feature_level() == 1;
       auto task = send(controller->broker, body, deadline, {});
       Untyped outcome = co_await task;
+      const bool awaits_level =
+          is_new_cluster && outcome.error && outcome.error->code == Code::kBusy;
       const bool has_moved = outcome.error && (outcome.error->code == Code::kNotLeader ||
                                                outcome.error->code == Code::kNoLeader);
-      if (!has_moved) co_return outcome;
+      if (!has_moved && (!awaits_level || turn_.now >= deadline)) co_return outcome;
     }
     const bool may_retry = co_await pause(deadline);
     if (!may_retry) break;

@@ -55,6 +55,7 @@ class Backend {
   Metrics& metrics() { return metrics_; }
   Scheduler& scheduler() { return calls_->scheduler; }
   Time now() const { return turn_.now; }
+  int64_t wall_ms() const { return turn_.wall_ms; }
   /// Kafka's request timeout as a deadline. Zero or less means 30 s.
   Time deadline_after(int32_t timeout_ms) const;
   /// The broker is in a cluster whose feature level allows Kafka requests, and knows its users.

@@ -172,20 +172,20 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
 Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
                                            kafka::FindCoordinatorRequest request) {
   constexpr int16_t kFirstVersionWithKeys = 4;
-  constexpr int8_t kGroupKey = 0;
+  constexpr int8_t kGroupKey = 0, kTransactionKey = 1;
+  const bool is_coordinated = request.key_type == kGroupKey || request.key_type == kTransactionKey;
   if (call.client.version < kFirstVersionWithKeys) request.keys = {request.key};
   wire::MetadataAnswer metadata;
-  if (request.key_type == kGroupKey && !request.keys.empty())
+  if (is_coordinated && !request.keys.empty())
     metadata = co_await describe_groups_topic(call.broker);
   const auto nodes = kafka_nodes(metadata);
   kafka::FindCoordinatorResponse response;
   for (const std::string& key : request.keys) {
     auto& found = response.coordinators.emplace_back();
     found.key = key;
-    if (request.key_type != kGroupKey) {
-      KafkaError{ErrorCode::kUnsupportedVersion,
-                 "Strandlog does not support transactions or share groups"}
-          .copy_to(found);
+    if (!is_coordinated) {
+      KafkaError{ErrorCode::kUnsupportedVersion, "Strandlog does not support share groups"}.copy_to(
+          found);
       continue;
     }
     const auto& partitions = metadata.topics.at(0).partitions;

@@ -21,7 +21,8 @@ Task<Outcome<wire::CommitOffsetsAnswer>> start_commit(Backend& backend,
 /// Of the partitions in `wanted`, or without it of all that have an offset.
 std::vector<kafka::OffsetFetchResponse::Topic> committed_offsets(
     const Catalog& catalog, const FoundGroup& group,
-    const std::optional<std::vector<kafka::OffsetFetchRequest::Topic>>& wanted) {
+    const std::optional<std::vector<kafka::OffsetFetchRequest::Topic>>& wanted,
+    bool requires_stable) {
   using Partition = kafka::OffsetFetchResponse::Partition;
   std::map<std::string, std::map<int32_t, Partition>> stored;
   if (group.state) {
@@ -30,6 +31,12 @@ std::vector<kafka::OffsetFetchResponse::Topic> committed_offsets(
       if (const CatalogTopic* topic = catalog.topic(one.where.topic))
         stored[translate_topic_name(topic->name)][index] = {index, kafka_offset(one.offset), -1,
                                                             one.metadata};
+    }
+    for (const wire::TopicPartition& where : group.state->unstable) {
+      const auto index = static_cast<int32_t>(where.partition);
+      if (const CatalogTopic* topic = catalog.topic(where.topic); topic && requires_stable)
+        stored[translate_topic_name(topic->name)][index] = {
+            .index = index, .error = ErrorCode::kUnstableOffsetCommit};
     }
   }
   std::vector<kafka::OffsetFetchResponse::Topic> topics;
@@ -87,7 +94,8 @@ Task<FoundGroup> read_offsets(
 }
 
 // A static member that hears UNKNOWN_MEMBER_ID would join again and replace its successor.
-ErrorCode why_refused(const wire::GroupState& group, const kafka::OffsetCommitRequest& request) {
+template <class Request>
+ErrorCode why_refused(const wire::GroupState& group, const Request& request) {
   if (std::ranges::count(group.members, request.member_id, &wire::GroupMember::id) > 0)
     return ErrorCode::kStaleMemberEpoch;
   const std::string instance = request.instance_id.value_or("");
@@ -95,6 +103,14 @@ ErrorCode why_refused(const wire::GroupState& group, const kafka::OffsetCommitRe
       std::ranges::count(group.members, instance, &wire::GroupMember::instance) > 0)
     return ErrorCode::kFencedInstanceId;
   return ErrorCode::kUnknownMemberId;
+}
+
+/// Without an error, the group has refused the offsets.
+ErrorCode transactional_commit_error(const std::optional<wire::WireError>& error) {
+  if (!error) return ErrorCode::kUnknownMemberId;
+  if (error->code == Code::kUnknownProducer) return ErrorCode::kInvalidProducerEpoch;
+  if (error->code == Code::kInvalidArgument) return ErrorCode::kInvalidTxnState;
+  return coordinator_error(*error);
 }
 
 /// Stores the targets' offsets, or removes them, and sets their errors.
@@ -155,6 +171,41 @@ Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetComm
   co_return response;
 }
 
+Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
+                                           kafka::TxnOffsetCommitRequest request) {
+  kafka::TxnOffsetCommitResponse response;
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  std::erase_if(targets, [&](const auto& target) {
+    if (target.asked->metadata && target.asked->metadata->size() > kMaxOffsetMetadata)
+      target.answered->error = ErrorCode::kOffsetMetadataTooLarge;
+    if (request.transactional_id.empty()) target.answered->error = ErrorCode::kInvalidRequest;
+    return target.answered->error != ErrorCode::kNone || target.asked->offset < 0;
+  });
+  for (const auto& chunk : in_chunks(targets, kOffsetsPerCommit)) {
+    wire::groups::Commit commit;
+    commit.group = request.group;
+    commit.member = request.member_id;
+    commit.generation = static_cast<uint64_t>(std::max(request.generation, 0));
+    commit.transactional_id = request.transactional_id;
+    commit.producer = request.producer_id;
+    commit.epoch = request.producer_epoch;
+    for (const auto& target : chunk)
+      commit.items.push_back({target.where, Offset{static_cast<uint64_t>(target.asked->offset)},
+                              target.asked->metadata.value_or("")});
+    auto task = start_commit(call.backend, std::move(commit));
+    const auto outcome = co_await task;
+    if (!outcome.error && outcome.answer.refused.empty()) continue;
+    ErrorCode error = transactional_commit_error(outcome.error);
+    if (error == ErrorCode::kUnknownMemberId) {
+      const FoundGroup group = co_await find_group(call.backend, request.group);
+      if (group.state) error = why_refused(*group.state, request);
+      if (error == ErrorCode::kStaleMemberEpoch) error = ErrorCode::kIllegalGeneration;
+    }
+    for (const auto& target : chunk) target.answered->error = error;
+  }
+  co_return response;
+}
+
 Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetchRequest request) {
   constexpr int16_t kFirstVersionWithGroups = 8;
   constexpr int16_t kFirstVersionWithGroupError = 2;
@@ -169,7 +220,8 @@ Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetch
     answered.group = asked.group;
     answered.error = group.error;
     if (group.error == ErrorCode::kNone || call.client.version < kFirstVersionWithGroupError) {
-      answered.topics = committed_offsets(call.backend.catalog(), group, asked.topics);
+      answered.topics =
+          committed_offsets(call.backend.catalog(), group, asked.topics, request.require_stable);
     }
   }
   if (call.client.version < kFirstVersionWithGroups) {

@@ -31,7 +31,8 @@ bool append_batches(Metrics& metrics, const Bytes& run, const GroupId& group,
     const auto header = decode_entry_header(run.view().subspan(at), group);
     if (!header.ok()) return false;  // the partition was created again during the fetch
     at += kEntryHeaderBytes;
-    if (header->kind == EntryKind::kData) {
+    if (header->kind == EntryKind::kData || header->kind == EntryKind::kMarker ||
+        header->kind == EntryKind::kCompacted) {
       records.pieces.push_back(run.slice(at, header->body_bytes));
     } else if (header->record_count > 0) {
       skip_lost(metrics, header->base_offset, header->next_offset(), records);
@@ -61,7 +62,10 @@ void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchA
     answered.error = ErrorCode::kNotLeaderOrFollower;
     return;
   }
-  answered.high_watermark = answered.last_stable_offset = kafka_offset(item.high_watermark);
+  answered.high_watermark = kafka_offset(item.high_watermark);
+  answered.last_stable_offset = kafka_offset(item.stable_end);
+  for (const wire::TransactionRange& range : item.aborted)
+    answered.aborted.push_back({range.producer, kafka_offset(range.first)});
   if (is_lost) return skip_lost(metrics, from, item.log_start, answered.records);
   answered.log_start_offset = kafka_offset(item.log_start);
 }
@@ -93,6 +97,8 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
         may_wait && is_last ? std::min(at_least_zero(request.max_wait_ms), kMaxFetchWaitMs) : 0;
     native.min_bytes = std::max(at_least_zero(request.min_bytes), 1u);
     native.max_bytes = bytes_left;
+    native.reads_compacted = true;
+    native.reads_committed = request.isolation_level != 0;
     native.rack = request.rack.substr(0, wire::kMaxRackBytes);
     for (const FetchTarget& target : chunk) {
       native.items.push_back({target.where, Offset{static_cast<uint64_t>(target.asked->offset)},
@@ -115,6 +121,7 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
       const size_t bytes = total_bytes(answered.records.pieces);
       if (has_records && bytes > std::min(bytes_left, at_least_zero(chunk[i].asked->max_bytes))) {
         answered.records.pieces.clear();
+        answered.aborted.clear();
         continue;
       }
       bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));

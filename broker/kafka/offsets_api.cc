@@ -1,4 +1,5 @@
 // ListOffsets, OffsetForLeaderEpoch and DeleteRecords: the ends of partitions.
+#include "broker/common/topic_settings.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
 
@@ -44,12 +45,17 @@ Task<kafka::ListOffsetsResponse> serve(const KafkaCall& call, kafka::ListOffsets
   kafka::ListOffsetsResponse response;
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
   const auto ends = co_await confirmed_ends(call.backend, targets);
+  const bool reads_committed = request.isolation_level != 0;
+  std::map<wire::TopicPartition, Offset> readable;
   decltype(targets) by_time;
   for (size_t i = 0; i < targets.size(); ++i) {
     const int64_t timestamp = targets[i].asked->timestamp;
+    const Offset end =
+        reads_committed ? std::max(ends[i].stable_end(), ends[i].start) : ends[i].end;
+    if (reads_committed) readable[targets[i].where] = end;
     if (timestamp == kLatestTimestamp || timestamp == kEarliestTimestamp) {
       targets[i].answered->offset =
-          kafka_offset(timestamp == kLatestTimestamp ? ends[i].end : ends[i].start);
+          kafka_offset(timestamp == kLatestTimestamp ? end : ends[i].start);
     } else if (timestamp >= 0 || timestamp == wire::kMaxTimestamp) {
       by_time.push_back(targets[i]);
     } else {
@@ -66,7 +72,8 @@ Task<kafka::ListOffsetsResponse> serve(const KafkaCall& call, kafka::ListOffsets
     for (size_t i = 0; i < chunk.size(); ++i) {
       if (const wire::WireError* error = error_at(outcome, i)) {
         chunk[i].answered->error = read_error(*error);
-      } else if (const auto& item = outcome.answer.items[i]; item.timestamp_ms) {
+      } else if (const auto& item = outcome.answer.items[i];
+                 item.timestamp_ms && (!reads_committed || item.offset < readable[item.where])) {
         chunk[i].answered->offset = kafka_offset(item.offset);
         chunk[i].answered->timestamp = *item.timestamp_ms;
       }
@@ -104,6 +111,9 @@ Task<kafka::DeleteRecordsResponse> serve(const KafkaCall& call,
         asked == kLatestTimestamp ? ends[i].end : Offset{static_cast<uint64_t>(asked)};
     if (groups && targets[i].where.topic == groups->id) {
       targets[i].answered->error = ErrorCode::kInvalidTopic;
+    } else if (const CatalogTopic* topic = call.backend.catalog().topic(targets[i].where.topic);
+               topic && !cleanup_policy_of(topic->settings).deletes) {
+      targets[i].answered->error = ErrorCode::kPolicyViolation;
     } else if (before > ends[i].end) {
       targets[i].answered->error = ErrorCode::kOffsetOutOfRange;
     } else {

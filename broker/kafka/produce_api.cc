@@ -48,6 +48,7 @@ Task<Outcome<wire::ProduceAnswer>> start_append(Backend& backend,
                                                 std::span<ProduceTarget> targets, Time deadline) {
   wire::ProduceRequest native;
   native.acks = request.acks == -1 ? 2 : 1;
+  native.transactional_id = request.transactional_id.value_or("");
   std::vector<Bytes> frames;
   for (const ProduceTarget& target : targets) {
     native.items.push_back({target.where, 1, wire::kNoAttempt});
@@ -80,6 +81,7 @@ ErrorCode produce_error(Code code, ByteView batch) {
       {Code::kUnsupported, ErrorCode::kInvalidRecord},
       {Code::kOutOfSequence, ErrorCode::kOutOfOrderSequenceNumber},
       {Code::kFenced, ErrorCode::kInvalidProducerEpoch},
+      {Code::kInvalidArgument, ErrorCode::kInvalidTxnState},
       {Code::kUnknownProducer, ErrorCode::kUnknownProducerId},
   };
   const auto found = kErrors.find(code);
@@ -189,8 +191,8 @@ Task<kafka::InitProducerIdResponse> serve(const KafkaCall& call,
                                           kafka::InitProducerIdRequest request) {
   kafka::InitProducerIdResponse response;
   if (request.transactional_id) {
-    response.error = ErrorCode::kUnsupportedVersion;
-    co_return response;
+    auto initializing = init_transactions(call, std::move(request));
+    co_return co_await initializing;
   }
   auto task = call.backend.call<wire::ProducerIdAnswer>(wire::ProducerIdRequest{},
                                                         call.backend.deadline_after(0));

@@ -19,11 +19,6 @@ const SettingMap& unstored_configs() {
       {"index.interval.bytes", ""},
       {"segment.index.bytes", ""},
       {"preallocate", ""},
-      // These matter only for compaction, which is refused.
-      {"delete.retention.ms", ""},
-      {"max.compaction.lag.ms", ""},
-      {"min.compaction.lag.ms", ""},
-      {"min.cleanable.dirty.ratio", ""},
   };
   return kConfigs;
 }
@@ -31,16 +26,22 @@ const SettingMap& unstored_configs() {
 
 std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config, const SettingMap& settings,
                                             size_t replicas) {
+  const CleanupPolicy cleanup;
   std::vector<KafkaConfigValue> configs = {
       {"cleanup.policy", "delete", ConfigType::kList},
       {"compression.type", "producer"},
+      {kDeleteRetentionMs, std::to_string(cleanup.delete_retention_ms), ConfigType::kLong},
       {"flush.messages", "1", ConfigType::kLong},
+      {kMaxCompactionLagMs, std::to_string(cleanup.max_lag_ms), ConfigType::kLong},
       {"max.message.bytes", std::to_string(config.max_message_bytes), ConfigType::kInt},
       {kTimestampType, "CreateTime"},
+      {kMinDirtyRatio, "0.5", ConfigType::kDouble},
+      {kMinCompactionLagMs, std::to_string(cleanup.min_lag_ms), ConfigType::kLong},
       {kMinInSync, std::to_string(replicas / 2 + 1), ConfigType::kInt},
       {kRetentionBytes, std::to_string(config.retention_bytes), ConfigType::kLong},
       {kRetentionMs, std::to_string(config.retention_ms), ConfigType::kLong},
       {"segment.bytes", std::to_string(config.store.segment_bytes), ConfigType::kInt},
+      {kSegmentMs, std::to_string(cleanup.segment_ms), ConfigType::kLong},
       {"unclean.leader.election.enable", "false", ConfigType::kBoolean},
   };
   for (KafkaConfigValue& one : configs) {
@@ -60,6 +61,7 @@ std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config) {
       {"broker.id", std::to_string(config.id.value), ConfigType::kInt},
       {"group.min.session.timeout.ms", std::to_string(config.kafka.min_session_ms),
        ConfigType::kInt},
+      {"log.cleaner.backoff.ms", std::to_string(config.cleaner.backoff_ms), ConfigType::kLong},
       {"log.cleanup.policy", "delete", ConfigType::kList},
       {"log.dirs", config.data_dir},
       {"log.retention.bytes", std::to_string(config.retention_bytes), ConfigType::kLong},
@@ -69,6 +71,8 @@ std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config) {
       {"message.max.bytes", std::to_string(config.max_message_bytes), ConfigType::kInt},
       {"num.partitions", std::to_string(config.kafka.default_partitions), ConfigType::kInt},
       {"socket.request.max.bytes", std::to_string(config.kafka.max_request_bytes),
+       ConfigType::kInt},
+      {"transaction.max.timeout.ms", std::to_string(config.transactions.max_timeout_ms),
        ConfigType::kInt},
   };
   for (KafkaConfigValue& one : configs) one.source = ConfigSource::kBrokerFile;

@@ -11,7 +11,14 @@ namespace strandlog::broker {
 
 /// Kafka's codes for where a value comes from, and for its type.
 enum class ConfigSource : int8_t { kTopic = 1, kBrokerFile = 4, kDefault = 5 };
-enum class ConfigType : int8_t { kBoolean = 1, kString = 2, kInt = 3, kLong = 5, kList = 7 };
+enum class ConfigType : int8_t {
+  kBoolean = 1,
+  kString = 2,
+  kInt = 3,
+  kLong = 5,
+  kDouble = 6,
+  kList = 7
+};
 
 struct KafkaConfigValue {
   std::string name;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "broker/replication/entry_runs.h"
 
 namespace strandlog::broker {
 namespace {
@@ -13,6 +14,21 @@ constexpr uint32_t kMaxFetchBytes = 12u << 20;
 constexpr uint64_t kMaxAnswerBytes = 15u << 20;
 constexpr size_t kMaxJoinedBytes = 1u << 20;  // so that a joined piece fits into a frame
 constexpr size_t kMaxItems = 4096;
+
+std::vector<wire::TransactionRange> aborted_in(const Replica& replica, Offset from,
+                                               const store::ReadResult& found) {
+  std::vector<wire::TransactionRange> ranges;
+  const store::TransactionTable& transactions = replica.stored->producers.transactions();
+  if (transactions.aborted_count() == 0 || found.pieces.empty()) return ranges;
+  Offset end = from;
+  for_each_entry({found.pieces.back()}, replica.spec.group, [&](const EntryView& entry) {
+    end = entry.header.next_offset();
+    return true;
+  });
+  for (const auto& one : transactions.aborted_in(from, end))
+    ranges.push_back({one.producer, one.epoch, one.first_offset, one.marker_offset});
+  return ranges;
+}
 
 wire::WireError above_end(Offset asked, Offset end) {
   return {Code::kOutOfRange,
@@ -96,7 +112,21 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
          std::min(pending.request.min_bytes, std::min(pending.request.max_bytes, kMaxFetchBytes));
 }
 
-void Fetch::keep(Item& item, store::ReadResult result) {
+// Compacted entries lie between the others, and a reader wants only one of the two kinds.
+void Fetch::keep(const wire::FetchRequest& request, Item& item, store::ReadResult result) {
+  result.pieces = select_entries(result.pieces, item.prefix != nullptr);
+  join_pieces(result.pieces, store::kMaxReadPieces);
+  result.bytes = total_bytes(result.pieces);
+  item.aborted.clear();
+  const Replica* replica = replicas_.find(item.uid);
+  if (request.reads_committed && !item.prefix && replica) {
+    if (item.asked.from < replica->stored->start.offset) {
+      // A trim during the read may have dropped aborted transactions from the table.
+      result = {};
+    } else {
+      item.aborted = aborted_in(*replica, item.asked.from, result);
+    }
+  }
   held_bytes_ += result.bytes;
   item.found = std::move(result);
 }
@@ -104,6 +134,7 @@ void Fetch::keep(Item& item, store::ReadResult result) {
 void Fetch::let_go(Item& item) {
   held_bytes_ -= item.found.bytes;
   item.found = {};
+  item.aborted.clear();
 }
 
 bool Fetch::look(uint64_t id, size_t index) {
@@ -136,7 +167,7 @@ bool Fetch::look(uint64_t id, size_t index) {
       return true;
     }
   }
-  if (item.asked.from < replica.high_watermark) return start_read(id, index, replica);
+  if (item.asked.from < end_for(request, replica)) return start_read(id, index, replica);
   if (item.asked.from > replica.high_watermark) {
     // What was committed is in a confirmed leader's log, whether it knows that yet or not.
     if (item.end_confirmed && item.asked.from > state.next_offset) {
@@ -158,7 +189,7 @@ bool Fetch::look_at_follower(uint64_t id, size_t index, Replica& replica) {
     item.error = locator_.leading(item.asked.where).error;
     return true;
   }
-  return item.asked.from < replica.high_watermark && start_read(id, index, replica);
+  return item.asked.from < end_for(pending.request, replica) && start_read(id, index, replica);
 }
 
 bool Fetch::look_at_copy(uint64_t id, size_t index, Replica& replica) {
@@ -181,13 +212,24 @@ Offset Fetch::end_of_copy(const Replica& replica) const {
   return is_led ? replica.high_watermark : store_.replicas().at(replica.spec.uid).next_offset;
 }
 
+// Whoever reads a copy wants to rescue what it has, also of open transactions.
+Offset Fetch::end_for(const wire::FetchRequest& request, const Replica& replica) const {
+  if (request.of_copy) return end_of_copy(replica);
+  return request.reads_committed ? replica.stable().end : replica.high_watermark;
+}
+
 // A new leader does not know yet what was committed before it.
-bool Fetch::is_end(const Replica& replica, const Item& item, bool of_copy) const {
+bool Fetch::is_end(const Replica& replica, const Item& item,
+                   const wire::FetchRequest& request) const {
   if (!replica.group || (replica.leads() && !replica.group->committed_in_term())) return false;
-  const Offset next = item.found.bytes == 0
-                          ? item.asked.from
-                          : store_.next_offset_at(item.uid, item.found.last).value_or(Offset{});
-  return next == (of_copy ? end_of_copy(replica) : replica.high_watermark);
+  Offset next = item.asked.from;
+  if (item.found.bytes > 0 && !item.prefix) {
+    next = store_.next_offset_at(item.uid, item.found.last).value_or(Offset{});
+  } else if (item.found.bytes > 0 && item.found.last == item.prefix->parts.back().index) {
+    next = item.prefix->parts.back().end;
+  }
+  const Offset end = end_for(request, replica);
+  return next == end || (next > end && next <= replica.high_watermark);
 }
 
 PartitionLocator::Located Fetch::locate(const wire::FetchRequest& request, const Item& item) const {
@@ -217,6 +259,23 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
                          is_mutant(Mutant::kHighWatermarkOnAppend);
   Index upto = takes_all ? store_.replicas().at(item.uid).last : replica.commit;
   store::ReadRequest request{item.uid, item.asked.from, upto, bytes};
+  if (pending.request.reads_committed && !pending.request.of_copy)
+    request.last = std::min(upto, replica.stable().last);
+  item.prefix = {};
+  if (const auto* part = replica.part_at(item.asked.from)) {
+    if (!pending.request.reads_compacted) {
+      item.error = wire::WireError{
+          Code::kUnsupported,
+          "the records below offset " + std::to_string(replica.stored->start.offset.value) +
+              " are compacted, and this client cannot read them: upgrade it",
+          {},
+          {}};
+      return true;
+    }
+    item.prefix = replica.stored->prefix;
+    request.from = part->index;
+    request.last = item.prefix->parts.back().index;
+  }
   uint64_t ticket = kFetchTickets | ++next_ticket_;
   store::ReadResult result;
   auto ready = store_.read(request, ticket, result);
@@ -225,7 +284,7 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
     return true;
   }
   if (*ready) {
-    keep(item, std::move(result));
+    keep(pending.request, item, std::move(result));
     return true;
   }
   item.reading = bytes;
@@ -257,7 +316,7 @@ void Fetch::on_read(const store::ReadDone& event) {
   held_bytes_ -= std::exchange(item.reading, 0);
   --fetch->second.open_reads;
   if (event.result.ok()) {
-    keep(item, *event.result);
+    keep(fetch->second.request, item, *event.result);
   } else {
     tell_unreadable(item, event, fetch->second.request.of_copy);
   }
@@ -274,6 +333,7 @@ void Fetch::tell_unreadable(Item& item, const store::ReadDone& event, bool of_co
   if (!of_copy && !replica->leads()) return;
   std::optional<Offset> next = event.damaged->next;  // nobody else is asked about a copy
   if (!of_copy) next = health_.behind_lost(*replica, event.damaged->first);
+  if (next && item.prefix) next = item.prefix->parts[item.prefix->find(item.asked.from)].end;
   if (!next || *next <= item.asked.from) return;
   const char* who =
       of_copy ? "this replica does not have the records: " : "no replica has the records: ";
@@ -352,7 +412,8 @@ void Fetch::finish(uint64_t id) {
       out.follower_address = item.follower->client_address;
     }
     if (Replica* replica = replicas_.find(item.uid)) {
-      out.high_watermark = out.stable_end = replica->high_watermark;
+      out.high_watermark = replica->high_watermark;
+      out.stable_end = replica->stable().end;
       out.log_start = item.lost_until.value_or(replicas_.log_start(*replica));
     } else if (!out.error || item.uid != Uid{}) {  // gone while others of this fetch were read
       auto located = locate(pending.request, item);
@@ -367,7 +428,9 @@ void Fetch::finish(uint64_t id) {
                     bytes + item.found.bytes <= kMaxAnswerBytes;
     if (!out.error && has_room) {
       const Replica* replica = replicas_.find(item.uid);
-      out.is_end = replica && is_end(*replica, item, pending.request.of_copy);
+      out.is_end = replica && is_end(*replica, item, pending.request);
+      out.is_compacted = item.prefix != nullptr;
+      out.aborted = std::move(item.aborted);
       bytes += item.found.bytes;
       out.frames = static_cast<uint32_t>(item.found.pieces.size());
       for (Bytes& piece : item.found.pieces) frames.push_back(std::move(piece));

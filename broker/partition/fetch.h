@@ -49,6 +49,9 @@ class Fetch {
     bool end_confirmed = false;  ///< it said so: what the log does not have, nobody committed
     uint64_t reading = 0;        ///< bytes a disk read under way may bring
     store::ReadResult found;
+    /// While it reads the compacted prefix: that prefix, which may be replaced meanwhile.
+    store::SharedPrefix prefix;
+    std::vector<wire::TransactionRange> aborted;  ///< in `found`
     std::optional<Offset> lost_until;  ///< nobody has what was asked for: this comes next
     std::optional<wire::BrokerAddress> follower;  ///< the consumer should fetch there
   };
@@ -77,10 +80,12 @@ class Fetch {
   bool look_at_follower(uint64_t id, size_t index, Replica& replica);
   Offset end_of_copy(const Replica& replica) const;
   /// Nothing is behind what was found.
-  bool is_end(const Replica& replica, const Item& item, bool of_copy) const;
+  bool is_end(const Replica& replica, const Item& item, const wire::FetchRequest& request) const;
+  /// The offset up to which this request may read.
+  Offset end_for(const wire::FetchRequest& request, const Replica& replica) const;
   PartitionLocator::Located locate(const wire::FetchRequest& request, const Item& item) const;
   bool start_read(uint64_t id, size_t index, Replica& replica);
-  void keep(Item& item, store::ReadResult result);
+  void keep(const wire::FetchRequest& request, Item& item, store::ReadResult result);
   void tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const;
   void let_go(Item& item);
   static void share_frames(std::vector<Item>& items);

@@ -74,6 +74,15 @@ bool ListOffsets::begin(Item& item, int64_t appended_ms, const Owner& owner) {
   if (!replica) return true;
   item.start = replicas_.log_start(*replica);
   item.end = replica->high_watermark;
+  item.unstable = item.end.value - replica->stable().end.value;
+  // A compacted entry keeps only the append time of its newest record.
+  if (const auto& prefix = replica->stored->prefix; prefix && appended_ms != 0) {
+    for (size_t i = 0; i < prefix->parts.size(); ++i) {
+      if (prefix->parts[i].appended_ms < appended_ms) continue;
+      item.start = std::max(item.start, prefix->begin_of(i));
+      return true;
+    }
+  }
   return appended_ms == 0 || read(item, *replica, store::AppendedAt{appended_ms}, owner);
 }
 
@@ -157,6 +166,7 @@ void ListOffsets::finish(uint64_t id) {
     if (item.error || !located.replica) continue;
     item.start = std::max(item.start, replicas_.log_start(*located.replica));
     item.end = std::max(item.end, located.replica->high_watermark);
+    item.unstable = item.end.value - located.replica->stable().end.value;
   }
   deadlines_.erase({found->second.deadline, id});
   found->second.to.answer(std::move(found->second.answer));

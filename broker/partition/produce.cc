@@ -35,19 +35,19 @@ bool is_out_of_step(Code code) {
 }  // namespace
 
 // Unpacking runs on the event loop, so one request may ask for only so much of it.
-Result<void> Produce::check_records(const BatchHeader& header, ByteView batch) {
+Result<void> Produce::check_records(const BatchHeader& header, ByteView batch, bool needs_keys) {
   const uint64_t batch_limit = config_.max_unpacked_bytes;
   if ((header.attributes & BatchHeader::kCodecMask) == 0) {
-    TRY(validate_records(header, batch, batch_limit));
+    TRY(validate_records(header, batch, batch_limit, needs_keys));
     return {};
   }
-  if (!config_.validates_compressed) return {};
+  if (!config_.validates_compressed && !needs_keys) return {};
   if (unpacked_ >= batch_limit) {
     return Error{unpacked_before_item_ > 0 ? Code::kBusy : Code::kTooLarge,
                  "the request's earlier batches have unpacked to max.unpacked.bytes = " +
                      std::to_string(batch_limit) + ": send the rest in another request"};
   }
-  const auto size = validate_records(header, batch, batch_limit);
+  const auto size = validate_records(header, batch, batch_limit, needs_keys);
   const uint64_t cost = size.ok() ? *size : batch_limit;
   unpacked_ += cost;
   unpacked_in_turn_ += cost;
@@ -58,7 +58,8 @@ Result<void> Produce::check_records(const BatchHeader& header, ByteView batch) {
 }
 
 // A frame is one or more whole batches, back to back.
-Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>& out) {
+Result<void> Produce::split(ByteView frame, size_t max_bytes, bool needs_keys,
+                            std::vector<Batch>& out) {
   if (frame.empty()) return Error{Code::kCorruptBatch, "an empty frame contains no batch"};
   while (!frame.empty()) {
     if (frame.size() < kBatchHeaderBytes) {
@@ -79,7 +80,7 @@ Result<void> Produce::split(ByteView frame, size_t max_bytes, std::vector<Batch>
                                             " are present"};
     }
     ASSIGN(BatchHeader valid, validate_batch(frame.first(whole), max_bytes));
-    TRY(check_records(valid, frame.first(whole)));
+    TRY(check_records(valid, frame.first(whole), needs_keys));
     Batch batch{frame.first(whole), static_cast<uint32_t>(valid.record_count),
                 store::producer_batch_of(frame)};
     bool is_next = out.empty() || out.back().producer.has_value() == batch.producer.has_value();
@@ -105,7 +106,9 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
   uint32_t most_bytes = config_.max_message_bytes;
   if (topic) most_bytes = max_message_bytes_of(topic->settings).value_or(most_bytes);
   if (catalog_.feature_level() < kLevelKafka) most_bytes = std::min(most_bytes, kMostMessageBytes);
-  for (size_t i = first; i < first + count; ++i) TRY(split(frames[i], most_bytes, batches));
+  const bool needs_keys = topic && is_compacted(topic->settings);
+  for (size_t i = first; i < first + count; ++i)
+    TRY(split(frames[i], most_bytes, needs_keys, batches));
   if (batches.empty()) return Error{Code::kCorruptBatch, "the item contains no batch"};
   const bool uses_append_time = topic && uses_log_append_time(topic->settings);
   for (Batch& batch : batches) TRY(set_timestamp(replica, uses_append_time, batch));
@@ -172,8 +175,10 @@ Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
   return true;
 }
 
-Result<void> Produce::append_item(const std::vector<Batch>& batches, Accepted& accepted) {
+Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
+                                  const std::vector<Batch>& batches, Accepted& accepted) {
   Replica& replica = *accepted.replica;
+  TRY(check_transaction(replica, item, batches));
   size_t written = 0;  // they follow one another: behind the first new one all are
   for (; written < batches.size(); ++written) {
     ASSIGN(bool is_there, is_written(replica, batches[written], accepted));
@@ -229,7 +234,12 @@ Sender Produce::sender_of(const wire::ProduceRequest& request,
                           const wire::ProduceRequest::Item& item, const std::vector<Bytes>& frames,
                           size_t first) {
   if (request.acks == 0 || item.frames == 0 || item.attempt == wire::kNoAttempt) return {};
-  return {producer_of(frames[first]), item.attempt};
+  // Each epoch of a transactional producer counts its attempts from 0.
+  const auto batch = request.transactional_id.empty() || frames[first].size() < kBatchHeaderBytes
+                         ? std::nullopt
+                         : store::producer_batch_of(frames[first]);
+  const int64_t epoch_bits = batch ? int64_t{batch->epoch} << 47 : 0;
+  return {producer_of(frames[first]) ^ epoch_bits, item.attempt};
 }
 
 // Finds the leader's replica and appends the item, or says why not; a refusal closes the fence,
@@ -256,7 +266,8 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
   accepted.replica = located.replica;
   accepted.sender = sender;
   auto batches = batches_of(*located.replica, frames, first, item.frames);
-  auto appended = batches.ok() ? append_item(*batches, accepted) : Result<void>(batches.error());
+  auto appended =
+      batches.ok() ? append_item(item, *batches, accepted) : Result<void>(batches.error());
   if (!appended.ok()) {
     const Code code = appended.error().code;
     bool own_fault = !is_retriable(code) && code != Code::kTooLarge && item.frames == 1;
@@ -351,20 +362,9 @@ void Produce::on_read_index(const raft::ReadReady& ready) {
 }
 
 void Produce::handle(const ReplyTo& to, const wire::ProducerIdRequest&) {
-  constexpr int kBits = 32;
-  const wire::BrokerAddress& self = self_.address;
-  auto known = catalog_.brokers().find(self.broker);
-  bool is_registered = known != catalog_.brokers().end() &&
-                       known->second.address.store == self.store &&
-                       known->second.boot_epoch == self_.boot_epoch;
-  if (!is_registered || producers_ >> kBits != 0) {
-    return to.fail(Code::kStale,
-                   "cannot allocate a producer ID: this broker is not registered yet, or has "
-                   "used up its IDs; try another broker");
-  }
-  wire::ProducerIdAnswer answer;
-  answer.id = static_cast<int64_t>(known->second.start << kBits | producers_++);
-  to.answer(answer);
+  const auto id = producer_ids_.allocate();
+  if (!id.ok()) return to.fail(id.error().code, id.error().text);
+  to.answer(wire::ProducerIdAnswer{*id});
 }
 
 void Produce::refuse(const ReplyTo& to, const wire::ProduceRequest& request,

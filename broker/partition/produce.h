@@ -18,6 +18,7 @@
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
+#include "broker/view/producer_ids.h"
 #include "store/producers.h"
 #include "store/store.h"
 
@@ -25,11 +26,11 @@ namespace strandlog::broker {
 
 class Produce {
  public:
-  Produce(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
-          Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
-          const PeerHealth& health, Metrics& metrics)
+  Produce(const BrokerConfig& config, ProducerIds& producer_ids, const Turn& turn,
+          store::Store& store, Replicas& replicas, const Catalog& catalog,
+          const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics)
       : config_(config),
-        self_(self),
+        producer_ids_(producer_ids),
         turn_(turn),
         store_(store),
         replicas_(replicas),
@@ -50,6 +51,8 @@ class Produce {
   void on_read_index(const raft::ReadReady& ready);
   /// A number that no other producer has or had.
   void handle(const ReplyTo& to, const wire::ProducerIdRequest& request);
+  /// Ends a transaction in each partition, and responds when the markers are committed.
+  void handle(const ReplyTo& to, const wire::WriteMarkersRequest& request, Time deadline);
   /// What was appended and not committed may or may not survive: tells the producers so.
   void lost_leadership(Uid uid);
   /// False once this turn has unpacked so much that further requests must wait for the next one:
@@ -118,13 +121,19 @@ class Produce {
   std::variant<Accepted, wire::WireError> accept(const wire::ProduceRequest::Item& item,
                                                  const Sender& sender,
                                                  const std::vector<Bytes>& frames, size_t first);
-  Result<void> split(ByteView frame, size_t max_bytes, std::vector<Batch>& out);
-  Result<void> check_records(const BatchHeader& header, ByteView batch);
+  Result<void> split(ByteView frame, size_t max_bytes, bool needs_keys, std::vector<Batch>& out);
+  Result<void> check_records(const BatchHeader& header, ByteView batch, bool needs_keys);
   Result<std::vector<Batch>> batches_of(const Replica& replica, const std::vector<Bytes>& frames,
                                         size_t first, size_t count);
   Result<void> set_timestamp(const Replica& replica, bool uses_append_time, Batch& batch) const;
   Result<bool> is_written(const Replica& replica, const Batch& batch, Accepted& accepted) const;
-  Result<void> append_item(const std::vector<Batch>& batches, Accepted& accepted);
+  Result<void> append_item(const wire::ProduceRequest::Item& item,
+                           const std::vector<Batch>& batches, Accepted& accepted);
+  // produce_transactions.cc
+  Result<void> check_transaction(const Replica& replica, const wire::ProduceRequest::Item& item,
+                                 const std::vector<Batch>& batches) const;
+  /// The index whose commit ends the transaction there.
+  Result<Index> append_marker(Replica& replica, const wire::WriteMarkersRequest& request);
   void wait_for(std::deque<Waiter>& waiters, Waiter waiter);
   void refuse(const std::shared_ptr<Pending>& pending, size_t item, wire::WireError error);
   void decide(Pending& pending, size_t item, std::optional<wire::WireError> error);
@@ -132,7 +141,7 @@ class Produce {
   void fail_all(std::deque<Waiter>& waiters, const wire::WireError& error);
 
   const BrokerConfig& config_;
-  const Self& self_;
+  ProducerIds& producer_ids_;
   const Turn& turn_;
   store::Store& store_;
   Replicas& replicas_;
@@ -147,7 +156,6 @@ class Produce {
   /// Bytes unpacked for the request being handled, and for its items before the present one.
   uint64_t unpacked_ = 0, unpacked_before_item_ = 0;
   uint64_t unpacked_in_turn_ = 0;
-  uint64_t producers_ = 0;  ///< that got a number from this process
   std::multimap<Time, std::weak_ptr<Pending>> by_deadline_;
 };
 

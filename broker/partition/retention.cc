@@ -20,26 +20,25 @@ std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
                                            Index committed, int64_t now_ms) {
   uint64_t kept = 0;
   for (const store::LogPiece& piece : pieces) kept += piece.bytes;
+  // A trim also drops the compacted prefix, whose entries may lie in the pieces that stay.
+  const uint64_t prefix_bytes = state.prefix ? state.prefix->bytes() : 0;
   const store::LogPoint* end = nullptr;
   for (const store::LogPiece& piece : pieces) {
     if (piece.end.index > committed) break;
     kept -= piece.bytes;
     bool is_old = rule.ms >= 0 && piece.end.append_time_ms < now_ms - rule.ms;
     bool is_last = &piece == &pieces.back();
-    bool is_much = rule.bytes >= 0 && !is_last && kept >= static_cast<uint64_t>(rule.bytes);
+    bool is_much =
+        rule.bytes >= 0 && !is_last && kept >= static_cast<uint64_t>(rule.bytes) + prefix_bytes;
     bool is_asked = piece.end.next_offset <= rule.before;
-    bool is_over = rule.most && !is_last && kept + piece.bytes > *rule.most;
+    bool is_over = rule.most && !is_last && kept + piece.bytes > *rule.most + prefix_bytes;
     if (!is_old && !is_much && !is_asked && !is_over) break;
     end = &piece.end;
   }
   // An end without records is what trims and elections leave: it would never be done with.
-  if (end == nullptr || end->next_offset <= state.start.offset) return std::nullopt;
-  // Who is offered this start needs the configuration that is in force there.
-  bool is_known = std::any_of(
-      state.configurations.begin(), state.configurations.end(), [&](const auto& configuration) {
-        return configuration.index <= end->index && configuration.index >= state.forgotten;
-      });
-  if (!is_known) return std::nullopt;
+  if (end == nullptr || end->index <= state.start.index) return std::nullopt;
+  if (end->next_offset <= state.start.offset && !state.prefix) return std::nullopt;
+  if (!state.knows_configuration_at(end->index)) return std::nullopt;
   return store::LogStart{end->index, end->term, end->next_offset, end->chain};
 }
 
@@ -60,6 +59,7 @@ std::optional<uint64_t> Retention::longest_in_budget() {
   uint64_t budget = config_.disk_budget;
   if (budget == 0) return std::nullopt;
   uint64_t coming = 0;
+  std::set<GroupId> compacted;       // they count, and give nothing
   std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
   for (const auto& [uid, replica] : replicas_.all()) {
     uint64_t bytes = store_.replicas().at(uid).bytes;
@@ -67,13 +67,21 @@ std::optional<uint64_t> Retention::longest_in_budget() {
       coming += bytes;
       continue;
     }
+    if (is_compacted_topic(replica)) {
+      // The next pass frees the rest, so other topics must not lose records for it.
+      const store::SharedPrefix& prefix = store_.replicas().at(uid).prefix;
+      const uint64_t live = std::min(bytes, prefix ? prefix->bytes() : 0);
+      coming += bytes - live;
+      bytes = live;
+      compacted.insert(replica.spec.group);
+    }
     uint64_t& length = logs[replica.spec.group];
     length = std::max(length, bytes);
   }
   uint64_t used = 0;
   std::vector<uint64_t> lengths;
   for (const auto& [group, length] : logs) {
-    lengths.push_back(length);
+    if (!compacted.contains(group)) lengths.push_back(length);
     used += length;
   }
   is_near_budget_ = used + coming >= budget / 10 * 9;
@@ -89,6 +97,11 @@ std::optional<uint64_t> Retention::longest_for_voters(const Replica& replica) co
     if (said && (!least || said < least)) least = said;
   }
   return least;
+}
+
+bool Retention::is_compacted_topic(const Replica& replica) const {
+  const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
+  return topic != nullptr && is_compacted(topic->settings);
 }
 
 // Right after a start the catalog may not have its move yet; its own log knows.
@@ -108,6 +121,7 @@ void Retention::limit_segments(const Replica& replica) {
   const int64_t kept = rule_of(replica.spec).bytes;
   if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
   store_.limit_segments(replica.spec.uid, static_cast<uint64_t>(bytes));
+  store_.limit_segment_age(replica.spec.uid, setting_of(topic->settings, kSegmentMs));
 }
 
 void Retention::tick() {
@@ -131,7 +145,12 @@ void Retention::enforce(const Replica& known) {
   if (known.spec.topic_name == wire::kGroupsTopic) return;  // it begins behind snapshots
   Replica& replica = *replicas_.find(known.spec.uid);
   RetentionRule rule = rule_of(known.spec);
-  rule.most = longest_for_voters(replica);
+  if (replica.is_compacting) return;
+  if (is_compacted_topic(replica)) {
+    rule.bytes = -1;  // compaction applies it, because the log also holds replaced records
+  } else {
+    rule.most = longest_for_voters(replica);
+  }
   rule.before = replica.deleted_below;
   if (!turn_.clock.is_confirmed()) rule.ms = -1;
   if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
@@ -139,6 +158,7 @@ void Retention::enforce(const Replica& known) {
 
 RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
   const auto& settings = catalog_.topic(spec.topic)->settings;
+  if (!cleanup_policy_of(settings).deletes) return {};
   RetentionRule rule{config_.retention_ms, config_.retention_bytes};
   rule.ms = setting_of(settings, kRetentionMs).value_or(rule.ms);
   rule.bytes = setting_of(settings, kRetentionBytes).value_or(rule.bytes);
@@ -161,7 +181,7 @@ std::optional<store::LogStart> Retention::decide(const Replica& replica,
 void Retention::trim(Replica& replica, const store::LogStart& start, const char* why) {
   const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
   if (!state.trims.empty() || !replica.group->committed_in_term()) return;  // one at a time
-  Offset from = state.start.offset;
+  Offset from = state.prefix ? state.prefix->start : state.start.offset;
   auto proposed =
       replicas_.propose(replica, EntryKind::kTrim, 0, store::encode_log_start(start), 0);
   if (!proposed.ok()) return;  // a transfer is under way: the next leader looks as well
@@ -195,6 +215,17 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
             {},
             {}};
   }
+  if (const CatalogTopic* topic = catalog_.topic(asked.where.topic);
+      topic && !cleanup_policy_of(topic->settings).deletes) {
+    return {
+        asked.where,
+        wire::WireError{Code::kConflict,
+                        "a trim would delete live keys: set cleanup.policy=compact,delete first",
+                        {},
+                        {}},
+        {},
+        {}};
+  }
   if (!located.replica->group->committed_in_term()) {
     return {asked.where,
             wire::WireError{Code::kNoLeader,
@@ -209,7 +240,7 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
   Offset start = replicas_.log_start(*located.replica);
   Offset next = std::max(start, wanted ? wanted->offset : start);
   for (const auto& trim : store_.replicas().at(located.replica->spec.uid).trims) {
-    next = std::max(next, trim.start.offset);  // on its way
+    next = std::max(next, trim.prefix ? trim.prefix->start : trim.start.offset);  // on its way
   }
   return {asked.where, {}, start, next};
 }

@@ -76,6 +76,7 @@ class Retention {
   /// The same for every broker with a voter of this group.
   std::optional<uint64_t> longest_for_voters(const Replica& replica) const;
   bool is_newcomer(const Replica& replica) const;
+  bool is_compacted_topic(const Replica& replica) const;
   std::optional<store::LogStart> decide(const Replica& replica, const RetentionRule& rule) const;
   wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);
   void trim(Replica& replica, const store::LogStart& start, const char* why);

@@ -9,6 +9,7 @@
 
 #include "broker/common/sweep.h"
 #include "broker/common/turn.h"
+#include "broker/replication/entry_runs.h"
 #include "broker/replication/replicas.h"
 #include "store/state/state_store.h"
 #include "store/store.h"
@@ -67,19 +68,5 @@ class TimeIndex {
   Time next_save_;
   Sweep<GroupId> pruning_;
 };
-
-/// Calls `visit` for each entry that the store has read, until it returns false. The store has
-/// verified the entries.
-template <class Visit>
-void for_each_entry(const std::vector<Bytes>& pieces, const GroupId& group, Visit visit) {
-  for (const Bytes& piece : pieces) {
-    for (ByteView rest = piece; !rest.empty();) {
-      const EntryHeader header = decode_entry_header(rest, group).value();
-      const ByteView whole = rest.first(kEntryHeaderBytes + header.body_bytes);
-      if (!visit(EntryView{header, whole.subspan(kEntryHeaderBytes), whole})) return;
-      rest = rest.subspan(whole.size());
-    }
-  }
-}
 
 }  // namespace strandlog::broker

@@ -86,8 +86,11 @@ void TimeLookups::step(uint64_t ticket, Lookup& lookup) {
     return;
   }
   store::ReadResult result;
-  const auto ready = store_.read(
-      {replica->spec.uid, lookup.position, replica->commit, kLookupReadBytes}, ticket, result);
+  store::ReadRequest request{replica->spec.uid, lookup.position, replica->commit, kLookupReadBytes};
+  const auto* part = replica->part_at(lookup.position);
+  lookup.part_end = part ? std::optional(part->end) : std::nullopt;
+  if (part) request = {replica->spec.uid, part->index, part->index};
+  const auto ready = store_.read(request, ticket, result);
   if (!ready.ok())
     return lookup.finish_item(wire::WireError{ready.error().code, ready.error().text, {}, {}});
   lookup.is_reading = !*ready;
@@ -97,11 +100,18 @@ void TimeLookups::step(uint64_t ticket, Lookup& lookup) {
 void TimeLookups::skip_indexed(Lookup& lookup, const Replica& replica) const {
   const int64_t wanted_ms = lookup.item().timestamp_ms;
   const Offset log_start = replicas_.log_start(replica);
+  // The index may still count records that compaction has removed. The prefix has its own maxima.
+  while (const auto* part = replica.part_at(lookup.position)) {
+    if (part->max_timestamp_ms >=
+        (wanted_ms == wire::kMaxTimestamp ? lookup.highest.value_or(0) : wanted_ms))
+      return;
+    lookup.position = part->end;
+  }
   while (const auto found = index_.find(replica.spec.group, lookup.position)) {
     const auto& [first, stretch] = *found;
     if (wanted_ms != wire::kMaxTimestamp) {
       if (stretch.max_timestamp_ms >= wanted_ms) return;
-    } else if (first < log_start) {
+    } else if (first < std::max(log_start, replica.stored->start.offset)) {
       return;  // its highest timestamp may belong to a deleted record
     } else if (stretch.max_timestamp_ms >= 0) {
       lookup.highest = std::max(lookup.highest.value_or(0), stretch.max_timestamp_ms);
@@ -121,7 +131,7 @@ void TimeLookups::on_read(const store::ReadDone& event) {
   const auto next =
       event.damaged ? health_.behind_lost(*replica, event.damaged->first) : std::nullopt;
   if (next > lookup.position) {
-    lookup.position = *next;
+    lookup.position = lookup.part_end.value_or(*next);
   } else {
     lookup.finish_item(wire::WireError{Code::kFaulty, event.result.error().text, {}, {}});
   }
@@ -129,6 +139,10 @@ void TimeLookups::on_read(const store::ReadDone& event) {
 
 void TimeLookups::search(Lookup& lookup, const Replica& replica, const store::ReadResult& result) {
   for_each_entry(result.pieces, replica.spec.group, [&](const EntryView& entry) {
+    if (const auto end = lookup.part_end) {
+      if (search_batch(lookup, entry)) lookup.position = *end;
+      return false;
+    }
     index_.add(replica.spec.group, entry);
     if (entry.header.kind == EntryKind::kData && !search_batch(lookup, entry)) return false;
     lookup.position = std::max(lookup.position, entry.header.next_offset());
@@ -141,7 +155,7 @@ bool TimeLookups::search_batch(Lookup& lookup, const EntryView& entry) const {
   const int64_t least_ms = wants_highest ? lookup.highest.value_or(0) : lookup.item().timestamp_ms;
   const auto header = decode_batch_header(entry.body);
   if (!header.ok() || header->max_timestamp_ms < least_ms) return true;
-  if (wants_highest && entry.header.base_offset >= lookup.position) {
+  if (wants_highest && header->base_offset >= lookup.position) {
     lookup.highest = header->max_timestamp_ms;
     return true;
   }

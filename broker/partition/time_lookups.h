@@ -46,6 +46,7 @@ class TimeLookups {
     Offset position = {};
     std::optional<int64_t> highest = {};  ///< so far, while looking for wire::kMaxTimestamp
     bool is_reading = false;
+    std::optional<Offset> part_end = {};  ///< it reads the compacted entry that ends here
 
     bool is_done() const { return answer.items.size() == request.items.size(); }
     wire::OffsetsForTimesRequest::Item& item() { return request.items[answer.items.size()]; }

@@ -54,7 +54,8 @@ bool hold_records(const std::vector<Bytes>& frames, const GroupId& group) {
       auto entry = decode_entry(rest, group);
       if (!entry.ok()) return true;
       const EntryKind kind = entry->header.kind;
-      if (kind == EntryKind::kData || kind == EntryKind::kGroups) return true;
+      if (kind == EntryKind::kData || kind == EntryKind::kGroups || kind == EntryKind::kCompacted)
+        return true;
       rest = rest.subspan(entry->whole.size());
     }
   }

@@ -455,9 +455,11 @@ void Replicas::moved(Replica& replica) {
 
 Offset Replicas::log_start(const Replica& replica) const {
   const store::ReplicaState& state = *replica.stored;
-  Offset start = std::max(state.start.offset, replica.deleted_below);
+  Offset start =
+      std::max(state.prefix ? state.prefix->start : state.start.offset, replica.deleted_below);
   for (const store::WantedTrim& trim : state.trims) {
-    if (trim.index <= replica.commit) start = std::max(start, trim.start.offset);
+    if (trim.index > replica.commit) continue;
+    start = std::max(start, trim.prefix ? trim.prefix->start : trim.start.offset);
   }
   return start;
 }
@@ -475,7 +477,7 @@ void Replicas::trim_committed() {
     bool waits = false;
     for (const store::WantedTrim& trim : state.trims) {
       bool counts = trim.index <= replica->commit && trim.start.index > state.start.index;
-      bool is_here = trim.start.index <= replica->group->durable();
+      bool is_here = (trim.prefix ? trim.index : trim.start.index) <= replica->group->durable();
       bool is_higher = !start || trim.start.index > start->index;
       if (counts && is_here && is_higher) start = trim.start;
       waits |= counts && !is_here;

@@ -51,6 +51,25 @@ struct Replica {
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
   std::optional<std::pair<Uid, BrokerId>> stranger;
 
+  bool is_compacting = false;  ///< as a leader; retention waits meanwhile
+
+  /// The end of what a reader of committed transactions may read.
+  struct Stable {
+    Index last;
+    Offset end;  ///< the last stable offset
+  };
+  Stable stable() const {
+    const auto* open = stored->producers.transactions().first_undecided(commit);
+    if (open == nullptr) return {commit, high_watermark};
+    return {open->first_index.previous(),
+            std::min(std::max(open->first_offset, stored->start.offset), high_watermark)};
+  }
+  /// The part of the compacted prefix that covers `offset`; null if none does.
+  const store::CompactedPrefix::Part* part_at(Offset offset) const {
+    if (!stored->prefix || offset < stored->prefix->start || offset >= stored->start.offset)
+      return nullptr;
+    return &stored->prefix->parts[stored->prefix->find(offset)];
+  }
   bool leads() const { return group && group->role() == raft::Role::kLeader; }
   /// It leads, or it votes, has a leader, and is at most kMaxLagEntries behind that leader.
   bool is_caught_up() const {
@@ -276,6 +295,7 @@ constexpr uint64_t kGroupTickets = 6ull << 56;
 constexpr uint64_t kMendTickets = 7ull << 56;
 constexpr uint64_t kListTickets = 8ull << 56;
 constexpr uint64_t kTimeTickets = 9ull << 56;
+constexpr uint64_t kCompactionTickets = 10ull << 56;
 constexpr uint64_t ticket_owner(uint64_t ticket) { return ticket & (0xffull << 56); }
 
 }  // namespace strandlog::broker

@@ -93,7 +93,9 @@ bool Authorizer::allows_any(const Principal& principal, Operation operation,
 bool Authorizer::may_see_topic(const Principal& principal, const std::string& name) const {
   const bool is_internal = name == kCatalogName || name == wire::kGroupsTopic;
   if (is_internal && allows(principal, Access::cluster(Operation::kDescribe))) return true;
-  if (name == wire::kGroupsTopic && allows_any(principal, Operation::kDescribe, Resource::kGroup))
+  if (name == wire::kGroupsTopic &&
+      (allows_any(principal, Operation::kDescribe, Resource::kGroup) ||
+       allows_any(principal, Operation::kDescribe, Resource::kTransactionalId)))
     return true;
   return allows(principal, Access::topic(Operation::kDescribe, name));
 }

@@ -20,6 +20,9 @@ struct Access {
   static Access topic(security::Operation operation, std::string_view name) {
     return {operation, security::Resource::kTopic, name};
   }
+  static Access transactional_id(security::Operation operation, std::string_view id) {
+    return {operation, security::Resource::kTransactionalId, id};
+  }
   static Access group(security::Operation operation, std::string_view name) {
     return {operation, security::Resource::kGroup, name};
   }

@@ -40,6 +40,19 @@ class PartitionLocator {
     const bool is_local = notice && notice->broker == self_.address.broker;
     return notice && (is_local || replicas_.alive(notice->broker)) ? notice : nullptr;
   }
+  /// The same for a partition.
+  std::optional<BrokerId> broker_leading(const wire::TopicPartition& where) const {
+    const CatalogPartition* partition = catalog_.partition(where);
+    const wire::LeaderNotice* leader = partition ? leader_of(partition->group) : nullptr;
+    return leader ? std::optional(leader->broker) : std::nullopt;
+  }
+  /// The same for a consumer group or a transactional ID.
+  std::optional<BrokerId> coordinator_of(const std::string& name) const {
+    const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
+    if (topic == nullptr) return std::nullopt;
+    const auto count = static_cast<uint32_t>(topic->partitions.size());
+    return broker_leading({topic->id, wire::partition_of_group(name, count)});
+  }
   /// kNotLeader with the leader's address if one is known, otherwise kNoLeader.
   wire::WireError not_leader(const GroupId& group, const std::string& what) const;
 

@@ -109,6 +109,10 @@ void fill(const wire::DescribePartitionsAnswer::Item& item, BrokerId leader,
   out.high_watermark = static_cast<int64_t>(item.high_watermark.value);
   out.end = static_cast<int64_t>(item.end.value);
   out.bytes = item.bytes;
+  out.compacted_to = static_cast<int64_t>(item.compacted_to.value);
+  for (const wire::TransactionRange& open : item.open_transactions)
+    out.open_transactions.push_back(
+        {open.producer, open.epoch, static_cast<int64_t>(open.first.value)});
   for (ReplicaDescription& shown : out.replicas) {
     for (const auto& told : item.replicas) {
       if (told.uid.value != shown.uid) continue;

@@ -46,6 +46,10 @@ class AdminCore {
   Result<void> delete_group(const std::string& name);
   Result<void> set_offsets(const std::string& group,
                            const std::map<TopicPartition, int64_t>& offsets);
+  Result<std::vector<TransactionDescription>> list_transactions();
+  Result<TransactionDescription> describe_transaction(const std::string& id);
+  Result<void> abort_transaction(const std::string& id);
+  Result<void> abort_transaction_in(const TopicPartition& where, int64_t producer_id);
   Result<BrokerStatus> broker_status(const std::string& address);
   Result<BrokerEvents> broker_events(const std::string& address, EventCursor after);
 

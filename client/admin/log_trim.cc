@@ -52,4 +52,27 @@ Result<std::map<TopicPartition, TrimmedLog>> trim_logs(
   return logs;
 }
 
+Result<std::map<TopicPartition, int64_t>> compact_logs(
+    Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
+    int64_t patience_ms) {
+  const FoundEnds found = find_ends(port, partitions, timeout_ms, IsolationLevel::kReadCommitted);
+  if (found.missing) return *found.missing;
+  std::map<TopicPartition, int64_t> compacted;
+  LeaderRounds<wire::CompactRequest, wire::TrimAnswer> rounds(
+      port, patience_ms,
+      [&](auto& request, const auto& where, const TopicPartition& name) {
+        request.items.push_back({where, Offset{static_cast<uint64_t>(found.ends.at(name).end)}});
+      },
+      [&](const TopicPartition& where, const auto& item) {
+        compacted[where] = static_cast<int64_t>(item.start.value);
+        return item.start >= item.next;
+      });
+  rounds.keep_to(found.topics);
+  const auto failed = rounds.run({partitions.begin(), partitions.end()});
+  if (!failed) return compacted;
+  if (failed->code != Code::kTimeout) return *failed;
+  return public_error(strandlog::Code::kTimeout,
+                      "compaction has not finished in time; the brokers go on with it");
+}
+
 }  // namespace strandlog::client

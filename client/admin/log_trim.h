@@ -13,4 +13,9 @@ Result<std::map<TopicPartition, TrimmedLog>> trim_logs(
     Port& port, const std::map<TopicPartition, int64_t>& before, bool only_plan,
     int64_t timeout_ms);
 
+/// What Admin::compact() promises.
+Result<std::map<TopicPartition, int64_t>> compact_logs(
+    Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
+    int64_t patience_ms);
+
 }  // namespace strandlog::client

@@ -173,6 +173,8 @@ void ConsumerCore::fetch(Time now, const std::string& address,
   request.min_bytes = config_.fetch_min_bytes;
   request.max_bytes = static_cast<uint32_t>(share);
   request.of_copy = !config_.copy_at.empty();
+  request.reads_compacted = true;
+  request.reads_committed = config_.isolation_level == IsolationLevel::kReadCommitted;
   if (now >= leaders_only_until_) request.rack = config_.client_rack;
   Fetch& fetch = fetches_[address];
   fetch.bytes = share;
@@ -279,7 +281,7 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
     if (config_.fetch_max_wait.count() == 0) partition->retry_at = now_.plus_ms(kIdlePauseMs);
     return tell_end(asked, *partition, item);
   }
-  int64_t next = offset_after(frames, asked.group, asked.from);
+  int64_t next = offset_after(frames, asked.group, asked.from, item.is_compacted);
   if (next == asked.from) {
     // Damaged on the way, or entries of another group: worth another attempt, and a word.
     Error why = public_error(strandlog::Code::kCorruption,
@@ -292,8 +294,15 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
   partition->answered();
   partition->next = next;
   partition->buffered += bytes;
-  sink_.deliver({asked.where, asked.generation, asked.wire_where.topic, asked.group,
-                 std::move(frames), bytes});
+  sink_.deliver({asked.where,
+                 asked.generation,
+                 asked.wire_where.topic,
+                 asked.group,
+                 std::move(frames),
+                 bytes,
+                 {},
+                 item.is_compacted,
+                 item.aborted});
   tell_end(asked, *partition, item);
 }
 

@@ -13,6 +13,7 @@
 #include "client/rpc/any_broker.h"
 #include "client/rpc/request_table.h"
 #include "client/rpc/router.h"
+#include "strandlog/producer.h"
 
 namespace strandlog::client {
 
@@ -63,6 +64,11 @@ class GroupCore : private GroupCommits::Owner {
   void knows_loss() { is_loss_unheard_ = false; }
   /// It was a member, and its coordinator has heard that it goes; or never was one.
   bool is_out() const { return !has_spoken_ && !leaving_ && former_.empty(); }
+  /// None while it is no member.
+  std::optional<GroupMetadata> metadata() const {
+    if (is_loss_unheard_ || generation_ == 0) return std::nullopt;
+    return GroupMetadata{settings_.group, id_, generation_};
+  }
   bool has_commits() const { return !commits_.empty(); }
   void polled(Time now) { polled_at_ = now; }
   /// Offsets of the next records to read. kFenced: some belong to another member by now, and these

@@ -11,18 +11,35 @@ namespace {
 
 int64_t signed_offset(Offset offset) { return static_cast<int64_t>(offset.value); }
 
+/// The offsets [begin, end) that an entry covers. A compacted entry has them in its batch.
+std::pair<int64_t, int64_t> offsets_of(const EntryHeader& header, ByteView body,
+                                       bool is_compacted) {
+  if (!is_compacted)
+    return {signed_offset(header.base_offset), signed_offset(header.next_offset())};
+  const auto batch = decode_batch_header(body);
+  if (header.kind != EntryKind::kCompacted || !batch.ok() || batch->last_offset_delta < 0 ||
+      batch->base_offset > header.base_offset)
+    return {0, 0};
+  return {
+      signed_offset(batch->base_offset),
+      signed_offset(batch->base_offset.plus(static_cast<uint64_t>(batch->last_offset_delta) + 1))};
+}
+
 std::string text(std::optional<ByteView> bytes) { return std::string(text_of(*bytes)); }
 
 }  // namespace
 
-int64_t offset_after(const std::vector<Bytes>& frames, const GroupId& group, int64_t from) {
+int64_t offset_after(const std::vector<Bytes>& frames, const GroupId& group, int64_t from,
+                     bool is_compacted) {
   int64_t next = from;
   for (const Bytes& frame : frames) {
     ByteView rest = frame;
     while (!rest.empty()) {
       auto header = decode_entry_header(rest, group);
       if (!header.ok() || header->body_bytes > rest.size() - kEntryHeaderBytes) return next;
-      next = std::max(next, signed_offset(header->next_offset()));
+      next = std::max(next, offsets_of(*header, rest.subspan(kEntryHeaderBytes, header->body_bytes),
+                                       is_compacted)
+                                .second);
       rest = rest.subspan(kEntryHeaderBytes + header->body_bytes);
     }
   }
@@ -48,6 +65,15 @@ void RunReader::emit(const RecordView& record, Polled& out) const {
   }
 }
 
+bool RunReader::is_aborted(const EntryHeader& header, ByteView body) const {
+  if (aborted_.empty() || header.kind != EntryKind::kData) return false;
+  const auto batch = decode_batch_header(body);
+  if (!batch.ok() || (batch->attributes & BatchHeader::kTransactional) == 0) return false;
+  const auto found = aborted_.lower_bound({batch->producer_id, header.base_offset});
+  return found != aborted_.end() && found->first.first == batch->producer_id &&
+         found->second <= header.base_offset;
+}
+
 // Makes the next entry's records the current ones, or skips it.
 void RunReader::next_entry(int64_t& position, Polled& out) {
   records_.clear();
@@ -64,8 +90,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
     ++frame_;
     at_ = 0;
   }
-  int64_t begin = signed_offset(header->base_offset);
-  int64_t end = signed_offset(header->next_offset());
+  const ByteView body = whole.subspan(kEntryHeaderBytes);
+  const auto [begin, end] = offsets_of(*header, body, run_.is_compacted);
   if (end <= position) return;
   if (begin > position) {
     gap(position, begin,
@@ -83,7 +109,11 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         position, out);
     return;
   }
-  if (header->kind != EntryKind::kData) {
+  if (header->kind == EntryKind::kMarker || is_aborted(*header, body)) {
+    position = end;
+    return;
+  }
+  if (header->kind != EntryKind::kData && !run_.is_compacted) {
     gap(position, end,
         public_error(strandlog::Code::kUnsupported,
                      "an entry of kind " + std::to_string(static_cast<int>(header->kind)) +
@@ -91,7 +121,6 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         position, out);
     return;
   }
-  const ByteView body = whole.subspan(kEntryHeaderBytes);
   auto records = read_records(body, max_unpacked_bytes_, scratch_);
   // The batch's own CRC is valid now, so the entry's follows without a second pass.
   if (!records.ok() || stored_body_crc(body) != header->body_crc) {
@@ -99,7 +128,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
     if (!entry.ok()) return gap(position, end, public_error(entry.error()), position, out);
   }
   if (!records.ok()) return gap(position, end, public_error(records.error()), position, out);
-  if (records->size() != header->record_count || records->front().offset != header->base_offset) {
+  if (!run_.is_compacted &&
+      (records->size() != header->record_count || records->front().offset != header->base_offset)) {
     return gap(position, end,
                public_error(strandlog::Code::kCorruptBatch,
                             "a batch has " + std::to_string(records->size()) +
@@ -108,6 +138,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
                position, out);
   }
   records_ = std::move(*records);
+  batch_end_ = end;
+  if (records_.empty()) position = end;
 }
 
 void RunReader::read(size_t max_records, int64_t& position, Polled& out) {
@@ -123,9 +155,9 @@ void RunReader::read(size_t max_records, int64_t& position, Polled& out) {
       continue;
     }
     const RecordView& record = records_[next_record_++];
-    if (signed_offset(record.offset) < position) continue;
-    emit(record, out);
-    position = signed_offset(record.offset) + 1;
+    if (signed_offset(record.offset) >= position) emit(record, out);
+    const bool is_last = next_record_ == records_.size();
+    position = std::max(position, is_last ? batch_end_ : signed_offset(record.offset) + 1);
   }
 }
 

@@ -1,13 +1,16 @@
 // RunReader: stored entries, as fetched, into records.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/entry.h"
 #include "base/ids.h"
 #include "base/record_batch.h"
 #include "strandlog/consumer.h"
+#include "wire/transaction/messages.h"
 
 namespace strandlog::client {
 
@@ -26,11 +29,15 @@ struct FetchedRun {
   std::vector<Bytes> frames;  ///< each: whole entries
   uint64_t bytes = 0;
   std::optional<Missing> missing = {};  ///< with it: no frames
+  bool is_compacted =
+      false;  ///< the entries of kind kCompacted count, and offsets may have no record
+  std::vector<wire::TransactionRange> aborted = {};
 };
 
 /// Where the entries of `frames` end, when the reader starts at `from`: the offset to fetch next.
 /// Stops at an entry whose header is damaged. Reads headers only.
-int64_t offset_after(const std::vector<Bytes>& frames, const GroupId& group, int64_t from);
+int64_t offset_after(const std::vector<Bytes>& frames, const GroupId& group, int64_t from,
+                     bool is_compacted = false);
 
 /// Unpacks batch by batch as records are asked for. Control entries and what lies below the
 /// position are skipped; a batch that cannot be read is a gap, and reading goes on behind it, as it
@@ -38,7 +45,10 @@ int64_t offset_after(const std::vector<Bytes>& frames, const GroupId& group, int
 class RunReader {
  public:
   RunReader(FetchedRun run, uint64_t max_unpacked_bytes)
-      : run_(std::move(run)), max_unpacked_bytes_(max_unpacked_bytes) {}
+      : run_(std::move(run)), max_unpacked_bytes_(max_unpacked_bytes) {
+    for (const wire::TransactionRange& range : run_.aborted)
+      aborted_[{range.producer, range.marker}] = range.first;
+  }
 
   /// Appends at most `max_records` records or events and moves `position` behind them.
   void read(size_t max_records, int64_t& position, Polled& out);
@@ -49,6 +59,7 @@ class RunReader {
 
  private:
   void next_entry(int64_t& position, Polled& out);
+  bool is_aborted(const EntryHeader& header, ByteView body) const;
   void emit(const RecordView& record, Polled& out) const;
   void gap(int64_t begin, int64_t end, Error error, int64_t& position, Polled& out) const;
 
@@ -59,6 +70,9 @@ class RunReader {
   std::vector<RecordView> records_;
   std::vector<uint8_t> scratch_;
   size_t next_record_ = 0;
+  int64_t batch_end_ = 0;  ///< after the offsets of the batch that has `records_`
+  /// The first offset of each aborted transaction, by its producer and the offset of its marker.
+  std::map<std::pair<int64_t, Offset>, Offset> aborted_;
 };
 
 }  // namespace strandlog::client

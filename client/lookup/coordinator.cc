@@ -33,9 +33,14 @@ class Coordinators {
     }
   }
 
+  /// The broker that has responded last.
+  const std::string& address() const { return address_; }
+  /// An earlier attempt may have counted.
+  void note_attempt(bool may_count) { may_count_ = may_count; }
+
   Result<wire::AnswerBody> ask(uint32_t number, const wire::RequestBody& request) {
     do {
-      const std::string address = leader_of(number);
+      const std::string address = address_ = leader_of(number);
       if (last_error_.code == Code::kInterrupted) {
         if (may_count_) last_error_.written = Written::kMaybe;
         return last_error_;
@@ -89,6 +94,7 @@ class Coordinators {
   Time deadline_;
   bool may_create_;
   bool may_count_ = false;
+  std::string address_;
   Backoff backoff_;
   std::map<BrokerId, std::string> addresses_;
   Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo,
@@ -99,11 +105,35 @@ class Coordinators {
 
 Result<wire::AnswerBody> ask_coordinator(Port& port, const std::string& group,
                                          const wire::RequestBody& request, int64_t timeout_ms,
-                                         bool may_create) {
+                                         bool may_create, std::string* address) {
   Coordinators coordinators(port, timeout_ms, may_create);
+  if (address != nullptr && !address->empty()) {
+    Reply reply = port.call(*address, request, std::min(timeout_ms, kAttemptMs));
+    if (!reply.failure && !reply.answer.error) return std::move(reply.answer.body);
+    coordinators.note_attempt(reply.failure || !certainly_not_written(reply.answer.error->code));
+  }
   auto count = coordinators.count();
   if (!count.ok()) return count.error();
-  return coordinators.ask(wire::partition_of_group(group, *count), request);
+  auto answer = coordinators.ask(wire::partition_of_group(group, *count), request);
+  if (address != nullptr) *address = answer.ok() ? coordinators.address() : std::string();
+  return answer;
+}
+
+Result<std::vector<wire::TransactionState>> list_transactional_ids(Port& port, int64_t timeout_ms) {
+  Coordinators coordinators(port, timeout_ms, false);
+  std::vector<wire::TransactionState> all;
+  auto count = coordinators.count();
+  if (!count.ok() && count.error().code == Code::kNotFound) return all;
+  if (!count.ok()) return count.error();
+  for (uint32_t number = 0, page = 0; number < *count;) {
+    auto answer = coordinators.ask(number, wire::DescribeTransactionsRequest{number, {}, page});
+    if (!answer.ok()) return answer.error();
+    const auto* listed = std::get_if<wire::DescribeTransactionsAnswer>(&*answer);
+    if (listed) all.insert(all.end(), listed->transactions.begin(), listed->transactions.end());
+    page = listed && listed->has_more ? page + 1 : 0;
+    if (page == 0) ++number;
+  }
+  return all;
 }
 
 Result<std::vector<wire::DescribeGroupsAnswer>> ask_all_coordinators(Port& port,

@@ -8,7 +8,8 @@ namespace strandlog::client {
 namespace {
 
 // From these times on; 0: from the start.
-FoundEnds find_at(Port& port, const std::map<TopicPartition, int64_t>& times, int64_t timeout_ms) {
+FoundEnds find_at(Port& port, const std::map<TopicPartition, int64_t>& times, int64_t timeout_ms,
+                  IsolationLevel isolation = IsolationLevel::kReadUncommitted) {
   FoundEnds found;
   LeaderRounds<wire::ListOffsetsRequest, wire::ListOffsetsAnswer> rounds(
       port, timeout_ms,
@@ -16,8 +17,11 @@ FoundEnds find_at(Port& port, const std::map<TopicPartition, int64_t>& times, in
         request.items.push_back({where, times.at(named)});
       },
       [&](const TopicPartition& where, const auto& item) {
+        const Offset end = isolation == IsolationLevel::kReadCommitted
+                               ? std::max(item.stable_end(), item.start)
+                               : item.end;
         found.ends[where] = {static_cast<int64_t>(item.start.value),
-                             static_cast<int64_t>(item.end.value)};
+                             static_cast<int64_t>(end.value)};
         found.topics[where] = item.where.topic;
         return true;
       });
@@ -29,16 +33,17 @@ FoundEnds find_at(Port& port, const std::map<TopicPartition, int64_t>& times, in
 
 }  // namespace
 
-FoundEnds find_ends(Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms) {
+FoundEnds find_ends(Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
+                    IsolationLevel isolation) {
   std::map<TopicPartition, int64_t> times;
   for (const TopicPartition& where : partitions) times[where] = 0;
-  return find_at(port, times, timeout_ms);
+  return find_at(port, times, timeout_ms, isolation);
 }
 
 Result<std::map<TopicPartition, Ends>> look_up_ends(Port& port,
                                                     const std::vector<TopicPartition>& partitions,
-                                                    int64_t timeout_ms) {
-  FoundEnds found = find_ends(port, partitions, timeout_ms);
+                                                    int64_t timeout_ms, IsolationLevel isolation) {
+  FoundEnds found = find_ends(port, partitions, timeout_ms, isolation);
   if (found.missing) return std::move(*found.missing);
   return std::move(found.ends);
 }

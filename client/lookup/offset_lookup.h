@@ -17,13 +17,14 @@ struct FoundEnds {
 };
 
 /// As look_up_ends(), but with what is known when `timeout_ms` is over.
-FoundEnds find_ends(Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms);
+FoundEnds find_ends(Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
+                    IsolationLevel isolation = IsolationLevel::kReadUncommitted);
 
 /// Asks each partition's leader, again after elections, until all have answered. kNotFound for an
 /// unknown topic or partition; else the last error when `timeout_ms` is over.
-Result<std::map<TopicPartition, Ends>> look_up_ends(Port& port,
-                                                    const std::vector<TopicPartition>& partitions,
-                                                    int64_t timeout_ms);
+Result<std::map<TopicPartition, Ends>> look_up_ends(
+    Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
+    IsolationLevel isolation = IsolationLevel::kReadUncommitted);
 
 /// For each partition the offset of the first batch that was appended then (ms since 1970) or
 /// later, or its confirmed end. Errors as look_up_ends().

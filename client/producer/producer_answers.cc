@@ -189,6 +189,7 @@ void ProducerCore::advance(Queue& queue) {
 void ProducerCore::complete(const Queue& queue, Batch& batch) {
   bool good = batch.state == State::kDone;
   (good ? settled_.acked : settled_.failed) += batch.records;
+  if (!good && !first_failure_) first_failure_ = batch.error;
   if (batch.settles) settled_.batches.push_back(batch.id / kIdsOfBatch);
   settled_.memory_bytes += batch.memory_bytes;
   for (size_t i = 0; i < batch.callbacks.size(); ++i) {

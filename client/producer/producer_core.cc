@@ -228,6 +228,8 @@ void ProducerCore::send_all(Time now, const std::string& address, std::vector<Sl
     outgoing.address = address;
     wire::ProduceRequest request;
     request.acks = static_cast<uint8_t>(config_.acks);
+    request.transactional_id = config_.transactional_id;
+    request.transaction = transaction_;
     Sent sent{address, {}};
     size_t bytes = 0;
     std::vector<Slot> left;

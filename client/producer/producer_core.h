@@ -46,6 +46,16 @@ class ProducerCore {
   /// Completes everything with kClosed; takes nothing any more.
   void abort();
 
+  /// For a transactional producer, before its first batch. It then keeps this ID and epoch.
+  void set_identity(int64_t producer, int16_t epoch) {
+    id_ = producer;
+    transactional_epoch_ = epoch;
+  }
+  /// Only while no batch is waiting.
+  void begin_transaction(uint64_t number) { transaction_ = number; }
+  /// Why the first failed batch has failed.
+  const std::optional<Error>& first_failure() const { return first_failure_; }
+
  private:
   enum class State { kUnsent, kSent, kDone, kRefused };
   /// One gathered batch has this many ids here: halves of halves need some of their own.
@@ -145,6 +155,9 @@ class ProducerCore {
   ProducerConfig config_;
   int64_t id_;                ///< -1: the cluster has not given it yet
   uint64_t asks_number_ = 0;  ///< inquiry under way
+  std::optional<int16_t> transactional_epoch_;
+  uint64_t transaction_ = 0;
+  std::optional<Error> first_failure_;
   Time asks_again_;
   ProducerPace pace_;
   Time now_;

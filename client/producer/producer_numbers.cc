@@ -41,7 +41,9 @@ void ProducerCore::on_number(AnyReply reply) {
 ProducerStamp ProducerCore::next_stamp(Queue& queue, uint32_t records) const {
   if (!is_numbered()) return {id_, -1, -1};
   if (queue.id < 0) queue.id = id_;
-  const ProducerStamp stamp{queue.id, queue.epoch, queue.next_sequence};
+  const ProducerStamp stamp{queue.id, transactional_epoch_.value_or(queue.epoch),
+                            queue.next_sequence,
+                            transactional_epoch_ ? BatchHeader::kTransactional : uint16_t{0}};
   queue.next_sequence = sequence_after(queue.next_sequence, records);
   return stamp;
 }
@@ -74,10 +76,12 @@ void ProducerCore::begin_epoch(Queue& queue) {
 void ProducerCore::out_of_step(Queue& queue, const SentItem& item, const wire::WireError& error) {
   const Error shown = public_error(error, queue.leader);
   if (!queue.batches.empty() && item.batches.front().id == queue.batches.front().id) {
-    queue.begins_epoch = true;
+    // Only the coordinator gives a transactional producer another epoch: its transaction fails.
+    queue.begins_epoch = !transactional_epoch_;
     bool is_missing = error.code == strandlog::Code::kOutOfSequence;
     for (Batch& batch : queue.batches) {  // the broker has forgotten whether these are there
-      if (is_missing || !batch.maybe_written || batch.state == State::kDone) continue;
+      if (batch.state == State::kDone) continue;
+      if (!transactional_epoch_ && (is_missing || !batch.maybe_written)) continue;
       batch.state = State::kRefused;
       batch.error = shown;
       batch.error.written = Written::kMaybe;

@@ -16,7 +16,8 @@ strandlog::Result<void> ProducerCore::split(Queue& queue, Batch& first) {
   const uint32_t half = first.records / 2;
   BatchBuilder builders[2];
   for (size_t i = 0; i < records.size(); ++i) TRY(builders[i < half ? 0 : 1].add(records[i]));
-  ProducerStamp stamp{header.producer_id, header.producer_epoch, header.base_sequence};
+  ProducerStamp stamp{header.producer_id, header.producer_epoch, header.base_sequence,
+                      static_cast<uint16_t>(header.attributes & BatchHeader::kTransactional)};
   ASSIGN(Bytes front, packed(builders[0], stamp));
   if (stamp.base_sequence >= 0) stamp.base_sequence = sequence_after(stamp.base_sequence, half);
   Batch second;

@@ -33,6 +33,7 @@ template Result<wire::OffsetsForTimesAnswer> body_of(const Reply&, const std::st
 template Result<wire::FetchAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::DescribePartitionsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::TrimAnswer> body_of(const Reply&, const std::string&);
+template Result<wire::ProduceAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::DoneAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::MetadataAnswer> body_of(AnyReply);
 template Result<wire::DoneAnswer> body_of(AnyReply);

@@ -128,6 +128,23 @@ groups:
           summary: "Logins on {{ $labels.instance }} keep failing"
           description: "The login-failed events in `strandlog events` have the address and the reason."
 
+      - alert: StrandlogCompactionFailing
+        expr: increase(strandlog_compaction_failures_total[30m]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: "Compaction keeps failing on {{ $labels.instance }}"
+          description: "The compaction-failed events in `strandlog events` have the partition and the reason."
+
+      - alert: StrandlogTransactionStuck
+        expr: strandlog_transaction_oldest_age_seconds > 1200
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A transaction on {{ $labels.instance }} has been open for {{ $value }} s"
+          description: "It holds back consumers. Run `strandlog txn list --open`."
+
       - alert: StrandlogGroupLagGrowing
         expr: strandlog_group_lag_records > 10000 and deriv(strandlog_group_lag_records[10m]) > 0
         for: 30m

@@ -148,7 +148,7 @@ void Inspector::count(const EntryView& entry, bool in_segment, InspectedReplica&
   out.control_entries += data ? 0 : 1;
   if (data) out.records += h.record_count;
   out.bytes += entry.whole.size();
-  if (visit_) visit_({out.spec, entry, in_segment});
+  if (visit_) visit_({out.spec, entry, in_segment, table_.logs.at(out.spec.uid).state()});
 }
 
 Result<void> Inspector::look_at_segment(const ReplicaLog& log, const SegmentRange& range,

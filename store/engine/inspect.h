@@ -55,6 +55,7 @@ struct InspectedEntry {
   const ReplicaSpec& replica;
   const EntryView& entry;
   bool in_segment = false;
+  const ReplicaState& log;
 };
 using EntryVisitor = std::function<void(const InspectedEntry&)>;
 

@@ -251,8 +251,9 @@ void Redo::apply_damaged(ReplicaLog& log, Item item, ByteView run) {
     if (!header.ok() || header->body_bytes > rest.size() - kEntryHeaderBytes) break;
     if (header->index != at.index.plus(1) || header->chain != chain_after(at.chain, *header)) break;
     const ByteView body = rest.subspan(kEntryHeaderBytes, header->body_bytes);
-    const bool is_needed =
-        header->kind == EntryKind::kConfiguration || header->kind == EntryKind::kTrim;
+    const bool is_needed = header->kind == EntryKind::kConfiguration ||
+                           header->kind == EntryKind::kTrim || header->kind == EntryKind::kMarker ||
+                           (header->flags & EntryHeader::kOpensTransaction) != 0;
     if (is_needed && crc32c(body) != header->body_crc) break;
     at.index = header->index;
     at.chain = header->chain;
@@ -292,7 +293,7 @@ void Redo::mark_damaged(ReplicaLog& log, ProducerTable producers) {
     const ByteView body = ByteView(entry.data, entry.bytes).subspan(kEntryHeaderBytes);
     if (crc32c(body) != header.body_crc) {
       log.mark_damaged(header.index);
-    } else if (header.kind == EntryKind::kData) {
+    } else if (header.kind == EntryKind::kData || header.kind == EntryKind::kMarker) {
       producers.add(header, body);
     }
   }

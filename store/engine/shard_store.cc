@@ -239,6 +239,10 @@ void ShardStore::limit_segments(Uid uid, uint64_t bytes) {
   if (ReplicaLog* log = table_.find(uid)) log->segment_limit = bytes;
 }
 
+void ShardStore::limit_segment_age(Uid uid, std::optional<int64_t> ms) {
+  if (ReplicaLog* log = table_.find(uid)) log->segment_age_ms = ms;
+}
+
 void ShardStore::set_hard_state(Uid uid, Term term, Uid vote) {
   ReplicaState& state = touch(uid).state();
   state.term = term;
@@ -298,7 +302,8 @@ EntryHeader ShardStore::append(Uid uid, const NewEntry& entry) {
   RoundBuffer::Place place = table_.buffer.take(kEntryHeaderBytes + entry.body.size(), aside);
   MutableByteView body(place.data + kEntryHeaderBytes, entry.body.size());
   if (!entry.body.empty()) std::memcpy(body.data(), entry.body.data(), entry.body.size());
-  if (entry.kind == EntryKind::kData && looks_like_batch(body)) {
+  const bool is_batch = entry.kind == EntryKind::kData || entry.kind == EntryKind::kMarker;
+  if (is_batch && looks_like_batch(body)) {
     stamp_batch(body, header.base_offset, header.term);
     header.body_crc = stored_body_crc(body);
   } else {

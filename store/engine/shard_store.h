@@ -38,6 +38,7 @@ class ShardStore final : public Store {
   void enable_direct_writes() override { writes_directly_ = true; }
   bool may_have_died(Uid uid) const override { return uid <= highest_dead_; }
   void limit_segments(Uid uid, uint64_t bytes) override;
+  void limit_segment_age(Uid uid, std::optional<int64_t> ms) override;
   void set_hard_state(Uid uid, Term term, Uid vote) override;
   void truncate(Uid uid, Index from) override;
   void trim(Uid uid, const LogStart& start) override;

@@ -285,6 +285,15 @@ std::vector<std::string> ShardStore::find_deleted_journal_files() {
 
 // What all logs remember of their producers goes into one image, and that into one round.
 void ShardStore::bound_producers() {
+  constexpr size_t kMaxMarkers = 1'000'000, kMinMarkersPerLog = 64;
+  size_t markers = 0;
+  for (const auto& [uid, log] : table_.logs)
+    markers += log.state().producers.transactions().ended_count();
+  if (markers > kMaxMarkers) {
+    const size_t share = std::max(kMaxMarkers / table_.logs.size(), kMinMarkersPerLog);
+    for (auto& [uid, log] : table_.logs) log.state().producers.limit_ended_transactions(share);
+  }
+
   auto bytes = [this] {
     size_t sum = 0;
     for (const auto& [uid, log] : table_.logs) sum += log.state().producers.bytes();

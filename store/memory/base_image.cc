@@ -1,6 +1,9 @@
 // Encoding and decoding of item payloads.
 #include "store/memory/base_image.h"
 
+#include <algorithm>
+
+#include "base/mutant.h"
 #include "store/codec.h"
 #include "store/format/segment_format.h"
 
@@ -8,6 +11,7 @@ namespace strandlog::store {
 namespace {
 
 constexpr uint8_t kImageVersion = 4;
+constexpr uint8_t kImageWithPrefix = 5;   // only for a replica that has or awaits one
 constexpr uint8_t kImageWithoutCuts = 3;  // older stores have such, …
 constexpr uint8_t kImageWithoutProducers = 2;
 constexpr uint8_t kImageWithoutTrims = 1;  // … and such
@@ -186,7 +190,12 @@ std::optional<std::string> contradiction_of(const ImageReplica& replica) {
 
 std::vector<uint8_t> encode_image_replica(const ImageReplica& replica) {
   FieldWriter w;
-  w.number<uint8_t>(kImageVersion);
+  const auto& trims = replica.state.trims;
+  const auto lists_prefix = [](const WantedTrim& trim) { return trim.prefix != nullptr; };
+  const bool has_prefix =
+      (replica.state.prefix || std::any_of(trims.begin(), trims.end(), lists_prefix)) &&
+      !is_mutant(Mutant::kPrefixNotCheckpointed);
+  w.number<uint8_t>(has_prefix ? kImageWithPrefix : kImageVersion);
   put_spec(w, replica.state.spec);
   put_state(w, replica.state);
   w.number<uint32_t>(static_cast<uint32_t>(replica.state.configurations.size()));
@@ -197,16 +206,20 @@ std::vector<uint8_t> encode_image_replica(const ImageReplica& replica) {
   w.blob(replica.state.producers.encode());
   const LogEnd had = replica.state.is_short() ? replica.state.had : LogEnd{};
   w.id(had.term).id(had.last);
+  if (has_prefix) {
+    w.id(replica.state.prefix_listed_at).blob(encode_prefix(replica.state.prefix));
+    for (const WantedTrim& trim : trims) w.blob(encode_prefix(trim.prefix));
+  }
   return w.take();
 }
 
 Result<ImageReplica> decode_image_replica(ByteView payload) {
   FieldReader r(payload);
   uint8_t version = r.number<uint8_t>();
-  if (version < kImageWithoutTrims || version > kImageVersion) {
+  if (version < kImageWithoutTrims || version > kImageWithPrefix) {
     return Error{Code::kUnsupported, "journal: checkpoint part of version " +
                                          std::to_string(version) + ", this build reads " +
-                                         std::to_string(kImageVersion)};
+                                         std::to_string(kImageWithPrefix)};
   }
   ImageReplica replica;
   replica.state.spec = get_spec(r);
@@ -227,6 +240,13 @@ Result<ImageReplica> decode_image_replica(ByteView payload) {
   if (version > kImageWithoutCuts) {
     replica.state.had.term = r.id<Term>();
     replica.state.had.last = r.id<Index>();
+  }
+  if (version == kImageWithPrefix) {
+    replica.state.prefix_listed_at = r.id<Index>();
+    ASSIGN(replica.state.prefix, decode_prefix(r.blob()));
+    for (WantedTrim& trim : replica.state.trims) {
+      ASSIGN(trim.prefix, decode_prefix(r.blob()));
+    }
   }
   if (!r.finished() || !is_life(static_cast<uint16_t>(replica.state.life))) {
     return malformed("checkpoint part");
@@ -282,6 +302,25 @@ std::vector<uint8_t> encode_log_start(const LogStart& start) {
   FieldWriter w;
   put_start(w, start);
   return w.take();
+}
+
+std::vector<uint8_t> encode_trim_entry(const LogStart& start, const SharedPrefix& prefix) {
+  std::vector<uint8_t> body = encode_log_start(start);
+  const std::vector<uint8_t> list = encode_prefix(prefix);
+  body.insert(body.end(), list.begin(), list.end());
+  return body;
+}
+
+Result<WantedTrim> decode_trim_entry(Index index, ByteView body) {
+  FieldReader r(body);
+  WantedTrim trim{index, get_start(r)};
+  if (!r.ok()) return malformed("trim entry");
+  ASSIGN(trim.prefix, decode_prefix(body.last(r.left())));
+  const bool fits = !trim.prefix || (trim.prefix->parts.back().end == trim.start.offset &&
+                                     trim.prefix->parts.front().index > trim.start.index &&
+                                     trim.prefix->parts.back().index < index);
+  if (!fits) return malformed("trim entry");
+  return trim;
 }
 
 Result<LogStart> decode_log_start(ByteView body) {

@@ -38,6 +38,10 @@ LogPoint ReplicaLog::end() const {
 EntryHeader ReplicaLog::next_header(const NewEntry& entry) const {
   EntryHeader h;
   h.kind = entry.kind;
+  const auto producer =
+      entry.kind == EntryKind::kData ? transactional_producer_of(entry.body) : std::nullopt;
+  if (producer && !state_.producers.transactions().open().contains(*producer))
+    h.flags = EntryHeader::kOpensTransaction;
   h.body_bytes = static_cast<uint32_t>(entry.body.size());
   h.record_count = entry.record_count;
   h.index = state_.last.plus(1);
@@ -110,7 +114,7 @@ void ReplicaLog::advance(const EntryHeader& h, ByteView body) {
   state_.chain = h.chain;
   state_.last_append_time_ms = h.append_time_ms;
   state_.bytes += kEntryHeaderBytes + h.body_bytes;
-  if (h.kind == EntryKind::kData) state_.producers.add(h, body);
+  if (h.kind == EntryKind::kData || h.kind == EntryKind::kMarker) state_.producers.add(h, body);
   if (h.kind == EntryKind::kConfiguration) set_configuration(h.index, Bytes::copy(body));
   if (h.kind == EntryKind::kTrim) want_trim(h.index, body);
   if (state_.had != LogEnd{}) forget_cut();
@@ -125,10 +129,15 @@ void ReplicaLog::forget_cut() {
 }
 
 void ReplicaLog::want_trim(Index index, ByteView body) {
-  auto start = decode_log_start(body);
-  if (!start.ok() || start->index >= index) return;  // no leader writes such a one
-  if (start->index <= state_.start.index) return;
-  state_.trims.push_back({index, *start});
+  auto trim = decode_trim_entry(index, body);
+  if (!trim.ok() || trim->start.index >= index) return;  // no leader writes such a one
+  // A log that was replaced by its leader's start gets the prefix later, with this entry.
+  if (trim->start.index == state_.start.index && trim->prefix) {
+    state_.prefix = trim->prefix;
+    state_.prefix_listed_at = index;
+  }
+  if (trim->start.index <= state_.start.index) return;
+  state_.trims.push_back(std::move(*trim));
   if (state_.trims.size() > kKeptTrims) state_.trims.erase(state_.trims.begin());
 }
 
@@ -178,6 +187,7 @@ void ReplicaLog::cut_to(const LogPoint& point) {
   state_.forgotten = std::min(state_.forgotten, point.index);
   while (!state_.trims.empty() && state_.trims.back().index > point.index) state_.trims.pop_back();
   state_.producers.cut(point.index);
+  if (state_.prefix_listed_at > point.index) state_.prefix = {};
 }
 
 void ReplicaLog::trim(const LogStart& start) {
@@ -194,6 +204,13 @@ void ReplicaLog::trim(const LogStart& start) {
   const Terms kept = terms_between(terms, start.index.plus(1), Index{UINT64_MAX});
   terms.erase(terms.begin(), terms.end() - std::ssize(kept));
   state_.start = start;
+  state_.producers.trim(start.index);
+  state_.prefix = {};
+  for (const WantedTrim& trim : state_.trims) {
+    if (trim.start.index != start.index) continue;
+    state_.prefix = trim.prefix;
+    state_.prefix_listed_at = trim.index;
+  }
   // The one in force there, and what follows.
   std::vector<KeptConfiguration>& known = state_.configurations;
   while (known.size() > 1 && known[1].index <= start.index) known.erase(known.begin());

@@ -119,8 +119,9 @@ class ReplicaLog {
   void forget_chunk(uint64_t chunk);
 
   // ---- bookkeeping of the store
-  uint64_t segment_limit = UINT64_MAX;  ///< a segment that has reached it is ended
-  uint64_t noted_chunk = 0;             ///< chunk that knows of this replica
+  uint64_t segment_limit = UINT64_MAX;    ///< a segment that has reached it is ended
+  std::optional<int64_t> segment_age_ms;  ///< the same for the append times that it spans
+  uint64_t noted_chunk = 0;               ///< chunk that knows of this replica
   uint64_t checkpoint = 0;      ///< the last one that has taken its state, or does not show it
   RoundNumber touched_round;    ///< gathering round that knows of it
   uint64_t direct_savings = 0;  ///< journal bytes that a direct write of that round would save

@@ -14,7 +14,8 @@ uint64_t summary_bytes(const EntryHeader& header) {
   uint64_t body = 0;
   if (header.kind == EntryKind::kData) {
     body = std::min<uint64_t>(header.body_bytes, kBatchHeaderBytes);
-  } else if (header.kind == EntryKind::kConfiguration || header.kind == EntryKind::kTrim) {
+  } else if (header.kind == EntryKind::kConfiguration || header.kind == EntryKind::kTrim ||
+             header.kind == EntryKind::kMarker) {
     body = header.body_bytes;
   }
   return kEntryHeaderBytes + body;

@@ -14,16 +14,33 @@ uint64_t SegmentFiler::take(Uid owner) {
   return ticket;
 }
 
+// The trim that ends a compaction can free the earlier entries only if they share no file with the
+// compacted ones.
+bool SegmentFiler::begins_segment(Files& files, const ReplicaLog& log, const EntryRef& next) {
+  constexpr uint64_t kWorthAFile = 256u << 10;
+  const auto kind = static_cast<EntryKind>(next.data[kEntryAtKind]);
+  const bool begins_compaction = kind == EntryKind::kCompacted && !files.is_compacting;
+  if (kind == EntryKind::kCompacted || kind == EntryKind::kTrim)
+    files.is_compacting = kind == EntryKind::kCompacted;
+  if (!files.writer) return false;
+  if (begins_compaction) return files.writer->taken().bytes >= kWorthAFile;
+  if (!log.segment_age_ms || kind != EntryKind::kData) return false;
+  const auto header = decode_entry_header({next.data, kEntryHeaderBytes}, log.state().spec.group);
+  return header.ok() && header->append_time_ms - files.first_append_ms >= *log.segment_age_ms;
+}
+
 Result<SegmentWriter*> SegmentFiler::writer_for(Files& files, ReplicaLog& log,
                                                 const EntryRef& next) {
   const bool is_at_limit = files.writer && files.writer->taken().bytes >= log.segment_limit;
-  if (is_at_limit || (files.writer && files.writer->full())) {
+  const bool is_boundary = begins_segment(files, log, next);
+  if (is_at_limit || is_boundary || (files.writer && files.writer->full())) {
     files.writer->end();
     drain(files, log);
   }
   if (files.writer) return files.writer.get();
   const ReplicaSpec& spec = log.state().spec;
   ASSIGN(EntryHeader first, decode_entry_header({next.data, kEntryHeaderBytes}, spec.group));
+  files.first_append_ms = first.append_time_ms;
   const std::vector<SegmentRange>& segments = log.segments();
   const SegmentHeader header =
       header_of(spec, {first.index, first.term}, first.base_offset,

@@ -79,12 +79,15 @@ class SegmentFiler : private TicketSource {
 
  private:
   struct Files {
+    int64_t first_append_ms = 0;  ///< of the segment that is being filled
+    bool is_compacting = false;   ///< compacted entries have come, and no trim entry since
     std::unique_ptr<SegmentWriter> writer;                 ///< fills the last segment
     std::vector<std::unique_ptr<SegmentWriter>> draining;  ///< ended, not durable yet
   };
 
   uint64_t take(Uid owner) override;
   Result<bool> file_on(DiskOp::Lane lane, ReplicaLog& log, Index upto);
+  static bool begins_segment(Files& files, const ReplicaLog& log, const EntryRef& next);
   Result<SegmentWriter*> writer_for(Files& files, ReplicaLog& log, const EntryRef& next);
   void drain(Files& files, ReplicaLog& log);
   void sweep(Files& files);

@@ -188,7 +188,6 @@ TEST(ValidateBatch, GivesEachDefectItsOwnError) {
       {"too large", Code::kTooLarge, "at most 100 allowed", [](ByteVector&) {}, 100},
       {"magic 1", Code::kUnsupported, "magic 1", set(16, 1)},
       {"control", Code::kUnsupported, "control bit", set(22, 1 << 5)},
-      {"transactional", Code::kUnsupported, "transactional bit", set(22, 1 << 4)},
       {"codec", Code::kUnsupported, "codec 5", set(22, 5)},
       {"last codec", Code::kUnsupported, "codec 7", set(22, 7)},
       {"delta", Code::kCorruptBatch, "last offset delta 4, expected 5", set(26, 4)},

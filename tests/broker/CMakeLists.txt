@@ -15,6 +15,9 @@ strandlog_test(broker_test
     common/memory_budget_test.cc
     common/sweep_test.cc
     common/topic_settings_test.cc
+    compaction/cleaner_test.cc
+    compaction/key_map_test.cc
+    compaction/schedule_test.cc
     controller/catalog_operations_test.cc
     controller/confirmed_reads_test.cc
     controller/control_plane_test.cc
@@ -31,6 +34,7 @@ strandlog_test(broker_test
     coordinator/group_storage_test.cc
     coordinator/group_table_test.cc
     coordinator/groups_test.cc
+    coordinator/transaction_rules_test.cc
     partition/disk_budget_test.cc
     partition/fence_test.cc
     partition/fetch_test.cc

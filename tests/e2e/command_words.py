@@ -189,7 +189,7 @@ def completion_completes():
                               timeout=c.DEADLINE).stdout.decode().split()
 
     same(sorted(candidates("top")), ["top", "topic"])
-    same(sorted(candidates("topic", "")), ["add-partitions", "create", "delete", "describe", "list",
+    same(sorted(candidates("topic", "")), ["add-partitions", "compact", "create", "delete", "describe", "list",
                                           "set", "set-replicas", "trim"])
     holds("--partitions", candidates("topic", "create", "x", "--p"))
     holds("--server", candidates("topic", "list", "--s"))

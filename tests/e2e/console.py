@@ -7,6 +7,7 @@ import subprocess
 import time
 
 import cluster as c
+import confluent_kafka
 import secure
 import web
 from selenium import webdriver
@@ -158,6 +159,13 @@ def the_console_shows_a_cluster():
         browser.shows("Consumer groups", GROUP, picture="groups")
         browser.click(GROUP)
         browser.shows("Committed", "notes/0", picture="group")
+        producer = confluent_kafka.Producer(
+            {"bootstrap.servers": k.kafka_servers, "transactional.id": MARKUP}
+        )
+        producer.init_transactions(c.DEADLINE)
+        browser.click("Transactions")
+        browser.shows("Transactional ID", MARKUP, "Empty", picture="transactions")
+        del producer
         browser.click("Topics")
         browser.shows("Replication", "orders", "notes", picture="topics")
         browser.click("orders")

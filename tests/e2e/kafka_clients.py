@@ -120,7 +120,7 @@ def any_broker_administers_topics():
         )
         same(admin.alter_configs([resource]).resources[0][0], 0)
         same(k.json("topic", "describe", "t0")["settings"], {"retention.ms": "7200000"})
-        for refused in ({"cleanup.policy": "compact"}, {"min.insync.replicas": "3"}):
+        for refused in ({"cleanup.policy": "keep"}, {"min.insync.replicas": "3"}):
             same(
                 admin.alter_configs([kafka.admin.ConfigResource("topic", "t0", refused)]).resources[0][0], 40
             )

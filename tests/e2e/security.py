@@ -27,6 +27,7 @@ RIGHTS = {
     "/api/v1/topics": "describe --topic secret-topic",
     "/api/v1/topics/secret-topic": "describe --topic secret-topic",
     "/api/v1/topics/secret-topic/records?partition=0": "read --topic secret-topic",
+    "/api/v1/transactions": "describe --transactional-id secret-tx",
     "/api/v1/groups": "describe --group secret-group",
     "/api/v1/groups/secret-group": "describe --group secret-group",
 }
@@ -39,6 +40,8 @@ def make_secrets(k):
     web.produce(k, "secret-topic", b"secret-record\n" * 3)
     for group in ("secret-group", "secret-doomed-1", "secret-doomed-2"):
         k.on_cluster("offsets", "set", group, "secret-topic", "--to", "0", "--yes")
+    settings = secure.kafka_settings(k, "admin", secure.admin_password(secure.keys_of(k)))
+    confluent_kafka.Producer({**settings, "transactional.id": "secret-tx"}).init_transactions(c.DEADLINE)
     secure.create_user(k, "secret-user", "read --topic secret-topic")
     k.on_cluster("quota", "set", "secret-user", "--fetch", "1MiB")
     c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0, quietly=True)
@@ -85,7 +88,10 @@ def every_page_needs_its_right():
                 expect_refused(k, path, {401}, authorization=credential)
             expect_refused(k, path, {401, 429}, authorization=secure.basic("secret-user", "wrong"))
             expect_refused(
-                k, path, {200} if path == "/api/v1/topics" else {403}, authorization=secure.basic("reader")
+                k,
+                path,
+                {200} if path == "/api/v1/topics" else {403},
+                authorization=secure.basic("reader"),
             )
             k.on_cluster("acl", "create", "reader", *right.split())
             status, text = secure.request(k, path, secure.basic("reader"))

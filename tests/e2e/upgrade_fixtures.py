@@ -82,6 +82,38 @@ def check_kafka_state(k):
     c.require(wire.string("Stable") in described and described.endswith(ASSIGNMENT), described)
 
 
+def add_transaction_state(k):
+    """Feature level 7: a compacted prefix, and a committed, an aborted and an open transaction."""
+    import confluent_kafka  # only --make needs it
+
+    k.on_cluster("topic", "create", "table", "--config=cleanup.policy=compact",
+                 "--config=min.cleanable.dirty.ratio=1")
+    k.produce("table", b"\n".join(KEYED), "-K", ":")
+    k.on_cluster("topic", "compact", "table")
+    producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "transactional.id": "fixture"})
+    producer.init_transactions()
+    group = confluent_kafka.Consumer({"bootstrap.servers": k.kafka_servers, "group.id": "pipeline"})
+    ends = {"committed": producer.commit_transaction, "aborted": producer.abort_transaction,
+            "open": lambda: None}
+    for offset, (name, end) in enumerate(ends.items(), 1):
+        producer.begin_transaction()
+        producer.produce("table", name, name)
+        producer.send_offsets_to_transaction([confluent_kafka.TopicPartition("long", 0, offset)],
+                                             group.consumer_group_metadata())
+        producer.flush()
+        end()
+    group.close()
+    k.produce("table", b"last:plain", "-K", ":")
+
+
+def check_transaction_state(k):
+    """The open transaction times out."""
+    expected = [*KEYED[-7:], b"committed:committed", b"last:plain"]
+    c.wait_for("table has its records", lambda: k.lines("table", "-f", r"%k:%v\n") == expected, quietly=True)
+    c.require([one["offset"] for one in k.json("offsets", "get", "pipeline")] == [1], "the offsets differ")
+    c.require([one["transactional_id"] for one in k.json("txn", "list")] == ["fixture"], "the IDs differ")
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -103,6 +135,7 @@ def make(programs, name):
         k.on_cluster("topic", "set-replicas", "large", "-r", "1")  # feature level 5
         k.on_cluster("cluster", "balance", "--pause")
         add_access_state(k)
+        add_transaction_state(k)
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
         subprocess.run(["tar", "-cJf", os.path.join(FIXTURES, name + ".tar.xz"), "--sort=name",
@@ -111,8 +144,10 @@ def make(programs, name):
 
 
 def check_contents(k, appended, level):
-    first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1}
+    first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1, "table": 7}
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 7:
+        check_transaction_state(k)
     if level >= 6:
         check_access_state(k)
     if level >= 5:

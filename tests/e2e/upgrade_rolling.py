@@ -109,6 +109,17 @@ def old_broker_refuses_an_upgraded_directory(k):
     k.wait_healthy()
 
 
+def old_client_is_told_about_compaction(k):
+    k.on_cluster("topic", "create", "gone", "--config", "cleanup.policy=compact")
+    k.produce("gone", b"a:1\na:2\n", "-K", ":")
+    subprocess.run([os.path.join(c.BIN, "strandlog"), "-s", k.servers, "topic", "compact", "gone"],
+                   env=k.env, check=True)
+    done = k.on_cluster("cat", "gone", code=None)
+    c.require(done.returncode != 0 and b"compact" in done.stderr, f"exit {done.returncode}: {done.stderr}")
+    print(f"   the old client: {done.stderr.decode().strip()}", flush=True)
+    k.on_cluster("topic", "delete", "gone")
+
+
 def upgrade_and_rollback_under_traffic():
     with OldClient(3) as k:
         k.read_by_group = set()
@@ -127,6 +138,7 @@ def upgrade_and_rollback_under_traffic():
         for broker in BROKERS:
             k.tells(broker, "feature-level-raised")
         old_broker_refuses_an_upgraded_directory(k)
+        old_client_is_told_about_compaction(k)
         traffic.finish()
         c.require(len(set(k.topics(1)) - {"__groups"}) == 10, k.topics(1))
 

@@ -22,6 +22,8 @@ const std::vector<Target>& targets() {
                                                {"options", feed_options},
                                                {"text", feed_text},
                                                {"credentials", feed_credentials},
+                                               {"log_state", feed_log_state},
+                                               {"transaction_row", feed_transaction_row},
                                                {"http_target", feed_http_target},
                                                {"kafka_request", feed_kafka_request},
                                                {"segment_reference", feed_segment_reference}};

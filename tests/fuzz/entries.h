@@ -28,6 +28,7 @@ void feed_peer_message(ByteView input);
 void feed_command(ByteView input);
 void feed_catalog_row(ByteView input);
 void feed_group_command(ByteView input);
+void feed_transaction_row(ByteView input);
 void feed_founding_document(ByteView input);
 void feed_configuration(ByteView input);
 void feed_remembered_stores(ByteView input);
@@ -41,6 +42,7 @@ void feed_segment_reference(ByteView input);  // segment_reference.cc
 void feed_kafka_request(ByteView input);      // kafka.cc
 void feed_http_target(ByteView input);        // http_target.cc
 void feed_credentials(ByteView input);        // credentials.cc
+void feed_log_state(ByteView input);          // log_state.cc
 void feed_options(ByteView input);            // options.cc
 void feed_text(ByteView input);               // text.cc
 

@@ -44,6 +44,13 @@ void feed_peer_message(ByteView input) { feed<wire::decode_peer_message>(input);
 void feed_command(ByteView input) { feed<wire::decode_command>(input); }
 void feed_catalog_row(ByteView input) { feed<wire::decode_catalog_row>(input); }
 void feed_group_command(ByteView input) { feed<wire::decode_group_command>(input); }
+void feed_transaction_row(ByteView input) {
+  const auto row = wire::decode_transaction_row(resealed(input));
+  if (!row.ok()) return;
+  const Bytes again = wire::encode_transaction_row(*row);
+  CHECK(again.size() > wire::kMaxControlFrame ||
+        wire::decode_transaction_row(again).value() == *row);
+}
 void feed_founding_document(ByteView input) { feed<wire::decode_founding_document>(input); }
 void feed_configuration(ByteView input) { feed<wire::decode_configuration>(input); }
 void feed_remembered_stores(ByteView input) { feed<wire::decode_remembered_stores>(input); }

@@ -7,6 +7,7 @@
 #include "tests/fuzz/damage.h"
 #include "tests/fuzz/repairs.h"
 #include "tests/fuzz/sample_store.h"
+#include "wire/codec.h"
 #include "wire/kafka/codec.h"
 
 namespace strandlog::fuzz {
@@ -113,6 +114,36 @@ void add_credentials(std::vector<Seed>& seeds) {
     seeds.push_back({"credentials", Bytes8(text.begin(), text.end())});
 }
 
+void add_log_states(std::vector<Seed>& seeds) {
+  const auto prefix = std::make_shared<const store::CompactedPrefix>(store::CompactedPrefix{
+      Offset{1}, {{Index{5}, Offset{4}, 90, 2}, {Index{7}, Offset{9}, 80, 1, 3, 4, 5}}});
+  seeds.push_back({"log_state", store::encode_trim_entry({Index{4}, Term{1}, Offset{9}}, prefix)});
+  const Bytes8 marker = store::Marker{7, 1, 2, false}.encode(0);
+  seeds.push_back({"log_state", marker});
+  store::ProducerTable table;
+  // A marker's bytes also pass for a transactional batch.
+  table.add({.kind = EntryKind::kData,
+             .record_count = 1,
+             .index = Index{1},
+             .term = {},
+             .base_offset = {}},
+            marker);
+  table.add({.kind = EntryKind::kMarker,
+             .record_count = 1,
+             .index = Index{3},
+             .term = {},
+             .base_offset = Offset{1}},
+            marker);
+  seeds.push_back({"log_state", table.encode()});
+  for (const wire::TransactionRow& row :
+       {wire::TransactionRow{
+            wire::TransactionState{.id = "t", .partitions = {{}}, .groups = {"g"}}},
+        wire::TransactionRow{wire::PendingOffsets{"g", 1, 2, 3, {{}}}}}) {
+    const Bytes frame = wire::encode_transaction_row(row);
+    seeds.push_back({"transaction_row", Bytes8(frame.data(), frame.data() + frame.size())});
+  }
+}
+
 void add_kafka_requests(std::vector<Seed>& seeds) {
   kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
     for (const int16_t version : {Request::kApi.min_version, Request::kApi.max_version}) {
@@ -214,6 +245,7 @@ std::vector<Seed> more_seeds() {
   add_kafka_requests(seeds);
   add_http_targets(seeds);
   add_credentials(seeds);
+  add_log_states(seeds);
   add_journals(seeds);
   add_segments(seeds);
   add_segment_references(seeds);

@@ -69,6 +69,7 @@ void collect_errors(const Message& message, std::set<int>& errors) {
   if constexpr (requires { message.resources; }) in_all(message.resources);
   if constexpr (requires { message.results; }) in_all(message.results);
   if constexpr (requires { message.coordinators; }) in_all(message.coordinators);
+  if constexpr (requires { message.transactions; }) in_all(message.transactions);
   if constexpr (requires { message.users; }) in_all(message.users);
   if constexpr (requires { message.entries.begin(); }) in_all(message.entries);
 }
@@ -138,7 +139,8 @@ class Matrix : public testing::Test {
     const auto count = static_cast<uint32_t>(metadata.topics.at(0).partitions.size());
     const Cases cases{{topic.id, 0},
                       topic.partitions.at(0).leader,
-                      wire::partition_of_group(kSecretGroup, count)};
+                      wire::partition_of_group(kSecretGroup, count),
+                      wire::partition_of_group("secret-tx", count)};
     [&]<class... Requests>(std::type_identity<std::variant<Requests...>>) {
       (add_native(cases.of(std::type_identity<Requests>())), ...);
     }(std::type_identity<wire::RequestBody>());

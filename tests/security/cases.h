@@ -54,6 +54,10 @@ class Cases {
   static Right group(client::AclOperation operation, const std::string& name = kSecretGroup) {
     return {operation, client::AclResource::kGroup, name};
   }
+  static Right transactional_id(client::AclOperation operation,
+                                const std::string& name = "secret-tx") {
+    return {operation, client::AclResource::kTransactionalId, name};
+  }
   static Right cluster(client::AclOperation operation) {
     return {operation, client::AclResource::kCluster};
   }
@@ -66,6 +70,7 @@ class Cases {
   wire::TopicPartition where;  ///< of kSecretTopic
   BrokerId leader;
   uint32_t group_partition = 0;
+  uint32_t transaction_partition = 0;
 
   static Bytes batch() {
     BatchBuilder builder;
@@ -81,7 +86,9 @@ class Cases {
              Without::kFiltered}};
   }
   List<wire::ProduceRequest> of(Type<wire::ProduceRequest>) const {
-    return {{{2, {{where, 1, wire::kNoAttempt}}}, {topic(kWrite)}}};
+    return {{{2, {{where, 1, wire::kNoAttempt}}}, {topic(kWrite)}},
+            {{2, {{where, 1, wire::kNoAttempt}}, "secret-tx", 1},
+             {topic(kWrite), transactional_id(kWrite)}}};
   }
   List<wire::FetchRequest> of(Type<wire::FetchRequest>) const {
     return {{{.items = {{where, {}}}}, {topic(kRead)}},
@@ -158,6 +165,30 @@ class Cases {
     return {{{}, {cluster(kDescribe)}},
             {{wire::BalanceRequest::Action::kPause}, {cluster(kAlter)}}};
   }
+  List<wire::CompactRequest> of(Type<wire::CompactRequest>) const {
+    return {reaching(wire::CompactRequest{{{where, Offset{1}}}}, topic(kAlter), Code::kConflict)};
+  }
+  List<wire::TransactionRequest> of(Type<wire::TransactionRequest>) const {
+    using enum wire::TransactionRequest::Action;
+    return {{{.action = kInit, .id = "native-tx", .timeout_ms = 60'000},
+             {transactional_id(kWrite, "native-tx")}},
+            {{.action = kAdd, .id = "secret-tx", .partitions = {where}, .groups = {kSecretGroup}},
+             {transactional_id(kWrite), topic(kWrite), group(kRead)},
+             Without::kDenied,
+             static_cast<int>(Code::kFenced)},
+            reaching(wire::TransactionRequest{kTerminate, "secret-tx"}, transactional_id(kWrite),
+                     Code::kConflict)};
+  }
+  List<wire::WriteMarkersRequest> of(Type<wire::WriteMarkersRequest>) const {
+    return {
+        reaching(wire::WriteMarkersRequest{1, 0, 0, false, {where}}, cluster(kAlter),
+                 Code::kConflict),
+        reaching(wire::WriteMarkersRequest{1, 0, 1, true, {where}}, cluster(kAll), Code::kDenied)};
+  }
+  List<wire::DescribeTransactionsRequest> of(Type<wire::DescribeTransactionsRequest>) const {
+    return {{{0, "secret-tx"}, {transactional_id(kDescribe)}},
+            {{transaction_partition}, {transactional_id(kDescribe, "*")}, Without::kFiltered}};
+  }
   // Only brokers may send these two.
   List<wire::SetLogStartRequest> of(Type<wire::SetLogStartRequest>) const {
     return {
@@ -212,9 +243,39 @@ class Cases {
   }
   List<kafka::InitProducerIdRequest> of(Type<kafka::InitProducerIdRequest>) const {
     return {{{}, {cluster(kIdempotentWrite), topic(kWrite, "*")}},
-            reaching(kafka::InitProducerIdRequest{"tx"},
-                     {kWrite, client::AclResource::kTransactionalId, "tx"},
-                     KafkaError::kUnsupportedVersion)};
+            {{"kafka-tx", 60'000}, {transactional_id(kWrite, "kafka-tx")}}};
+  }
+  // No producer has the ID 1, so the coordinator fences these.
+  List<kafka::AddPartitionsToTxnRequest> of(Type<kafka::AddPartitionsToTxnRequest>) const {
+    return {{{"secret-tx", 1, 0, {{kSecretTopic, {0}}}},
+             {transactional_id(kWrite), topic(kWrite)},
+             Without::kDenied,
+             static_cast<int>(KafkaError::kProducerFenced)}};
+  }
+  List<kafka::AddOffsetsToTxnRequest> of(Type<kafka::AddOffsetsToTxnRequest>) const {
+    return {{{"secret-tx", 1, 0, kSecretGroup},
+             {transactional_id(kWrite), group(kRead)},
+             Without::kDenied,
+             static_cast<int>(KafkaError::kProducerFenced)}};
+  }
+  List<kafka::EndTxnRequest> of(Type<kafka::EndTxnRequest>) const {
+    return {reaching(kafka::EndTxnRequest{"secret-tx", 1, 0, true}, transactional_id(kWrite),
+                     KafkaError::kProducerFenced)};
+  }
+  List<kafka::TxnOffsetCommitRequest> of(Type<kafka::TxnOffsetCommitRequest>) const {
+    return {{{.transactional_id = "secret-tx",
+              .group = kSecretGroup,
+              .producer_id = 1,
+              .topics = {{kSecretTopic, {{0, 2}}}}},
+             {transactional_id(kWrite), group(kRead), topic(kRead)},
+             Without::kDenied,
+             static_cast<int>(KafkaError::kInvalidProducerEpoch)}};
+  }
+  List<kafka::DescribeTransactionsRequest> of(Type<kafka::DescribeTransactionsRequest>) const {
+    return {{{{"secret-tx"}}, {transactional_id(kDescribe)}}};
+  }
+  List<kafka::ListTransactionsRequest> of(Type<kafka::ListTransactionsRequest>) const {
+    return {{{}, {transactional_id(kDescribe, "*")}, Without::kFiltered}};
   }
   List<kafka::MetadataRequest> of(Type<kafka::MetadataRequest>) const {
     using Topics = std::vector<kafka::MetadataRequest::Topic>;

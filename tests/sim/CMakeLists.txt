@@ -6,6 +6,7 @@ add_library(sim STATIC
   aborts.cc
   access_workload.cc
   acknowledged.cc
+  bank_workload.cc
   broker.cc
   client.cc
   cluster.cc
@@ -52,6 +53,7 @@ strandlog_test(sim_test
     acknowledged_test.cc
     addresses_test.cc
     balance_test.cc
+    bank_test.cc
     bounds_test.cc
     broker_test.cc
     catalog_test.cc

@@ -15,7 +15,7 @@ struct Replica {
     entry.header.index = Index{index};
     entry.header.append_time_ms = ms;
     entry.whole = view_of(bytes);
-    logs.saw("broker" + std::to_string(spec.uid.value), {spec, entry});
+    logs.saw("broker" + std::to_string(spec.uid.value), {spec, entry, false, {}});
   }
 };
 

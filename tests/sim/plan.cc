@@ -268,6 +268,13 @@ Plan draw_plan(uint64_t seed) {
   draw_strikes(dice, plan);
   draw_late_knobs(seed, plan);
   plan.has_kafka_clients = Dice(seed ^ 0xcafca).percent(30);
+  if (Dice bank(seed ^ 0xba2c); bank.percent(25)) {
+    plan.has_bank = true;
+    plan.config.cleaner = {.backoff_ms = bank.pick<int64_t>({200, 2000}),
+                           .memory_bytes = bank.pick<uint64_t>({512, 1u << 20}),
+                           .bytes_per_second = bank.pick<uint64_t>({0, 16u << 10}),
+                           .part_bytes = bank.pick<uint64_t>({150, 256u << 10})};
+  }
   draw_late_faults(seed, plan);
   draw_spare_strikes(seed, plan);
   return plan;

@@ -74,6 +74,7 @@ struct Plan {
   int64_t claimed_age_ms = 0;  ///< records say that they are so old
   bool topics_come_and_go = false;
   bool has_kafka_clients = false;
+  bool has_bank = false;  ///< see BankWorkload
   std::vector<Fault> drawn;
   std::vector<Strike> strikes;  ///< by time
   broker::BrokerConfig config;  ///< what all brokers have in common

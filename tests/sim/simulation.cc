@@ -1,6 +1,7 @@
 // The life of a simulated cluster.
 #include "tests/sim/simulation.h"
 
+#include "tests/sim/bank_workload.h"
 #include "tests/sim/injector.h"
 #include "tests/sim/kafka_workload.h"
 #include "tests/sim/workload.h"
@@ -56,6 +57,7 @@ class Life {
     if (goes_on()) cluster_.heal();
     if (is_well() && workload_->has_operated()) cluster_.let_all_take_part();
     if (is_well() && kafka_) kafka_->finish();
+    if (is_well() && bank_) bank_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
     if (is_well() && plan_.config.balance.is_enabled) cluster_.expect_balance();
@@ -95,6 +97,8 @@ class Life {
                   std::to_string(plan_.clients) + " clients, " + std::to_string(plan_.members) +
                   " in a group, " + std::to_string(plan_.partitions) + " partitions of " +
                   std::to_string(plan_.replication) + " replicas");
+    if (is_well() && plan_.has_bank)
+      bank_.emplace(cluster_, plan_.seed + 4, plan_.replication, 500);
     cluster_.note(knobs_of(plan_.config));
   }
 
@@ -198,6 +202,7 @@ class Life {
   EffectCounts effects_;
   std::optional<Workload> workload_;
   std::optional<KafkaWorkload> kafka_;
+  std::optional<BankWorkload> bank_;
   std::shared_ptr<bool> looking_ = std::make_shared<bool>(true);
   bool is_promise_due_ = false;  ///< the next one is looked at
   uint64_t begun_ = 0;           ///< leaderships and processes, when one was looked at

@@ -39,6 +39,8 @@ strandlog_test(store_test
     store_test.cc
     store_trim_test.cc
     journal_format_test.cc
+    compacted_prefix_test.cc
+    transactions_test.cc
   DEPS fake_disk store base)
 target_compile_definitions(store_test PRIVATE
   STRANDLOG_STORE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")

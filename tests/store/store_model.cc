@@ -75,6 +75,7 @@ void ModelledStore::append(uint64_t uid, Term term, size_t body_bytes) {
   if (body_bytes >= kBatchHeaderBytes) {
     ProducerStamp stamp{static_cast<int64_t>(random_->below(50)), 0, 7};
     body[16] = BatchHeader::kMagic;
+    body[22] &= static_cast<uint8_t>(~BatchHeader::kTransactional);
     body = restamped(body, stamp);
     store_be<uint32_t>(body.data() + 57, 1 + static_cast<uint32_t>(body_bytes % 3));
   }

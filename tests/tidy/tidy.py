@@ -45,6 +45,7 @@ INNER_ARROWS = {
     "broker/replication": ["broker/common"],
     "broker/view": ["broker/catalog", "broker/replication"],
     "broker/partition": ["broker/view"],
+    "broker/compaction": ["broker/view"],
     "broker/repair": ["broker/view"],
     "broker/cluster": ["broker/view"],
     "broker/coordinator": ["broker/view"],
@@ -52,7 +53,7 @@ INNER_ARROWS = {
     "broker/controller": ["broker/cluster", "broker/balance"],
     "broker/security": ["broker/catalog"],
     "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller",
-                   "broker/security"],
+                   "broker/security", "broker/compaction"],
     "broker/kafka": ["broker/api"],
     "broker/http": ["broker/api"],
     "broker": ["broker/kafka", "broker/http"],
@@ -87,7 +88,7 @@ MAX_FILES_IN_FOLDER = 45  # sources and headers of the product
 LIBRARIES = [
     ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_*"]),
     ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h",
-                                                 "wire/security/codec.*"]),
+                                                 "wire/security/codec.*", "wire/transaction/codec.*"]),
     ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc"]),
     ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",
@@ -131,7 +132,7 @@ MAY_BE_REAL = (
     r"base/(system_env|mailbox|background_thread|log|log_writer)\..*|"
     r"store/(disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
     r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|"
-    r"broker/(security_files|password_thread)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"broker/(security_files|password_thread|worker_thread)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )

@@ -147,6 +147,11 @@ GroupState sample_group() {
           {where(3)}};
 }
 
+static TransactionState sample_transaction() {
+  return {"t",  TransactionPhase::kPrepareAbort, 1, 2, 3, 4, 5, kBig, 7, 8, 9, 10, {where(1)},
+          {"g"}};
+}
+
 std::vector<groups::Command> sample_group_commands() {
   return {groups::Join{},
           groups::Join{"g", member("m")},
@@ -162,7 +167,17 @@ std::vector<groups::Command> sample_group_commands() {
                                  "range",
                                  "m",
                                  {{"m", "i", "c", "host", 1, 2, std::string("\0\xff", 2), "a"}}}},
-          groups::SnapshotPart{1, 2, {"row", ""}}};
+          groups::SnapshotPart{1, 2, {"row", ""}},
+          groups::Commit{.group = "g",
+                         .member = "m",
+                         .items = {{where(1), {2}}},
+                         .transactional_id = "t",
+                         .producer = 1,
+                         .epoch = 2,
+                         .transaction = 3,
+                         .serial = 4},
+          sample_transaction(),
+          WriteMarkersRequest{1, 2, 3, true, {}, "g"}};
 }
 
 std::vector<Request> sample_requests() {
@@ -208,6 +223,14 @@ std::vector<Request> sample_requests() {
       DescribeGroupsRequest{1, {"g", ""}},
       DeleteGroupRequest{},
       DeleteGroupRequest{"g"},
+      ProduceRequest{2, {{where(0), 1, 0}}, "t", kBig},
+      FetchRequest{.items = {}, .reads_compacted = true, .reads_committed = true},
+      CompactRequest{{{where(0), {kBig}}}},
+      TransactionRequest{},
+      TransactionRequest{
+          TransactionRequest::Action::kTerminate, "t", 1, 2, 3, 4, {where(1)}, {"g"}},
+      WriteMarkersRequest{1, 2, kBig, true, {where(1)}},
+      DescribeTransactionsRequest{1, "t", 2},
       FoundRequest{},
       FoundRequest{FoundRequest::Step::kCommit, document()},
       FoundRequest{FoundRequest::Step::kPrepare, FoundingDocument{}},
@@ -240,6 +263,8 @@ std::vector<Answer> sample_answers() {
       GroupHeartbeatAnswer{1, {where(1), where(2)}},
       CommitOffsetsAnswer{},
       CommitOffsetsAnswer{{where(1)}},
+      TransactionAnswer{1, 2, kBig},
+      DescribeTransactionsAnswer{{sample_transaction(), {}}, true},
       DescribeGroupsAnswer{},
       DescribeGroupsAnswer{{sample_group(), {}}},
       FetchAnswer{},

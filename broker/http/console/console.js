@@ -12,7 +12,7 @@ const errorLine = document.querySelector("#error");
 function pageFor(section, name, view) {
   if (section === "topics" && name) return view === "records" ? records : pages.topic;
   if (section === "groups" && name) return pages.group;
-  const lists = ["brokers", "topics", "groups", "rebuilds", "events"];
+  const lists = ["brokers", "topics", "groups", "transactions", "rebuilds", "events"];
   return lists.includes(section) ? pages[section] : pages.overview;
 }
 

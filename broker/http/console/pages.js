@@ -102,6 +102,8 @@ export async function topic(query, name) {
     .map(replica => badge(broker === partition.leader && replica.state === "in_sync" ? "leader" : replica.state));
   const browse = partition => found.internal ? null
     : el("a", {href: `#/${pathOf("topics", name, "records")}?partition=${partition.partition}`}, "Records");
+  const ifAny = (title, key) => found.partitions.some(partition => partition[key] !== null)
+    ? [[title, partition => count(partition[key]), "number"]] : [];
   return [
     el("h1", {}, found.topic, " ", topicState(found)),
     tiles([["Partitions", count(found.partition_count)], ["Replication", found.replication],
@@ -110,6 +112,8 @@ export async function topic(query, name) {
       ["Partition", partition => partition.partition],
       ...found.brokers.map(broker => [`Broker ${broker}`, replicasOn(broker)]),
       ["Start", partition => count(partition.start), "number"],
+      ...ifAny("Compacted below", "compacted_to"),
+      ...ifAny("Open transaction at", "first_open_transaction"),
       ["End", partition => count(partition.end), "number"],
       ["Size", partition => bytes(partition.bytes), "number"],
       ["", browse],
@@ -153,6 +157,20 @@ export async function group(query, name) {
       ["Topics", member => member.topics.join(", ")],
     ], found.members, "The group has no members.")),
   ];
+}
+
+export async function transactions(query) {
+  const found = await get("transactions");
+  return [el("h1", {}, "Transactions"), card(null,
+    found.complete ? null : el("p", {}, badge("warn", "Some transactional IDs are missing from this list.")),
+    table([
+      ["Transactional ID", row => row.transactional_id],
+      ["State", row => badge(row.state)],
+      ["Open since (UTC)", row => row.started_ms === null ? "-" : time(row.started_ms)],
+      ["Timeout", row => `${row.timeout_ms / 1000} s`, "number"],
+      ["Producer ID", row => row.producer_id, "number"],
+      ["Epoch", row => row.epoch, "number"],
+    ], found.transactions, "There are no transactional IDs.", query))];
 }
 
 export async function rebuilds(query) {

@@ -48,7 +48,7 @@ function recordTable(page, addressOf) {
   const first = page.records[0]?.offset ?? page.next;
   const from = (text, offset, isEnabled) =>
     isEnabled ? el("a", {href: addressOf({partition: page.partition, offset})}, text) : muted(text);
-  const unlessGap = cell => record => record.error ? null : cell(record);
+  const unlessGap = cell => record => record.error || record.marker ? null : cell(record);
   return [
     el("p", {class: "spread"},
        from("Older", Math.max(first - PAGE_RECORDS, page.start), first > page.start),
@@ -58,7 +58,8 @@ function recordTable(page, addressOf) {
       ["Offset", record => record.offset, "number"],
       ["Timestamp (UTC)", unlessGap(record => time(record.timestamp_ms))],
       ["Key", unlessGap(record => field(record.key))],
-      ["Value", record => record.error ? [badge("error", "unreadable"), record.error] : field(record.value)],
+      ["Value", record => record.error ? [badge("error", "unreadable"), record.error]
+        : record.marker ? badge("internal", `${record.marker} marker`) : field(record.value)],
       ["Headers", unlessGap(headers)],
     ], page.records, "There are no records at this position."),
   ];

@@ -47,6 +47,13 @@ struct ReplicaDescription {
   uint64_t match = 0;
 };
 
+/// A transaction as one partition knows it.
+struct OpenTransaction {
+  int64_t producer_id = -1;
+  int16_t epoch = 0;
+  int64_t first_offset = 0;
+};
+
 struct PartitionDescription {
   int32_t partition = 0;
   std::optional<int32_t> leader;
@@ -57,6 +64,8 @@ struct PartitionDescription {
   int64_t high_watermark = 0;
   int64_t end = 0;
   uint64_t bytes = 0;
+  int64_t compacted_to = 0;                             ///< the records below it are compacted
+  std::vector<OpenTransaction> open_transactions = {};  ///< the oldest 16
 };
 
 struct TopicDescription {
@@ -186,6 +195,19 @@ struct GroupDescription {
   std::map<TopicPartition, int64_t> offsets;  ///< committed: of the next records to read
 };
 
+/// A transactional ID and its last transaction.
+struct TransactionDescription {
+  std::string id;
+  /// Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit or CompleteAbort, as in Kafka.
+  std::string state;
+  int64_t producer_id = -1;
+  int16_t epoch = 0;
+  milliseconds timeout{0};
+  std::optional<int64_t> started_ms;  ///< since 1970; only until the transaction is complete
+  std::vector<TopicPartition> partitions;
+  std::vector<std::string> groups;
+};
+
 struct Histogram {
   uint64_t count = 0, sum = 0, p50 = 0, p99 = 0, p999 = 0, max = 0;
 };
@@ -241,6 +263,11 @@ class STRANDLOG_API Admin {
   /// What trim() would do now. Changes nothing.
   Result<std::map<TopicPartition, TrimmedLog>> plan_trim(
       const std::map<TopicPartition, int64_t>& before);
+  /// Compacts the records that the topic has now, except those of open transactions and those
+  /// within min.compaction.lag.ms. Returns the offset below which each partition is compacted.
+  /// kConflict unless the topic's cleanup.policy has compact. After kTimeout, compaction goes on.
+  Result<std::map<TopicPartition, int64_t>> compact(const std::vector<TopicPartition>& partitions,
+                                                    milliseconds patience);
   /// Returns when the deletion is committed.
   Result<void> delete_topic(const std::string& name);
   Result<std::vector<TopicSummary>> list_topics();
@@ -285,6 +312,16 @@ class STRANDLOG_API Admin {
   /// Where its consumers begin next time. kConflict while it has members.
   Result<void> set_offsets(const std::string& group,
                            const std::map<TopicPartition, int64_t>& offsets);
+  /// By ID, without partitions and groups.
+  Result<std::vector<TransactionDescription>> list_transactions();
+  /// kNotFound.
+  Result<TransactionDescription> describe_transaction(const std::string& id);
+  /// Aborts the open transaction as its timeout would. kConflict if none is open.
+  Result<void> abort_transaction(const std::string& id);
+  /// Aborts a producer's transaction in one partition, without its coordinator. Use it only if no
+  /// coordinator knows the transaction, as after a forced recovery. kConflict if none is open.
+  Result<void> abort_transaction_in(const TopicPartition& where, int64_t producer_id);
+
   /// Waits for connect_timeout at most, or for `patience`.
   Result<BrokerStatus> broker_status(const std::string& address,
                                      std::optional<milliseconds> patience = {});

@@ -22,6 +22,11 @@ enum class OffsetReset {
   kNone,   ///< an error of kOutOfRange; nothing is read before seek()
 };
 
+enum class IsolationLevel {
+  kReadUncommitted,  ///< every record, also of open and aborted transactions
+  kReadCommitted,    ///< no aborted records, and nothing from the first open transaction on
+};
+
 /// Names and meanings as Kafka's consumer has them; defaults differ where stated.
 struct ConsumerConfig {
   std::string group_id;  ///< group.id: for subscribe() and commit()
@@ -50,6 +55,8 @@ struct ConsumerConfig {
   /// client.rack: reads from a replica on a broker with this broker.rack, if one is in sync. Such a
   /// follower may report the end of a partition a moment too early.
   std::string client_rack = {};
+  /// isolation.level. The default is librdkafka's; that of Kafka's Java client is the other one.
+  IsolationLevel isolation_level = IsolationLevel::kReadCommitted;
 };
 
 /// By name: see client.h.
@@ -117,6 +124,7 @@ struct Polled {
   std::vector<ConsumerEvent> events;
 };
 
+/// With IsolationLevel::kReadCommitted, `end` is the last stable offset.
 struct Ends {
   int64_t start = 0;
   int64_t end = 0;  ///< confirmed by a quorum at the time of asking; with copy_at, that copy's
@@ -158,8 +166,12 @@ class STRANDLOG_API Consumer {
   /// As commit(), without waiting: `done` is called once, on the library's thread, unless the
   /// consumer ends before. A second thread is refused at once, on its own.
   void commit_async(std::function<void(Result<void>)> done = {});
-  /// What group.id has committed, of these topics; confirmed by a majority.
+  /// What group.id has committed, of these topics; confirmed by a majority. With kReadCommitted it
+  /// waits up to request_timeout for transactions that have sent offsets, then fails with kTimeout.
   Result<std::map<TopicPartition, int64_t>> committed(const std::vector<std::string>& topics);
+  /// For Producer::send_offsets(). kFenced while this consumer is out of its group.
+  Result<GroupMetadata> group_metadata();
+
   /// Up to `max_records`, waiting up to `wait` for the first. Empty after that or after wake().
   /// kInvalidArgument in a callback, the listener's included; kInterrupted after
   /// Client::interrupt().

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -38,6 +39,11 @@ struct ProducerConfig {
   /// enable.idempotence: what is sent again after a failure is written once, and acknowledged with
   /// its first offset. With Acks::kAll alone.
   bool enable_idempotence = true;
+  /// transactional.id: makes the producer transactional; see init_transactions(). It needs
+  /// Acks::kAll and enable_idempotence.
+  std::string transactional_id = {};
+  /// transaction.timeout.ms: the cluster aborts a transaction that stays open for longer.
+  milliseconds transaction_timeout{60000};
 };
 
 /// By name: see client.h.
@@ -56,6 +62,13 @@ struct Record {
   std::optional<std::string> value;
   std::vector<Header> headers;
   std::optional<int64_t> timestamp_ms;  ///< since 1970; else now
+};
+
+/// From Consumer::group_metadata().
+struct GroupMetadata {
+  std::string group;
+  std::string member = {};  ///< empty: the consumer has not subscribed
+  uint64_t generation = 0;
 };
 
 struct Ack {
@@ -100,6 +113,25 @@ class STRANDLOG_API Producer {
   /// returns. Later sends answer kClosed; a later close() just returns the totals.
   Result<Totals> close(milliseconds patience);
   Totals totals() const;
+
+  // Transactions. One thread at a time may make these calls, and none of them in a callback. Each
+  // waits up to max_block. send() is allowed only between begin and commit or abort. close() aborts
+  // an open transaction.
+
+  /// Call it once. It fences every earlier producer with this transactional_id, and waits until
+  /// that producer's last transaction has ended.
+  Result<void> init_transactions();
+  Result<void> begin_transaction();
+  /// The group's offsets, of the next records to read, are committed together with the transaction.
+  /// kFenced: the consumer no longer owns all of these partitions. After any error, abort.
+  Result<void> send_offsets(const std::map<TopicPartition, int64_t>& offsets,
+                            const GroupMetadata& group);
+  /// Flushes and commits. After an error with Retry::kSafe the outcome is open: call it again.
+  /// After any other error, abort. Consumers see the records a moment after it returns.
+  Result<void> commit_transaction();
+  /// Records that are not acknowledged yet fail with kClosed. kFenced: another producer has taken
+  /// over the transactional_id, and this one must be closed.
+  Result<void> abort_transaction();
 
  private:
   friend class Client;

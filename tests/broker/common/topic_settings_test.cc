@@ -37,7 +37,11 @@ TEST(TopicSettings, RefusesValuesThatAreNoNumberOrOutOfRange) {
     EXPECT_FALSE(check_topic_settings({{"retention.ms", value}}).ok()) << value;
   }
   EXPECT_FALSE(check_topic_settings({{"max.message.bytes", "13000000"}}).ok());
-  EXPECT_FALSE(check_topic_settings({{"cleanup.policy", "compact"}}).ok());
+  EXPECT_TRUE(check_topic_settings({{"cleanup.policy", "compact,delete"}}).ok());
+  for (const char* policy : {"", "compact,", "keep"})
+    EXPECT_FALSE(check_topic_settings({{"cleanup.policy", policy}}).ok()) << policy;
+  for (const char* ratio : {"", "-0.1", "1.1", "nan", "0.5x"})
+    EXPECT_FALSE(check_topic_settings({{"min.cleanable.dirty.ratio", ratio}}).ok()) << ratio;
 }
 
 TEST(TopicSettings, AMessageLimitOfItsOwnIsOptional) {

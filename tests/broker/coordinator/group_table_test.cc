@@ -48,6 +48,36 @@ class GroupTableTest : public testing::Test {
   int64_t now_ms_ = 0;
 };
 
+TEST_F(GroupTableTest, ALateMarkerDoesNotMoveAnOffsetBack) {
+  const auto send = [&](int64_t producer, uint64_t next) {
+    const groups::Commit commit{.group = "g",
+                                .member = {},
+                                .items = {{where(0), {next}}},
+                                .transactional_id = "t",
+                                .producer = producer,
+                                .serial = 1};
+    EXPECT_TRUE(table_.apply(commit, now_ms_).empty());
+  };
+  const auto commit = [&](int64_t producer) {
+    apply(wire::WriteMarkersRequest{producer, 0, 1, true, {}, "g"});
+  };
+  send(1, 10);
+  send(2, 20);
+  send(3, 30);
+  table_ = copy_of(table_);
+  commit(2);
+  commit(1);
+  EXPECT_EQ(offset(0), 20u);
+  commit(3);
+  EXPECT_EQ(offset(0), 30u);
+
+  send(4, 40);
+  apply(groups::Commit{"g", "", {{where(0), {50}}}});
+  EXPECT_TRUE(table_.transactions().unstable("g").empty());
+  commit(4);
+  EXPECT_EQ(offset(0), 50u);
+}
+
 TEST_F(GroupTableTest, APartitionChangesHandsOnlyFromItsOwnerToAMember) {
   apply(groups::Join{"g", member("a")});
   apply(groups::Join{"g", member("b")});

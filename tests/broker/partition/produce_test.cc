@@ -96,8 +96,9 @@ class ProduceTest : public BrokerOne {
     return answer.items[0].error ? std::optional(answer.items[0].error->code) : std::nullopt;
   }
 
-  Produce produce_{config_,  self_,    turn_,   *store_, replicas_,
-                   catalog_, locator_, health_, metrics_};
+  ProducerIds producer_ids_{self_, catalog_};
+  Produce produce_{config_,  producer_ids_, turn_,   *store_, replicas_,
+                   catalog_, locator_,      health_, metrics_};
 };
 
 TEST_F(ProduceTest, NothingIsTakenBehindWhatWasDurableHereOnlyWhenTheLeadershipWasLost) {

@@ -75,6 +75,14 @@ TEST_F(RetentionTest, PiecesGoUntilTheRestFitsTheDisk) {
   EXPECT_EQ(cut({.most = 0}), 4u) << "the newest stays";
 }
 
+TEST_F(RetentionTest, TheEntriesOfACompactedPrefixDoNotCountAsKept) {
+  state_.prefix = std::make_shared<const store::CompactedPrefix>(
+      store::CompactedPrefix{{}, {{Index{45}, Offset{0}, 200}}});
+  EXPECT_EQ(cut({.bytes = 300}), 0u);
+  EXPECT_EQ(cut({.most = 400}), 0u);
+  EXPECT_EQ(cut({.bytes = 200}), 1u);
+}
+
 TEST(LongestWithout, TheLongestLogsGiveFirst) {
   EXPECT_EQ(longest_without(0, {100, 50}), 100u);
   EXPECT_EQ(longest_without(30, {50, 100}), 70u);

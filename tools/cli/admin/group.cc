@@ -53,7 +53,9 @@ Result<Ends> ends_of(client::Client& client, const std::map<TopicPartition, Row>
     }
   }
   if (led.empty()) return Ends{};
-  ASSIGN(auto consumer, lift(client.consumer({})));
+  client::ConsumerConfig config;
+  config.isolation_level = client::IsolationLevel::kReadUncommitted;
+  ASSIGN(auto consumer, lift(client.consumer(config)));
   return lift(consumer.ends(led));
 }
 

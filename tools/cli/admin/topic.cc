@@ -282,13 +282,13 @@ std::vector<Command> topic_commands() {
                     .unit = "KEY",
                     .help =
                         "revert this setting to the brokers' configured value; may be repeated"}},
-       .positionals =
-           {name,
-            {.name = "KEY=VALUE",
-             .help = "retention.ms, retention.bytes (-1: no limit), max.message.bytes; "
-                     "segment.bytes and cleanup.policy=delete are accepted but have no effect",
-             .required = false,
-             .repeated = true}},
+       .positionals = {name,
+                       {.name = "KEY=VALUE",
+                        .help = "retention.ms, retention.bytes (-1: no limit), max.message.bytes, "
+                                "cleanup.policy (delete, compact or compact,delete) and the other "
+                                "settings of compaction, which docs/OPERATIONS.md lists",
+                        .required = false,
+                        .repeated = true}},
        .examples = {"strandlog topic set orders retention.ms=86400000",
                     "strandlog topic set orders --unset retention.ms"},
        .json = R"({"topic":"orders","settings":{"retention.ms":"86400000",…}})",
@@ -311,6 +311,7 @@ std::vector<Command> topic_commands() {
                          "the topic already has more partitions; the count cannot be reduced"}}),
        .handler = add_partitions},
       set_replicas_command(),
+      compact_command(),
       {.path = "topic trim",
        .summary =
            "permanently delete the oldest records, in whole batches or, for older data, whole "

@@ -113,6 +113,8 @@ std::vector<Command> bench_commands();
 Command bench_latency_command();
 Command balance_command();
 Command set_replicas_command();
+Command compact_command();
+std::vector<Command> txn_commands();
 std::vector<Command> log_commands();
 std::vector<Command> top_commands();
 std::vector<Command> completion_commands();

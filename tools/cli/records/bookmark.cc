@@ -8,7 +8,6 @@ namespace {
 
 using client::TopicPartition;
 
-const std::string kReplays = "replay.";  // before their names: no consumer's group has them
 constexpr std::chrono::seconds kSaveEvery{1};
 
 client::ConsumerEvent trimmed_gap(const TopicPartition& where, int64_t from, int64_t to) {
@@ -25,7 +24,7 @@ Result<void> Bookmark::open(const Invocation& invocation, const std::string& nam
   name_ = name;
   ASSIGN(auto client, invocation.connect());
   client::ConsumerConfig config;
-  config.group_id = kReplays + name;
+  config.group_id = replay_id(name);
   ASSIGN(auto consumer, lift(client.consumer(config)));
   consumer_.emplace(std::move(consumer));
   return {};
@@ -51,7 +50,7 @@ Result<void> Bookmark::begin(const Offsets& from) {
   if (!consumer_ || from.empty()) return {};
   passed_ = tried_ = saved_ = from;
   due_ = Clock::now() + kSaveEvery;
-  return lift(consumer_->commit(saved_));
+  return commit(saved_);
 }
 
 void Bookmark::pass(const client::ConsumedRecord& record) {
@@ -60,13 +59,20 @@ void Bookmark::pass(const client::ConsumedRecord& record) {
 
 Result<void> Bookmark::save(const Offsets& refused) {
   if (!consumer_ || passed_.empty()) return {};
-  TRY(check_unmoved());
+  if (producer_ == nullptr) TRY(check_unmoved());  // otherwise a second replay fences this one
   tried_ = passed_;
   for (const auto& [where, offset] : refused) tried_[where] = std::min(tried_[where], offset);
   due_ = Clock::now() + kSaveEvery;
-  TRY(lift(consumer_->commit(tried_)));
+  TRY(commit(tried_));
   saved_ = tried_;
   return {};
+}
+
+Result<void> Bookmark::commit(const Offsets& offsets) {
+  if (producer_ == nullptr) return lift(consumer_->commit(offsets));
+  TRY(lift(producer_->send_offsets(offsets, {replay_id(name_)})));
+  TRY(lift(producer_->commit_transaction()));
+  return lift(producer_->begin_transaction());
 }
 
 Result<void> Bookmark::postpone() {

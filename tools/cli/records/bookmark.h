@@ -12,6 +12,9 @@
 
 namespace strandlog::tools {
 
+/// The name of a replay's group, and its transactional ID.
+inline std::string replay_id(const std::string& name) { return "replay." + name; }
+
 /// Kept as the offsets of a group without members, replay.NAME. Without open() it does nothing.
 class Bookmark {
  public:
@@ -19,6 +22,8 @@ class Bookmark {
 
   /// Its client is its own: an interrupt is no reason to forget.
   Result<void> open(const Invocation& invocation, const std::string& name);
+  /// Saves positions in the producer's open transaction, commits that, and begins the next one.
+  void save_with(client::Producer& producer) { producer_ = &producer; }
   /// Where it was in those partitions that the name knows. What is gone from there is a miss.
   Result<Offsets> remembered(const std::map<client::TopicPartition, client::Ends>& ends,
                              Misses& misses);
@@ -34,8 +39,10 @@ class Bookmark {
 
  private:
   Result<void> check_unmoved();
+  Result<void> commit(const Offsets& offsets);
   std::string name_;
   std::optional<client::Consumer> consumer_;
+  client::Producer* producer_ = nullptr;
   Offsets passed_;
   Offsets saved_;
   Offsets tried_;  ///< the last save, which may count though it failed

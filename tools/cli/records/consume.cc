@@ -53,6 +53,7 @@ Result<Exit> read_topic(Invocation& invocation, const Reading& reading) {
   ASSIGN(auto partitions, chosen_partitions(invocation, topic));
   client::ConsumerConfig config;
   config.client_rack = rack_of(invocation);
+  config.isolation_level = isolation_of(invocation);
   if (invocation.values.has("copy-on")) {
     ASSIGN(config.copy_at, address_of(invocation, admin));
     TRY(keep_copied(invocation, admin, partitions));
@@ -121,6 +122,7 @@ Result<Exit> consume(Invocation& invocation) {
 Result<Exit> cat_topic(Invocation& invocation) {
   ASSIGN(auto reading, common(invocation));
   reading.to = PositionText{Kind::kEnd, 0};
+  reading.is_latest = invocation.values.flag("latest");
   return read_topic(invocation, reading);
 }
 
@@ -152,6 +154,9 @@ OptionTable with_view(OptionTable table) {
       {.name = "rack",
        .unit = "NAME",
        .help = "read from a replica on a broker with this broker.rack, if there is one"});
+  table.push_back({.name = "read-uncommitted",
+                   .type = OptionType::kBool,
+                   .help = "also print the records of open and aborted transactions"});
   for (auto& option : view_options()) table.push_back(std::move(option));
   return table;
 }
@@ -211,6 +216,11 @@ std::vector<Command> consume_commands() {
                "offset N is read to its end; --follow waits for N"},
       follow};
   for (auto& option : reading_options()) consume_options.push_back(option);
+  OptionTable cat_options = reading_options();
+  cat_options.push_back({.name = "latest",
+                         .type = OptionType::kBool,
+                         .help = "print the topic as a table: the last value of each key, without "
+                                 "deleted keys. It keeps these in memory"});
   return {
       {.path = "consume",
        .summary = "print the records of a topic, one value per line",
@@ -226,9 +236,9 @@ std::vector<Command> consume_commands() {
        .handler = consume},
       {.path = "cat",
        .summary = "print a topic from start to end",
-       .options = reading_options(),
+       .options = cat_options,
        .positionals = {topic},
-       .examples = {"strandlog cat orders | wc -l"},
+       .examples = {"strandlog cat orders | wc -l", "strandlog cat prices --latest"},
        .json = json,
        .exits = reading_exits(),
        .handler = cat_topic},

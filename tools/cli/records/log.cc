@@ -120,6 +120,10 @@ const char* kind_name(EntryKind kind) {
       return "catalog";
     case EntryKind::kGroups:
       return "groups";
+    case EntryKind::kCompacted:
+      return "compacted";
+    case EntryKind::kMarker:
+      return "marker";
   }
   return "unknown";
 }
@@ -171,24 +175,43 @@ Result<Exit> dump(Invocation& invocation) {
   return inspection.sound() ? Exit::kDone : Exit::kCorruption;
 }
 
+bool is_part_of(const store::CompactedPrefix& prefix, Index index) {
+  const auto found = std::partition_point(prefix.parts.begin(), prefix.parts.end(),
+                                          [&](const auto& part) { return part.index < index; });
+  return found != prefix.parts.end() && found->index == index;
+}
+
 /// A deleted topic's records, too, as long as they lie there.
 Result<Exit> cat_log(Invocation& invocation) {
   const std::string& topic = invocation.positionals[1];
   uint64_t written = 0, gaps = 0;
+  // A compacted prefix has the lowest offsets, but comes late in its log. So the rest of such a log
+  // needs a second scan.
+  bool is_second_scan = false, has_prefix = false;
   const auto visit = [&](const store::InspectedEntry& entry) {
     const EntryHeader& header = entry.entry.header;
-    if (entry.replica.topic_name != topic || header.record_count == 0) return;
+    const store::SharedPrefix& prefix = entry.log.prefix;
+    if (entry.replica.topic_name != topic || (is_second_scan && !prefix)) return;
+    has_prefix = has_prefix || prefix != nullptr;
+    const bool reads_prefix = prefix && !is_second_scan;
+    if (reads_prefix ? !is_part_of(*prefix, header.index) : header.record_count == 0) return;
     const client::TopicPartition where{topic, static_cast<int32_t>(entry.replica.partition)};
     client::FetchedRun run{where, 0, {}, entry.replica.group, {Bytes::copy(entry.entry.whole)}};
+    run.is_compacted = reads_prefix;
+    const store::TransactionTable& transactions = entry.log.producers.transactions();
+    for (const auto& one : transactions.aborted_in(header.base_offset, header.next_offset()))
+      run.aborted.push_back({one.producer, one.epoch, one.first_offset, one.marker_offset});
     client::RunReader reader(std::move(run), kMaxUnpackedBytes);
     client::Polled found;
-    auto position = static_cast<int64_t>(header.base_offset.value);
-    reader.read(header.record_count, position, found);
+    auto position = static_cast<int64_t>((reads_prefix ? prefix->start : header.base_offset).value);
+    reader.read(SIZE_MAX, position, found);
     for (const auto& record : found.records) write_record(invocation, record, written++ == 0);
     for (const auto& event : found.events) invocation.note("gap: " + event.error.text);
     gaps += found.events.size();
   };
   ASSIGN(const auto inspection, store::inspect_directory(invocation.positionals[0], visit));
+  is_second_scan = true;
+  if (has_prefix) TRY(store::inspect_directory(invocation.positionals[0], visit));
   end_records(invocation, written > 0);
   const auto& all = inspection.replicas;
   if (std::none_of(all.begin(), all.end(),

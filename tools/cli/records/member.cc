@@ -156,6 +156,7 @@ Result<Exit> read_as_member(Invocation& invocation, const Membership& membership
   client::ConsumerConfig config;
   config.group_id = membership.group;
   config.client_rack = rack_of(invocation);
+  config.isolation_level = isolation_of(invocation);
   config.session_timeout = kSession;
   config.enable_auto_commit = false;
   if (membership.begins_at_end) config.auto_offset_reset = client::OffsetReset::kEnd;

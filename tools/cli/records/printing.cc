@@ -23,6 +23,9 @@ Result<Exit> Printing::run(const std::vector<TopicPartition>& partitions, bool g
   TRY(begin(partitions));
   if (grows && !reading_.to) looks_at_ = Clock::now() + kLookEvery;
   auto read = read_all();
+  // A table of a part of the topic would show old values as the latest.
+  if (reading_.is_latest && read.ok() && finished_)
+    written_ = latest_.print(invocation_, view_, reading_.count.value_or(UINT64_MAX));
   end_records(invocation_, written_ > 0);
   invocation_.out->flush();
   if (!read.ok()) return read.error();
@@ -93,7 +96,8 @@ Result<void> Printing::read_all() {
     for (const auto& event : events) TRY(misses_.take(event));
     if (!polled.records.empty() || !polled.events.empty()) TRY(drop_finished());
     const auto now = Clock::now();
-    if (!polled.records.empty()) {
+    if (!polled.records.empty() || has_moved()) {
+      if (polled.records.empty()) TRY(drop_finished());
       last_progress = now;
       wait = milliseconds{0};
       continue;
@@ -106,6 +110,15 @@ Result<void> Printing::read_all() {
     if (reading_.to && !finished_ && now - last_progress > reading_.patience) return stalled();
   }
   return {};
+}
+
+// A consumer passes aborted records without delivering any.
+bool Printing::has_moved() {
+  int64_t sum = 0;
+  for (const auto& [where, bound] : bounds_) {
+    if (const auto position = consumer_.position(where); position.ok()) sum += *position;
+  }
+  return std::exchange(position_sum_, sum) != sum;
 }
 
 // Before the records are taken: one beyond a bound takes that bound away.
@@ -175,6 +188,7 @@ void Printing::take(const ConsumedRecord& record) {
       return;
     }
   }
+  if (reading_.is_latest) return latest_.take(record);
   if (!view_.matches(record)) return;
   view_.write(invocation_, record, written_ == 0);
   ++written_;

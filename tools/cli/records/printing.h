@@ -11,6 +11,7 @@
 #include "strandlog/consumer.h"
 #include "tools/cli/frame/command.h"
 #include "tools/cli/frame/position.h"
+#include "tools/cli/records/latest_values.h"
 #include "tools/cli/records/misses.h"
 #include "tools/cli/records/record_view.h"
 
@@ -21,6 +22,7 @@ struct Reading {
   std::optional<PositionText> to;
   std::optional<uint64_t> count;
   bool waits_for_offset = false;  ///< `to` may be an offset that a partition has not reached yet
+  bool is_latest = false;         ///< only the last value of each key, when all is read
   std::chrono::milliseconds patience{30000};
 };
 
@@ -50,6 +52,7 @@ class Printing {
   std::vector<client::ConsumerEvent> in_range(std::vector<client::ConsumerEvent> events) const;
   void look_for_partitions();
   void read_new(uint32_t partitions);
+  bool has_moved();
   Error stalled() const;
   void take(const client::ConsumedRecord& record);
   Result<void> drop_finished();
@@ -61,6 +64,8 @@ class Printing {
   RecordView view_;
   std::map<client::TopicPartition, int64_t> bounds_;  ///< unfinished partitions of a bounded read
   std::optional<Clock::time_point> looks_at_;         ///< for new partitions
+  LatestValues latest_;
+  int64_t position_sum_ = 0;
   bool finished_ = false;
   bool passed_bound_ = false;
   uint64_t written_ = 0;

@@ -12,6 +12,11 @@ namespace strandlog::tools {
 /// --key, --grep and --format of the commands that print records.
 OptionTable view_options();
 
+inline client::IsolationLevel isolation_of(const Invocation& invocation) {
+  return invocation.values.flag("read-uncommitted") ? client::IsolationLevel::kReadUncommitted
+                                                    : client::IsolationLevel::kReadCommitted;
+}
+
 /// What they ask for.
 class RecordView {
  public:

@@ -155,10 +155,20 @@ class Target {
     keeps_partitions_ = topic.partitions == partitions;
     client::ProducerConfig any;
     any.max_message_bytes = kMostMessageBytes;  // whether this topic takes them, its leader says
-    ASSIGN(auto producer, lift(client.producer(any)));
+    const bool is_transactional = invocation_.values.flag("exactly-once");
+    if (is_transactional) any.transactional_id = replay_id(invocation_.values.text("name"));
+    // With a client of its own, it can still commit after an interrupt.
+    std::optional<client::Client> own;
+    if (is_transactional) {
+      ASSIGN(own, invocation_.connect());
+    }
+    ASSIGN(auto producer, lift((own ? *own : client).producer(any)));
     producer_.emplace(std::move(producer));
-    return {};
+    if (!is_transactional) return {};
+    TRY(lift(producer_->init_transactions()));
+    return lift(producer_->begin_transaction());
   }
+  client::Producer& producer() { return *producer_; }
   /// Nothing comes behind a record that is known to be refused: then this one was not sent.
   Result<void> give(const ConsumedRecord& record) {
     if (!view_.matches(record)) return {};
@@ -315,6 +325,10 @@ Result<Exit> replay(Invocation& invocation) {
   if (values.text("order") != "time" && values.text("speed") != "max") {
     return Error{Code::kInvalidArgument, "--speed requires --order time"};
   }
+  const bool is_exactly_once = values.flag("exactly-once");
+  if (is_exactly_once && !(values.has("into") && values.has("name"))) {
+    return Error{Code::kInvalidArgument, "--exactly-once requires --into and --name"};
+  }
   ASSIGN(auto view, RecordView::of(invocation));
   ASSIGN(auto client, invocation.connect());
   const OnInterrupt on_interrupt([&client] { client.interrupt(); });
@@ -332,6 +346,7 @@ Result<Exit> replay(Invocation& invocation) {
   if (values.has("into")) TRY(target.into(client, values.text("into"), topic.partitions));
   Bookmark bookmark;
   if (values.has("name")) TRY(bookmark.open(invocation, values.text("name")));
+  if (is_exactly_once) bookmark.save_with(target.producer());
   Misses misses(invocation);
   ASSIGN(auto from, bookmark.remembered(ends, misses));
   auto fresh = ends;
@@ -348,10 +363,13 @@ Result<Exit> replay(Invocation& invocation) {
     if (offset < to.at(where)) TRY(merge.add(client, where, offset, to.at(where), from.size()));
   }
   const auto result = merge.run();
+  // The last transaction commits before the producer closes. After an error it is aborted.
+  Result<void> saved = is_exactly_once && result.ok() ? target.settle() : Result<void>();
+  if (is_exactly_once && result.ok() && saved.ok()) saved = bookmark.save();
   const auto ended = target.end();
   const milliseconds timeout = values.duration("wait-timeout");
   const bool is_seen = !values.has("name") || invocation.out->wait_until_read(timeout);
-  auto saved = is_seen ? bookmark.save(target.refused()) : Result<void>();
+  if (is_seen && !is_exactly_once) saved = bookmark.save(target.refused());
   if (!is_seen && !invocation.out->stopped()) saved = unread_output(timeout);
   const std::chrono::duration<double> seconds = Clock::now() - begun;
   invocation.note(std::to_string(target.records()) + " records of " + std::to_string(from.size()) +
@@ -399,6 +417,10 @@ std::vector<Command> replay_commands() {
                "only one replay per name at a time. After a kill, about one second of records is "
                "repeated. Progress is stored as the offsets of consumer group replay.NAME, which "
                "expire after offsets.retention (7 days) without a run"},
+      {.name = "exactly-once",
+       .type = OptionType::kBool,
+       .help = "with --into and --name: write records and progress in transactions, so that no "
+               "record is repeated after a kill. The transactional ID is replay.NAME"},
       {.name = "wait-timeout",
        .type = OptionType::kDuration,
        .unit = "s",

@@ -1,0 +1,79 @@
+// TransactionGate: holds transactional writes until their coordinator confirms the transaction.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "broker/api/append_queue.h"
+#include "broker/common/outbox.h"
+#include "broker/coordinator/groups.h"
+
+namespace strandlog::broker {
+
+/// A confirmation is the transaction's serial. The request carries it to the partition or group,
+/// which refuses it if the marker with that serial has come first. The requests of one
+/// transactional ID leave in the order of their arrival.
+class TransactionGate {
+ public:
+  TransactionGate(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
+                  const PartitionLocator& locator, AppendQueue& appends, Produce& produce,
+                  Groups& groups, RequestOutbox& outbox)
+      : config_(config),
+        turn_(turn),
+        catalog_(catalog),
+        locator_(locator),
+        appends_(appends),
+        produce_(produce),
+        groups_(groups),
+        outbox_(outbox) {}
+
+  void add(const ReplyTo& to, wire::ProduceRequest request, Time deadline,
+           const std::vector<Bytes>& frames);
+  void add(const ReplyTo& to, wire::CommitOffsetsRequest request, Time deadline);
+  /// Passes on what the coordinators have responded to.
+  void run();
+  bool is_ready() const { return !ready_.empty(); }
+
+ private:
+  struct Held {
+    ReplyTo to;
+    Time deadline;
+    std::variant<wire::ProduceRequest, wire::CommitOffsetsRequest> request;
+    std::vector<Bytes> frames = {};
+    wire::TransactionRequest question = {};  ///< all that the request writes to
+    bool is_asked = false;
+    std::optional<Result<uint64_t>> serial = {};  ///< the coordinator's response
+  };
+  /// A confirmation, which holds until the partition has the marker.
+  struct Permit {
+    int16_t epoch = 0;
+    uint64_t number = 0;
+    uint64_t serial = 0;
+    Time expires;
+  };
+
+  Result<void> check_room(const std::string& id) const;
+  void hold(Held held);
+  void advance(const std::string& id);
+  void ask(Held& held);
+  /// The serial, if every partition that this broker leads is still confirmed.
+  std::optional<uint64_t> permitted(const wire::TransactionRequest& question) const;
+  void remember(const wire::TransactionRequest& question, uint64_t serial);
+  void release(Held held);
+
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  AppendQueue& appends_;
+  Produce& produce_;
+  Groups& groups_;
+  RequestOutbox& outbox_;
+  std::map<std::string, std::deque<Held>> held_;
+  uint64_t held_bytes_ = 0;
+  std::set<std::string> ready_;
+  std::map<std::pair<wire::TopicPartition, int64_t>, Permit>
+      permits_;  ///< by partition and producer
+};
+
+}  // namespace strandlog::broker

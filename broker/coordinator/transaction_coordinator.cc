@@ -1,0 +1,244 @@
+#include "broker/coordinator/transaction_coordinator.h"
+
+#include <algorithm>
+
+#include "base/mark.h"
+#include "broker/catalog/feature_level.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr size_t kMaxIdsPerLog = 100'000;
+constexpr size_t kMaxWaitingPerId = 64;
+constexpr size_t kTransactionsPerPage = 5000;
+constexpr size_t kExpiriesPerTick = 1000;
+constexpr int64_t kExpiryPeriodMs = 60'000;
+}  // namespace
+
+Result<void> TransactionCoordinator::check(const wire::TransactionRequest& request) const {
+  TRY(require_feature_level(catalog_, kLevelTransactions, "a transaction"));
+  const auto is_name = [](const std::string& name) {
+    return !name.empty() && name.size() <= wire::kMaxTransactionalId;
+  };
+  if (!is_name(request.id) || !std::all_of(request.groups.begin(), request.groups.end(), is_name))
+    return Error{Code::kInvalidArgument,
+                 "a transactional ID and a group name must have 1 to 255 bytes"};
+  if (request.partitions.size() > kMaxTransactionPartitions ||
+      request.groups.size() > kMaxTransactionGroups)
+    return Error{Code::kTooLarge, "a transaction can have at most 10000 partitions and 100 groups"};
+  if (request.action == wire::TransactionRequest::Action::kInit &&
+      (request.timeout_ms == 0 || request.timeout_ms > config_.transactions.max_timeout_ms)) {
+    return Error{Code::kOutOfRange, "transaction.timeout.ms must be 1 to " +
+                                        std::to_string(config_.transactions.max_timeout_ms) +
+                                        ", the brokers' transaction.max.timeout.ms"};
+  }
+  for (const wire::TopicPartition& where : request.partitions) {
+    const CatalogTopic* topic = catalog_.topic(where.topic);
+    if (topic == nullptr || where.partition >= topic->partitions.size())
+      return Error{Code::kStale, "the transaction coordinator does not know the partition: retry"};
+    if (topic->name == wire::kGroupsTopic)
+      return Error{Code::kDenied, "only brokers can write to this topic"};
+  }
+  if (turn_.clock.is_worth_waiting_for())
+    return Error{Code::kBusy, "this broker is comparing its clock with the other brokers': retry"};
+  return {};
+}
+
+void TransactionCoordinator::handle(const ReplyTo& to, const wire::TransactionRequest& request,
+                                    Time deadline) {
+  using Action = wire::TransactionRequest::Action;
+  if (const auto valid = check(request); !valid.ok())
+    return to.fail(valid.error().code, valid.error().text);
+  wire::WireError error;
+  const auto log = groups_.led_log(request.id, error);
+  if (!log) return to.fail(std::move(error));
+  const wire::TransactionState* applied = log->transactions->find(request.id);
+  const bool only_confirms =
+      request.action == Action::kVerify || (request.action == Action::kAdd && request.number != 0);
+  if (only_confirms && applied != nullptr && is_in_transaction(*applied, request))
+    return to.answer(wire::TransactionAnswer{applied->producer, applied->epoch, applied->serial});
+  if (applied == nullptr && request.action == Action::kInit &&
+      log->transactions->all().size() >= kMaxIdsPerLog)
+    return to.fail(
+        Code::kBusy,
+        "the coordinator has 100000 transactional IDs: lower transactional.id.expiration.ms");
+
+  Live& live = live_of(*log, request.id);
+  const wire::TransactionState state = latest_of(*log, live, request.id);
+  const TransactionDecision decision = decide_transaction(
+      state, request,
+      {turn_.wall_ms, catalog_.applied().value, [this] { return producer_ids_.allocate(); }});
+  if (decision.must_wait && live.waiting.size() >= kMaxWaitingPerId)
+    return to.fail(Code::kBusy, "the previous transaction is still ending: retry");
+  std::function<void(bool)> respond;
+  if (!decision.must_wait) {
+    respond = [to, why = decision.error,
+               answer = wire::TransactionAnswer{decision.next.producer, decision.next.epoch,
+                                                decision.next.serial}](bool is_applied) {
+      if (!is_applied)
+        return to.fail(
+            Code::kStale,
+            "the transaction coordinator changed: the request may or may not have been applied");
+      if (why) return to.fail(why->code, why->text);
+      to.answer(answer);
+    };
+  }
+  if (!decision.must_wait || decision.next != state) {
+    const auto proposed = propose(*log, live, decision.next, std::move(respond));
+    if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
+  }
+  if (decision.must_wait) live.waiting.push_back({to, request, deadline});
+}
+
+void TransactionCoordinator::handle(const ReplyTo& to,
+                                    const wire::DescribeTransactionsRequest& request) {
+  if (request.id.size() > wire::kMaxTransactionalId)
+    return to.fail(Code::kInvalidArgument, "a transactional ID must have 1 to 255 bytes");
+  wire::WireError error;
+  const auto log = request.id.empty() ? groups_.led_log(request.partition, error)
+                                      : groups_.led_log(request.id, error);
+  if (!log) return to.fail(std::move(error));
+  wire::DescribeTransactionsAnswer answer;
+  if (const auto* state = log->transactions->find(request.id))
+    answer.transactions.push_back(*state);
+  const auto& all = log->transactions->all();
+  const auto skipped =
+      static_cast<ptrdiff_t>(std::min(all.size(), request.page * kTransactionsPerPage));
+  for (auto at = std::next(all.begin(), skipped); request.id.empty() && at != all.end(); ++at) {
+    if (answer.transactions.size() == kTransactionsPerPage) {
+      answer.has_more = true;
+      break;
+    }
+    answer.transactions.push_back(at->second);
+    answer.transactions.back().partitions = {};
+    answer.transactions.back().groups = {};
+  }
+  to.answer(std::move(answer));
+}
+
+TransactionCoordinator::Live& TransactionCoordinator::live_of(const Groups::LedLog& log,
+                                                              const std::string& id) {
+  Live& live = live_[id];
+  if (live.uid != log.uid || live.term != log.term) {
+    fail_waiting(live, Time{INT64_MAX});
+    live = {log.uid, log.term, {}};
+  }
+  return live;
+}
+
+wire::TransactionState TransactionCoordinator::latest_of(const Groups::LedLog& log,
+                                                         const Live& live, const std::string& id) {
+  if (live.proposals > 0) return live.latest;
+  const wire::TransactionState* applied = log.transactions->find(id);
+  return applied != nullptr ? *applied : wire::TransactionState{id};
+}
+
+Result<void> TransactionCoordinator::propose(const Groups::LedLog& log, Live& live,
+                                             const wire::TransactionState& state,
+                                             std::function<void(bool)> done) {
+  TRY(groups_.append(
+      log, state, [this, log, id = state.id, done = std::move(done)](bool is_applied) {
+        const auto found = live_.find(id);
+        if (found != live_.end() && found->second.uid == log.uid && found->second.term == log.term)
+          --found->second.proposals;
+        ready_.insert(id);
+        if (done) done(is_applied);
+      }));
+  live.latest = state;
+  ++live.proposals;
+  return {};
+}
+
+void TransactionCoordinator::run() {
+  while (!ready_.empty()) advance(ready_.extract(ready_.begin()).value());
+}
+
+void TransactionCoordinator::advance(const std::string& id) {
+  wire::WireError error;
+  const auto log = groups_.led_log(id, error);
+  if (!log) {
+    const auto found = live_.find(id);
+    if (found == live_.end()) return;
+    fail_waiting(found->second, Time{INT64_MAX});
+    if (found->second.proposals == 0) live_.erase(found);
+    return;
+  }
+  Live& live = live_of(*log, id);
+  const wire::TransactionState latest = latest_of(*log, live, id);
+  // Markers leave only when the decision is committed.
+  const wire::TransactionState* applied = log->transactions->find(id);
+  if (latest.is_prepared()) {
+    fail_waiting(live, turn_.now);
+    if (applied == nullptr || !applied->is_prepared() || applied->serial != latest.serial) return;
+    if (!live.markers || live.markers->serial() != latest.serial)
+      live.markers.emplace(*applied, [this, id] { ready_.insert(id); });
+    if (!live.markers->step(turn_.now, catalog_, locator_, outbox_)) return;
+    if (!propose(*log, live, completed(latest, turn_.wall_ms)).ok()) return;
+    const bool commits = latest.phase == wire::TransactionPhase::kPrepareCommit;
+    ++metrics_.counters[commits ? "transactions_committed_total" : "transactions_aborted_total"];
+    mark<"broker: a transaction is complete">();
+  }
+  live.markers.reset();
+  for (const Waiting& waiting : std::exchange(live.waiting, {}))
+    handle(waiting.to, waiting.request, waiting.deadline);
+  if (live.proposals == 0 && live.waiting.empty()) live_.erase(id);
+}
+
+void TransactionCoordinator::fail_waiting(Live& live, Time before) {
+  std::erase_if(live.waiting, [&](const Waiting& waiting) {
+    if (waiting.deadline > before) return false;
+    waiting.to.fail(Code::kBusy, "the previous transaction is still ending: retry");
+    return true;
+  });
+}
+
+void TransactionCoordinator::tick() {
+  for (const auto& [id, live] : live_) ready_.insert(id);
+  const bool expires = turn_.now >= next_expiry_ && turn_.clock.is_confirmed();
+  if (expires)
+    next_expiry_ =
+        turn_.now.plus_ms(std::min(kExpiryPeriodMs, config_.transactions.id_expiration_ms));
+  uint64_t open = 0;
+  int64_t oldest_ms = turn_.wall_ms;
+  for (const Groups::LedLog& log : groups_.led_logs()) {
+    open += log.transactions->active().size();
+    for (const std::string& id : log.transactions->active()) {
+      const wire::TransactionState& state = *log.transactions->find(id);
+      oldest_ms = std::min(oldest_ms, state.started_ms);
+      if (state.is_prepared()) {
+        ready_.insert(id);
+      } else if (turn_.wall_ms - state.started_ms > state.timeout_ms &&
+                 turn_.clock.is_confirmed()) {
+        abort_if_late(log, id);
+      }
+    }
+    if (expires) expire_ids(log);
+  }
+  metrics_.counters["transactions_open"] = open;
+  metrics_.counters["transaction_oldest_age_seconds"] =
+      static_cast<uint64_t>((turn_.wall_ms - oldest_ms) / 1000);
+}
+
+void TransactionCoordinator::abort_if_late(const Groups::LedLog& log, const std::string& id) {
+  Live& live = live_of(log, id);
+  const wire::TransactionState state = latest_of(log, live, id);
+  if (state.phase != wire::TransactionPhase::kOngoing ||
+      turn_.wall_ms - state.started_ms <= state.timeout_ms)
+    return;
+  if (!propose(log, live, aborted_by_force(state, turn_.wall_ms)).ok()) return;
+  reporter_.tell(events::kTransactionTimedOut,
+                 {kv("transactional_id", id), kv("timeout_ms", state.timeout_ms)});
+}
+
+void TransactionCoordinator::expire_ids(const Groups::LedLog& log) {
+  size_t expired = 0;
+  for (const auto& [id, state] : log.transactions->all()) {
+    if (state.is_active() || live_.contains(id) ||
+        turn_.wall_ms - state.updated_ms <= config_.transactions.id_expiration_ms)
+      continue;
+    if (!propose(log, live_of(log, id), wire::TransactionState{id}).ok() ||
+        ++expired == kExpiriesPerTick)
+      return;
+  }
+}
+
+}  // namespace strandlog::broker

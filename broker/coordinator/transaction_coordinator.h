@@ -1,0 +1,84 @@
+// TransactionCoordinator: decides transactions and has their markers written (ADR 53).
+#pragma once
+
+#include <deque>
+
+#include "base/metrics.h"
+#include "broker/coordinator/groups.h"
+#include "broker/coordinator/marker_writer.h"
+#include "broker/coordinator/transaction_rules.h"
+#include "broker/view/producer_ids.h"
+
+namespace strandlog::broker {
+
+/// It coordinates the transactional IDs in the partitions of __groups that this broker leads.
+///
+/// It decides each request on the state that it has last proposed, proposes the result, and
+/// responds when that is applied. It does so even if nothing changes, because a deposed leader must
+/// not respond from an old state. The exception is a confirmation that a transaction has a
+/// partition, which the partition checks against its markers anyway.
+class TransactionCoordinator {
+ public:
+  TransactionCoordinator(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
+                         const PartitionLocator& locator, Groups& groups, ProducerIds& producer_ids,
+                         RequestOutbox& outbox, Metrics& metrics, EventReporter& reporter)
+      : config_(config),
+        turn_(turn),
+        catalog_(catalog),
+        locator_(locator),
+        groups_(groups),
+        producer_ids_(producer_ids),
+        outbox_(outbox),
+        metrics_(metrics),
+        reporter_(reporter) {}
+
+  void handle(const ReplyTo& to, const wire::TransactionRequest& request, Time deadline);
+  void handle(const ReplyTo& to, const wire::DescribeTransactionsRequest& request);
+  /// Aborts transactions that have timed out, retries markers, and expires IDs and requests.
+  void tick();
+  /// Goes on with the IDs whose state was applied, or whose markers were written.
+  void run();
+  bool is_ready() const { return !ready_.empty(); }
+
+ private:
+  struct Waiting {
+    ReplyTo to;
+    wire::TransactionRequest request;
+    Time deadline;
+  };
+  /// An ID with work in progress. It is valid for one term of one replica.
+  struct Live {
+    Uid uid;
+    Term term;
+    wire::TransactionState latest;  ///< counts while `proposals` is above 0
+    size_t proposals = 0;
+    std::optional<MarkerWriter> markers = {};
+    std::deque<Waiting> waiting = {};  ///< for the markers
+  };
+
+  Result<void> check(const wire::TransactionRequest& request) const;
+  Live& live_of(const Groups::LedLog& log, const std::string& id);
+  static wire::TransactionState latest_of(const Groups::LedLog& log, const Live& live,
+                                          const std::string& id);
+  Result<void> propose(const Groups::LedLog& log, Live& live, const wire::TransactionState& state,
+                       std::function<void(bool)> done = {});
+  void advance(const std::string& id);
+  void fail_waiting(Live& live, Time before);
+  void abort_if_late(const Groups::LedLog& log, const std::string& id);
+  void expire_ids(const Groups::LedLog& log);
+
+  const BrokerConfig& config_;
+  const Turn& turn_;
+  const Catalog& catalog_;
+  const PartitionLocator& locator_;
+  Groups& groups_;
+  ProducerIds& producer_ids_;
+  RequestOutbox& outbox_;
+  Metrics& metrics_;
+  EventReporter& reporter_;
+  std::map<std::string, Live> live_;
+  std::set<std::string> ready_;
+  Time next_expiry_;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,193 @@
+// The requests for a transaction coordinator.
+#include <algorithm>
+
+#include "broker/common/kafka_names.h"
+#include "broker/coordinator/coordinator_errors.h"
+#include "broker/kafka/apis.h"
+#include "broker/kafka/group_lookup.h"
+
+namespace strandlog::broker {
+namespace {
+
+using kafka::ErrorCode;
+using TransactionAction = wire::TransactionRequest::Action;
+
+/// `knows_fenced`: the request's version has the error PRODUCER_FENCED.
+ErrorCode transaction_error(const std::optional<wire::WireError>& error, bool knows_fenced) {
+  if (!error) return ErrorCode::kNone;
+  if (error->code == Code::kFenced)
+    return knows_fenced ? ErrorCode::kProducerFenced : ErrorCode::kInvalidProducerEpoch;
+  static const std::map<Code, ErrorCode> kErrors = {
+      {Code::kUnknownProducer, ErrorCode::kInvalidProducerIdMapping},
+      {Code::kConflict, ErrorCode::kInvalidTxnState},
+      {Code::kOutOfRange, ErrorCode::kInvalidTransactionTimeout},
+      {Code::kInvalidArgument, ErrorCode::kInvalidRequest},
+      {Code::kTooLarge, ErrorCode::kInvalidRequest},
+      {Code::kDenied, ErrorCode::kTransactionalIdAuthorizationFailed},
+      {Code::kUnsupported, ErrorCode::kUnsupportedVersion},
+      {Code::kBusy, ErrorCode::kConcurrentTransactions},
+  };
+  const auto found = kErrors.find(error->code);
+  return found == kErrors.end() ? coordinator_error(*error) : found->second;
+}
+
+template <class Request>
+wire::TransactionRequest step_for(TransactionAction action, const std::string& id,
+                                  const Request& request) {
+  return {action, id, request.producer_id, request.producer_epoch};
+}
+
+Task<Outcome<wire::TransactionAnswer>> start_step(Backend& backend, wire::TransactionRequest step) {
+  return backend.call<wire::TransactionAnswer>(std::move(step),
+                                               backend.now().plus_ms(kCoordinatorMs));
+}
+
+Task<ErrorCode> run_step(const KafkaCall& call, wire::TransactionRequest step) {
+  constexpr int16_t kFirstVersionWithFenced = 2;
+  auto task = start_step(call.backend, std::move(step));
+  const auto outcome = co_await task;
+  co_return transaction_error(outcome.error, call.client.version >= kFirstVersionWithFenced);
+}
+
+Task<Outcome<wire::DescribeTransactionsAnswer>> start_describe(Backend& backend, uint32_t partition,
+                                                               const std::string& id,
+                                                               uint32_t page) {
+  return backend.call<wire::DescribeTransactionsAnswer>(
+      wire::DescribeTransactionsRequest{partition, id, page},
+      backend.now().plus_ms(kCoordinatorMs));
+}
+
+bool is_listed(const kafka::ListTransactionsRequest& request, const wire::TransactionState& state,
+               int64_t now_ms) {
+  const auto passes = [](const auto& filter, const auto& value) {
+    return filter.empty() || std::find(filter.begin(), filter.end(), value) != filter.end();
+  };
+  return passes(request.states, std::string(name_of(state.phase))) &&
+         passes(request.producer_ids, state.producer) &&
+         (request.min_duration_ms < 0 || now_ms - state.started_ms > request.min_duration_ms);
+}
+
+}  // namespace
+
+Task<kafka::InitProducerIdResponse> init_transactions(const KafkaCall& call,
+                                                      kafka::InitProducerIdRequest request) {
+  constexpr int16_t kFirstVersionWithFenced = 4;
+  wire::TransactionRequest step =
+      step_for(TransactionAction::kInit, *request.transactional_id, request);
+  step.timeout_ms = static_cast<uint32_t>(std::max(request.transaction_timeout_ms, 0));
+  auto task = start_step(call.backend, std::move(step));
+  const auto outcome = co_await task;
+  co_return kafka::InitProducerIdResponse{
+      0, transaction_error(outcome.error, call.client.version >= kFirstVersionWithFenced),
+      outcome.answer.producer, outcome.answer.epoch};
+}
+
+// As in Kafka, it adds all partitions or none.
+Task<kafka::AddPartitionsToTxnResponse> serve(const KafkaCall& call,
+                                              kafka::AddPartitionsToTxnRequest request) {
+  kafka::AddPartitionsToTxnResponse response;
+  wire::TransactionRequest step =
+      step_for(TransactionAction::kAdd, request.transactional_id, request);
+  bool knows_all = true;
+  for (const auto& [name, indexes] : request.topics) {
+    const CatalogTopic* topic = call.backend.catalog().topic_named(translate_topic_name(name));
+    response.topics.push_back({name});
+    for (const int32_t index : indexes) {
+      const bool exists =
+          topic != nullptr && static_cast<uint32_t>(index) < topic->partitions.size();
+      if (exists) step.partitions.push_back({topic->id, static_cast<uint32_t>(index)});
+      response.topics.back().partitions.push_back(
+          {index,
+           exists ? ErrorCode::kOperationNotAttempted : ErrorCode::kUnknownTopicOrPartition});
+      knows_all = knows_all && exists;
+    }
+  }
+  if (!knows_all) co_return response;
+  auto task = run_step(call, std::move(step));
+  const ErrorCode error = co_await task;
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) partition.error = error;
+  }
+  co_return response;
+}
+
+Task<kafka::AddOffsetsToTxnResponse> serve(const KafkaCall& call,
+                                           kafka::AddOffsetsToTxnRequest request) {
+  wire::TransactionRequest step =
+      step_for(TransactionAction::kAdd, request.transactional_id, request);
+  step.groups.push_back(request.group);
+  auto task = run_step(call, std::move(step));
+  const ErrorCode error = co_await task;
+  co_return kafka::AddOffsetsToTxnResponse{0, error};
+}
+
+Task<kafka::EndTxnResponse> serve(const KafkaCall& call, kafka::EndTxnRequest request) {
+  auto task = run_step(
+      call, step_for(request.commits ? TransactionAction::kCommit : TransactionAction::kAbort,
+                     request.transactional_id, request));
+  const ErrorCode error = co_await task;
+  co_return kafka::EndTxnResponse{0, error};
+}
+
+Task<kafka::DescribeTransactionsResponse> serve(const KafkaCall& call,
+                                                kafka::DescribeTransactionsRequest request) {
+  kafka::DescribeTransactionsResponse response;
+  std::set<std::string> seen;
+  for (const std::string& id : request.ids) {
+    if (!seen.insert(id).second) continue;
+    auto& described = response.transactions.emplace_back();
+    described.id = id;
+    described.error = ErrorCode::kInvalidRequest;
+    if (id.empty()) continue;
+    auto task = start_describe(call.backend, 0, id, 0);
+    const auto outcome = co_await task;
+    described.error = outcome.error ? transaction_error(outcome.error, true)
+                                    : ErrorCode::kTransactionalIdNotFound;
+    if (outcome.answer.transactions.empty()) continue;
+    const wire::TransactionState& state = outcome.answer.transactions.front();
+    described = {ErrorCode::kNone,
+                 id,
+                 name_of(state.phase),
+                 static_cast<int32_t>(state.timeout_ms),
+                 state.is_active() ? state.started_ms : -1,
+                 state.producer,
+                 state.epoch};
+    for (const wire::TopicPartition& where : state.partitions) {
+      const CatalogTopic* topic = call.backend.catalog().topic(where.topic);
+      if (topic == nullptr) continue;
+      if (described.topics.empty() || described.topics.back().name != topic->name)
+        described.topics.push_back({topic->name});
+      described.topics.back().partitions.push_back(static_cast<int32_t>(where.partition));
+    }
+  }
+  co_return response;
+}
+
+// Each broker lists the IDs that it coordinates.
+Task<kafka::ListTransactionsResponse> serve(const KafkaCall& call,
+                                            kafka::ListTransactionsRequest request) {
+  kafka::ListTransactionsResponse response;
+  std::set<std::string> states = {"PrepareEpochFence"};
+  for (uint8_t phase = 0; phase <= static_cast<uint8_t>(wire::TransactionPhase::kDead); ++phase)
+    states.insert(name_of(static_cast<wire::TransactionPhase>(phase)));
+  for (const std::string& state : request.states) {
+    if (!states.contains(state)) response.unknown_states.push_back(state);
+  }
+  const CatalogTopic* topic = call.backend.catalog().topic_named(wire::kGroupsTopic);
+  const size_t partitions = topic ? topic->partitions.size() : 0;
+  for (uint32_t number = 0, page = 0; number < partitions;) {
+    auto task = start_describe(call.backend, number, std::string(), page);
+    const auto outcome = co_await task;
+    if (outcome.error && coordinator_error(*outcome.error) != ErrorCode::kNotCoordinator)
+      co_return kafka::ListTransactionsResponse{.error = ErrorCode::kCoordinatorLoadInProgress};
+    for (const wire::TransactionState& state : outcome.answer.transactions) {
+      if (is_listed(request, state, call.backend.wall_ms()))
+        response.transactions.push_back({state.id, state.producer, name_of(state.phase)});
+    }
+    page = outcome.answer.has_more ? page + 1 : 0;
+    if (page == 0) ++number;
+  }
+  co_return response;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,96 @@
+// Producer::Impl: what a producer is made of; see producer.cc and producer_transactions.cc.
+#pragma once
+
+#include "client/lookup/transaction_session.h"
+#include "client/producer/accumulator.h"
+#include "client/producer/producer_core.h"
+#include "client/runtime/runtime.h"
+#include "strandlog/producer.h"
+
+namespace strandlog::client {
+
+class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
+ public:
+  Impl(std::shared_ptr<Client::Impl> client, const ProducerConfig& config)
+      : client_(std::move(client)),
+        config_(config),
+        accumulator_(config, static_cast<uint32_t>(runtime().random().next())) {
+    start_core();
+    runtime().watch(gate_);
+  }
+  ~Impl() override {
+    constexpr milliseconds kDestructorPatience{5000};
+    (void)close(kDestructorPatience).ok();
+    runtime().unwatch(gate_);
+  }
+
+  Result<void> send(const Record& record, Callback done);
+  Result<Ack> send_sync(const Record& record);
+  Result<void> flush(milliseconds patience);
+  Result<Totals> close(milliseconds patience);
+  Totals totals() {
+    return gate_.with([this] { return accumulator_.totals(); });
+  }
+
+  // ---- producer_transactions.cc
+  Result<void> init_transactions();
+  Result<void> begin_transaction();
+  Result<void> send_offsets(const std::map<TopicPartition, int64_t>& offsets,
+                            const GroupMetadata& group);
+  Result<void> commit_transaction();
+  Result<void> abort_transaction(milliseconds patience);
+  milliseconds max_block() const { return config_.max_block; }
+
+  void collect(const MayTakeOpen& may_take, std::vector<GatheredBatch>& out) override {
+    gate_.with([&] { accumulator_.collect(may_take, out); });
+  }
+  void settle(Settled settled) override {
+    gate_.with([&] {
+      accumulator_.settle(std::move(settled));
+      ++settles_;
+    });
+    gate_.notify();
+  }
+  void set_partitions(const std::string& topic, uint32_t count) override {
+    gate_.with([&] { accumulator_.set_partitions(topic, count); });
+  }
+  void forget_topic(const std::string& topic) override {
+    gate_.with([&] { accumulator_.forget_topic(topic); });
+  }
+
+ private:
+  enum class Phase { kPlain, kUninitialized, kReady, kOpen, kCommitting, kMustAbort };
+
+  /// kInvalidArgument unless the producer is in one of these phases.
+  Result<void> require(const char* call, std::initializer_list<Phase> phases);
+  static Error wrong_phase(const char* call, Phase phase);
+  void enter(Phase phase) {
+    gate_.with([&] { phase_ = phase; });
+  }
+  Error fail_transaction(Error why);
+  bool has_written() { return has_offsets_ || totals().records != records_before_; }
+  void start_core();
+  Runtime& runtime() { return client_->runtime; }
+  Result<void> learn_topic(const Record& record, Time deadline);
+  Result<void> await_room(uint64_t seen, Time deadline);
+  uint64_t let_all_leave();
+  bool await_completion(uint64_t below, milliseconds patience, bool interruptible);
+  void end();
+  int64_t left_ms(Time deadline) { return (deadline.us - runtime().now().us + 999) / 1000; }
+
+  std::shared_ptr<Client::Impl> client_;
+  ProducerConfig config_;
+  Gate gate_{runtime().turns()};
+  Accumulator accumulator_;  // under gate_
+  uint64_t settles_ = 0;     // under gate_
+  bool closed_ = false;      // under gate_
+  Phase phase_ =
+      config_.transactional_id.empty() ? Phase::kPlain : Phase::kUninitialized;  // under gate_
+  // Of the thread that makes the transactional calls.
+  TransactionSession session_{client_->runtime, config_};
+  uint64_t records_before_ = 0;
+  bool has_offsets_ = false;
+  std::unique_ptr<ProducerCore> core_;  // of the library's thread
+};
+
+}  // namespace strandlog::client

@@ -1,0 +1,239 @@
+// The Cleaner over a log in memory.
+#include "broker/compaction/cleaner.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/crc32c.h"
+#include "tests/dice.h"
+
+namespace strandlog::broker {
+namespace {
+
+struct KeyedRecord {
+  std::string key;
+  std::optional<std::string> value;
+  bool operator==(const KeyedRecord&) const = default;
+};
+using RecordsByOffset = std::map<uint64_t, KeyedRecord>;
+
+/// It does for the Cleaner what the Compactor and the store do.
+class CleanedLog {
+ public:
+  CleanerInput input;
+
+  CleanedLog() {
+    input.policy.compacts = true;
+    input.now_ms = 1'000'000;
+    input.max_unpacked_bytes = 1 << 20;
+    append(EntryKind::kNoop, {}, 0);
+  }
+
+  void produce(const std::vector<KeyedRecord>& records, Codec codec = Codec::kNone,
+               int64_t transactional_producer = -1) {
+    BatchBuilder builder;
+    for (const KeyedRecord& record : records) {
+      RecordView view{.timestamp_ms = input.now_ms, .key = view_of(record.key)};
+      if (record.value) view.value = view_of(*record.value);
+      CHECK(builder.add(view).ok());
+    }
+    ProducerStamp stamp;
+    if (transactional_producer >= 0)
+      stamp = {transactional_producer, 0, 0, BatchHeader::kTransactional};
+    auto batch = builder.build(codec, stamp).value();
+    stamp_batch(batch, input.end, Term{1});
+    append(EntryKind::kData, batch, static_cast<uint32_t>(records.size()));
+  }
+
+  void end_transaction(int64_t producer, bool commits) {
+    append(EntryKind::kMarker, store::Marker{producer, 0, 1, commits}.encode(0), 1);
+  }
+
+  /// One pass. Returns whether it has covered all that it could.
+  bool compact() {
+    input.aborted = transactions_.aborted_in({}, input.end);
+    Cleaner cleaner(input);
+    while (!cleaner.is_done()) {
+      cleaner.take(read(cleaner.wanted()));
+      CHECK(!cleaner.error());
+    }
+    if (cleaner.new_start() == input.start) return true;
+    store::CompactedPrefix prefix{cleaner.prefix_start(), {}};
+    for (BuiltPart& built : cleaner.built()) {
+      append(EntryKind::kCompacted, built.batch, 0);
+      built.part.index = input.last;
+      prefix.parts.push_back(built.part);
+    }
+    input.start = cleaner.new_start();
+    input.prefix =
+        prefix.parts.empty() ? nullptr : std::make_shared<store::CompactedPrefix>(prefix);
+    const auto trim = store::encode_trim_entry(input.start, input.prefix);
+    append(EntryKind::kTrim, trim, 0);
+    CHECK(store::decode_trim_entry(input.last, trim).ok());
+    return !cleaner.is_partial();
+  }
+
+  RecordsByOffset compacted_records() const {
+    RecordsByOffset found;
+    for (size_t i = 0; input.prefix && i < input.prefix->parts.size(); ++i) {
+      const auto& part = input.prefix->parts[i];
+      const ByteView batch = entry(part.index).body;
+      const BatchHeader header = decode_batch_header(batch).value();
+      EXPECT_EQ(header.base_offset, input.prefix->begin_of(i));
+      EXPECT_EQ(header.base_offset.plus(static_cast<uint64_t>(header.last_offset_delta) + 1),
+                part.end);
+      std::vector<uint8_t> scratch;
+      const auto records = read_records(batch, 1 << 20, scratch);
+      for (const RecordView& record : records.value()) {
+        KeyedRecord& copy = found[record.offset.value];
+        copy.key = text_of(record.key.value());
+        if (record.value) copy.value = text_of(*record.value);
+      }
+    }
+    return found;
+  }
+
+ private:
+  void append(EntryKind kind, ByteView body, uint32_t records) {
+    EntryHeader header;
+    header.kind = kind;
+    header.body_bytes = static_cast<uint32_t>(body.size());
+    header.body_crc = crc32c(body);
+    header.record_count = records;
+    header.index = input.last = input.last.plus(1);
+    header.term = Term{1};
+    header.base_offset = input.end;
+    header.append_time_ms = input.now_ms;
+    std::vector<uint8_t> whole(kEntryHeaderBytes + body.size());
+    encode_entry_header(header, input.group, std::span(whole).first<kEntryHeaderBytes>());
+    std::copy(body.begin(), body.end(), whole.begin() + kEntryHeaderBytes);
+    entries_.push_back(Bytes::take(std::move(whole)));
+    transactions_.add(header, body);
+    input.end = header.next_offset();
+  }
+
+  EntryView entry(Index index) const {
+    return decode_entry(entries_.at(index.value - 1), input.group).value();
+  }
+
+  store::ReadResult read(const store::ReadRequest& request) const {
+    store::ReadResult result;
+    if (const Index* index = std::get_if<Index>(&request.from)) {
+      result.first = *index;
+    } else {
+      result.first = input.start.index.plus(1);
+      while (entry(result.first).header.next_offset() <= std::get<Offset>(request.from))
+        result.first = result.first.plus(1);
+    }
+    CHECK(result.first > input.start.index);
+    result.last = std::min(request.last, Index{result.first.value + 6});
+    for (Index at = result.first; at <= result.last; at = at.plus(1))
+      result.pieces.push_back(entries_.at(at.value - 1));
+    return result;
+  }
+
+  std::vector<Bytes> entries_;
+  store::TransactionTable transactions_;
+};
+
+TEST(Cleaner, KeepsTheLatestRecordOfEachKeyAtItsOffset) {
+  for (uint64_t seed = 0; seed < 60; ++seed) {
+    Dice dice(seed);
+    CleanedLog log;
+    log.input.config.memory_bytes = dice.percent(50) ? 2048 : 1 << 20;
+    log.input.config.part_bytes = 100 + dice.below(2000);
+    const uint64_t keys = 1 + dice.below(1000);
+    std::map<std::string, std::pair<uint64_t, KeyedRecord>> latest;
+    for (int pass = 0; pass < 4; ++pass) {
+      for (uint64_t batches = dice.below(60); batches > 0; --batches) {
+        std::vector<KeyedRecord> records(1 + dice.below(20));
+        uint64_t offset = log.input.end.value;
+        for (KeyedRecord& record : records) {
+          record.key = std::to_string(dice.below(keys));
+          if (dice.percent(90)) record.value = std::to_string(dice.next());
+          latest[record.key] = {offset++, record};
+        }
+        log.produce(records, dice.pick<Codec>({Codec::kNone, Codec::kLz4, Codec::kZstd}));
+      }
+      while (!log.compact()) continue;
+      RecordsByOffset expected;
+      for (const auto& [key, record] : latest) expected.insert(record);
+      ASSERT_EQ(log.compacted_records(), expected) << "seed " << seed << ", pass " << pass;
+    }
+  }
+}
+
+TEST(Cleaner, ATombstoneStaysForDeleteRetentionAfterItsFirstPass) {
+  CleanedLog log;
+  log.input.policy.delete_retention_ms = 8000;
+  log.produce({{"a", "1"}, {"b", "2"}, {"a", {}}});
+  const RecordsByOffset with_tombstone{{1, {"b", "2"}}, {2, {"a", {}}}};
+  for (const int64_t later_ms : {100'000, 7999}) {
+    log.input.now_ms += later_ms;
+    log.compact();
+    EXPECT_EQ(log.compacted_records(), with_tombstone);
+  }
+  log.input.now_ms += 1001;
+  log.compact();
+  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{1, {"b", "2"}}}));
+}
+
+TEST(Cleaner, AnAbortedRecordNeitherStaysNorSupersedes) {
+  CleanedLog log;
+  log.produce({{"a", "committed"}}, Codec::kNone, 7);
+  log.end_transaction(7, true);
+  log.produce({{"a", "aborted"}}, Codec::kNone, 7);
+  log.produce({{"b", "interleaved"}}, Codec::kNone, 8);
+  log.end_transaction(7, false);
+  log.end_transaction(8, true);
+  log.compact();
+  EXPECT_EQ(log.compacted_records(),
+            (RecordsByOffset{{0, {"a", "committed"}}, {3, {"b", "interleaved"}}}));
+}
+
+TEST(Cleaner, RecordsWithinTheMinimumLagStayInTheLog) {
+  CleanedLog log;
+  log.input.policy.min_lag_ms = 5000;
+  log.produce({{"a", "1"}, {"a", "2"}});
+  log.input.now_ms += 5000;
+  log.produce({{"a", "3"}, {"a", "4"}});
+  log.compact();
+  EXPECT_EQ(log.input.start.offset, Offset{2});
+  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{1, {"a", "2"}}}));
+}
+
+TEST(PartBuilder, ARecordWithoutAKeyIsNoTombstone) {
+  PartBuilder builder({}, 1000, INT64_MAX);
+  ASSERT_TRUE(builder.add({}, {.tombstones_ms = 5}).ok());
+  ASSERT_TRUE(builder.finish(Offset{1}, 0).ok());
+  EXPECT_EQ(builder.built().front().part.tombstones_ms, 0);
+}
+
+TEST(PartBuilder, NoPartExceedsWhatReplicationCarries) {
+  std::vector<uint8_t> value(kMaxBatchBytes + 1000);
+  const auto build = [&] {
+    PartBuilder builder({}, 1000, INT64_MAX);
+    CHECK(builder.add({.value = value}, {}).ok());
+    return builder.finish(Offset{1}, 0).ok() ? builder.built().front().batch.size() : 0;
+  };
+  EXPECT_THAT(build(), testing::AllOf(testing::Gt(0u), testing::Le(kMaxBatchBytes)));
+  Dice dice(1);
+  for (uint8_t& byte : value) byte = static_cast<uint8_t>(dice.next());
+  EXPECT_EQ(build(), 0u);
+}
+
+TEST(Cleaner, RetentionAlsoExpiresCompactedRecords) {
+  CleanedLog log;
+  log.input.retention_ms = 8000;
+  log.produce({{"a", "1"}});
+  log.input.now_ms += 5000;
+  log.produce({{"b", "2"}});
+  log.compact();
+  EXPECT_EQ(log.compacted_records().size(), 2u);
+  log.input.now_ms += 5000;
+  log.compact();
+  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{1, {"b", "2"}}}));
+}
+
+}  // namespace
+}  // namespace strandlog::broker

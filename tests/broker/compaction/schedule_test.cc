@@ -1,0 +1,73 @@
+// When compaction is due, and what retention.bytes leaves of a prefix.
+#include "broker/compaction/schedule.h"
+
+#include <gtest/gtest.h>
+
+namespace strandlog::broker {
+namespace {
+
+/// 1,000 compacted bytes below offset 100, and 1,000 dirty bytes above it since time 0.
+class CompactionSchedule : public testing::Test {
+ protected:
+  CompactionSchedule() {
+    rule_.segment_bytes = 500;
+    log_.start.offset = Offset{100};
+    log_.next_offset = Offset{200};
+    log_.bytes = 2000;
+  }
+  bool is_due(int64_t now_ms, uint64_t stable_end = 200) {
+    log_.prefix = std::make_shared<const store::CompactedPrefix>(prefix_);
+    return is_compaction_due(rule_, log_, Offset{stable_end}, 0, now_ms);
+  }
+
+  CompactionRule rule_;
+  store::ReplicaState log_;
+  store::CompactedPrefix prefix_{{}, {{Index{8}, Offset{60}, 600}, {Index{9}, Offset{100}, 400}}};
+};
+
+TEST_F(CompactionSchedule, TheDirtyRatioCountsOnlyStableRecords) {
+  EXPECT_TRUE(is_due(1));
+  EXPECT_FALSE(is_due(1, 190));
+}
+
+TEST_F(CompactionSchedule, TheMaximumLagOverridesTheRatio) {
+  rule_.policy.min_dirty_ratio = 0.9;
+  rule_.policy.max_lag_ms = 50;
+  EXPECT_FALSE(is_due(49));
+  EXPECT_TRUE(is_due(50));
+  EXPECT_FALSE(is_due(50, 100));
+}
+
+TEST_F(CompactionSchedule, LessThanASegmentWaitsForSegmentMs) {
+  rule_.segment_bytes = 5000;
+  rule_.policy.segment_ms = 50;
+  EXPECT_FALSE(is_due(49));
+  EXPECT_TRUE(is_due(50));
+}
+
+TEST_F(CompactionSchedule, NothingIsDueWithinTheMinimumLag) {
+  rule_.policy.min_lag_ms = 50;
+  EXPECT_FALSE(is_due(49));
+  EXPECT_TRUE(is_due(50));
+}
+
+TEST_F(CompactionSchedule, AnExpiredTombstoneNeedsNoDirtyRecords) {
+  rule_.policy.delete_retention_ms = 40;
+  prefix_.parts[1].tombstones_ms = 10;
+  EXPECT_FALSE(is_due(49, 100));
+  EXPECT_TRUE(is_due(50, 100));
+  prefix_.parts[0].bytes = 1u << 30;
+  EXPECT_FALSE(is_due(200'000, 100));
+  EXPECT_TRUE(is_due(300'000, 100));
+}
+
+TEST_F(CompactionSchedule, RetentionBytesDropsOnlyWholePartsBeyondTheLimit) {
+  EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{0});
+  rule_.retention_bytes = 401;
+  EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{0});
+  rule_.retention_bytes = 400;
+  EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{60});
+}
+
+}  // namespace
+}  // namespace strandlog::broker

@@ -1,0 +1,104 @@
+// The states of a transactional ID under repeated, late and foreign requests.
+#include "broker/coordinator/transaction_rules.h"
+
+#include <gtest/gtest.h>
+
+namespace strandlog::broker {
+namespace {
+
+class TransactionRules : public testing::Test {
+ protected:
+  using Action = wire::TransactionRequest::Action;
+  using Phase = wire::TransactionPhase;
+
+  TransactionRules() { init(); }
+
+  /// Writes the markers while the request waits, as the coordinator does.
+  std::optional<Code> decide(const wire::TransactionRequest& request) {
+    const TransactionContext context{5, 1, [this] { return Result<int64_t>(++producers_); }};
+    TransactionDecision decision = decide_transaction(state_, request, context);
+    while (decision.must_wait)
+      decision = decide_transaction(completed(decision.next, 5), request, context);
+    state_ = decision.next;
+    return decision.error ? std::optional(decision.error->code) : std::nullopt;
+  }
+  void init() { CHECK(!decide({.action = Action::kInit})); }
+  /// From the current producer.
+  wire::TransactionRequest request(Action action, uint64_t number = 0, uint32_t partition = 0) {
+    return {action, "id", state_.producer, state_.epoch, number, 0, {{TopicId{{1}}, partition}}};
+  }
+
+  int64_t producers_ = 0;
+  wire::TransactionState state_;
+};
+
+TEST_F(TransactionRules, ANewProducerAbortsAndFencesTheOldOne) {
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  const auto late = {request(Action::kAdd), request(Action::kVerify), request(Action::kCommit),
+                     request(Action::kInit)};
+  init();
+  EXPECT_EQ(state_.phase, Phase::kEmpty);
+  for (const auto& one : late) EXPECT_EQ(decide(one), Code::kFenced);
+}
+
+TEST_F(TransactionRules, ADecisionCanBeRepeatedButNotReversed) {
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_FALSE(decide(request(Action::kCommit)));
+    EXPECT_EQ(decide(request(Action::kAbort)), Code::kConflict);
+    EXPECT_EQ(decide(request(Action::kTerminate)), Code::kConflict);
+  }
+  EXPECT_EQ(state_.phase, Phase::kPrepareCommit);
+}
+
+TEST_F(TransactionRules, OnlyAPartitionOfTheOpenTransactionIsVerified) {
+  EXPECT_EQ(decide(request(Action::kVerify)), Code::kConflict);
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  EXPECT_FALSE(decide(request(Action::kVerify)));
+  EXPECT_EQ(decide(request(Action::kVerify, 0, 1)), Code::kConflict);
+  ASSERT_FALSE(decide(request(Action::kCommit)));
+  EXPECT_EQ(decide(request(Action::kVerify)), Code::kConflict);
+}
+
+TEST_F(TransactionRules, ALateNumberedRequestDoesNotAffectTheNextTransaction) {
+  ASSERT_FALSE(decide(request(Action::kAdd, 1)));
+  const uint64_t serial = state_.serial;
+  ASSERT_FALSE(decide(request(Action::kCommit, 1)));
+  EXPECT_EQ(decide(request(Action::kAdd, 1)), Code::kConflict);
+  ASSERT_FALSE(decide(request(Action::kAdd, 2)));
+  EXPECT_GT(state_.serial, serial);
+  EXPECT_EQ(decide(request(Action::kCommit, 1)), Code::kConflict);
+  EXPECT_EQ(state_.phase, Phase::kOngoing);
+}
+
+TEST_F(TransactionRules, AProducerContinuesAfterATimeoutWithANewEpoch) {
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  const auto commit = request(Action::kCommit), again = request(Action::kInit);
+  state_ = aborted_by_force(state_, 6);
+  EXPECT_EQ(decide(commit), Code::kFenced);
+  ASSERT_FALSE(decide(again));
+  const int16_t epoch = state_.epoch;
+  EXPECT_GT(epoch, commit.epoch);
+  ASSERT_FALSE(decide(again));
+  EXPECT_EQ(state_.epoch, epoch);
+}
+
+TEST_F(TransactionRules, ExhaustedEpochsGiveANewProducerId) {
+  for (int i = 0; i < 20'000; ++i) {
+    ASSERT_FALSE(decide(request(Action::kAdd)));
+    init();
+    ASSERT_GE(state_.epoch, 0);
+  }
+  EXPECT_EQ(state_.producer, 2);
+}
+
+TEST_F(TransactionRules, TooManyPartitionsChangeNothing) {
+  auto add = request(Action::kAdd);
+  for (uint32_t i = 1; i <= kMaxTransactionPartitions; ++i)
+    add.partitions.push_back({TopicId{{1}}, i});
+  EXPECT_EQ(decide(add), Code::kTooLarge);
+  EXPECT_EQ(state_.phase, Phase::kEmpty);
+}
+
+}  // namespace
+}  // namespace strandlog::broker

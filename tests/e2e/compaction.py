@@ -1,0 +1,150 @@
+#!/usr/bin/python3
+"""Compacted topics on real brokers: through both protocols, and through a wipe and corruption."""
+
+import subprocess
+
+import cluster as c
+import confluent_kafka
+import confluent_kafka.admin
+import damage
+import web
+
+KEYS = 2000
+EXIT_CORRUPT = 8
+FORMAT = r"%o %k %v\n"
+
+
+def create(k, *settings):
+    k.on_cluster(
+        "topic", "create", "t", *(f"--config={one}" for one in ("cleanup.policy=compact", *settings))
+    )
+
+
+def value(key, version):
+    return f"{version}-{key}-" + "x" * 500
+
+
+def write(k, version, keys=range(KEYS)):
+    web.produce(k, "t", "".join(f"k{key}:{value(key, version)}\n" for key in keys).encode(), "-K:", "-znone")
+
+
+def delete(k, keys):
+    producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "log_level": 0})
+    for key in keys:
+        producer.produce("t", None, f"k{key}")
+    c.require(producer.flush(c.DEADLINE) == 0, "the tombstones were not delivered")
+
+
+def read(k, *options, command="cat"):
+    done = k.on_cluster(command, "t", "-f", FORMAT, *options)
+    c.require(b"gap" not in done.stderr and b"lost" not in done.stderr, done.stderr[:500])
+    return done.stdout.decode().splitlines()
+
+
+def read_with_kcat(k):
+    words = ["kcat", "-Ceq", "-Xcheck.crcs=true", "-b", k.kafka_servers, "-tt", r"-f%o %k %s\n"]
+    done = subprocess.run(words, check=False, capture_output=True, text=True, timeout=c.DEADLINE)
+    c.require(done.returncode == 0, f"kcat: {done.stderr}")
+    return done.stdout.splitlines()
+
+
+def read_from(k, broker):
+    c.wait_for(f"broker {broker} is in sync", lambda: k.in_sync("t", broker))
+
+    def leads():
+        k.on_cluster("partition", "transfer-leader", "t/0", "--to", str(broker), code=None)
+        return k.leader("t") == broker
+
+    c.wait_for(f"broker {broker} leads", leads, quietly=True)
+    return read(k)
+
+
+def both_protocols_read_the_latest_records():
+    with c.Cluster(1) as k:
+        create(k)
+        for version in range(3):
+            write(k, version)
+        latest = [f"{2 * KEYS + key} k{key} {value(key, 2)}" for key in range(KEYS)]
+        c.require(sorted(read(k, "--latest")) == sorted(latest), "cat --latest differs before compaction")
+        k.on_cluster("topic", "compact", "t")
+        c.require(read(k) == latest, "the native consumer differs")
+        c.require(read_with_kcat(k) == latest, "kcat differs")
+        for start, first in ((5, 0), (2 * KEYS + 700, 700)):
+            rest = read(k, "--from", str(start), "--to", "end", command="consume")
+            c.require(rest == latest[first:], f"a read from {start} differs")
+        delete(k, [0])
+        c.require(sorted(read(k, "--latest")) == sorted(latest[1:]), "cat --latest shows a deleted key")
+        removed = web.metrics(k, 1)["strandlog_compaction_removed_records_total"]
+        c.require(removed == 2 * KEYS, f"the metrics count {removed} removed records")
+        k.dev("kill", 1)
+        stored = k.run("log", "cat", k.data(1), "t").stdout.decode().split()
+        c.require(stored == [value(key, 2) for key in range(KEYS)], "log cat differs")
+        k.dev("start", 1)
+        c.require(read(k)[:-1] == latest, "the records differ after a restart")
+
+
+def bad_requests_are_refused():
+    with c.Cluster(1) as k:
+        admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": k.kafka_servers, "log_level": 0})
+        topic = confluent_kafka.admin.NewTopic("t", 1, 1, config={"cleanup.policy": "compact"})
+        admin.create_topics([topic])["t"].result()
+        write(k, 0, [0])
+        with open(k.path("keyless"), "w+b") as lines:
+            lines.write(b"value\n")
+            lines.seek(0)
+            refused = k.on_cluster("produce", "t", stdin=lines, code=None)
+        c.require(refused.returncode != 0 and b"key" in refused.stderr, refused.stderr)
+        k.on_cluster("topic", "create", "plain")
+        for words in (("compact", "plain"), ("trim", "t", "--before", "1", "--yes")):
+            refused = k.on_cluster("topic", *words, code=None)
+            c.require(refused.returncode != 0 and b"cleanup.policy" in refused.stderr, refused.stderr)
+        c.require(len(read(k)) == 1, "a refused request changed the topic")
+
+
+def stale_wiped_and_corrupt_replicas_heal():
+    settings = {"log.cleaner.backoff.ms": "100", "segment.bytes": "1MiB", "balance.enable": "false"}
+    with c.Cluster(settings=settings) as k:
+        create(k, "delete.retention.ms=100", "max.compaction.lag.ms=200")
+        write(k, 0)
+        k.dev("kill", 3)
+        write(k, 1)
+        delete(k, range(0, KEYS, 2))
+        latest = [f"{KEYS + key} k{key} {value(key, 1)}" for key in range(1, KEYS, 2)]
+        c.wait_for("the tombstones are gone", lambda: read(k) == latest)
+        k.dev("start", 3)
+        c.require(read_from(k, 3) == latest, "the stale replica differs")
+        for verb in ("kill", "wipe", "start"):
+            k.dev(verb, 1)
+        c.require(read_from(k, 1) == latest, "the wiped replica differs")
+
+        write(k, 2, range(KEYS, 4 * KEYS))
+        k.on_cluster("topic", "compact", "t")
+        latest = read_from(k, 2)
+        uid = k.uids("t")[2, 0]
+        k.dev("stop", 2)
+        damage.zero(damage.segments(k.data(2), uid)[-2], 20 * damage.PAGE)
+        k.verified(2, "t", code=EXIT_CORRUPT)
+        k.dev("start", 2)
+        c.require(read_from(k, 2) == latest, "the corrupt replica differs")
+        k.tells(2, "entries-mended")
+
+
+def the_disk_budget_keeps_live_keys():
+    with c.Cluster(1, settings={"disk.budget": "16MiB", "segment.bytes": "1MiB"}) as k:
+        create(k)
+        write(k, 0, range(4 * KEYS))
+        k.on_cluster("topic", "compact", "t")
+        k.on_cluster("topic", "create", "plain")
+        k.produced(k.start_produce("plain", k.corpus(24), "-z", "none"))
+        c.wait_for("the budget deletes records", lambda: k.partitions("plain")[0]["start"] > 0)
+        c.require(len(read(k)) == 4 * KEYS, "the budget deleted live keys")
+
+
+if __name__ == "__main__":
+    rows = (
+        both_protocols_read_the_latest_records,
+        bad_requests_are_refused,
+        stale_wiped_and_corrupt_replicas_heal,
+        the_disk_budget_keeps_live_keys,
+    )
+    c.main({row.__name__: row for row in rows})

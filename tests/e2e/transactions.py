@@ -1,0 +1,159 @@
+#!/usr/bin/python3
+"""Transactions on real brokers: isolation, fencing, timeouts, late batches and the commands."""
+
+import struct
+import subprocess
+import time
+
+import bank
+import cluster as c
+import confluent_kafka
+import kafka_wire as wire
+import web
+
+INVALID_TXN_STATE = 48
+
+
+def new_producer(k, name="p", timeout_ms=60_000):
+    producer = confluent_kafka.Producer(
+        {
+            "bootstrap.servers": k.kafka_servers,
+            "transactional.id": name,
+            "transaction.timeout.ms": timeout_ms,
+            "log_level": 0,
+        }
+    )
+    producer.init_transactions(c.DEADLINE)
+    return producer
+
+
+def begin_with(producer, value):
+    producer.begin_transaction()
+    producer.produce("t", value)
+    c.require(producer.flush(c.DEADLINE) == 0, "the record was not delivered")
+
+
+def read(k, *options, topic="t"):
+    return k.on_cluster("cat", topic, *options).stdout.decode().split()
+
+
+def expect_records(k, *values):
+    c.wait_for(f"the topic has {values}", lambda: read(k) == list(values), deadline=60, quietly=True)
+
+
+def expect_no_commit(producer):
+    try:
+        producer.commit_transaction(c.DEADLINE)
+    except confluent_kafka.KafkaException:
+        return
+    raise c.Failed("the producer committed an aborted transaction")
+
+
+def a_stuck_transaction_is_found_and_ended():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "t")
+        stuck = new_producer(k, "stuck")
+        begin_with(stuck, "stuck")
+        web.produce(k, "t", b"plain\n")
+        k.dev("kill", 1)
+        k.dev("start", 1)
+        c.require(read(k) == [], "a reader passed an open transaction")
+        c.require(read(k, "--read-uncommitted") == ["stuck", "plain"], "--read-uncommitted differs")
+        for where in (["--open"], ["--topic", "t"]):
+            listed = k.json("txn", "list", *where)
+            c.require([one["transactional_id"] for one in listed] == ["stuck"], listed)
+        described = k.json("txn", "describe", "stuck")
+        c.require(described["partitions"] == [{"topic": "t", "partition": 0}], described)
+        c.require(web.api(k, 1, "transactions")["transactions"][0]["state"] == "Ongoing", "the API differs")
+        c.require(web.metrics(k, 1)["strandlog_transactions_open"] == 1, "the metrics differ")
+        k.on_cluster("txn", "abort", "stuck")
+        expect_records(k, "plain")
+        expect_no_commit(stuck)
+
+        orphan = new_producer(k, "orphan")
+        begin_with(orphan, "orphan")
+        web.produce(k, "t", b"later\n")
+        producer_id = str(k.json("txn", "list", "--topic", "t")[0]["producer_id"])
+        k.on_cluster("txn", "abort", "--topic", "t", "-p", "0", "--producer-id", producer_id)
+        expect_records(k, "plain", "later")
+        k.dev("stop", 1)
+        c.require(k.run("log", "cat", k.data(1), "t").stdout == b"plain\nlater\n", "log cat differs")
+
+
+def a_timeout_and_a_successor_abort():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "t")
+        slow, old = new_producer(k, "slow", timeout_ms=1000), new_producer(k)
+        begin_with(slow, "slow")
+        begin_with(old, "old")
+        new = new_producer(k)
+        begin_with(new, "new")
+        new.commit_transaction(c.DEADLINE)
+        expect_records(k, "new")
+        k.tells(1, "transaction-timed-out")
+        expect_no_commit(slow)
+        expect_no_commit(old)
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82F63B78 * (crc & 1))
+    return crc ^ 0xFFFFFFFF
+
+
+def a_late_batch_opens_no_transaction():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "t")
+        producer = new_producer(k)
+        begin_with(producer, "first")
+        producer.commit_transaction(c.DEADLINE)
+        expect_records(k, "first")
+        state = k.json("txn", "describe", "p")
+        fields = struct.pack(">hiqqqhii", 0x10, 0, 0, 0, state["producer_id"], state["epoch"], 1, 1)
+        checked = fields + b"\x14\0\0\0\x01\x08late\0"
+        batch = struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
+        body = (
+            wire.string("p") + struct.pack(">hi", -1, 10_000) + wire.one_partition("t", 0, wire.blob(batch))
+        )
+        with wire.Connection(k, 1) as connection:
+            (error,) = struct.unpack(">h", connection.call(wire.frame(0, 3, body))[-22:-20])
+        c.require(error == INVALID_TXN_STATE, f"the late batch got error {error}")
+        c.require(read(k, "--read-uncommitted") == ["first"], "the late batch was stored")
+
+
+def a_killed_replay_repeats_nothing():
+    with c.Cluster(1) as k:
+        for topic in ("source", "t"):
+            k.on_cluster("topic", "create", topic)
+        values = [str(number) for number in range(8000)]
+        for first in range(0, len(values), 200):
+            web.produce(k, "source", "\n".join(values[first : first + 200]).encode())
+            time.sleep(0.1)
+        replay = ("replay", "source", "--into", "t", "--name", "copy", "--exactly-once")
+        for _ in range(2):
+            before = len(read(k))
+            process = k.launch("-s", k.servers, *replay, "--speed", "1x", stderr=subprocess.DEVNULL)
+            c.wait_for(
+                "the replay has committed records and others",
+                lambda before=before: len(read(k, "--read-uncommitted")) > len(read(k)) > before,
+                quietly=True,
+            )
+            process.kill()
+            process.wait()
+        k.on_cluster(*replay)
+        expect_records(k, *values)
+        c.require(len(read(k, "--read-uncommitted")) > len(values), "no kill hit a transaction")
+
+
+if __name__ == "__main__":
+    rows = (
+        a_stuck_transaction_is_found_and_ended,
+        a_timeout_and_a_successor_abort,
+        a_late_batch_opens_no_transaction,
+        a_killed_replay_repeats_nothing,
+        bank.totals_hold_through_kills_and_a_wipe,
+    )
+    c.main({row.__name__: row for row in rows})

@@ -1,0 +1,76 @@
+// The bank pipeline through kills and a wiped disk. It must notice every mutant of its features.
+#include <gtest/gtest.h>
+
+#include "tests/sim/bank_workload.h"
+#include "tests/sim/story.h"
+
+namespace strandlog::sim {
+namespace {
+
+std::vector<std::string> bank_lives_through_faults() {
+  broker::BrokerConfig config = Story::small_files();
+  config.cleaner = {.backoff_ms = 200, .memory_bytes = 512, .part_bytes = 150};
+  config.catalog_entries = 200;
+  Story story(3, config);
+  BankWorkload bank(story.cluster, 1, 3, 100);
+  for (size_t round = 0; round < 9; ++round) {
+    const size_t broker = 1 + round % 3;
+    story.wait_ms(4000);
+    story.kill(broker);
+    story.wait_ms(round % 2 == 0 ? 4000 : 100);
+    if (round == 4) story.cluster.broker(broker).wipe();
+    story.start(broker);
+    if (round == 4) story.cluster.expect_redundancy();
+  }
+  bank.finish();
+  story.expect(bank.commits() >= 200 && bank.restores() >= 10,
+               "only " + std::to_string(bank.commits()) + " commits and " +
+                   std::to_string(bank.restores()) + " restores");
+  return story.end();
+}
+
+TEST(Bank, AbortedRecordsAreNeverRead) {
+  tell(bank_lives_through_faults, Mutant::kAbortedNotListed);
+}
+
+// Without mutants these would only repeat the test above.
+#ifdef STRANDLOG_MUTANTS
+TEST(Bank, ReadersStopAtAnOpenTransaction) {
+  tell(bank_lives_through_faults, Mutant::kStableEndIgnoresOpen);
+}
+TEST(Bank, AZombieIsFenced) { tell(bank_lives_through_faults, Mutant::kFencingKeepsEpoch); }
+TEST(Bank, MarkersOutlastElections) { tell(bank_lives_through_faults, Mutant::kMarkersNotRetried); }
+TEST(Bank, OffsetsFollowTheirTransaction) {
+  tell(bank_lives_through_faults, Mutant::kAbortCommitsOffsets);
+}
+TEST(Bank, CompactionDropsAbortedRecords) {
+  tell(bank_lives_through_faults, Mutant::kCompactionKeepsAborted);
+}
+TEST(Bank, TheLastValueOfEachKeySurvives) {
+  tell(bank_lives_through_faults, Mutant::kCompactionKeepsFirst);
+}
+TEST(Bank, ThePrefixOutlivesRestarts) {
+  tell(bank_lives_through_faults, Mutant::kPrefixNotCheckpointed);
+}
+#endif
+
+TEST(Bank, BothFeaturesWaitForTheFeatureLevel) {
+  tell([] {
+    broker::BrokerConfig config = Story::small_files();
+    config.max_feature_level = kLevelCompaction - 1;
+    Story story(3, config);
+    story.wait_ms(3000);
+    const auto created =
+        story.cluster.admin().create_topic({"c", 1, 3, {{"cleanup.policy", "compact"}}});
+    story.expect(!created.ok() && created.error().code == client::Code::kUnsupported,
+                 "a level 6 cluster made a compacted topic");
+    const auto reply = story.cluster.port().ask_any(
+        wire::TransactionRequest{.id = "x", .timeout_ms = 1000}, 3000, 0);
+    story.expect(reply.failure && reply.failure->code == client::Code::kUnsupported,
+                 "a level 6 cluster began a transaction");
+    return story.end();
+  });
+}
+
+}  // namespace
+}  // namespace strandlog::sim

@@ -1,0 +1,48 @@
+// LatestValues: a topic as a table, for `cat --latest`.
+#pragma once
+
+#include <map>
+
+#include "tools/cli/frame/command.h"
+#include "tools/cli/records/record_view.h"
+
+namespace strandlog::tools {
+
+/// Keeps the last record of each key of each partition in memory.
+class LatestValues {
+ public:
+  /// A record without a value removes its key. One without a key is ignored.
+  void take(const client::ConsumedRecord& record) {
+    if (!record.key) return;
+    const std::pair key(*record.key, record.where.partition);
+    if (record.value) {
+      records_[key] = record;
+    } else {
+      records_.erase(key);
+    }
+  }
+
+  /// In the order of the keys, at most `limit`. Returns how many it has written as records.
+  uint64_t print(Invocation& invocation, const RecordView& view, uint64_t limit) const {
+    const bool is_table =
+        !invocation.values.has("format") && invocation.format == OutputFormat::kTable;
+    Table table({"KEY", "VALUE"});
+    uint64_t shown = 0;
+    for (const auto& [key, record] : records_) {
+      if (shown == limit || !view.matches(record)) continue;
+      if (is_table) {
+        table.add({key.first, *record.value});
+      } else {
+        view.write(invocation, record, shown == 0);
+      }
+      ++shown;
+    }
+    if (is_table) invocation.out->write(table.text());
+    return shown;
+  }
+
+ private:
+  std::map<std::pair<std::string, int32_t>, client::ConsumedRecord> records_;
+};
+
+}  // namespace strandlog::tools
