@@ -175,10 +175,12 @@ Result<Exit> dump(Invocation& invocation) {
   return inspection.sound() ? Exit::kDone : Exit::kCorruption;
 }
 
-bool is_part_of(const store::CompactedPrefix& prefix, Index index) {
+/// The first offset of an entry that the prefix lists.
+std::optional<Offset> begin_of_part(const store::CompactedPrefix& prefix, Index index) {
   const auto found = std::partition_point(prefix.parts.begin(), prefix.parts.end(),
                                           [&](const auto& part) { return part.index < index; });
-  return found != prefix.parts.end() && found->index == index;
+  if (found == prefix.parts.end() || found->index != index) return std::nullopt;
+  return prefix.begin_of(static_cast<size_t>(found - prefix.parts.begin()));
 }
 
 /// A deleted topic's records, too, as long as they lie there.
@@ -194,7 +196,8 @@ Result<Exit> cat_log(Invocation& invocation) {
     if (entry.replica.topic_name != topic || (is_second_scan && !prefix)) return;
     has_prefix = has_prefix || prefix != nullptr;
     const bool reads_prefix = prefix && !is_second_scan;
-    if (reads_prefix ? !is_part_of(*prefix, header.index) : header.record_count == 0) return;
+    const auto begin = reads_prefix ? begin_of_part(*prefix, header.index) : header.base_offset;
+    if (!begin || (!reads_prefix && header.record_count == 0)) return;
     const client::TopicPartition where{topic, static_cast<int32_t>(entry.replica.partition)};
     client::FetchedRun run{where, 0, {}, entry.replica.group, {Bytes::copy(entry.entry.whole)}};
     run.is_compacted = reads_prefix;
@@ -203,7 +206,7 @@ Result<Exit> cat_log(Invocation& invocation) {
       run.aborted.push_back({one.producer, one.epoch, one.first_offset, one.marker_offset});
     client::RunReader reader(std::move(run), kMaxUnpackedBytes);
     client::Polled found;
-    auto position = static_cast<int64_t>((reads_prefix ? prefix->start : header.base_offset).value);
+    auto position = static_cast<int64_t>(begin->value);
     reader.read(SIZE_MAX, position, found);
     for (const auto& record : found.records) write_record(invocation, record, written++ == 0);
     for (const auto& event : found.events) invocation.note("gap: " + event.error.text);
