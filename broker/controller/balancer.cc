@@ -24,6 +24,7 @@ constexpr int64_t kIdlePartitionsPerMs = 5;
 // Moves start only at this distance from the mean, and then continue to the tolerance.
 constexpr double kTrigger = 0.10;
 constexpr size_t kMaxRunningShown = 1000;
+constexpr int64_t kMaxDelaysForTopics = 20;
 
 }  // namespace
 
@@ -37,12 +38,13 @@ void Balancer::tick() {
   if (turn_.now < next_tick_) return;
   next_tick_ = turn_.now.plus_ms(kTickMs);
   survey_.watch_brokers();
+  watch_topics();
   if (!why_disabled().empty() || catalog_.applied() < last_proposal_) return;
   if (phase_ == Phase::kRunning) {
     if (turn_.now >= next_round_) {
       begin_round();
     } else if (!catalog_.is_balancing_paused()) {
-      start_transfers();
+      if (turn_.now >= std::min(topics_settle_, transfers_overdue_)) start_transfers();
       start_moves();
     }
   }
@@ -51,6 +53,16 @@ void Balancer::tick() {
     end_leader_plan();
   if (phase_ == Phase::kPlanningReplicas && replica_plan_->advance(kPlanWorkPerStep))
     end_round(replica_plan_->moves());
+}
+
+// Topics are often created and deleted in bursts, and each step changes the best plan. A transfer
+// also fails requests that some Kafka admin clients do not retry.
+void Balancer::watch_topics() {
+  const size_t count = catalog_.partition_count();
+  if (std::exchange(partition_count_, count) == count) return;
+  if (turn_.now >= topics_settle_)
+    transfers_overdue_ = turn_.now.plus_ms(kMaxDelaysForTopics * config_.balance.delay_ms);
+  topics_settle_ = turn_.now.plus_ms(config_.balance.delay_ms);
 }
 
 // A manual move may take longer than its hold.

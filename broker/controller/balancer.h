@@ -42,6 +42,7 @@ class Balancer {
 
   /// Empty if the balancer is on.
   std::string why_disabled() const;
+  void watch_topics();
   void begin_round();
   void extend_holds();
   void end_survey();
@@ -79,6 +80,10 @@ class Balancer {
   std::vector<BalanceStep> transfers_;
   size_t transfers_sent_ = 0;
   std::vector<BalanceStep> moves_;  ///< not started yet
+
+  size_t partition_count_ = catalog_.partition_count();
+  Time topics_settle_;      ///< balance.delay after the last change of that count
+  Time transfers_overdue_;  ///< they then start even if it keeps changing
 
   Index last_proposal_;
   bool is_moving_ = false;  ///< the last plan had moves, or some of them still run

@@ -124,6 +124,26 @@ TEST(Balance, AManualTransferStandsUntilItsHoldEnds) {
   });
 }
 
+TEST(Balance, LeadersStayForAWhileWhenTopicsKeepChanging) {
+  tell([] {
+    Story story(3, balancing());
+    story.cluster.create_topic(kWide, {24, 3});
+    restart(story, controller_of(story) % 3 + 1);
+    const auto spread_after = [&](int changes) {
+      for (int i = 0; i < changes; ++i) {
+        story.expect(story.cluster.admin().create_topic({"brief", 1, 3, {}}).ok(), "not created");
+        story.wait_ms(500);
+        story.expect(story.cluster.admin().delete_topic("brief").ok(), "not deleted");
+        story.wait_ms(500);
+      }
+      return spread(story, &client::BalanceDescription::Broker::leaders);
+    };
+    story.expect(spread_after(15) > 5, "leaders moved while topics changed");
+    story.expect(spread_after(40) <= 2, "changing topics stop the balancer for too long");
+    return story.end();
+  });
+}
+
 TEST(Balance, TheReplicationFactorRisesAndFalls) {
   tell([] {
     Story story(5);
