@@ -107,6 +107,9 @@ bool ShardStore::tell_of_settled(Settled& settled) {
   part.state.trims = state.trims;
   ReplicaLog(part.state).cut_to(end);
   ReplicaLog(part.state).trim(state.start);
+  // A trim that ran during the flush is no longer among `trims`, so trim() cannot find its prefix.
+  part.state.prefix = state.prefix_listed_at <= end.index ? state.prefix : nullptr;
+  part.state.prefix_listed_at = state.prefix_listed_at;
   std::erase_if(part.segments, [&](const auto& s) { return s.end.index <= state.start.index; });
   part.state.bytes = 0;
   for (const SegmentRange& range : part.segments) part.state.bytes += range.bytes;

@@ -55,7 +55,8 @@ SimClient::Options bank_process(const SimCluster& cluster, uint32_t number) {
 }  // namespace
 
 BankWorkload::Process::Process(SimCluster& cluster, Dice dice, uint32_t number)
-    : host(cluster.schedule(), cluster.network(), dice, bank_process(cluster, number), unused),
+    : host(cluster.schedule(), cluster.network(), std::move(dice), bank_process(cluster, number),
+           unused),
       runtime(new SimRuntime(cluster.schedule(), host)),
       client(client::Runtime::client_on(std::unique_ptr<client::Runtime>(runtime), {})) {}
 
@@ -262,6 +263,7 @@ void BankWorkload::audit(Process& process) {
   while (!is_over_) {
     const auto polled = consumer.poll(500, milliseconds(5000));
     if (!polled.ok()) return;
+    compare_prefixes();
     for (const client::ConsumedRecord& record : polled->records) audit(record);
     for (const client::ConsumerEvent& event : polled->events) {
       if (event.error.retry != client::Retry::kSafe)
@@ -278,6 +280,25 @@ void BankWorkload::audit(const client::ConsumedRecord& record) {
     cluster_.violated("I34: the ledger has transfer " + *record.value + " where " +
                       std::to_string(next) + " belongs");
   next = std::stoll(*record.value) + 1;
+}
+
+void BankWorkload::compare_prefixes() {
+  std::vector<const store::ReplicaState*> logs;
+  for (const auto& broker : cluster_.brokers()) {
+    if (!broker->is_up()) continue;
+    for (const auto& [uid, log] : broker->store().replicas()) {
+      if (log.spec.topic_name == kBalances && !log.fault) logs.push_back(&log);
+    }
+  }
+  for (const auto* one : logs) {
+    for (const auto* other : logs) {
+      const bool must_agree = one->prefix && one->spec.group == other->spec.group &&
+                              one->start == other->start && other->last >= one->prefix_listed_at;
+      if (must_agree && (!other->prefix || *other->prefix != *one->prefix))
+        return cluster_.violated("I35: replica " + std::to_string(other->spec.uid.value) +
+                                 " lacks the compacted prefix of its log start");
+    }
+  }
 }
 
 void BankWorkload::finish() {

@@ -65,6 +65,8 @@ class BankWorkload {
   std::optional<Balances> read_balances(Worker& worker);
   void audit(Process& process);
   void audit(const client::ConsumedRecord& record);
+  /// I35: replicas with the same log start have the same compacted prefix.
+  void compare_prefixes();
 
   SimCluster& cluster_;
   Dice dice_;

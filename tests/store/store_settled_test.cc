@@ -19,6 +19,15 @@ struct Source {
   Index last() const { return Index{ends.size() - 1}; }
 };
 
+Source source_from(ModelledStore& leader) {
+  Source out;
+  out.run = *read_all(leader.store(), leader.store().replicas().at(kUid));
+  for (const auto& entry : leader.model.replicas[kUid].entries) {
+    out.ends.push_back(out.ends.back() + entry.size());
+  }
+  return out;
+}
+
 Source source_of(int entries, size_t max_body, int configured_every = 25) {
   FakeDisk disk;
   ModelledStore leader(disk, {});
@@ -33,12 +42,7 @@ Source source_of(int entries, size_t max_body, int configured_every = 25) {
       leader.append(1, term, 1 + dice.below(max_body));
     }
   }
-  Source out;
-  out.run = *read_all(leader.store(), leader.store().replicas().at(kUid));
-  for (const auto& entry : leader.model.replicas[kUid].entries) {
-    out.ends.push_back(out.ends.back() + entry.size());
-  }
-  return out;
+  return source_from(leader);
 }
 
 /// A replica that catches up, and hears what of it is durable.
@@ -222,6 +226,40 @@ TEST(StoreSettled, TellsOfTheConfigurationThatWasInForceAtItsEnd) {
   Follower again(disk, source, tiny_files(), 2);
   EXPECT_EQ(again.state().last, Index{40});
   again.expect_prefix();
+}
+
+TEST(StoreSettled, ATrimAtAnyStepOfAFlushKeepsItsCompactedPrefix) {
+  FakeDisk leader_disk;
+  ModelledStore leader(leader_disk, {});
+  ASSERT_TRUE(leader.open(1).ok());
+  leader.make(1);
+  leader.append(1, Term{1}, 1000);
+  const ReplicaState& log = leader.store().replicas().at(kUid);
+  const LogStart start{log.last, Term{1}, log.next_offset, log.chain};
+  const auto prefix =
+      std::make_shared<const CompactedPrefix>(CompactedPrefix{{}, {{Index{2}, start.offset, 99}}});
+  leader.control(1, EntryKind::kCompacted, Term{1}, view_of("live records"));
+  leader.control(1, EntryKind::kTrim, Term{1}, encode_trim_entry(start, prefix));
+  for (int i = 0; i < 10; ++i) leader.append(1, Term{1}, 1000);
+  const Source source = source_from(leader);
+
+  for (int steps = 0; steps < 8; ++steps) {
+    FakeDisk disk;
+    Follower follower(disk, source, {}, 1);
+    follower.store().make(test_spec(1), Bytes::copy("first of 1"));
+    follower.take(3, true);
+    follower.settle();
+    follower.take(10, true);
+    follower.store().hurry(kUid);
+    for (int i = 0; i < steps; ++i) follower.poll();
+    follower.store().trim(kUid, start);
+    for (int i = 0; i < 10; ++i) follower.poll();
+
+    disk.lose_unflushed();
+    Follower again(disk, source, {}, 2);
+    EXPECT_EQ(again.state().last, source.last());
+    EXPECT_EQ(encode_prefix(again.state().prefix), prefix->encode()) << "after step " << steps;
+  }
 }
 
 // A flush waits for room to hand entries over; a checkpoint, which comes first, files later ones.
