@@ -80,6 +80,16 @@ void Producer::Impl::start_core() {
 }
 
 Result<void> Producer::Impl::send(const Record& record, Callback done) {
+  auto sent = enqueue(record, done);
+  if (sent.ok() || sent.error().code == Code::kBusy) return sent;
+  // A transaction must not commit without the record.
+  gate_.with([&] {
+    if (phase_ == Phase::kOpen) phase_ = Phase::kMustAbort;
+  });
+  return sent;
+}
+
+Result<void> Producer::Impl::enqueue(const Record& record, Callback& done) {
   Time now = runtime().now();
   Time deadline = now.plus_ms(config_.max_block.count());
   int64_t wall_ms = record.timestamp_ms ? 0 : runtime().wall_ms();

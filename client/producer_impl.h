@@ -71,6 +71,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   bool has_written() { return has_offsets_ || totals().records != records_before_; }
   void start_core();
   Runtime& runtime() { return client_->runtime; }
+  Result<void> enqueue(const Record& record, Callback& done);
   Result<void> learn_topic(const Record& record, Time deadline);
   Result<void> await_room(uint64_t seen, Time deadline);
   uint64_t let_all_leave();

@@ -105,6 +105,8 @@ void ProducerTable::forget_idle(const EntryHeader& now) {
     if (idle_ms > kIdleMs) keep(at->second, 1);
     const uint64_t entries = now.index.value - at->second.written.value;
     if (idle_ms <= kForgottenMs || entries < kForgottenEntries) continue;
+    // An unknown transactional producer would have to abort. The number of these has a limit.
+    if (transactions_.last_ended(at->first) != nullptr) continue;
     keep(at->second, 0);
     producers_.erase(at);
   }

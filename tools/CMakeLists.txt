@@ -34,6 +34,7 @@ strandlog_library(strandlog_tools
     cli/records/bookmark.cc
     cli/records/consume.cc
     cli/records/input_warnings.cc
+    cli/records/last_records.cc
     cli/records/line_reader.cc
     cli/records/line_shape.cc
     cli/records/log.cc

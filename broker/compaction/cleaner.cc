@@ -9,15 +9,18 @@
 namespace strandlog::broker {
 namespace {
 constexpr uint64_t kCleanerReadBytes = 1u << 20;
+
+PartBuilder builder_for(const CleanerInput& input) {
+  return {std::max(input.prefix ? input.prefix->start : input.start.offset, input.deleted_below),
+          input.config.part_bytes, period_of(input.retention_ms)};
+}
 }  // namespace
 
 Cleaner::Cleaner(CleanerInput input)
     : input_(std::move(input)),
       offset_(input_.start.offset),
       new_start_(input_.start),
-      builder_(std::max(input_.prefix ? input_.prefix->start : input_.start.offset,
-                        input_.deleted_below),
-               input_.config.part_bytes, period_of(input_.retention_ms)) {
+      builder_(builder_for(input_)) {
   if (input_.prefix) {
     for (const auto& part : input_.prefix->parts) prefix_records_ += part.records;
   }
@@ -111,7 +114,6 @@ Result<void> Cleaner::take_log_entry(const EntryView& entry) {
   if (header.kind != EntryKind::kData) return {};
   if (!end_ms_) log_records_ += header.record_count;
   if (is_aborted(entry)) return {};
-  if (!end_ms_) log_bytes_ += entry.body.size();
   ASSIGN(const auto records, records_of(entry));
   if (phase_ == Phase::kMarkLog) {
     for (const RecordView& record : records) {
@@ -239,15 +241,12 @@ Result<void> Cleaner::next_phase() {
   return {};
 }
 
-std::optional<uint64_t> Cleaner::estimated_bytes() const {
-  if (phase_ < Phase::kCopyPrefix) return std::nullopt;
-  const auto left = [](uint64_t bytes, uint64_t records, uint64_t superseded) {
-    const double share =
-        static_cast<double>(superseded) / static_cast<double>(std::max<uint64_t>(records, 1));
-    return static_cast<uint64_t>(static_cast<double>(bytes) * (1 - share));
-  };
-  return left(log_bytes_, log_records_, superseded_in_log_) +
-         left(input_.prefix ? input_.prefix->bytes() : 0, prefix_records_, superseded_in_prefix_);
+void Cleaner::copy_again() {
+  if (new_start_ == input_.start) return;
+  builder_ = builder_for(input_);
+  removed_records_ = undecodable_batches_ = 0;
+  enter(Phase::kCopyPrefix);
+  if (const auto advanced = advance(); !advanced.ok()) error_ = advanced.error();
 }
 
 KeyHash Cleaner::hash_of(ByteView key) {
@@ -256,9 +255,7 @@ KeyHash Cleaner::hash_of(ByteView key) {
 }
 
 void Cleaner::supersede(uint64_t position) {
-  auto bit = superseded_[position / kChunkPositions][position % kChunkPositions];
-  if (!bit) ++(position < prefix_records_ ? superseded_in_prefix_ : superseded_in_log_);
-  bit = true;
+  superseded_[position / kChunkPositions].set(position % kChunkPositions);
 }
 
 bool Cleaner::is_superseded(uint64_t position) const {

@@ -48,8 +48,8 @@ class Cleaner {
   const std::optional<Error>& error() const { return error_; }
   /// The owner takes the parts from here.
   std::deque<BuiltPart>& built() { return builder_.built(); }
-  /// About how much it will build; known once it copies.
-  std::optional<uint64_t> estimated_bytes() const;
+  /// Once it is done: builds the same parts again. The owner can thus learn their size first.
+  void copy_again();
 
   // Once it is done:
   /// The new log start. It is the old one if there was nothing to compact.
@@ -107,9 +107,7 @@ class Cleaner {
   security::Sha256 sha256_;
   std::vector<uint8_t> scratch_;
 
-  // For the estimate.
-  uint64_t log_bytes_ = 0, log_records_ = 0;
-  uint64_t superseded_in_log_ = 0, superseded_in_prefix_ = 0;
+  uint64_t log_records_ = 0;
   uint64_t removed_records_ = 0, undecodable_batches_ = 0;
 };
 

@@ -19,6 +19,7 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica& replica) const 
   rule.segment_bytes = std::min<uint64_t>(
       config_.store.segment_bytes,
       static_cast<uint64_t>(setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX)));
+  rule.deleted_below = replica.deleted_below;
   if (!rule.policy.deletes) return rule;
   rule.retention_ms = setting_of(topic->settings, kRetentionMs).value_or(config_.retention_ms);
   rule.retention_bytes =
@@ -129,12 +130,36 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
     if (is_requested) known.outcome.emplace();
     return end_pass();
   }
+  // Only a pass that ends frees its copy, so it must know beforehand that the copy fits.
+  if (!has_room_for(log.bytes)) {
+    pass_->measured_bytes = 0;
+  } else if (!is_requested && known.catch_up.must_wait(slowest_copy(replica), turn_.now)) {
+    return end_pass();
+  }
+  known.catch_up = {};
   replica.is_compacting = true;
-  pass_->cleaner = std::make_shared<Cleaner>(CleanerInput{
-      replica.spec.group, log.start, log.prefix, stable.last, stable.end,
-      log.producers.transactions().aborted_in(log.start.offset, stable.end), replica.deleted_below,
-      rule.policy, rule.retention_ms, turn_.wall_ms, config_.cleaner, config_.max_unpacked_bytes});
+  pass_->cleaner = std::make_shared<Cleaner>(
+      CleanerInput{replica.spec.group, log.start, log.prefix, stable.last, stable.end,
+                   log.producers.transactions().aborted_in(log.start.offset, stable.end),
+                   log.prefix ? first_retained(rule, *log.prefix) : rule.deleted_below, rule.policy,
+                   rule.retention_ms, turn_.wall_ms, config_.cleaner, config_.max_unpacked_bytes});
   pass_->target = stable.end;
+}
+
+std::optional<Index> Compactor::slowest_copy(const Replica& replica) const {
+  std::optional<Index> slowest;
+  for (const auto& peer : replica.group->status().peers) {
+    const bool is_copying = !replica.group->membership().is_voter(peer.member.uid) ||
+                            peer.match < replica.stored->prefix_listed_at;
+    if (is_copying && health_.is_reachable(peer.member.broker) &&
+        !health_.is_on_lost_disk(peer.member))
+      slowest = std::min(peer.match, slowest.value_or(peer.match));
+  }
+  return slowest;
+}
+
+bool Compactor::has_room_for(uint64_t bytes) const {
+  return store_.figures().free_bytes >= bytes + config_.store.reserve_bytes;
 }
 
 Result<void> Compactor::step(Replica& replica, const CompactionRule& rule) {
@@ -144,18 +169,26 @@ Result<void> Compactor::step(Replica& replica, const CompactionRule& rule) {
     return read({{}, replica.stored->start.offset, replica.commit, 1, false, true});
   Cleaner& cleaner = *pass_->cleaner;
   if (cleaner.error()) return *cleaner.error();
-  if (const auto bytes = cleaner.estimated_bytes();
-      bytes && !std::exchange(pass_->has_checked_space, true)) {
-    const uint64_t needed = *bytes + config_.store.reserve_bytes;
-    if (store_.figures().free_bytes < needed)
-      return Error{Code::kDiskFull, "compaction needs " + std::to_string(needed) +
-                                        " free bytes for a copy of the live records"};
-  }
+  if (pass_->measured_bytes) return measure();
   if (cleaner.built().empty() && !cleaner.is_done()) return read(cleaner.wanted());
   if (cleaner.built().empty()) return finish(replica, rule);
   // With one part in flight, a producer's batch waits behind at most one.
   is_waiting_ = !pass_->parts.empty() && replica.commit < pass_->parts.back().index;
   return is_waiting_ ? Result<void>() : append_part(replica);
+}
+
+Result<void> Compactor::measure() {
+  Cleaner& cleaner = *pass_->cleaner;
+  for (const BuiltPart& built : std::exchange(cleaner.built(), {}))
+    *pass_->measured_bytes += built.part.bytes;
+  if (!cleaner.is_done()) return read(cleaner.wanted());
+  const uint64_t bytes = *std::exchange(pass_->measured_bytes, std::nullopt);
+  if (!has_room_for(bytes))
+    return Error{Code::kDiskFull, "compaction needs " +
+                                      std::to_string(bytes + config_.store.reserve_bytes) +
+                                      " free bytes for a copy of the live records"};
+  cleaner.copy_again();
+  return {};
 }
 
 Result<void> Compactor::read(store::ReadRequest request) {
@@ -265,7 +298,9 @@ void Compactor::fail(const Error& error) {
   if (error.code == Code::kNotLeader) return end_pass();
   Known& known = known_[pass_->uid];
   known.retry_at = turn_.now.plus_ms(kBackoffsAfterFailure * config_.cleaner.backoff_ms);
-  if (known.requested) known.outcome = error;
+  // A client would retry kDiskFull, and each attempt reads the whole partition.
+  if (known.requested)
+    known.outcome = Error{error.code == Code::kDiskFull ? Code::kConflict : error.code, error.text};
   ++metrics_.counters["compaction_failures_total"];
   reporter_.tell_of(pass_->uid, events::kCompactionFailed, {kv("why", error.text)});
   end_pass();

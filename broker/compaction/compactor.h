@@ -51,7 +51,8 @@ class Compactor {
     std::shared_ptr<Cleaner> cleaner = {};  ///< null while it reads the time of the oldest record
     std::vector<store::CompactedPrefix::Part> parts = {};  ///< appended so far
     uint64_t ticket = 0;                                   ///< of the read in progress
-    bool has_checked_space = false;
+    /// Set during a dry run, which only adds up the size of the parts.
+    std::optional<uint64_t> measured_bytes = {};
   };
   /// What the broker remembers of a partition that it leads.
   struct Known {
@@ -61,6 +62,7 @@ class Compactor {
     bool is_queued = false;
     bool has_backlog = false;  ///< the last pass was partial
     Time retry_at;             ///< after a failure
+    CatchUpWait catch_up;
   };
 
   std::optional<CompactionRule> rule_for(const Replica& replica) const;
@@ -69,7 +71,11 @@ class Compactor {
   void begin_next();
   /// Starts the Cleaner, or a read of the oldest record, or ends a pass that is not due.
   void decide(Replica& replica, const CompactionRule& rule);
+  /// The last entry of the slowest reachable replica that is a learner or lacks the prefix.
+  std::optional<Index> slowest_copy(const Replica& replica) const;
+  bool has_room_for(uint64_t bytes) const;
   Result<void> step(Replica& replica, const CompactionRule& rule);
+  Result<void> measure();
   Result<void> read(store::ReadRequest request);
   void take(store::ReadResult result);
   Result<void> append_part(Replica& replica);

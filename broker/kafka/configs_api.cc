@@ -1,4 +1,5 @@
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
+#include "base/option_types.h"
 #include "broker/common/kafka_names.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topic_configs.h"
@@ -17,7 +18,7 @@ size_t copies_of(const wire::MetadataAnswer::Topic& topic) {
   return std::max<size_t>(first.copies, first.replicas.size());
 }
 
-constexpr int8_t kSet = 0, kDelete = 1;
+constexpr int8_t kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3;
 
 // kafka-reassign-partitions deletes these after every reassignment, whether it has set them or not.
 bool is_throttle(const std::string& name) {
@@ -51,14 +52,32 @@ Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
   return {};
 }
 
+/// The topic's cleanup.policy with these items, or without them.
+std::string edited_policy(const SettingMap& settings, const std::string& items, bool appends) {
+  const auto current = settings.find(kCleanupPolicy);
+  auto policies = split_list(current == settings.end() ? "delete" : current->second);
+  for (const std::string& item : split_list(items)) {
+    std::erase(policies, item);
+    if (appends) policies.push_back(item);
+    if (policies.size() > 2) break;  // it is invalid already
+  }
+  std::ranges::sort(policies);
+  std::string text;
+  for (const std::string& policy : policies) text += (text.empty() ? "" : ",") + policy;
+  return text;
+}
+
 Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource& asked,
                           const wire::MetadataAnswer::Topic& topic,
                           wire::AlterTopicRequest& native) {
   for (const auto& [name, operation, value] : asked.configs) {
     if (operation == kSet) {
       TRY(add_topic_config(name, value.value_or(""), copies_of(topic), native.set));
+    } else if (name == kCleanupPolicy && (operation == kAppend || operation == kSubtract)) {
+      native.set[name] = edited_policy(topic.settings, value.value_or(""), operation == kAppend);
     } else if (operation != kDelete) {
-      return Error{Code::kInvalidArgument, "a config can only be set or deleted"};
+      return Error{Code::kInvalidArgument,
+                   "a config other than cleanup.policy can only be set or deleted"};
     } else if (!is_unstored_config(name)) {
       native.unset.push_back(name);
     }

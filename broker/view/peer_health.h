@@ -68,10 +68,9 @@ class PeerHealth {
   /// kDiskFull if full disks are a reason why no majority can take records. The caller asks the
   /// store about this broker's own disk.
   Result<void> majority_has_room(const Replica& replica) const;
-
- private:
   bool is_on_lost_disk(const raft::Member& member) const;
 
+ private:
   const Self& self_;
   Replicas& replicas_;
   const Catalog& catalog_;

@@ -49,7 +49,7 @@ def work(servers, worker):
         if message.error():
             continue
         number, source, target, amount = map(int, message.value().split())
-        for aborts in [True, False][number % 10 != 0 :]:
+        for aborts in [True, False][message.offset() % 10 != 0 :]:
             producer.begin_transaction()
             name = "aborted" if aborts else number
             for account, change in ((source, -amount), (target, amount)):

@@ -50,8 +50,11 @@ int64_t transfer(Producer& producer, const ConsumedRecord& record, int64_t total
         {"totals", record.where.partition, "total", std::to_string(new_total), {}, {}}));
     (void)must(producer.send_offsets({{record.where, record.offset + 1}}, {"bank"}));
   };
-  if (number % 10 == 0) {
+  if (record.offset % 10 == 0) {
     begin("aborted", -1);
+    // A record that send() refuses must fail its transaction.
+    if (record.offset % 20 == 0 && !producer.send({"ledger", -2, {}, "refused", {}, {}}).ok())
+      (void)producer.commit_transaction().ok();
     (void)must(producer.abort_transaction());
   }
   begin(std::to_string(number), total + amount);

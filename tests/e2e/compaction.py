@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 """Compacted topics on real brokers: through both protocols, and through a wipe and corruption."""
 
+import signal
+import struct
 import subprocess
 
 import cluster as c
 import confluent_kafka
 import confluent_kafka.admin
 import damage
+import kafka_wire as wire
 import web
 
 KEYS = 2000
@@ -140,11 +143,90 @@ def the_disk_budget_keeps_live_keys():
         c.require(len(read(k)) == 4 * KEYS, "the budget deleted live keys")
 
 
+def a_pass_hides_no_key_from_a_running_table():
+    with c.Cluster(1) as k:
+        create(k)
+        keys = range(100 * KEYS)
+        write(k, 0, keys)
+        words = ("-s", k.servers, "cat", "t", "--latest", "-v", "-f", r"%k\n")
+        reader = k.launch(*words, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        c.require(any(b"from 0" in line for line in reader.stderr), "the reader did not begin")
+        reader.send_signal(signal.SIGSTOP)
+        write(k, 1, keys[-KEYS:])
+        k.on_cluster("topic", "compact", "t")
+        reader.send_signal(signal.SIGCONT)
+        found = len(reader.communicate(timeout=c.DEADLINE)[0].split())
+        c.require(found == len(keys), f"the table has {found} keys")
+
+
+def a_deleted_topic_keeps_its_records_for_the_grace_period():
+    with c.Cluster(1) as k:
+        create(k)
+        write(k, 0)
+        k.on_cluster("topic", "compact", "t")
+        k.on_cluster("topic", "delete", "t")
+        k.on_cluster("topic", "create", "later")  # the broker has then applied the deletion
+        k.dev("stop", 1)
+        c.require(len(k.run("log", "cat", k.data(1), "t").stdout.split()) == KEYS, "the records are gone")
+
+
+def retention_bytes_shrinks_a_quiet_partition():
+    with c.Cluster(1, settings={"log.cleaner.backoff.ms": "100", "segment.bytes": "1MiB"}) as k:
+        create(k)
+        write(k, 0, range(10 * KEYS))
+        k.on_cluster("topic", "compact", "t")
+        k.on_cluster("topic", "set", "t", "cleanup.policy=compact,delete", "retention.bytes=1100000")
+        c.wait_for("the partition is small", lambda: k.partitions("t")[0]["bytes"] < 4e6, deadline=60)
+        newest = [f"{key} k{key} {value(key, 0)}" for key in range(9 * KEYS, 10 * KEYS)]
+        c.require(read(k)[-KEYS:] == newest, "retention deleted too much")
+
+
+def the_policy_is_a_list_for_kafka_clients():
+    append, subtract = b"\2", b"\3"
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t")
+        for operation, item, expected in (
+            (append, "compact", "compact,delete"),
+            (append, "compact", "compact,delete"),
+            (subtract, "delete", "compact"),
+            (subtract, "compact", None),
+            (append, "shred", None),
+        ):
+            configs = wire.array([wire.string("cleanup.policy") + operation + wire.string(item)])
+            body = wire.array([b"\2" + wire.string("t") + configs]) + b"\0"
+            (error,) = struct.unpack(">h", connection.call(wire.frame(44, 0, body))[8:10])
+            policy = k.json("topic", "describe", "t")["settings"].get("cleanup.policy")
+            c.require((error == 0) == bool(expected) and policy == (expected or "compact"), (error, policy))
+
+
+def frequent_passes_let_a_rebuild_finish():
+    settings = {"log.cleaner.backoff.ms": "1000", "restore.max.bytes.per.second": "4MiB"}
+    with c.Cluster(settings=settings) as k:
+        create(k, "max.compaction.lag.ms=1")
+        write(k, 0, range(25 * KEYS))
+        k.on_cluster("topic", "compact", "t")
+        old = k.uids("t")[3, 0]
+        for verb in ("kill", "wipe", "start"):
+            k.dev(verb, 3)
+
+        def is_rebuilt():
+            write(k, 1, [0])
+            return k.in_sync("t", 3) and k.uids("t")[3, 0] != old
+
+        c.wait_for("the replica is rebuilt", is_rebuilt, deadline=90)
+        c.wait_for("compaction continues", lambda: len(read(k)) == 25 * KEYS)
+
+
 if __name__ == "__main__":
     rows = (
         both_protocols_read_the_latest_records,
         bad_requests_are_refused,
         stale_wiped_and_corrupt_replicas_heal,
         the_disk_budget_keeps_live_keys,
+        a_pass_hides_no_key_from_a_running_table,
+        a_deleted_topic_keeps_its_records_for_the_grace_period,
+        retention_bytes_shrinks_a_quiet_partition,
+        the_policy_is_a_list_for_kafka_clients,
+        frequent_passes_let_a_rebuild_finish,
     )
     c.main({row.__name__: row for row in rows})

@@ -17,7 +17,9 @@ import confluent_kafka
 sys.path.insert(0, str(pathlib.Path(c.ROOT, "tests/bench")))
 import peer_systems
 
-RECORDS, COMMITTED, PARTITIONS = 30_000, 7000, 3
+RECORDS, PARTITIONS = 30_000, 3
+# MirrorMaker translates exactly only near the end. Further back it may omit a partition.
+COMMITTED = RECORDS // PARTITIONS - 1
 
 
 def guide_settings(kafka, k):
@@ -68,8 +70,9 @@ def resumes_at(k):
 
 
 def topics_and_offsets_arrive():
-    if not peer_systems.kafka_jars():
-        raise c.Skipped("Java or Kafka's jars are missing")
+    jars = peer_systems.kafka_jars()
+    if not jars or not any(pathlib.Path(jars).glob("connect-mirror-*.jar")):
+        raise c.Skipped("it needs Java, and Kafka's jars including connect-mirror")
     with peer_systems.Kafka() as kafka, contextlib.ExitStack() as stack:
         kafka.launch(0)
         k = stack.enter_context(c.Cluster())  # only now are Kafka's ports taken
@@ -86,9 +89,7 @@ def topics_and_offsets_arrive():
 
         kafka.start(*mirror_maker, "--clusters", "strandlog")
         c.wait_for("the topics are copied", is_copied, deadline=300)
-        offsets = c.wait_for("the group is copied", lambda: resumes_at(k), deadline=300)
-        print(f"   the group committed {COMMITTED} in Kafka, and resumes at {offsets}")
-        c.require(len(offsets) == PARTITIONS and max(offsets) <= COMMITTED, "the group would skip records")
+        c.wait_for("the group is copied", lambda: resumes_at(k) == [COMMITTED] * PARTITIONS, deadline=300)
         policy = k.json("topic", "describe", "prices")["settings"]["cleanup.policy"]
         c.require(policy == "compact", f"prices has the policy {policy}")
 

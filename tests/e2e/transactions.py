@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Transactions on real brokers: isolation, fencing, timeouts, late batches and the commands."""
 
+import json
 import struct
 import subprocess
 import time
@@ -70,14 +71,65 @@ def a_stuck_transaction_is_found_and_ended():
         expect_records(k, "plain")
         expect_no_commit(stuck)
 
-        orphan = new_producer(k, "orphan")
-        begin_with(orphan, "orphan")
-        web.produce(k, "t", b"later\n")
+        live = new_producer(k, "live")
+        begin_with(live, "live")
         producer_id = str(k.json("txn", "list", "--topic", "t")[0]["producer_id"])
-        k.on_cluster("txn", "abort", "--topic", "t", "-p", "0", "--producer-id", producer_id)
-        expect_records(k, "plain", "later")
+        in_one = ("txn", "abort", "--topic", "t", "-p", "0", "--producer-id")
+        for number, why in ((producer_id, b'ID "live"'), ("1", b"has no open transaction")):
+            refused = k.on_cluster(*in_one, number, code=None)
+            c.require(refused.returncode != 0 and why in refused.stderr, refused)
+        live.commit_transaction(c.DEADLINE)
+        expect_records(k, "plain", "live")
         k.dev("stop", 1)
-        c.require(k.run("log", "cat", k.data(1), "t").stdout == b"plain\nlater\n", "log cat differs")
+        c.require(k.run("log", "cat", k.data(1), "t").stdout == b"plain\nlive\n", "log cat differs")
+
+
+def commit_each(k, *values):
+    k.on_cluster("topic", "create", "t")
+    producer = new_producer(k)
+    for value in values:
+        begin_with(producer, value)
+        producer.commit_transaction(c.DEADLINE)
+    expect_records(k, *values)
+    return producer
+
+
+def offsets_of(k, group):
+    done = k.on_cluster("offsets", "get", group, "-o", "json", code=None)
+    return [one["offset"] for one in json.loads(done.stdout)] if done.returncode == 0 else []
+
+
+def tail_counts_records_and_not_markers():
+    with c.Cluster(1) as k:
+        values = list("abcdefghij")
+        commit_each(k, *values)
+        for count in (0, 1, 7, 10, 11):
+            last = k.on_cluster("tail", "t", "-n", str(count), "--follow=false").stdout.decode().split()
+            c.require(last == values[max(len(values) - count, 0) :], f"tail -n {count}: {last}")
+
+
+def saved_positions_pass_markers():
+    with c.Cluster(1) as k:
+        producer = commit_each(k, "a")
+        k.on_cluster("replay", "t", "--name", "r")
+        c.require(offsets_of(k, "replay.r") == [2], "the replay stopped before the marker")
+        k.launch("-s", k.servers, "consume", "t", "-g", "g", stdout=subprocess.DEVNULL)
+        c.wait_for("the group has read", lambda: offsets_of(k, "g") == [2], quietly=True)
+        begin_with(producer, "aborted")
+        producer.abort_transaction(c.DEADLINE)
+        c.wait_for("the group has no lag", lambda: offsets_of(k, "g") == [4], quietly=True)
+
+
+def offsets_after_an_open_transaction_exist():
+    with c.Cluster(1) as k:
+        producer = commit_each(k)
+        begin_with(producer, "open")
+        web.produce(k, "t", b"a\nb\n")
+        for position, offset in (("2", 2), ("end", 3)):
+            k.on_cluster("offsets", "set", "g", "t", "--to", position, "--yes")
+            c.require(offsets_of(k, "g") == [offset], f"--to {position}: {offsets_of(k, 'g')}")
+        early = k.on_cluster("consume", "t", "--from", "2", "--to", "end").stdout
+        c.require(early == b"", "a reader passed an open transaction")
 
 
 def a_timeout_and_a_successor_abort():
@@ -151,6 +203,9 @@ def a_killed_replay_repeats_nothing():
 if __name__ == "__main__":
     rows = (
         a_stuck_transaction_is_found_and_ended,
+        tail_counts_records_and_not_markers,
+        saved_positions_pass_markers,
+        offsets_after_an_open_transaction_exist,
         a_timeout_and_a_successor_abort,
         a_late_batch_opens_no_transaction,
         a_killed_replay_repeats_nothing,

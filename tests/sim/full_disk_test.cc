@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "client/admin/log_trim.h"
+#include "tests/sim/runtime.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {
@@ -36,6 +37,46 @@ Violations a_follower_on_a_full_disk(bool among_records) {
   story.send(1, 10);
   story.start(other);
   return story.end();
+}
+
+// Few of the records are live, but they hold nearly all of the bytes.
+TEST(FullDisk, CompactionBeginsOnlyACopyThatFits) {
+  tell([] {
+    broker::BrokerConfig config = Story::small_files();
+    config.cleaner.backoff_ms = 3'600'000;
+    Story story(1, config);
+    story.wait_ms(3000);
+    CHECK(story.cluster.admin().create_topic({"c", 1, 1, {{"cleanup.policy", "compact"}}}).ok());
+    auto* runtime = new SimRuntime(story.cluster.schedule(), story.client);
+    auto writer = client::Runtime::client_on(std::unique_ptr<client::Runtime>(runtime), {});
+    bool is_written = false;
+    runtime->start([&] {
+      auto producer = writer.producer({.compression = client::Compression::kNone}).value();
+      for (int i = 0; i < 800; ++i)
+        CHECK(
+            producer.send_sync({"c", 0, std::to_string(i % 400), std::string(10'000, 'x'), {}, {}})
+                .ok());
+      for (int i = 0; i < 10'000; ++i) CHECK(producer.send({"c", 0, "hot", "", {}, {}}).ok());
+      is_written = producer.close(client::milliseconds(10'000)).ok();
+    });
+    story.expect_soon([&] { return is_written; }, "the records were not written");
+    runtime->finish();
+    const auto compacts_with = [&](uint64_t room) {
+      story.disk(1).leave_free(config.store.reserve_bytes + room);
+      story.wait_ms(5000);
+      return client::compact_logs(story.cluster.port(), {{"c", 0}}, 5000, 30'000).ok();
+    };
+    const auto size = [&] {
+      return story.cluster.admin().describe_topic("c")->partitions[0].bytes;
+    };
+    const uint64_t before = size();
+    story.expect(!compacts_with(3'000'000), "4 MB fitted into 3 MB");
+    story.expect(story.events(1, "compaction-failed") == 1, "the client did not give up at once");
+    story.expect(size() < before + 100'000, "the failed pass left a copy behind");
+    story.expect(compacts_with(6'500'000), "a copy that fits was refused");
+    story.expect(size() > 4'000'000 && size() < 4'500'000, "the live records have another size");
+    return story.cluster.violations();
+  });
 }
 
 TEST(FullDisk, AFollowerStartsOnItAndIsHalfOfAMajorityForReads) {

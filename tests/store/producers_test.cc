@@ -131,6 +131,19 @@ TEST(ProducerTable, ForgetsWhoIsIdleOnceTheLogHasGoneOn) {
   EXPECT_EQ(log.table.size(), 2u);
 }
 
+TEST(ProducerTable, RemembersAnIdleTransactionalProducer) {
+  Log log;
+  log.add(1, 0);
+  EntryHeader marker;
+  marker.kind = EntryKind::kMarker;
+  log.table.add(marker, Marker{1, 0, 1, true}.encode(0));
+  for (uint64_t i = 0; i < ProducerTable::kForgottenEntries; ++i)
+    log.add(2, static_cast<int32_t>(10 * i));
+  log.pass_ms(2 * ProducerTable::kForgottenMs);
+  log.add(3, 0);
+  EXPECT_EQ(log.judge(1, 10), Verdict::kNext);
+}
+
 TEST(ProducerTable, ForgetsWhoWroteLongestAgoWhenItIsCrowded) {
   Log log;
   const auto most = static_cast<int64_t>(ProducerTable::kMostProducers);

@@ -53,10 +53,9 @@ class CleanedLog {
   bool compact() {
     input.aborted = transactions_.aborted_in({}, input.end);
     Cleaner cleaner(input);
-    while (!cleaner.is_done()) {
-      cleaner.take(read(cleaner.wanted()));
-      CHECK(!cleaner.error());
-    }
+    const auto dry_run = parts_of(cleaner);
+    cleaner.copy_again();
+    EXPECT_EQ(parts_of(cleaner), dry_run);
     if (cleaner.new_start() == input.start) return true;
     store::CompactedPrefix prefix{cleaner.prefix_start(), {}};
     for (BuiltPart& built : cleaner.built()) {
@@ -94,6 +93,16 @@ class CleanedLog {
   }
 
  private:
+  std::vector<store::CompactedPrefix::Part> parts_of(Cleaner& cleaner) const {
+    while (!cleaner.is_done()) {
+      cleaner.take(read(cleaner.wanted()));
+      CHECK(!cleaner.error());
+    }
+    std::vector<store::CompactedPrefix::Part> parts;
+    for (const BuiltPart& built : cleaner.built()) parts.push_back(built.part);
+    return parts;
+  }
+
   void append(EntryKind kind, ByteView body, uint32_t records) {
     EntryHeader header;
     header.kind = kind;

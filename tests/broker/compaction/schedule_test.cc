@@ -61,12 +61,49 @@ TEST_F(CompactionSchedule, AnExpiredTombstoneNeedsNoDirtyRecords) {
   EXPECT_TRUE(is_due(300'000, 100));
 }
 
+TEST_F(CompactionSchedule, APassForExpiryWaitsUntilItFreesMuch) {
+  rule_.retention_ms = 800;
+  EXPECT_FALSE(is_due(1000, 100));
+  EXPECT_TRUE(is_due(1001, 100));
+}
+
+TEST_F(CompactionSchedule, ALowerRetentionBytesNeedsNoDirtyRecords) {
+  rule_.retention_bytes = 401;
+  EXPECT_FALSE(is_due(1, 100));
+  rule_.retention_bytes = 400;
+  EXPECT_TRUE(is_due(1, 100));
+}
+
+TEST_F(CompactionSchedule, OldCopiesWithinTheMinimumLagDelayAPass) {
+  rule_.policy.min_lag_ms = rule_.policy.max_lag_ms = 100;
+  prefix_.replaced = {{Index{3}, 10}, {Index{5}, 10}};
+  EXPECT_FALSE(is_due(149));
+  EXPECT_TRUE(is_due(150));
+}
+
 TEST_F(CompactionSchedule, RetentionBytesDropsOnlyWholePartsBeyondTheLimit) {
   EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{0});
   rule_.retention_bytes = 401;
   EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{0});
   rule_.retention_bytes = 400;
   EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{60});
+}
+
+TEST_F(CompactionSchedule, DeletedRecordsAreFreedWithoutDirtyOnes) {
+  rule_.deleted_below = Offset{59};
+  EXPECT_FALSE(is_due(1, 100));
+  rule_.deleted_below = Offset{60};
+  EXPECT_TRUE(is_due(1, 100));
+}
+
+TEST(CatchUpWait, EndsAtAStallAndAfterAnHour) {
+  const auto minute = [](uint64_t n) { return Time{}.plus_ms(static_cast<int64_t>(n) * 60'000); };
+  CatchUpWait wait;
+  EXPECT_FALSE(wait.must_wait({}, minute(0)));
+  EXPECT_TRUE(wait.must_wait(Index{0}, minute(10)));
+  EXPECT_FALSE(wait.must_wait(Index{0}, minute(11)));
+  for (uint64_t n = 12; n < 70; ++n) EXPECT_TRUE(wait.must_wait(Index{n}, minute(n)));
+  EXPECT_FALSE(wait.must_wait(Index{70}, minute(70)));
 }
 
 }  // namespace

@@ -101,6 +101,19 @@ class ProduceTest : public BrokerOne {
                    catalog_, locator_,      health_, metrics_};
 };
 
+TEST_F(ProduceTest, AMarkerWithoutASerialAbortsTheOpenTransaction) {
+  BatchBuilder builder;
+  ASSERT_TRUE(builder.add({}).ok());
+  const auto batch = builder.build(Codec::kNone, {8, 0, 0, BatchHeader::kTransactional});
+  Replica& alone = *replicas_.find(kAlone);
+  ASSERT_TRUE(replicas_.propose(alone, EntryKind::kData, 1, *batch, 0).ok());
+  const wire::WriteMarkersRequest abort{.producer = 8, .partitions = {partition(1)}};
+  produce_.handle(client(1), abort, Time{1'000'000'000});
+  EXPECT_EQ(alone.stored->producers.transactions().aborted_count(), 1u);
+  produce_.handle(client(2), abort, Time{1'000'000'000});
+  EXPECT_EQ(refusal(), Code::kConflict);
+}
+
 TEST_F(ProduceTest, NothingIsTakenBehindWhatWasDurableHereOnlyWhenTheLeadershipWasLost) {
   send(1, {0, 1});
   write();

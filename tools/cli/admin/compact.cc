@@ -61,7 +61,8 @@ Command compact_command() {
       .json =
           R"({"topic","partitions":[{"partition","compacted_to","end","bytes_before","bytes"}]})",
       .exits = asking({{Exit::kNotFound, "no such topic or partition"},
-                       {Exit::kConflict, "the topic's cleanup.policy lacks compact"}}),
+                       {Exit::kConflict,
+                        "the topic's cleanup.policy lacks compact, or a pass lacks disk space"}}),
       .handler = compact_topic};
 }
 

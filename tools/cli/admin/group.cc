@@ -53,10 +53,7 @@ Result<Ends> ends_of(client::Client& client, const std::map<TopicPartition, Row>
     }
   }
   if (led.empty()) return Ends{};
-  client::ConsumerConfig config;
-  config.isolation_level = client::IsolationLevel::kReadUncommitted;
-  ASSIGN(auto consumer, lift(client.consumer(config)));
-  return lift(consumer.ends(led));
+  return log_ends(client, led);
 }
 
 Json members_of(const client::GroupDescription& group) {

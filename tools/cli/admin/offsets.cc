@@ -83,8 +83,7 @@ Result<Exit> set_offsets(Invocation& invocation) {
   auto admin = client.admin();
   ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[1]));
   ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
-  ASSIGN(auto consumer, lift(client.consumer({})));
-  ASSIGN(const auto ends, lift(consumer.ends(partitions)));
+  ASSIGN(const auto ends, log_ends(client, partitions));
   const auto offsets = offsets_inside(invocation, client, "--to", position, ends);
   if (!offsets.ok()) return explained(invocation, offsets.error());
   return change(invocation, admin, *offsets);
@@ -131,10 +130,10 @@ Result<OffsetsFile> read_offsets(std::istream& input) {
 }
 
 /// Adds the line of a partition that does not exist to an error about the whole file.
-Error with_line(Error error, client::Consumer& consumer, const OffsetsFile& file) {
+Error with_line(Error error, client::Client& client, const OffsetsFile& file) {
   if (error.code != Code::kNotFound) return error;
   for (const auto& [where, line] : file.lines) {
-    auto alone = lift(consumer.ends({where}));
+    auto alone = log_ends(client, {where});
     if (alone.ok()) continue;
     return Error{alone.error().code, file.line_of(where) + alone.error().text};
   }
@@ -149,11 +148,10 @@ Result<Exit> restore(Invocation& invocation) {
   ASSIGN(const auto file, read_offsets(input));
   const Offsets& offsets = file.offsets;
   ASSIGN(auto client, invocation.connect());
-  ASSIGN(auto consumer, lift(client.consumer({})));
   std::vector<TopicPartition> partitions;
   for (const auto& [where, offset] : offsets) partitions.push_back(where);
-  const auto ends = lift(consumer.ends(partitions));
-  if (!ends.ok()) return explained(invocation, with_line(ends.error(), consumer, file));
+  const auto ends = log_ends(client, partitions);
+  if (!ends.ok()) return explained(invocation, with_line(ends.error(), client, file));
   for (const auto& [where, offset] : offsets) {
     if (offset <= ends->at(where).end) continue;
     return Error{Code::kOutOfRange, file.line_of(where) + name_of(where) + " ends at " +

@@ -169,8 +169,10 @@ std::vector<Command> txn_commands() {
        .examples = {"strandlog txn abort billing-1",
                     "strandlog txn abort --topic orders -p 0 --producer-id 4294967296"},
        .json = R"({"aborted"})",
-       .exits = asking({{Exit::kNotFound, "no such transactional ID, topic or partition"},
-                        {Exit::kConflict, "no transaction is open"}}),
+       .exits =
+           asking({{Exit::kNotFound, "no such transactional ID, topic or partition"},
+                   {Exit::kConflict,
+                    "no transaction is open, or --producer-id names one that a coordinator has"}}),
        .handler = abort_transaction},
   };
 }

@@ -15,6 +15,12 @@ const std::string kWhatExists = "\n  to see what exists: strandlog ";
 
 using Ends = std::map<client::TopicPartition, client::Ends>;
 
+Result<client::Consumer> uncommitted_reader(client::Client& client) {
+  client::ConsumerConfig config;
+  config.isolation_level = client::IsolationLevel::kReadUncommitted;
+  return lift(client.consumer(config));
+}
+
 Result<Offsets> offsets_of_group(const Invocation& invocation, client::Client& client,
                                  const std::string& name, const Ends& ends) {
   const auto group = lift(client.admin().describe_group(name));
@@ -32,7 +38,7 @@ Result<Offsets> offsets_at(client::Client& client, const PositionText& time, con
                                             : client::Position::at_time(time.count);
   std::map<client::TopicPartition, client::Position> times;
   for (const auto& [where, range] : ends) times[where] = position;
-  ASSIGN(auto consumer, lift(client.consumer({})));
+  ASSIGN(auto consumer, uncommitted_reader(client));
   ASSIGN(auto offsets, lift(consumer.offsets(times)));
   for (auto& [where, offset] : offsets) offset = std::min(offset, ends.at(where).end);
   return offsets;
@@ -120,6 +126,12 @@ Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& 
   for (uint32_t i = 0; i < topic.partitions; ++i)
     chosen.push_back({topic.name, static_cast<int32_t>(i)});
   return chosen;
+}
+
+Result<std::map<client::TopicPartition, client::Ends>> log_ends(
+    client::Client& client, const std::vector<client::TopicPartition>& partitions) {
+  ASSIGN(auto consumer, uncommitted_reader(client));
+  return lift(consumer.ends(partitions));
 }
 
 Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,

@@ -33,6 +33,10 @@ Result<void> require_all_topics(const client::ClusterDescription& cluster);
 Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& invocation,
                                                               const client::TopicSummary& topic);
 
+/// Each end is the high watermark, whatever transactions are open.
+Result<std::map<client::TopicPartition, client::Ends>> log_ends(
+    client::Client& client, const std::vector<client::TopicPartition>& partitions);
+
 /// The offsets that a position means in partitions with these ends; says on stderr what a time is.
 /// An offset stays as it is, inside or not. A group begins at the start where it never committed.
 Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,

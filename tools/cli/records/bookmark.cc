@@ -53,8 +53,8 @@ Result<void> Bookmark::begin(const Offsets& from) {
   return commit(saved_);
 }
 
-void Bookmark::pass(const client::ConsumedRecord& record) {
-  if (consumer_) passed_[record.where] = record.offset + 1;
+void Bookmark::pass(const TopicPartition& where, int64_t next) {
+  if (consumer_) passed_[where] = next;
 }
 
 Result<void> Bookmark::save(const Offsets& refused) {

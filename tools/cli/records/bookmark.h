@@ -29,7 +29,7 @@ class Bookmark {
                              Misses& misses);
   /// At once, so that a partition without a record so far has its beginning, too.
   Result<void> begin(const Offsets& from);
-  void pass(const client::ConsumedRecord& record);
+  void pass(const client::TopicPartition& where, int64_t next);
   bool is_due(Clock::time_point now) const { return consumer_ && now >= due_; }
   /// What was passed has arrived, but for what begins at `refused`. kConflict when somebody else
   /// has moved the bookmark: then it stays where they put it.

@@ -129,6 +129,7 @@ Result<Exit> cat_topic(Invocation& invocation) {
 Result<Exit> tail(Invocation& invocation) {
   Reading reading;
   reading.from = {Kind::kBeforeEnd, invocation.values.integer("lines")};
+  reading.counts_records = true;
   if (!invocation.values.flag("follow")) reading.to = PositionText{Kind::kEnd, 0};
   return read_topic(invocation, reading);
 }

@@ -50,9 +50,7 @@ class Member {
       if (!polled.records.empty() && !wait_for_reader()) break;  // they are delivered again
       invocation_.out->look();
       // Where it begins, too: else who reads on there would begin somewhere else.
-      const bool begins = consumer_.assignment() != reads_;
-      if (begins) reads_ = consumer_.assignment();
-      if (!polled.records.empty() || ends || begins) commit();
+      if (has_moved() || !polled.records.empty() || ends) commit();
       if (ends && has_come_to(*ends)) break;
       if (ends && Clock::now() - got_on_at_ > membership_.patience) {
         return stalled(*ends);
@@ -95,6 +93,16 @@ class Member {
       return false;
     }
     return true;
+  }
+  /// A new assignment, a marker and an aborted record all move it without delivering a record.
+  bool has_moved() {
+    Offsets positions;
+    for (const auto& where : consumer_.assignment()) {
+      if (const auto position = consumer_.position(where); position.ok())
+        positions[where] = *position;
+    }
+    positions_.swap(positions);
+    return positions_ != positions;
   }
   void commit() {
     const auto done = lift(consumer_.commit());
@@ -143,7 +151,7 @@ class Member {
   uint64_t written_ = 0;
   std::map<client::TopicPartition, int64_t> come_to_;  ///< by the group, as last heard
   Clock::time_point got_on_at_ = Clock::now();
-  std::vector<client::TopicPartition> reads_;
+  Offsets positions_;
   std::optional<Error> uncommitted_;  ///< why the last commit failed
 };
 

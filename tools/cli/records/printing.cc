@@ -3,6 +3,7 @@
 
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/records/last_records.h"
 
 namespace strandlog::tools {
 namespace {
@@ -22,7 +23,7 @@ constexpr milliseconds kLookEvery{5000};
 Result<Exit> Printing::run(const std::vector<TopicPartition>& partitions, bool grows) {
   TRY(begin(partitions));
   if (grows && !reading_.to) looks_at_ = Clock::now() + kLookEvery;
-  auto read = read_all();
+  auto read = reading_.is_latest ? read_table() : read_all();
   // A table of a part of the topic would show old values as the latest.
   if (reading_.is_latest && read.ok() && finished_)
     written_ = latest_.print(invocation_, view_, reading_.count.value_or(UINT64_MAX));
@@ -47,7 +48,7 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
     return lift(consumer_.assign(positions));
   }
   ASSIGN(const auto ends, lift(consumer_.ends(partitions)));
-  ASSIGN(const auto from, offsets_inside(invocation_, client_, "--from", reading_.from, ends));
+  ASSIGN(const auto from, first_offsets(partitions, ends));
   std::map<TopicPartition, int64_t> to;
   if (reading_.to) {
     ASSIGN(to, offsets_inside(invocation_, client_, "--to", *reading_.to, ends, true));
@@ -70,6 +71,17 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
     return {};
   }
   return lift(consumer_.assign(positions));
+}
+
+Result<Offsets> Printing::first_offsets(const std::vector<TopicPartition>& partitions,
+                                        const std::map<TopicPartition, client::Ends>& ends) {
+  if (reading_.counts_records) return find_last_records(consumer_, ends, reading_.from.count);
+  auto from = offsets_inside(invocation_, client_, "--from", reading_.from, ends);
+  if (from.ok() || reading_.from.kind != Kind::kOffset || invocation_.values.has("copy-on"))
+    return from;
+  // The offset may lie after an open transaction.
+  ASSIGN(const auto whole, log_ends(client_, partitions));
+  return offsets_inside(invocation_, client_, "--from", reading_.from, whole);
 }
 
 void Printing::stop_at_ends(std::map<TopicPartition, int64_t>& to,
@@ -110,6 +122,28 @@ Result<void> Printing::read_all() {
     if (reading_.to && !finished_ && now - last_progress > reading_.patience) return stalled();
   }
   return {};
+}
+
+// Compaction can remove an unread record whose successor lies after the bound. The table would lack
+// that key, so the read continues to the end of the compacted prefix.
+Result<void> Printing::read_table() {
+  for (;;) {
+    const Offsets read_to = bounds_;
+    TRY(read_all());
+    if (!finished_ || read_to.empty() || invocation_.values.has("copy-on")) return {};
+    const std::string& name = read_to.begin()->first.topic;
+    ASSIGN(const auto topic, lift(client_.admin().describe_topic(name)));
+    std::map<TopicPartition, Position> positions;
+    for (const client::PartitionDescription& partition : topic.partitions) {
+      const auto read = read_to.find({name, partition.partition});
+      if (read == read_to.end() || partition.compacted_to <= read->second) continue;
+      positions[read->first] = Position::at(read->second);
+      bounds_[read->first] = partition.compacted_to;
+    }
+    if (positions.empty()) return {};
+    finished_ = false;
+    TRY(lift(consumer_.assign(positions)));
+  }
 }
 
 // A consumer passes aborted records without delivering any.

@@ -9,6 +9,7 @@
 
 #include "strandlog/client.h"
 #include "strandlog/consumer.h"
+#include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/command.h"
 #include "tools/cli/frame/position.h"
 #include "tools/cli/records/latest_values.h"
@@ -23,6 +24,7 @@ struct Reading {
   std::optional<uint64_t> count;
   bool waits_for_offset = false;  ///< `to` may be an offset that a partition has not reached yet
   bool is_latest = false;         ///< only the last value of each key, when all is read
+  bool counts_records = false;    ///< `from` is a number of records before the end, not of offsets
   std::chrono::milliseconds patience{30000};
 };
 
@@ -46,9 +48,12 @@ class Printing {
  private:
   using Clock = std::chrono::steady_clock;
   Result<void> begin(const std::vector<client::TopicPartition>& partitions);
+  Result<Offsets> first_offsets(const std::vector<client::TopicPartition>& partitions,
+                                const std::map<client::TopicPartition, client::Ends>& ends);
   void stop_at_ends(std::map<client::TopicPartition, int64_t>& to,
                     const std::map<client::TopicPartition, client::Ends>& ends) const;
   Result<void> read_all();
+  Result<void> read_table();
   std::vector<client::ConsumerEvent> in_range(std::vector<client::ConsumerEvent> events) const;
   void look_for_partitions();
   void read_new(uint32_t partitions);

@@ -59,6 +59,8 @@ class Cursor {
     has_begun_ = true;
   }
   bool has_begun() const { return has_begun_; }
+  const TopicPartition& where() const { return where_; }
+  int64_t end() const { return to_; }
 
  private:
   client::Consumer consumer_;
@@ -262,7 +264,7 @@ class Merge {
       Pace::wait(due, out);
       if (interrupted() || out.stopped()) break;
       TRY(target_.give(*record));
-      bookmark_.pass(*record);
+      bookmark_.pass(record->where, record->offset + 1);
       // It may be the one at which the last replay ended: then no other may be on its way already.
       if (!cursor->has_begun()) TRY(target_.settle());
       cursor->pop();
@@ -288,7 +290,11 @@ class Merge {
   }
   Result<void> queue(std::unique_ptr<Cursor> cursor) {
     ASSIGN(const ConsumedRecord* record, cursor->head(misses_));
-    if (record == nullptr) return {};
+    if (record == nullptr) {
+      // Markers and aborted records can follow the last record.
+      if (!interrupted()) bookmark_.pass(cursor->where(), cursor->end());
+      return {};
+    }
     next_.emplace(by_time_ ? record->timestamp_ms : record->where.partition, std::move(cursor));
     return {};
   }

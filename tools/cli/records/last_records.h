@@ -1,0 +1,16 @@
+// Finds where the last records of a partition begin, for `tail`.
+#pragma once
+
+#include "tools/cli/frame/ask.h"
+
+namespace strandlog::tools {
+
+/// For each partition, the offset from which the consumer delivers `count` records before the end.
+/// Markers, aborted records and compaction leave offsets without a record, so it reads backwards in
+/// growing ranges. It goes back no further after a consumer event, or 5 seconds without progress.
+/// It changes the consumer's assignment.
+Result<Offsets> find_last_records(client::Consumer& consumer,
+                                  const std::map<client::TopicPartition, client::Ends>& ends,
+                                  int64_t count);
+
+}  // namespace strandlog::tools
