@@ -12,7 +12,8 @@ public class Transactions {
 
   static void produce(String servers, String topic, String id) {
     Map<String, Object> settings =
-        Map.of("bootstrap.servers", servers, "transactional.id", id, "batch.size", 131072);
+        Map.of("bootstrap.servers", servers, "transactional.id", id, "batch.size", 131072,
+            "retry.backoff.ms", 2);
     var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
     int partitions = producer.partitionsFor(topic).size();
     byte[] value = new byte[1024];

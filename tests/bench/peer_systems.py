@@ -154,6 +154,8 @@ class Kafka(Nodes):
             f"log.dirs={self.work}/{node}",
             "min.insync.replicas=2",
             "log.segment.delete.delay.ms=0",
+            # Otherwise a transaction waits 20 to 100 ms if its predecessor is still ending.
+            "add.partitions.to.txn.retry.backoff.ms=2",
         ]
 
     def topics(self, *arguments):

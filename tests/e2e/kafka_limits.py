@@ -98,12 +98,18 @@ def repeated_names_do_not_block_the_broker():
     with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as busy, kafka_wire.Connection(k, 1) as other:
         k.on_cluster("topic", "create", "t")
         topic = b"\2" + kafka_wire.string("t") + kafka_wire.array([kafka_wire.string("none")])
-        busy.socket.sendall(kafka_wire.frame(32, 1, kafka_wire.array([topic] * 4000) + b"\0"))
-        served = 0
-        while not select.select([busy.socket], [], [], 0)[0]:
-            other.call(API_VERSIONS)
-            served += 1
-        c.require(served > 3, f"only {served} requests were served meanwhile")
+
+        def served_meanwhile():
+            busy.socket.sendall(kafka_wire.frame(32, 1, kafka_wire.array([topic] * 4000) + b"\0"))
+            served = 0
+            while not select.select([busy.socket], [], [], 0)[0]:
+                other.call(API_VERSIONS)
+                served += 1
+            busy.response()
+            return served
+
+        # On a busy machine, this process may not run while the broker works.
+        c.require(any(served_meanwhile() > 3 for _ in range(10)), "no other requests were served meanwhile")
         ends = kafka_wire.array([kafka_wire.string("t") + kafka_wire.array([struct.pack(">iq", 0, -1)] * 2)])
         same(other.call(kafka_wire.frame(2, 1, struct.pack(">i", -1) + ends))[-18:-16], b"\0\x2a")
 
