@@ -39,7 +39,6 @@ TEST(Bank, ReadersStopAtAnOpenTransaction) {
   tell(bank_lives_through_faults, Mutant::kStableEndIgnoresOpen);
 }
 TEST(Bank, AZombieIsFenced) { tell(bank_lives_through_faults, Mutant::kFencingKeepsEpoch); }
-TEST(Bank, MarkersOutlastElections) { tell(bank_lives_through_faults, Mutant::kMarkersNotRetried); }
 TEST(Bank, OffsetsFollowTheirTransaction) {
   tell(bank_lives_through_faults, Mutant::kAbortCommitsOffsets);
 }
@@ -53,6 +52,40 @@ TEST(Bank, ThePrefixOutlivesRestarts) {
   tell(bank_lives_through_faults, Mutant::kPrefixNotCheckpointed);
 }
 #endif
+
+// In the pipeline, the producer's next marker would hide a lost one.
+std::vector<std::string> a_commit_while_its_partition_is_down() {
+  Story story;
+  story.wait_ms(3000);
+  const auto topic = story.cluster.admin().create_topic({"single", 1, 1, {}}).value();
+  const auto broker = static_cast<size_t>(topic.partitions.at(0).replicas.at(0).broker);
+  auto* runtime = new SimRuntime(story.cluster.schedule(), story.client);
+  auto writer = client::Runtime::client_on(std::unique_ptr<client::Runtime>(runtime), {});
+  bool is_sent = false, is_committed = false;
+  runtime->start([&] {
+    auto producer = writer.producer({.transactional_id = "once"}).value();
+    is_sent = producer.init_transactions().ok() && producer.begin_transaction().ok() &&
+              producer.send_sync({"single", 0, {}, "value", {}, {}}).ok();
+    runtime->pause(3000);
+    is_committed = producer.commit_transaction().ok();
+  });
+  story.expect_soon([&] { return is_sent; }, "the record was not written");
+  story.kill(broker);
+  story.expect_soon([&] { return is_committed; }, "the commit failed");
+  runtime->finish();
+  story.wait_ms(20'000);
+  story.start(broker);
+  const auto has_marker = [&] {
+    const auto now = story.cluster.admin().describe_topic("single");
+    return now.ok() && now->partitions.at(0).high_watermark == 2;
+  };
+  story.expect_soon(has_marker, "I34: a committed transaction stays open in its partition");
+  return story.cluster.violations();
+}
+
+TEST(Bank, AMarkerWaitsForItsPartition) {
+  tell(a_commit_while_its_partition_is_down, Mutant::kMarkersNotRetried);
+}
 
 TEST(Bank, BothFeaturesWaitForTheFeatureLevel) {
   tell([] {
