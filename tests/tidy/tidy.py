@@ -5,7 +5,7 @@ cases without a mark.
     tests/tidy/tidy.py [ROOT]        a line per offence and exit 1; long functions and files as notes
     tests/tidy/tidy.py --list        the C++ sources, one per line
 
-The rules are the tables below; docs/ARCHITECTURE.md says why they are so.
+The rules are the tables below; docs/design/architecture.md says why they are so.
 """
 import os
 import re

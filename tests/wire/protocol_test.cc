@@ -1,4 +1,4 @@
-// docs/PROTOCOL.md ends with an exchange as it is on the wire: this makes and compares it.
+// docs/reference/protocol.md ends with an exchange in wire format: this makes and compares it.
 // STRANDLOG_REWRITE=1 writes it anew.
 #include <gtest/gtest.h>
 
@@ -15,7 +15,7 @@
 namespace strandlog::wire {
 namespace {
 
-const std::string kPath = std::string(STRANDLOG_SOURCE_DIR) + "/docs/PROTOCOL.md";
+const std::string kPath = std::string(STRANDLOG_SOURCE_DIR) + "/docs/reference/protocol.md";
 const std::string kHeading = "## An exchange, byte by byte\n";
 
 template <class Uuid>
