@@ -52,7 +52,7 @@ def every_event_is_documented():
 
     kinds = names_in("broker/common/event_kinds.h", r'"([a-z-]+)",\s+LogLevel::k(\w+)')
     c.require(kinds, "no kinds were found")
-    same(names_in("docs/EVENTS.md", r"^\| `([a-z-]+)` \| (\w+) "),
+    same(names_in("docs/reference/events.md", r"^\| `([a-z-]+)` \| (\w+) "),
          [(name, level.lower()) for name, level in kinds])
 
 

@@ -95,9 +95,14 @@ def shipped_queries_name_real_metrics():
         c.report("metric families", len(families), "")
         c.require(len(families) >= 40, "too few families")
         names = {name.split("{")[0] for name in samples} | set(families)
+        reference = pathlib.Path(c.ROOT, "docs/reference/metrics.md")
+        listed = re.findall(r"^\| `(strandlog_\w+)` \| (\w+) ", reference.read_text(), re.MULTILINE)
+        types = re.findall(r"^# TYPE (\S+) (\w+)", web.get(k.http(1) + "/metrics")[1], re.MULTILINE)
+        c.require(set(types) <= set(listed), f"the reference lacks {set(types) - set(listed)}")
         for path in (
             *pathlib.Path(c.ROOT, "deploy/monitoring").iterdir(),
-            pathlib.Path(c.ROOT, "docs/MONITORING.md"),
+            *pathlib.Path(c.ROOT, "docs").glob("*.md"),
+            reference,
         ):
             unknown = set(re.findall(r"strandlog_\w+", path.read_text())) - names
             c.require(not unknown, f"{path.name} names {unknown}")

@@ -1,0 +1,228 @@
+"""Reads the tables that tools/generate-reference needs from the broker's sources.
+
+Each reader raises SourceError if it no longer understands its file.
+"""
+import ast
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+STRINGS = r'(?:"(?:[^"\\]|\\.)*"\s*)+'
+
+
+class SourceError(Exception):
+    pass
+
+
+def source(path: str) -> str:
+    return (ROOT / path).read_text(encoding="utf-8")
+
+
+def find(pattern: str, text: str, what: str) -> list[re.Match[str]]:
+    found = list(re.finditer(pattern, text, re.DOTALL))
+    if not found:
+        raise SourceError(f"cannot find {what}: adapt tools/reference_sources.py")
+    return found
+
+
+def require_count(found: int, written: int, what: str) -> None:
+    if found != written:
+        raise SourceError(f"understood {found} of {written} {what}: adapt tools/reference_sources.py")
+
+
+def joined(literals: str) -> str:
+    """The value of adjacent C++ string literals."""
+    return str(ast.literal_eval(f"({literals})"))
+
+
+def bracketed(text: str, opening: int) -> str:
+    """What is between the bracket at `opening` and its partner."""
+    depth = 0
+    for token in re.finditer(r'"(?:[^"\\]|\\.)*"|//[^\n]*|[(){}]', text[opening:]):
+        depth += (token[0] in "({") - (token[0] in ")}")
+        if depth == 0:
+            return text[opening + 1:opening + token.start()]
+    raise SourceError(f"unbalanced brackets at {text[opening:opening + 40]!r}")
+
+
+def block_after(pattern: str, text: str, what: str) -> str:
+    """`pattern` ends with the block's opening bracket."""
+    return bracketed(text, find(pattern, text, what)[0].end() - 1)
+
+
+def reloadable_settings() -> set[str]:
+    text = source("broker/runtime_settings.cc")
+    visited = {match[1] for match in find(r'visit\("([\w.]+)"', text, "the runtime settings")}
+    others = block_after(r"reloadable = \{", text, "the other reloadable settings")
+    return visited | set(re.findall(r'"([\w.]+)"', others))
+
+
+@dataclass
+class Event:
+    name: str
+    level: str
+
+
+def events() -> list[Event]:
+    text = source("broker/common/event_kinds.h")
+    found = find(r'EventKind k\w+\{\s*"([a-z-]+)",\s*LogLevel::k(\w+)', text, "the events")
+    require_count(len(found), text.count("constexpr EventKind"), "events")
+    return [Event(match[1], match[2].lower()) for match in found]
+
+
+@dataclass
+class Metric:
+    name: str
+    help: str
+    labels: list[str]
+    counter: str = ""  # its name in `strandlog status`
+
+    @property
+    def type(self) -> str:
+        if self.name.endswith("_duration_seconds"):
+            return "histogram"
+        return "counter" if self.name.endswith("_total") else "gauge"
+
+
+def metrics() -> list[Metric]:
+    text = source("broker/http/metrics_page.cc")
+    rows = block_after(r"kStatusMetrics\[\] = \{", text, "kStatusMetrics")
+    found = [Metric(match[2], joined(match[3]), [], match[1])
+             for match in find(rf'\{{"(\w+)",\s*"(\w+)",\s*({STRINGS})\}}', rows, "the status metrics")]
+    require_count(len(found), rows.count('{"'), "status metrics")
+    calls = find(rf'out\.add(\()\s*"(\w+)",\s*({STRINGS})', text, "the calls of MetricWriter::add")
+    require_count(len(calls), text.count("out.add(") - 1, "metrics")  # one call adds kStatusMetrics
+    for call in calls:
+        arguments = bracketed(text, call.start(1))
+        if arguments.endswith("labels"):
+            arguments = bracketed(text, text.index("{", text.rindex("labels = ", 0, call.start())))
+        found.append(Metric(call[2], joined(call[3]), re.findall(r'\{"(\w+)",', arguments)))
+    return sorted(found, key=lambda metric: metric.name)
+
+
+@dataclass
+class TopicConfig:
+    name: str
+    values: str | tuple[int, int]  # a text, or the least and the most
+    default: str | None  # None: the broker setting of that name
+    is_stored: bool
+
+
+def integer(expression: str, declarations: str) -> int:
+    """Evaluates a literal, INT64_MAX, a left shift, or a constant of `declarations`."""
+    expression = re.sub(r"int64_t\{(\d+)\}", r"\1", expression.strip()).replace("'", "")
+    if expression == "INT64_MAX":
+        return 2**63 - 1
+    if number := re.fullmatch(r"(-?\d+)u?(?: << (\d+))?", expression):
+        return int(number[1]) << int(number[2] or 0)
+    value = find(rf"\b{re.escape(expression)} = ([^;]+);", declarations, f"the value of {expression}")
+    return integer(value[0][1], declarations)
+
+
+def topic_configs() -> list[TopicConfig]:
+    kafka = source("broker/kafka/topic_configs.cc")
+    text = source("broker/common/topic_settings.h") + source("broker/common/topic_settings.cc") + kafka
+    constants: dict[str, str] = dict(re.findall(r'const char\* (k\w+) = "([\w.]+)"', text))
+
+    def name_of(token: str) -> str:
+        return constants.get(token, token.strip('"'))
+
+    reported = block_after(r"std::vector<KafkaConfigValue> configs = \{", kafka, "the topic defaults")
+    defaults: dict[str, str | None] = {}
+    for match in find(r'\{("[\w.]+"|k\w+),\s*("[^"]*"|std::to_string\(([^)]*)\))', reported, "a default"):
+        if match[3] is None:
+            defaults[name_of(match[1])] = joined(match[2])
+        elif match[3].startswith("cleanup."):
+            defaults[name_of(match[1])] = str(integer(match[3].removeprefix("cleanup."), text))
+        elif match[3].startswith("config."):
+            defaults[name_of(match[1])] = None
+
+    values: dict[str, str | tuple[int, int]] = {}
+    numbers = find(r"NumberSetting\{([^,]+),([^,]+),([^,]+)\}", text, "the numeric topic settings")
+    require_count(len(numbers), text.count("NumberSetting{"), "numeric topic settings")
+    for match in numbers:
+        values[name_of(match[1])] = (integer(match[2], text), integer(match[3], text))
+    check = block_after(r"Result<void> check_one\([^)]*\) \{", text, "check_one")
+    for match in find(r"if \(name == (k\w+)\) \{", check, "the other topic settings"):
+        refusal = find(r'" must be (.*?), not ', bracketed(check, match.end() - 1), f"values of {match[1]}")
+        values[name_of(match[1])] = refusal[0][1]
+    found = [TopicConfig(name, allowed, defaults.get(name, ""), True) for name, allowed in values.items()]
+
+    unstored = block_after(r"kConfigs = \{", kafka, "the configs that are not stored")
+    found += [TopicConfig(match[1], match[2] or "any", "", False)
+              for match in find(r'\{"([\w.]+)", "([^"]*)"\}', unstored, "a config that is not stored")]
+    special = block_after(r"bool is_unstored_config\([^)]*\) \{", kafka, "is_unstored_config")
+    found += [TopicConfig(name_of(name), "", "", False) for name in re.findall(r"name == (k\w+)", special)]
+    return sorted(found, key=lambda config: config.name)
+
+
+def reported_broker_configs() -> list[str]:
+    body = block_after(r"broker_configs\([^)]*\) \{", source("broker/kafka/topic_configs.cc"),
+                       "broker_configs")
+    return [match[1] for match in find(r'\{"([\w.]+)",', body, "the broker configs")]
+
+
+@dataclass
+class KafkaApi:
+    name: str
+    key: int
+    first: int
+    last: int
+    elements: int
+
+
+def kafka_apis() -> list[KafkaApi]:
+    text = source("wire/kafka/protocol.txt")
+    found = find(r"\napi (\w+) (\d+) (\d+)-(\d+) flexible \w+ elements (\d+)", text, "the Kafka APIs")
+    require_count(len(found), text.count("\napi "), "Kafka APIs")
+    apis = [KafkaApi(match[1], *map(int, match.groups()[1:])) for match in found]
+    return sorted(apis, key=lambda api: api.key)
+
+
+# The resource that a function checks an operation on.
+RESOURCES = {
+    "cluster": ("on_cluster", "cluster"),
+    "topic": ("on_topic", "on_topics", "on_all_topics", "on_items", "on_partitions", "topic", "may"),
+    "group": ("on_group", "on_groups", "group"),
+    "transactional ID": ("transactional_id",),
+}
+# Functions that name the operation themselves.
+FIXED_CHECKS = ("on_transaction", "may_write_in", "on_acls")
+
+Checks = set[tuple[str, str]]  # operations, each with its resource or ""
+
+
+def checks_in(body: str, text: str) -> Checks:
+    found: Checks = set()
+    for match in re.finditer(r"Operation::k(\w+)", body):
+        call = re.search(r"(\w+)(?:<[\w:]+>)?\([^(){}]*$", body[:match.start()])
+        resource = next((name for name, callers in RESOURCES.items() if call and call[1] in callers), "")
+        found.add((re.sub(r"(?<=.)([A-Z])", r"-\1", match[1]).lower(), resource))
+    if "may_see_topic(" in body:
+        found.add(("describe", "topic"))
+    for name in FIXED_CHECKS:
+        if name + "(" in body:
+            found |= checks_in(block_after(rf"\b{name}\([^()]*\) const \{{", text, name), text)
+    return found
+
+
+def rules_in(path: str, signature: str) -> dict[str, Checks]:
+    text = source(path)
+    return {match[1]: checks_in(bracketed(text, match.end() - 1), text)
+            for match in find(signature + r"Request&[\w ]*\)(?: const)? \{", text, f"the rules of {path}")}
+
+
+def kafka_rules() -> dict[str, Checks]:
+    rules = rules_in("broker/kafka/access_screen.cc", r"\brule\(\s*kafka::(\w+)")
+    require_count(len(rules), len(kafka_apis()), "access rules of Kafka requests")
+    return rules
+
+
+def native_rules() -> dict[str, Checks]:
+    """By the request's name in the schema."""
+    rules = rules_in("broker/api/access_rules.cc", r"\bcheck\(\s*(?:const )?wire::(\w+)")
+    schema = source("wire/schema/client.capnp")
+    union = block_after(r"\nstruct Request \{.*?body :union \{", schema, "the native requests")
+    require_count(len(rules), len(re.findall(r"\w+ @\d+", union)), "access rules of native requests")
+    return {name[0].lower() + name[1:]: checks for name, checks in rules.items()}
