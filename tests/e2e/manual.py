@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The manual: the README's commands work, links lead somewhere, and the reference is current."""
+"""The manual: the README's commands work, links lead somewhere, pages are short and current."""
 import os
 import pathlib
 import re
@@ -9,7 +9,8 @@ import cluster as c
 
 ROOT = pathlib.Path(c.ROOT)
 SOURCE_FOLDERS = ("base", "raft", "store", "wire", "broker", "client", "tools", "examples", "tests", "docs")
-# Words that the manual replaces by the standard terms of docs/CONCEPTS.md.
+MAX_WORDS, MAX_WORDS_PER_PAGE = 22_000, 3_500  # of the README and the pages directly in docs/
+# Words that the manual replaces by the standard terms of docs/reference/glossary.md.
 NONSTANDARD = re.compile(
     r"\b(anew|mend(s|ed|ing)?|newcomers?|heirs?|outcasts?|older cop(y|ies)|base images?|refill\w*|"
     r"set aside|writ(e|es|ten) off|patience|lets? go|gives? way|catalog's leader|majority's word|"
@@ -58,6 +59,27 @@ def links_are_alive():
     c.require(not dead, "\n".join(dead))
 
 
+def named_pages_exist():
+    """Comments, messages, scripts and deployment files name pages by their path from the root."""
+    dead = []
+    for folder in (*SOURCE_FOLDERS, "cmake", "deploy"):
+        for path in (ROOT / folder).rglob("*"):
+            if not path.is_file() or "__pycache__" in path.parts:
+                continue
+            text = path.read_text(errors="replace")
+            for name, anchor in re.findall(r"\b(docs/[\w/.-]+\.md)(?:#([\w-]+))?", text):
+                if not (ROOT / name).exists() or (anchor and anchor not in anchors(ROOT / name)):
+                    dead.append(f"{path.relative_to(ROOT)}: {name} {anchor}")
+    c.require(not dead, "\n".join(dead))
+
+
+def user_pages_are_short():
+    words = {page.name: len(page.read_text().split())
+             for page in (ROOT / "README.md", *ROOT.glob("docs/*.md"))}
+    c.report("words", sum(words.values()), "")
+    c.require(sum(words.values()) <= MAX_WORDS and max(words.values()) <= MAX_WORDS_PER_PAGE, str(words))
+
+
 def reference_is_current():
     subprocess.run([ROOT / "tools/generate-reference", "--check", c.BIN], check=True)
 
@@ -72,5 +94,5 @@ def terms_are_standard():
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (readme_commands_work, links_are_alive, reference_is_current,
-                                          terms_are_standard)})
+    c.main({row.__name__: row for row in (readme_commands_work, links_are_alive, named_pages_exist,
+                                          user_pages_are_short, reference_is_current, terms_are_standard)})
