@@ -343,4 +343,30 @@ Result<std::vector<uint8_t>> decompress(Codec codec, ByteView packed, size_t max
   return Error{Code::kUnsupported, "codec " + std::to_string(static_cast<int>(codec))};
 }
 
+Result<void> check_kafka_framing(Codec codec, ByteView packed) {
+  constexpr uint32_t kLz4Magic = 0x184d2204, kLz4SizeMask = 0x7fffffff;
+  constexpr uint8_t kIndependentBlocks = 0x20, kBlockChecksums = 0x10, kContentSize = 0x08,
+                    kContentChecksum = 0x04, kDictionary = 0x01;
+  constexpr size_t kWord = sizeof(uint32_t), kShortHeader = 7;
+  if (codec != Codec::kLz4) return {};
+  if (packed.size() < kShortHeader || load_le<uint32_t>(packed.data()) != kLz4Magic)
+    return damaged_frame(codec, "does not begin with a frame");
+  const uint8_t flags = packed[kWord];
+  if ((flags & (kIndependentBlocks | kDictionary)) != kIndependentBlocks)
+    return damaged_frame(codec, "Kafka clients need independent blocks without a dictionary");
+  const auto bytes_if = [flags](uint8_t flag, size_t bytes) {
+    return (flags & flag) != 0 ? bytes : 0;
+  };
+  size_t at = kShortHeader + bytes_if(kContentSize, sizeof(uint64_t));
+  for (;;) {
+    if (at + kWord > packed.size()) return cut_short(codec, packed.size());
+    const uint32_t size = load_le<uint32_t>(packed.data() + at) & kLz4SizeMask;
+    at += kWord;
+    if (size == 0) break;
+    at += size + bytes_if(kBlockChecksums, kWord);
+  }
+  if (at + bytes_if(kContentChecksum, kWord) == packed.size()) return {};
+  return damaged_frame(codec, "Kafka clients need exactly one frame");
+}
+
 }  // namespace strandlog

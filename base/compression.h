@@ -47,4 +47,8 @@ Result<std::vector<uint8_t>> compress(Codec codec, ByteView raw);
 /// as output really appears; zstd's window comes on top.
 Result<std::vector<uint8_t>> decompress(Codec codec, ByteView packed, size_t max_bytes);
 
+/// kCorruptBatch for a framing that decompress() reads, but Kafka's Java client does not: LZ4 other
+/// than one frame of independent blocks without a dictionary. Unpacks nothing.
+Result<void> check_kafka_framing(Codec codec, ByteView packed);
+
 }  // namespace strandlog

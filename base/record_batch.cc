@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 #include <string>
+#include <utility>
 
 #include "base/crc32c.h"
 #include "base/endian.h"
@@ -85,6 +86,7 @@ class Cursor {
  public:
   explicit Cursor(ByteView bytes) : rest_(bytes) {}
   size_t left() const { return rest_.size(); }
+  ByteView rest() const { return rest_; }
 
   bool take(size_t count, ByteView& out) {
     if (count > rest_.size()) return false;
@@ -93,6 +95,11 @@ class Cursor {
     return true;
   }
   bool varlong(int64_t& out, size_t max_bytes = 10) {
+    if (!rest_.empty() && rest_.front() < 0x80) {
+      out = unzigzag(rest_.front());
+      rest_ = {rest_.data() + 1, rest_.size() - 1};
+      return true;
+    }
     uint64_t u = 0;
     for (size_t i = 0; i < rest_.size() && i < max_bytes; ++i) {
       uint64_t bits = rest_[i] & 0x7f;
@@ -126,10 +133,11 @@ class Cursor {
 };
 
 // Without `headers` it only checks them.
-bool read_headers(Cursor& cursor, std::vector<HeaderView>* headers) {
+bool read_headers(Cursor& cursor, std::vector<HeaderView>* headers, int64_t limit = INT64_MAX) {
   int64_t count = 0;
   if (!cursor.varint(0, count)) return false;
   if (static_cast<size_t>(count) > cursor.left() / 2) return false;  // two lengths each, at least
+  count = std::min(count, limit);
   if (headers) headers->reserve(static_cast<size_t>(count));
   for (int64_t i = 0; i < count; ++i) {
     HeaderView header;
@@ -144,9 +152,9 @@ bool read_headers(Cursor& cursor, std::vector<HeaderView>* headers) {
   return true;
 }
 
-// Reads one record; false when its bytes make no sense. Leaves the offset's delta in `delta`.
-bool read_record(Cursor& records, const BatchHeader& header, RecordView& record, int64_t& delta,
-                 bool keeps_headers) {
+// Reads one record, and leaves its headers encoded and unchecked. False when its bytes make no
+// sense. Leaves the offset's delta in `delta`.
+bool read_record(Cursor& records, const BatchHeader& header, RecordView& record, int64_t& delta) {
   int64_t size = 0;
   ByteView bytes, attributes;
   if (!records.varint(0, size) || !records.take(static_cast<size_t>(size), bytes)) return false;
@@ -154,9 +162,10 @@ bool read_record(Cursor& records, const BatchHeader& header, RecordView& record,
   int64_t time_delta = 0;
   if (!cursor.take(1, attributes)) return false;  // none are defined
   if (!cursor.varlong(time_delta) || !cursor.varint(0, delta)) return false;
+  record.key.reset();
+  record.value.reset();
   if (!cursor.nullable(record.key) || !cursor.nullable(record.value)) return false;
-  if (!read_headers(cursor, keeps_headers ? &record.headers : nullptr) || cursor.left() != 0)
-    return false;
+  record.encoded_headers = cursor.rest();
   bool appended = (header.attributes & BatchHeader::kLogAppendTime) != 0;
   record.timestamp_ms =
       appended ? header.max_timestamp_ms : sum(header.base_timestamp_ms, time_delta);
@@ -164,9 +173,9 @@ bool read_record(Cursor& records, const BatchHeader& header, RecordView& record,
   return true;
 }
 
-// Without `records` it only checks them.
-Result<void> walk_records(const BatchHeader& header, ByteView unpacked,
-                          std::vector<RecordView>* records, bool needs_keys = false) {
+// Without `records` it only checks them. Returns their highest timestamp.
+Result<int64_t> walk_records(const BatchHeader& header, ByteView unpacked,
+                             std::vector<RecordView>* records, bool needs_keys = false) {
   if (header.record_count < 0 ||
       static_cast<size_t>(header.record_count) > unpacked.size() / kMinRecordBytes) {
     return corrupt("count " + std::to_string(header.record_count) + ", but the records take " +
@@ -176,12 +185,14 @@ Result<void> walk_records(const BatchHeader& header, ByteView unpacked,
   if (records) records->resize(count);
   RecordView unused;
   Cursor cursor(unpacked);
-  int64_t previous = -1;
+  int64_t previous = -1, max_timestamp_ms = INT64_MIN;
   for (size_t i = 0; i < count; ++i) {
     int64_t delta = 0;
     RecordView& record = records ? (*records)[i] : unused;
-    record.key.reset();
-    if (!read_record(cursor, header, record, delta, records != nullptr)) {
+    const bool is_read = read_record(cursor, header, record, delta);
+    Cursor headers(std::exchange(record.encoded_headers, {}));
+    if (!is_read || !read_headers(headers, records ? &record.headers : nullptr) ||
+        headers.left() != 0) {
       return corrupt("record " + std::to_string(i) + " of " + std::to_string(count) +
                      " cannot be read");
     }
@@ -194,18 +205,29 @@ Result<void> walk_records(const BatchHeader& header, ByteView unpacked,
       return corrupt("record " + std::to_string(i) + " has no key, which a compacted topic needs");
     }
     previous = delta;
+    max_timestamp_ms = std::max(max_timestamp_ms, record.timestamp_ms);
   }
   if (cursor.left() != 0) {
     return corrupt(std::to_string(cursor.left()) + " bytes after the last of " +
                    std::to_string(count) + " records");
   }
-  return {};
+  return max_timestamp_ms;
 }
 
-Result<std::vector<RecordView>> read_all(const BatchHeader& header, ByteView unpacked) {
-  std::vector<RecordView> records;
-  TRY(walk_records(header, unpacked, &records));
-  return records;
+// The records of a stored batch, in `batch` itself or in `scratch`.
+Result<ByteView> unpack_records(const BatchHeader& header, ByteView batch,
+                                size_t max_unpacked_bytes, std::vector<uint8_t>& scratch) {
+  TRY(check_crc(header, batch));
+  if ((header.attributes & BatchHeader::kControl) != 0) return unsupported("control bit is set");
+  ASSIGN(Codec codec, header.codec());
+  ByteView packed = batch.subspan(kBatchHeaderBytes);
+  if (codec == Codec::kNone) {
+    if (packed.size() > max_unpacked_bytes) return too_large(packed.size(), max_unpacked_bytes);
+    return packed;
+  }
+  scratch = std::vector<uint8_t>();  // frees the last batch first
+  ASSIGN(scratch, decompress(codec, packed, max_unpacked_bytes));
+  return ByteView(scratch);
 }
 
 // Everything but the CRC field, which covers what is written here.
@@ -290,7 +312,8 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes) {
 }
 
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
-                                size_t max_unpacked_bytes, bool needs_keys) {
+                                size_t max_unpacked_bytes, bool needs_keys,
+                                int64_t* max_timestamp_ms) {
   ASSIGN(Codec codec, header.codec());
   ByteView records = batch.subspan(kBatchHeaderBytes);
   std::vector<uint8_t> unpacked;
@@ -298,7 +321,8 @@ Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
     ASSIGN(unpacked, decompress(codec, records, max_unpacked_bytes));
     records = unpacked;
   }
-  TRY(walk_records(header, records, nullptr, needs_keys));
+  ASSIGN(const int64_t highest_ms, walk_records(header, records, nullptr, needs_keys));
+  if (max_timestamp_ms != nullptr) *max_timestamp_ms = highest_ms;
   return records.size();
 }
 
@@ -354,9 +378,11 @@ void put_nullable(std::vector<uint8_t>& out, const std::optional<ByteView>& byte
 BatchBuilder::Sizes BatchBuilder::sizes_of(const RecordView& record) const {
   Sizes sizes;
   sizes.time_delta = empty() ? 0 : difference(record.timestamp_ms, base_timestamp_ms_);
-  sizes.inside = 1 + varint_bytes(sizes.time_delta) + varint_bytes(next_delta_) +
-                 nullable_bytes(record.key) + nullable_bytes(record.value) +
-                 varint_bytes(static_cast<int64_t>(record.headers.size()));
+  sizes.inside =
+      1 + varint_bytes(sizes.time_delta) + varint_bytes(next_delta_) + nullable_bytes(record.key) +
+      nullable_bytes(record.value) +
+      (record.encoded_headers.empty() ? varint_bytes(static_cast<int64_t>(record.headers.size()))
+                                      : record.encoded_headers.size());
   for (const HeaderView& header : record.headers) {
     sizes.inside += nullable_bytes(view_of(header.key)) + nullable_bytes(header.value);
   }
@@ -381,7 +407,9 @@ Result<void> BatchBuilder::add(const RecordView& record) {
   put_varint(records_, next_delta_++);
   put_nullable(records_, record.key);
   put_nullable(records_, record.value);
-  put_varint(records_, static_cast<int64_t>(record.headers.size()));
+  if (record.encoded_headers.empty())
+    put_varint(records_, static_cast<int64_t>(record.headers.size()));
+  records_.insert(records_.end(), record.encoded_headers.begin(), record.encoded_headers.end());
   for (const HeaderView& header : record.headers) {
     put_bytes(records_, view_of(header.key));
     put_nullable(records_, header.value);
@@ -461,16 +489,32 @@ void BatchBuilder::clear() {
 Result<std::vector<RecordView>> read_records(ByteView batch, size_t max_unpacked_bytes,
                                              std::vector<uint8_t>& scratch) {
   ASSIGN(BatchHeader header, decode_batch_header(batch));
-  TRY(check_crc(header, batch));
-  if ((header.attributes & BatchHeader::kControl) != 0) return unsupported("control bit is set");
-  ASSIGN(Codec codec, header.codec());
-  ByteView packed = batch.subspan(kBatchHeaderBytes);
-  if (codec == Codec::kNone) {
-    if (packed.size() > max_unpacked_bytes) return too_large(packed.size(), max_unpacked_bytes);
-    return read_all(header, packed);
+  ASSIGN(ByteView unpacked, unpack_records(header, batch, max_unpacked_bytes, scratch));
+  std::vector<RecordView> records;
+  TRY(walk_records(header, unpacked, &records));
+  return records;
+}
+
+Result<void> visit_records(ByteView batch, size_t max_unpacked_bytes, std::vector<uint8_t>& scratch,
+                           const std::function<bool(const RecordView&)>& visit) {
+  ASSIGN(BatchHeader header, decode_batch_header(batch));
+  ASSIGN(ByteView unpacked, unpack_records(header, batch, max_unpacked_bytes, scratch));
+  TRY(walk_records(header, unpacked, nullptr));
+  RecordView record;
+  int64_t delta = 0;
+  for (Cursor cursor(unpacked); read_record(cursor, header, record, delta);) {
+    if (!visit(record)) break;
   }
-  ASSIGN(scratch, decompress(codec, packed, max_unpacked_bytes));
-  return read_all(header, scratch);
+  return {};
+}
+
+size_t decode_headers(const RecordView& record, size_t limit, std::vector<HeaderView>& first) {
+  int64_t count = 0;
+  Cursor cursor(record.encoded_headers);
+  if (!Cursor(cursor).varint(0, count) ||
+      !read_headers(cursor, &first, static_cast<int64_t>(limit)))
+    return 0;
+  return static_cast<size_t>(count);
 }
 
 }  // namespace strandlog

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -61,9 +62,11 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes);
 
 /// Checks that a reader can read every record of a batch that passed validate_batch(), with offset
 /// deltas 0, 1, 2, …. Returns the size of the uncompressed records. kCorruptBatch, or kTooLarge
-/// when they unpack to more than `max_unpacked_bytes`.
+/// when they unpack to more than `max_unpacked_bytes`. Sets `max_timestamp_ms`, if it is given, to
+/// the highest timestamp of the records.
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
-                                size_t max_unpacked_bytes, bool needs_keys = false);
+                                size_t max_unpacked_bytes, bool needs_keys = false,
+                                int64_t* max_timestamp_ms = nullptr);
 
 /// Writes base offset and leader epoch, which the batch's CRC does not cover. Needs a whole header.
 /// A term beyond the field's 31 bits is stored as 2^31 - 1.
@@ -85,6 +88,9 @@ struct RecordView {
   std::optional<ByteView> key = {};
   std::optional<ByteView> value = {};
   std::vector<HeaderView> headers = {};  ///< in the producer's order; keys may repeat
+  /// The count and the headers as stored. visit_records() sets this instead of `headers`, and
+  /// BatchBuilder copies it if it is not empty.
+  ByteView encoded_headers = {};
 };
 
 /// Who sent a batch, and the number of its first record in that producer's sequence.
@@ -149,5 +155,13 @@ class BatchBuilder {
 /// kUnsupported for a codec this build lacks and for control batches.
 Result<std::vector<RecordView>> read_records(ByteView batch, size_t max_unpacked_bytes,
                                              std::vector<uint8_t>& scratch);
+
+/// Checks a batch as read_records() does, and then calls `visit` for each record until it returns
+/// false. Apart from `scratch`, it needs no memory, however many records and headers there are.
+Result<void> visit_records(ByteView batch, size_t max_unpacked_bytes, std::vector<uint8_t>& scratch,
+                           const std::function<bool(const RecordView&)>& visit);
+
+/// Appends at most `limit` of a visited record's headers to `first`. Returns the number of all.
+size_t decode_headers(const RecordView& record, size_t limit, std::vector<HeaderView>& first);
 
 }  // namespace strandlog

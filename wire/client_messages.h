@@ -53,6 +53,8 @@ struct ProduceRequest {
     // confirmed for the item, or why it has not.
     uint64_t serial = 0;
     std::optional<Error> refusal = {};
+    /// Never encoded either. As in Kafka, a retry is known by its sequence numbers alone.
+    bool may_encode_again = false;
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

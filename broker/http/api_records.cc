@@ -103,26 +103,30 @@ class Page {
   }
 
   void add_batch(ByteView batch, Offset end) {
-    const auto records = read_records(batch, kMaxUnpackedBytes, scratch_);
-    if (!records.ok()) return add_gap(end, records.error().text);
-    for (const RecordView& record : *records) {
-      if (is_full()) return;
-      if (record.offset >= next_) add_record(record);
-    }
-    next_ = std::max(next_, end);
+    bool is_whole = true;
+    const auto visited =
+        visit_records(batch, kMaxUnpackedBytes, scratch_, [&](const RecordView& record) {
+          is_whole = !is_full();
+          if (is_whole && record.offset >= next_) add_record(record);
+          return is_whole;
+        });
+    if (!visited.ok()) return add_gap(end, visited.error().text);
+    if (is_whole) next_ = std::max(next_, end);
   }
 
   void add_record(const RecordView& record) {
     Json headers = Json::array();
-    for (const HeaderView& header : record.headers) {
-      if (headers.size() == kMaxHeaders || bytes_ >= 2 * kMaxPageBytes) break;
+    std::vector<HeaderView> first;
+    const size_t header_count = decode_headers(record, kMaxHeaders, first);
+    for (const HeaderView& header : first) {
+      if (bytes_ >= 2 * kMaxPageBytes) break;
       headers.push_back({{"key", field(view_of(header.key))}, {"value", field(header.value)}});
     }
     items_.push_back({{"offset", record.offset.value},
                       {"timestamp_ms", record.timestamp_ms},
                       {"key", field(record.key)},
                       {"value", field(record.value)},
-                      {"header_count", record.headers.size()},
+                      {"header_count", header_count},
                       {"headers", std::move(headers)}});
     next_ = record.offset.plus(1);
   }

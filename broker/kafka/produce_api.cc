@@ -51,7 +51,8 @@ Task<Outcome<wire::ProduceAnswer>> start_append(Backend& backend,
   native.transactional_id = request.transactional_id.value_or("");
   std::vector<Bytes> frames;
   for (const ProduceTarget& target : targets) {
-    native.items.push_back({target.where, 1, wire::kNoAttempt});
+    native.items.push_back(
+        {.where = target.where, .attempt = wire::kNoAttempt, .may_encode_again = true});
     frames.push_back(batches_in(target));
   }
   return backend.call<wire::ProduceAnswer>(std::move(native), deadline, std::move(frames));
@@ -62,13 +63,16 @@ bool is_backlogged(const Backend& backend, const std::vector<ProduceTarget>& tar
       targets, [&](const ProduceTarget& target) { return backend.is_backlogged(target.where); });
 }
 
-bool has_wrong_crc(ByteView batch) {
+ErrorCode invalid_batch_error(ByteView batch) {
   const auto header = decode_batch_header(batch);
-  return header.ok() && header->crc != crc32c(batch.subspan(kBatchCrcBegin));
+  if (!header.ok()) return ErrorCode::kInvalidRecord;
+  if (header->crc != crc32c(batch.subspan(kBatchCrcBegin))) return ErrorCode::kCorruptMessage;
+  return (header->attributes & BatchHeader::kLogAppendTime) != 0 ? ErrorCode::kInvalidTimestamp
+                                                                 : ErrorCode::kInvalidRecord;
 }
 
 ErrorCode produce_error(Code code, ByteView batch) {
-  if (code == Code::kCorruptBatch && has_wrong_crc(batch)) return ErrorCode::kCorruptMessage;
+  if (code == Code::kCorruptBatch) return invalid_batch_error(batch);
   static const std::map<Code, ErrorCode> kErrors = {
       {Code::kNotFound, ErrorCode::kUnknownTopicOrPartition},
       {Code::kDenied, ErrorCode::kInvalidTopic},
@@ -77,7 +81,6 @@ ErrorCode produce_error(Code code, ByteView batch) {
       {Code::kBusy, ErrorCode::kNotEnoughReplicas},
       {Code::kDiskFull, ErrorCode::kKafkaStorageError},
       {Code::kTooLarge, ErrorCode::kMessageTooLarge},
-      {Code::kCorruptBatch, ErrorCode::kInvalidRecord},
       {Code::kUnsupported, ErrorCode::kInvalidRecord},
       {Code::kOutOfSequence, ErrorCode::kOutOfOrderSequenceNumber},
       {Code::kFenced, ErrorCode::kInvalidProducerEpoch},

@@ -35,30 +35,35 @@ bool is_out_of_step(Code code) {
 }  // namespace
 
 // Unpacking runs on the event loop, so one request may ask for only so much of it.
-Result<void> Produce::check_records(const BatchHeader& header, ByteView batch, bool needs_keys) {
+Result<int64_t> Produce::check_records(const BatchHeader& header, ByteView batch, bool needs_keys) {
   const uint64_t batch_limit = config_.max_unpacked_bytes;
-  if ((header.attributes & BatchHeader::kCodecMask) == 0) {
-    TRY(validate_records(header, batch, batch_limit, needs_keys));
-    return {};
+  int64_t max_timestamp_ms = header.max_timestamp_ms;
+  const Codec codec = header.codec().value();
+  if (codec == Codec::kNone) {
+    TRY(validate_records(header, batch, batch_limit, needs_keys, &max_timestamp_ms));
+    return max_timestamp_ms;
   }
-  if (!config_.validates_compressed && !needs_keys) return {};
+  TRY(check_kafka_framing(codec, batch.subspan(kBatchHeaderBytes)));
+  // Some Kafka clients leave the highest timestamp at -1.
+  if (!config_.validates_compressed && !needs_keys && max_timestamp_ms >= header.base_timestamp_ms)
+    return max_timestamp_ms;
   if (unpacked_ >= batch_limit) {
     return Error{unpacked_before_item_ > 0 ? Code::kBusy : Code::kTooLarge,
                  "the request's earlier batches have unpacked to max.unpacked.bytes = " +
                      std::to_string(batch_limit) + ": send the rest in another request"};
   }
-  const auto size = validate_records(header, batch, batch_limit, needs_keys);
+  const auto size = validate_records(header, batch, batch_limit, needs_keys, &max_timestamp_ms);
   const uint64_t cost = size.ok() ? *size : batch_limit;
   unpacked_ += cost;
   unpacked_in_turn_ += cost;
-  if (size.ok()) return {};
+  if (size.ok()) return max_timestamp_ms;
   if (size.error().code != Code::kTooLarge) return size.error();
   return Error{Code::kTooLarge,
                "a batch unpacks to more than max.unpacked.bytes = " + std::to_string(batch_limit)};
 }
 
 // A frame is one or more whole batches, back to back.
-Result<void> Produce::split(ByteView frame, size_t max_bytes, bool needs_keys,
+Result<void> Produce::split(const Replica& replica, ByteView frame, const BatchRule& rule,
                             std::vector<Batch>& out) {
   if (frame.empty()) return Error{Code::kCorruptBatch, "an empty frame contains no batch"};
   while (!frame.empty()) {
@@ -69,6 +74,13 @@ Result<void> Produce::split(ByteView frame, size_t max_bytes, bool needs_keys,
     }
     // Base offset and length, 8 and 4 bytes, come first and are not counted in the length.
     size_t whole = size_t{load_be<uint32_t>(frame.data() + 8)} + 12;
+    auto producer = store::producer_batch_of(frame);
+    // The broker may have rewritten the first attempt, or its producer may have encoded it again.
+    if (producer && (!rule.compares_crcs || rule.uses_append_time)) producer->crc = 0;
+    // The topic's settings may have changed since the first attempt, which must not fail the retry.
+    const bool is_stored = producer && replica.stored->producers.judge(*producer).written &&
+                           !is_mutant(Mutant::kProducersOnLeaderOnly);
+    const size_t max_bytes = is_stored ? kMaxBatchBytes : rule.max_bytes;
     if (whole > max_bytes) {
       return Error{Code::kTooLarge,
                    "a batch of " + std::to_string(whole) +
@@ -80,9 +92,9 @@ Result<void> Produce::split(ByteView frame, size_t max_bytes, bool needs_keys,
                                             " are present"};
     }
     ASSIGN(BatchHeader valid, validate_batch(frame.first(whole), max_bytes));
-    TRY(check_records(valid, frame.first(whole), needs_keys));
-    Batch batch{frame.first(whole), static_cast<uint32_t>(valid.record_count),
-                store::producer_batch_of(frame)};
+    Batch batch{frame.first(whole), static_cast<uint32_t>(valid.record_count), producer};
+    batch.is_checked = !is_stored;
+    if (!is_stored) TRY(prepare(replica, valid, rule, batch));
     bool is_next = out.empty() || out.back().producer.has_value() == batch.producer.has_value();
     if (is_next && batch.producer && !out.empty()) {
       is_next = out.back().producer->is_followed_by(*batch.producer);
@@ -98,41 +110,40 @@ Result<void> Produce::split(ByteView frame, size_t max_bytes, bool needs_keys,
 }
 
 Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
+                                                        const wire::ProduceRequest::Item& item,
                                                         const std::vector<Bytes>& frames,
-                                                        size_t first, size_t count) {
+                                                        size_t first) {
   unpacked_before_item_ = unpacked_;
+  BatchRule rule{.max_bytes = config_.max_message_bytes, .compares_crcs = !item.may_encode_again};
+  if (const CatalogTopic* topic = catalog_.topic(replica.spec.topic)) {
+    rule.max_bytes = max_message_bytes_of(topic->settings).value_or(config_.max_message_bytes);
+    rule.needs_keys = is_compacted(topic->settings);
+    rule.uses_append_time = uses_log_append_time(topic->settings);
+  }
+  if (catalog_.feature_level() < kLevelKafka)
+    rule.max_bytes = std::min<size_t>(rule.max_bytes, kMostMessageBytes);
   std::vector<Batch> batches;
-  const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
-  uint32_t most_bytes = config_.max_message_bytes;
-  if (topic) most_bytes = max_message_bytes_of(topic->settings).value_or(most_bytes);
-  if (catalog_.feature_level() < kLevelKafka) most_bytes = std::min(most_bytes, kMostMessageBytes);
-  const bool needs_keys = topic && is_compacted(topic->settings);
-  for (size_t i = first; i < first + count; ++i)
-    TRY(split(frames[i], most_bytes, needs_keys, batches));
+  for (size_t i = first; i < first + item.frames; ++i)
+    TRY(split(replica, frames[i], rule, batches));
   if (batches.empty()) return Error{Code::kCorruptBatch, "the item contains no batch"};
-  const bool uses_append_time = topic && uses_log_append_time(topic->settings);
-  for (Batch& batch : batches) TRY(set_timestamp(replica, uses_append_time, batch));
   return batches;
 }
 
-// Lookups by time rely on the highest timestamp in the header. Some Kafka clients leave it at -1.
-Result<void> Produce::set_timestamp(const Replica& replica, bool uses_append_time,
-                                    Batch& batch) const {
-  int64_t timestamp_ms = INT64_MIN;
-  if (uses_append_time) {
-    timestamp_ms =
-        std::max(turn_.wall_ms, store_.replicas().at(replica.spec.uid).last_append_time_ms);
-  } else {
-    ASSIGN(const BatchHeader header, decode_batch_header(batch.bytes));
-    if (header.max_timestamp_ms >= header.base_timestamp_ms) return {};
-    std::vector<uint8_t> scratch;
-    ASSIGN(const auto records, read_records(batch.bytes, config_.max_unpacked_bytes, scratch));
-    for (const RecordView& record : records)
-      timestamp_ms = std::max(timestamp_ms, record.timestamp_ms);
+// Lookups by time rely on the highest timestamp in the header.
+Result<void> Produce::prepare(const Replica& replica, const BatchHeader& header,
+                              const BatchRule& rule, Batch& batch) {
+  if (!rule.uses_append_time && (header.attributes & BatchHeader::kLogAppendTime) != 0)
+    return Error{Code::kCorruptBatch, "only the broker can mark a batch as LogAppendTime"};
+  ASSIGN(int64_t timestamp_ms, check_records(header, batch.bytes, rule.needs_keys));
+  if (rule.uses_append_time) {
+    timestamp_ms = std::max(turn_.wall_ms, replica.stored->last_append_time_ms);
+  } else if (timestamp_ms == header.max_timestamp_ms) {
+    return {};
   }
-  batch.rewritten = Bytes::take(with_max_timestamp(batch.bytes, timestamp_ms, uses_append_time));
+  batch.rewritten =
+      Bytes::take(with_max_timestamp(batch.bytes, timestamp_ms, rule.uses_append_time));
   batch.bytes = batch.rewritten;
-  if (batch.producer) batch.producer->crc = 0;  // a retry may be rewritten differently
+  if (batch.producer) batch.producer->crc = 0;
   return {};
 }
 
@@ -186,6 +197,8 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
   }
   uint64_t bytes = 0;
   for (size_t i = written; i < batches.size(); ++i) {
+    if (!batches[i].is_checked)
+      return Error{Code::kCorruptBatch, "the item has a stored batch after a new one"};
     bytes += batches[i].bytes.size() + kEntryHeaderBytes;
   }
   if (bytes > 0) {
@@ -265,7 +278,7 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
   Accepted accepted;
   accepted.replica = located.replica;
   accepted.sender = sender;
-  auto batches = batches_of(*located.replica, frames, first, item.frames);
+  auto batches = batches_of(*located.replica, item, frames, first);
   auto appended =
       batches.ok() ? append_item(item, *batches, accepted) : Result<void>(batches.error());
   if (!appended.ok()) {

@@ -106,7 +106,14 @@ class Produce {
     ByteView bytes;
     uint32_t records = 0;
     std::optional<store::ProducerBatch> producer;
-    Bytes rewritten = {};  ///< owns `bytes` if the broker has changed the header
+    Bytes rewritten = {};    ///< owns `bytes` if the broker has changed the header
+    bool is_checked = true;  ///< false: the log has it already, so its records were not looked at
+  };
+  struct BatchRule {
+    size_t max_bytes = 0;
+    bool needs_keys = false;
+    bool uses_append_time = false;
+    bool compares_crcs = true;
   };
   /// An item whose batch does not fit what this leader has.
   struct Doubted {
@@ -121,11 +128,16 @@ class Produce {
   std::variant<Accepted, wire::WireError> accept(const wire::ProduceRequest::Item& item,
                                                  const Sender& sender,
                                                  const std::vector<Bytes>& frames, size_t first);
-  Result<void> split(ByteView frame, size_t max_bytes, bool needs_keys, std::vector<Batch>& out);
-  Result<void> check_records(const BatchHeader& header, ByteView batch, bool needs_keys);
-  Result<std::vector<Batch>> batches_of(const Replica& replica, const std::vector<Bytes>& frames,
-                                        size_t first, size_t count);
-  Result<void> set_timestamp(const Replica& replica, bool uses_append_time, Batch& batch) const;
+  Result<void> split(const Replica& replica, ByteView frame, const BatchRule& rule,
+                     std::vector<Batch>& out);
+  /// Returns the highest timestamp of the records.
+  Result<int64_t> check_records(const BatchHeader& header, ByteView batch, bool needs_keys);
+  Result<std::vector<Batch>> batches_of(const Replica& replica,
+                                        const wire::ProduceRequest::Item& item,
+                                        const std::vector<Bytes>& frames, size_t first);
+  /// Checks a batch that is not stored yet against its topic, and corrects its timestamp.
+  Result<void> prepare(const Replica& replica, const BatchHeader& header, const BatchRule& rule,
+                       Batch& batch);
   Result<bool> is_written(const Replica& replica, const Batch& batch, Accepted& accepted) const;
   Result<void> append_item(const wire::ProduceRequest::Item& item,
                            const std::vector<Batch>& batches, Accepted& accepted);

@@ -160,20 +160,21 @@ bool TimeLookups::search_batch(Lookup& lookup, const EntryView& entry) const {
     return true;
   }
   std::vector<uint8_t> scratch;
-  const auto records = read_records(entry.body, config_.max_unpacked_bytes, scratch);
-  if (!records.ok()) {
-    lookup.finish_item(wire::WireError{records.error().code, records.error().text, {}, {}});
-    return false;
-  }
-  for (const RecordView& record : *records) {
-    if (record.offset < lookup.position || record.timestamp_ms < least_ms) continue;
-    if (!wants_highest) {
-      lookup.finish_item({}, record.offset, record.timestamp_ms);
-      return false;
-    }
-    lookup.highest = std::max(lookup.highest.value_or(0), record.timestamp_ms);
-  }
-  return true;
+  bool is_found = false;
+  const auto visited =
+      visit_records(entry.body, config_.max_unpacked_bytes, scratch, [&](const RecordView& record) {
+        if (record.offset < lookup.position || record.timestamp_ms < least_ms) return true;
+        is_found = !wants_highest;
+        if (is_found) {
+          lookup.finish_item({}, record.offset, record.timestamp_ms);
+        } else {
+          lookup.highest = std::max(lookup.highest.value_or(0), record.timestamp_ms);
+        }
+        return !is_found;
+      });
+  if (!visited.ok())
+    lookup.finish_item(wire::WireError{visited.error().code, visited.error().text, {}, {}});
+  return visited.ok() && !is_found;
 }
 
 }  // namespace strandlog::broker

@@ -192,5 +192,19 @@ TEST(Compression, RefusesACodecItDoesNotKnow) {
   EXPECT_EQ(decompress(unknown, {}, 1).error().code, Code::kUnsupported);
 }
 
+TEST(KafkaFraming, IsOneLz4FrameOfIndependentBlocks) {
+  for (const size_t size : {0, 1, 70'000, 300'000}) {
+    const auto frame = compress(Codec::kLz4, std::vector<uint8_t>(size, 'x')).value();
+    EXPECT_TRUE(check_kafka_framing(Codec::kLz4, frame).ok());
+    auto two = frame, linked = frame;
+    two.insert(two.end(), frame.begin(), frame.end());
+    EXPECT_FALSE(check_kafka_framing(Codec::kLz4, two).ok());
+    linked.at(4) ^= 0x20;
+    EXPECT_FALSE(check_kafka_framing(Codec::kLz4, linked).ok());
+    for (size_t cut = 0; cut < frame.size(); ++cut)
+      ASSERT_FALSE(check_kafka_framing(Codec::kLz4, ByteView(frame).first(cut)).ok());
+  }
+}
+
 }  // namespace
 }  // namespace strandlog

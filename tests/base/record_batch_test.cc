@@ -424,5 +424,24 @@ TEST(ReadRecords, RefusesOverlongNumbers) {
   EXPECT_EQ(read_error(six), Code::kCorruptBatch);
 }
 
+TEST(VisitRecords, CopiesHeadersWithoutDecodingThem) {
+  BatchBuilder builder, copy;
+  RecordView record{.timestamp_ms = 7, .key = view_of("key"), .value = view_of("value")};
+  record.headers.assign(1000, {"name", view_of("text")});
+  ASSERT_TRUE(builder.add(record).ok());
+  ASSERT_TRUE(builder.add({.timestamp_ms = 9}).ok());
+  std::vector<uint8_t> scratch;
+  std::vector<std::pair<size_t, size_t>> counts;
+  const auto visit = [&](const RecordView& visited) {
+    std::vector<HeaderView> first;
+    const size_t all = decode_headers(visited, 3, first);
+    counts.emplace_back(all, first.size());
+    return visited.headers.empty() && copy.add(visited).ok();
+  };
+  ASSERT_TRUE(visit_records(builder.build(Codec::kZstd).value(), 1 << 20, scratch, visit).ok());
+  EXPECT_EQ(counts, (std::vector<std::pair<size_t, size_t>>{{1000, 3}, {0, 0}}));
+  EXPECT_EQ(copy.build(Codec::kNone).value(), builder.build(Codec::kNone).value());
+}
+
 }  // namespace
 }  // namespace strandlog

@@ -47,10 +47,11 @@ class ProduceTest : public BrokerOne {
     produce_.handle(client(request), produce, Time{1'000'000'000}, frames);
   }
   /// Batches of an idempotent producer in one item for all replicas.
-  void send_numbered(uint64_t request, std::vector<Bytes> batches) {
+  void send_numbered(uint64_t request, std::vector<Bytes> batches, bool is_kafka = false) {
     wire::ProduceRequest produce;
     const auto attempt = static_cast<uint32_t>(request);  // who is refused begins anew
     produce.items.push_back({partition(1), static_cast<uint32_t>(batches.size()), attempt});
+    produce.items.back().may_encode_again = is_kafka;
     produce_.handle(client(request), produce, Time{1'000'000'000}, batches);
     write();
     settle();
@@ -331,6 +332,39 @@ TEST_F(ProduceTest, LeavesRequestsToTheNextTurnOnceItHasUnpackedMuch) {
   EXPECT_FALSE(produce_.has_time_left());
   produce_.expire();
   EXPECT_TRUE(produce_.has_time_left());
+}
+
+TEST_F(ProduceTest, AKafkaRetryThatWasEncodedAgainIsADuplicate) {
+  for (const char* value : {"first attempt", "second attempt"}) {
+    send_numbered(1, {numbered(0, 0, value)}, true);
+    EXPECT_EQ(outcome(), "0");
+  }
+  EXPECT_EQ(replicas_.find(kAlone)->high_watermark, Offset{1});
+}
+
+TEST_F(ProduceTest, AStoredBatchPassesALimitThatWasLoweredSince) {
+  const std::string value(500, 'x');
+  send_numbered(1, {numbered(0, 0, value)});
+  EXPECT_EQ(outcome(), "0");
+  config_.max_message_bytes = 200;
+  send_numbered(2, {numbered(0, 0, value)});
+  EXPECT_EQ(outcome(), "0");
+  send_numbered(3, {numbered(1, 0, value)});
+  EXPECT_EQ(outcome(), "too-large");
+}
+
+TEST_F(ProduceTest, AProducerCannotClaimTheBrokersTime) {
+  send_numbered(1, {Bytes::take(with_max_timestamp(numbered(0), 5, true))});
+  EXPECT_EQ(outcome(), "corrupt-batch");
+}
+
+TEST_F(ProduceTest, AWrongHighestTimestampIsCorrected) {
+  send_numbered(1, {Bytes::take(with_max_timestamp(numbered(0), 5, false))});
+  EXPECT_EQ(outcome(), "0");
+  store::ReadResult read;
+  ASSERT_TRUE(store_->read({kAlone, Offset{0}, Index{UINT64_MAX}}, 1, read).value());
+  const ByteView stored = read.pieces.at(0).view().subspan(kEntryHeaderBytes);
+  EXPECT_EQ(decode_batch_header(stored)->max_timestamp_ms, 0);
 }
 
 }  // namespace
