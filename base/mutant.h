@@ -50,6 +50,9 @@ enum class Mutant {
   kCompactionKeepsAborted,
   kCompactionKeepsFirst,
   kPrefixNotCheckpointed,
+  kCopiesIgnoreBudget,
+  kTrimmedSegmentsStay,
+  kStepForgetsOldParts,
 };
 
 #ifdef STRANDLOG_MUTANTS

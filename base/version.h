@@ -27,7 +27,9 @@ constexpr uint32_t kLevelSecurity = 6;
 constexpr uint32_t kLevelCompaction = 7;
 /// Transactional batches, markers, and the commands of the transaction coordinator.
 constexpr uint32_t kLevelTransactions = 7;
-constexpr uint32_t kSupportedFeatureLevel = 7;
+/// Every broker reports its disk space, and responds to claims on it.
+constexpr uint32_t kLevelSpaceAccounts = 8;
+constexpr uint32_t kSupportedFeatureLevel = 8;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -125,6 +125,8 @@ strandlog_library(broker
     security/authorizer.cc
     security/login_limiter.cc
     security/quotas.cc
+    space/room.cc
+    space/space_account.cc
     view/partition_locator.cc
     view/peer_health.cc
     shard.cc

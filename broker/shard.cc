@@ -211,6 +211,7 @@ void Shard::tick() {
           "a forced recovery declared this data directory lost; the cluster continued without it"};
     }
     replicas_.tick();
+    health_.watch_brokers(turn_.now);
     gate_.look_for_silent_brokers();
     machine_.watch_space(retention_.is_near_budget());
     machine_.watch_clock();
@@ -306,6 +307,7 @@ void Shard::act(const ReplicaEvent& event) {
 }
 
 void Shard::send() {
+  space_.update();
   announcer_.flush();
   gate_.keep_remembered_stores();
   Peers::Announcement announcement;
@@ -324,6 +326,7 @@ void Shard::send() {
   announcement.full = machine_.is_full();
   announcement.crowded = health_.is_crowded(self_.address.broker);
   announcement.longest_log = health_.longest_log(self_.address.broker);
+  announcement.space = health_.space(self_.address.broker);
   for (Uid uid : replicas_.faulty()) {
     if (announcement.faulty.size() < kMostFaultyTold) announcement.faulty.push_back(uid);
   }

@@ -14,6 +14,7 @@
 #include "broker/cluster/machine_watch.h"
 #include "broker/kafka/listener.h"
 #include "broker/repair/scrub.h"
+#include "broker/space/space_account.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
@@ -111,6 +112,8 @@ class Shard {
   EventReporter reporter_{turn_, store_, events_};
   PeerHealth health_{self_, replicas_, catalog_};
   PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_};
+  SpaceAccount space_{config_, self_,    turn_,   store_,  replicas_,
+                      peers_,  catalog_, health_, metrics_};
   Security security_{config_, turn_, broker_state_, catalog_, transport_, metrics_, reporter_};
 
   // ---- the cluster

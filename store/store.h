@@ -397,7 +397,9 @@ class Store {
              segment_bytes_written = 0, checkpoints = 0, tail_cache_bytes = 0, disk_reads = 0,
              free_bytes = 0, disk_full = 0;  ///< disk_full: 1 while appends are refused for it
     uint64_t last_write_us = 0;
-    uint64_t direct_bytes = 0;  ///< of entries that were written once
+    uint64_t direct_bytes = 0;   ///< of entries that were written once
+    uint64_t room_bytes = 0;     ///< that appends can take before `disk_full`
+    uint64_t dropped_bytes = 0;  ///< of trimmed segments that wait for two checkpoints
   };
   virtual Figures figures() const = 0;
 };

@@ -192,6 +192,41 @@ static DamagedEntries get(schema::DamagedEntries::Reader reader, Reading&) {
   return {{reader.getUid()}, {reader.getFirst()}, {reader.getEnd()}, {reader.getNext()}};
 }
 
+static void put(const SpaceClaim& claim, schema::SpaceClaim::Builder builder) {
+  builder.setBroker(claim.broker.value);
+  builder.setReplica(claim.replica.value);
+  builder.setPurpose(static_cast<schema::SpaceClaim::Purpose>(claim.purpose));
+  builder.setBytes(claim.bytes);
+  builder.setGranted(claim.is_granted);
+}
+static SpaceClaim get(schema::SpaceClaim::Reader reader, Reading& reading) {
+  using Purpose = SpaceClaim::Purpose;
+  return {{reader.getBroker()},
+          {reader.getReplica()},
+          reading.choice(reader.getPurpose(), Purpose::kCompaction, Purpose::kMove, "purpose"),
+          reader.getBytes(),
+          reader.getGranted()};
+}
+
+static void put(const SpaceReport& report, schema::SpaceReport::Builder builder) {
+  builder.setBudget(report.budget);
+  builder.setUsed(report.used);
+  builder.setDiskRoom(report.disk_room);
+  builder.setForCopies(report.for_copies);
+  builder.setForCompaction(report.for_compaction);
+  put_all(report.claims, builder.initClaims(count_of(report.claims)));
+  put_all(report.verdicts, builder.initVerdicts(count_of(report.verdicts)));
+}
+static SpaceReport get(schema::SpaceReport::Reader reader, Reading& reading) {
+  return {reader.getBudget(),
+          reader.getUsed(),
+          reader.getDiskRoom(),
+          reader.getForCopies(),
+          reader.getForCompaction(),
+          reading.all(reader.getClaims()),
+          reading.all(reader.getVerdicts())};
+}
+
 Bytes encode(const PeerMessage& message) {
   FrameBuilder frame;
   auto root = frame.root<schema::PeerMessage>(schema::RootKind::PEER_MESSAGE);
@@ -214,6 +249,7 @@ Bytes encode(const PeerMessage& message) {
     condition.setFull(message.full);
     condition.setCrowded(message.crowded);
     if (message.longest_log) condition.setLongestLog(std::max<uint64_t>(*message.longest_log, 1));
+    if (message.space) put(*message.space, condition.initSpace());
   }
   return frame.finish();
 }
@@ -242,6 +278,8 @@ Result<PeerMessage> decode_peer_message(ByteView frame) {
           message.full = root.getCondition().getFull();
           message.crowded = root.getCondition().getCrowded();
           if (uint64_t bytes = root.getCondition().getLongestLog()) message.longest_log = bytes;
+          if (root.getCondition().hasSpace())
+            message.space = get(root.getCondition().getSpace(), reading);
         }
         return message;
       });

@@ -115,6 +115,30 @@ struct CatalogReport {
   bool operator==(const CatalogReport&) const = default;
 };
 
+/// A leader asks another broker, or itself, to reserve disk space for one replica.
+struct SpaceClaim {
+  /// It decides how much of the broker's space the work may use (broker/space/room.h).
+  enum class Purpose : uint8_t { kCompaction = 0, kRepair = 1, kRebuild = 2, kMove = 3 };
+  BrokerId broker;
+  Uid replica;
+  Purpose purpose = Purpose::kMove;
+  uint64_t bytes = 0;       ///< for a copy: of the whole log
+  bool is_granted = false;  ///< only in SpaceReport::verdicts
+  bool operator==(const SpaceClaim&) const = default;
+};
+
+/// A broker's account of its disk space. Each report replaces the last one.
+struct SpaceReport {
+  uint64_t budget = 0;                    ///< 0: none
+  uint64_t used = 0;                      ///< by all logs
+  uint64_t disk_room = 0;                 ///< what appends can still take of the disk
+  uint64_t for_copies = 0;                ///< reserved, and not written yet
+  uint64_t for_compaction = 0;            ///< reserved
+  std::vector<SpaceClaim> claims = {};    ///< that the sender makes
+  std::vector<SpaceClaim> verdicts = {};  ///< on the claims that it has received
+  bool operator==(const SpaceReport&) const = default;
+};
+
 /// One message between brokers: who speaks, then everything this turn has for that peer.
 struct PeerMessage {
   uint16_t version = kWireVersion;
@@ -152,6 +176,7 @@ struct PeerMessage {
   bool crowded = false;                 ///< with `faulty`: it has no room for more replicas
   /// With `faulty`: bytes that fit its `disk.budget`; none: all do. 0 arrives as 1.
   std::optional<uint64_t> longest_log = {};
+  std::optional<SpaceReport> space = {};          ///< with `faulty`; older versions send none
   uint32_t supported_level = kFirstFeatureLevel;  ///< by the sender
   WallClocks clocks = {};
   CatalogReport catalog = {};

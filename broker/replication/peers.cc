@@ -202,6 +202,7 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
         message.full = announcement.full;
         message.crowded = announcement.crowded;
         message.longest_log = announcement.longest_log;
+        if (announcement.space != nullptr) message.space = *announcement.space;
         // Who was down while we moved looks for us where we were, and the catalog that would tell
         // it may be led from here.
         message.registration = own_claim(announcement);

@@ -54,6 +54,7 @@ class Peers {
     bool waits = false;    ///< another process lives under its number, which it does not claim
     wire::WallClocks clocks = {};
     wire::CatalogReport catalog = {};
+    const wire::SpaceReport* space = nullptr;
   };
 
   // ---- outbox of this turn

@@ -38,6 +38,42 @@ void PeerHealth::observe(const wire::PeerMessage& message) {
   lacking_elsewhere_[message.from] = message.lacking;
   hear_of_space(message.from, message.full, message.crowded);
   longest_logs_[message.from] = message.longest_log;
+  if (message.space) {
+    set_space(message.from, *message.space);
+  } else {
+    spaces_.erase(message.from);
+  }
+}
+
+bool are_alike(const std::vector<wire::SpaceClaim>& a, const std::vector<wire::SpaceClaim>& b) {
+  return std::ranges::equal(a, b, [](const wire::SpaceClaim& x, const wire::SpaceClaim& y) {
+    return x.replica == y.replica && x.purpose == y.purpose && x.is_granted == y.is_granted;
+  });
+}
+
+void PeerHealth::set_space(BrokerId broker, wire::SpaceReport report) {
+  wire::SpaceReport& known = spaces_[broker];
+  if (!are_alike(known.claims, report.claims)) ++claims_version_;
+  known = std::move(report);
+}
+
+const wire::SpaceReport* PeerHealth::space(BrokerId broker) const {
+  const auto found = spaces_.find(broker);
+  return found == spaces_.end() ? nullptr : &found->second;
+}
+
+void PeerHealth::watch_brokers(Time now) {
+  watched_at_ = now;
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    Time& at = reachable_at_.try_emplace(id, now).first->second;
+    if (is_reachable(id)) at = now;
+  }
+}
+
+int64_t PeerHealth::unreachable_ms(BrokerId broker) const {
+  const auto found = reachable_at_.find(broker);
+  if (found == reachable_at_.end() || is_reachable(broker)) return 0;
+  return (watched_at_.us - found->second.us) / 1000;
 }
 
 void PeerHealth::set_software(BrokerId broker, const std::optional<wire::Software>& software) {

@@ -12,6 +12,10 @@
 
 namespace strandlog::broker {
 
+/// The lists name the same replicas for the same purposes, with the same verdicts. Sizes may
+/// differ, because they grow with the logs.
+bool are_alike(const std::vector<wire::SpaceClaim>& a, const std::vector<wire::SpaceClaim>& b);
+
 /// Combines the peers' heartbeats with this broker's own replicas, so that callers need not ask
 /// where a replica is. A report stays until the same broker sends another one.
 class PeerHealth {
@@ -33,6 +37,10 @@ class PeerHealth {
   }
   /// An unreachable broker may return with another disk or budget.
   void forget_budgets_of_unreachable_brokers();
+  /// Takes a broker's account of its disk space, also this broker's own.
+  void set_space(BrokerId broker, wire::SpaceReport report);
+  /// Notes which brokers are reachable now. Call it several times a second.
+  void watch_brokers(Time now);
 
   // ---- brokers
   /// True for this broker, too.
@@ -41,6 +49,13 @@ class PeerHealth {
   }
   /// Nothing if the broker is unreachable.
   std::optional<wire::Software> running_software(BrokerId broker) const;
+  /// How long the broker has been unreachable, at most since this process learned of it.
+  int64_t unreachable_ms(BrokerId broker) const;
+  /// The broker's last account; null if it has sent none.
+  const wire::SpaceReport* space(BrokerId broker) const;
+  const std::map<BrokerId, wire::SpaceReport>& spaces() const { return spaces_; }
+  /// It changes whenever a broker has made or withdrawn a claim.
+  uint64_t claims_version() const { return claims_version_; }
   bool is_full(BrokerId broker) const { return full_brokers_.contains(broker); }
   /// Full, or near its `disk.budget`.
   bool is_crowded(BrokerId broker) const { return crowded_brokers_.contains(broker); }
@@ -81,6 +96,10 @@ class PeerHealth {
   std::set<BrokerId> crowded_brokers_;
   std::map<BrokerId, std::optional<uint64_t>> longest_logs_;
   std::map<BrokerId, wire::Software> software_elsewhere_;
+  std::map<BrokerId, wire::SpaceReport> spaces_;
+  uint64_t claims_version_ = 0;
+  std::map<BrokerId, Time> reachable_at_;
+  Time watched_at_;
 };
 
 }  // namespace strandlog::broker

@@ -86,6 +86,7 @@ Result<void> ShardStore::start() {
   bytes_since_checkpoint_ = recovered.bytes_after_image;
   for (const auto& [uid, log] : table_.logs) {
     appended_bytes_ += log.unfiled_bytes();
+    table_.find(uid)->may_have_strays = true;
     if (log.state().life == Life::kDead) {
       dead_.push_back({uid, RoundNumber{0}});
       highest_dead_ = uid;
@@ -232,7 +233,10 @@ void ShardStore::set_life(Uid uid, Life life) {
   settled_.erase(uid);
   dead_.push_back({uid, gathering()});
   highest_dead_ = std::max(highest_dead_, uid);
-  std::erase_if(dropped_, [&](const Dropped& dropped) { return dropped.uid == uid; });
+  std::erase_if(dropped_, [&](const Dropped& dropped) {
+    if (dropped.uid == uid) dropped_bytes_ -= dropped.bytes;
+    return dropped.uid == uid;
+  });
 }
 
 void ShardStore::limit_segments(Uid uid, uint64_t bytes) {
@@ -258,6 +262,7 @@ void ShardStore::truncate(Uid uid, Index from) {
   touch(uid);
   log.cut_in = gathering();
   log.referenced = {};
+  log.may_have_strays = true;
   draft_.add({.kind = ItemKind::kTruncation, .uid = uid, .first = from});
   // No byte of a segment is written twice: what comes instead begins a new one. The last entry that
   // stays may be known to the writer of its segment alone.
@@ -372,21 +377,27 @@ void ShardStore::put_into_round(Uid uid, const RoundBuffer::Place& place,
   draft_.add_entries(item, place);
 }
 
-Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
-  // A round longer than a journal file makes the file it goes to grow.
+// A round longer than a journal file makes the file it goes to grow.
+uint64_t ShardStore::journal_growth(uint64_t bytes) const {
   uint64_t round = table_.buffer.round_bytes() + bytes + kRoundSlack;
   uint64_t grown = round > journal_.capacity_of_file() ? round - journal_.capacity_of_file() : 0;
-  uint64_t spare = journal_.missing_spare_bytes(kKeptFiles) + grown;
+  return journal_.missing_spare_bytes(kKeptFiles) + grown;
+}
+
+uint64_t ShardStore::space_needed(uint64_t reserve, uint64_t bytes) const {
   uint64_t padding = unsegmented_bytes() / 32 + kPaddingBytes;  // of segment pieces to whole pages
-  uint64_t needed = reserve + unsegmented_bytes() + padding + spare + bytes;
-  if (available_bytes() < needed) {
+  return reserve + unsegmented_bytes() + padding + journal_growth(bytes) + bytes;
+}
+
+Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
+  if (available_bytes() < space_needed(reserve, bytes)) {
     mark<"store: an append is refused for want of space">();
-    return Error{Code::kDiskFull, "free space is " + std::to_string(available_bytes()) +
-                                      " bytes; the broker needs " + std::to_string(bytes) +
-                                      " for this write, " + std::to_string(unsegmented_bytes()) +
-                                      " for writes already accepted, " + std::to_string(spare) +
-                                      " for the journal and a reserve of " +
-                                      std::to_string(reserve)};
+    return Error{Code::kDiskFull,
+                 "free space is " + std::to_string(available_bytes()) +
+                     " bytes; the broker needs " + std::to_string(bytes) + " for this write, " +
+                     std::to_string(unsegmented_bytes()) + " for writes already accepted, " +
+                     std::to_string(journal_growth(bytes)) + " for the journal and a reserve of " +
+                     std::to_string(reserve)};
   }
   const uint64_t most_cached = options_.tail_cache_bytes + options_.cache_overflow_bytes;
   if (table_.buffer.bytes() > most_cached && table_.buffer.chunk_count() > 1) {
@@ -444,6 +455,10 @@ Store::Figures ShardStore::figures() const {
   auto room = room_for(kLargeAppend);
   figures.disk_full = !room.ok() && room.error().code == Code::kDiskFull ? 1 : 0;
   figures.unsegmented_bytes = unsegmented_bytes();
+  figures.room_bytes =
+      figures.free_bytes -
+      std::min(figures.free_bytes, space_needed(options_.reserve_bytes, kLargeAppend));
+  figures.dropped_bytes = dropped_bytes_;
   figures.segment_bytes_written = filer_.bytes_written();
   figures.disk_reads = reads_.disk_reads();
   return figures;

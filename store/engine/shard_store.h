@@ -120,6 +120,7 @@ class ShardStore final : public Store {
     Uid uid;
     std::vector<SegmentName> names;
     RoundNumber round;  ///< tells of it
+    uint64_t bytes = 0;
   };
 
   /// Of a replica whose newest entries are in no round.
@@ -172,7 +173,10 @@ class ShardStore final : public Store {
   void bury_one(Uid uid);
   void forget_buried();
   void move_start(ReplicaLog& log, const LogStart& start);
-  void drop_segments(const std::vector<SegmentRange>& before, const ReplicaLog& log);
+  void drop_segments(const std::vector<SegmentRange>& before, ReplicaLog& log);
+  /// Adds the files below the log start that are neither in `known` nor in the log. True if such
+  /// files are left above the start.
+  bool add_strays(const ReplicaLog& log, std::vector<SegmentRange> known, Dropped& dropped);
   void look_for_dropped();
   void remove_dropped();
   void remove_file(std::string path) { to_remove_.push_back(std::move(path)); }
@@ -191,6 +195,8 @@ class ShardStore final : public Store {
   // ---- space, in store_background.cc; reading, in store_reading.cc
   void fail(Error error);
   void measure_free_space();
+  uint64_t journal_growth(uint64_t bytes) const;
+  uint64_t space_needed(uint64_t reserve, uint64_t bytes) const;
   Result<void> room_above(uint64_t reserve, uint64_t bytes) const;
   uint64_t available_bytes() const;
   bool space_is_short() const;
@@ -227,6 +233,7 @@ class ShardStore final : public Store {
   bool forgets_dead_ = false;
   uint64_t forgotten_since_checkpoint_ = 0;
   std::deque<Dropped> dropped_;
+  uint64_t dropped_bytes_ = 0;
   std::deque<std::string> to_remove_;  ///< files; the disk has a few at a time
   size_t removing_ = 0;                ///< with the disk
   std::deque<Uid> not_looked_at_;      ///< an earlier process may have left files of their trims

@@ -12,6 +12,7 @@ constexpr size_t kMostRemovals = 64;
 constexpr uint64_t kFlushRemovalsTicket = kRemoveTicket + 1;
 constexpr size_t kBurialsPerPoll = 256;
 constexpr uint64_t kForgottenWorthACheckpoint = 1000;  // a start would read them all again
+constexpr uint64_t kDroppedWorthACheckpoint = 64u << 20;
 constexpr uint64_t kLookEveryPolls = 16;
 constexpr uint64_t kBytesWorthAFlush = 128u << 10;
 constexpr uint64_t kUsualInterval = 32u << 20;     // of the journal, between two checkpoints
@@ -90,7 +91,7 @@ void ShardStore::on_disk_done(const DiskDone& done) {
     }
   } else if (done.ticket == kRemoveTicket) {
     --removing_;
-    if (!done.result.ok()) {
+    if (!done.result.ok() && done.result.error().code != Code::kNotFound) {
       LOG(kWarn, "segment not removed", kv("reason", done.result.error().text));
     }
   }
@@ -265,7 +266,7 @@ bool ShardStore::has_remnants() const {
 // while a replica lacks something for them, whatever else they hold of it may be its last copy.
 bool ShardStore::images_are_wanted() const {
   // Those of a busy store come by themselves; only where space is short there is a hurry.
-  bool may_wait = !sealed_ && !space_is_short();
+  bool may_wait = !sealed_ && !space_is_short() && dropped_bytes_ < kDroppedWorthACheckpoint;
   if (!may_wait && !dropped_.empty() && dropped_.front().round > older_image_) return true;
   if (lacks_journal()) return true;
   const bool is_suspect = suspect_until_ > older_image_ && !space_is_short();

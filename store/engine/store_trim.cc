@@ -79,15 +79,36 @@ void ShardStore::move_start(ReplicaLog& log, const LogStart& start) {
   if (all.size() > log.segments().size()) log.state().bytes += all.back().bytes;
 }
 
-void ShardStore::drop_segments(const std::vector<SegmentRange>& before, const ReplicaLog& log) {
+void ShardStore::drop_segments(const std::vector<SegmentRange>& before, ReplicaLog& log) {
   const std::vector<SegmentRange> kept = filer_.ranges(log);
   Dropped dropped{log.state().spec.uid, {}, gathering()};
   for (const SegmentRange& range : before) {
     auto is_it = [&](const SegmentRange& other) { return other.is_in_file_of(range); };
     if (std::any_of(kept.begin(), kept.end(), is_it)) continue;
     dropped.names.push_back({range.first, range.term});
+    dropped.bytes += range.bytes;
   }
+  if (log.may_have_strays) log.may_have_strays = add_strays(log, before, dropped);
+  dropped_bytes_ += dropped.bytes;
   if (!dropped.names.empty()) dropped_.push_back(std::move(dropped));
+}
+
+// A truncation or a crash leaves files that no list of segments names.
+bool ShardStore::add_strays(const ReplicaLog& log, std::vector<SegmentRange> known,
+                            Dropped& dropped) {
+  const auto names = disk_.list(segment_directory(dropped.uid));
+  if (!names.ok()) return names.error().code != Code::kNotFound;
+  for (const SegmentRange& range : filer_.ranges(log)) known.push_back(range);
+  std::set<std::pair<Index, Term>> files;
+  for (const SegmentRange& range : known) files.emplace(range.first, range.term);
+  bool are_left = false;
+  for (const std::string& text : *names) {
+    const auto name = parse_segment_file_name(text);
+    if (!name || files.contains({name->first, name->term})) continue;
+    if (name->first <= log.state().start.index) dropped.names.push_back(*name);
+    are_left |= name->first > log.state().start.index;
+  }
+  return are_left;
 }
 
 // One replica at a time: directories are read.
@@ -97,18 +118,10 @@ void ShardStore::look_for_dropped() {
   not_looked_at_.pop_front();
   const ReplicaLog* log = table_.find(uid);
   if (!log || !log->in_service()) return;
-  auto names = disk_.list(segment_directory(uid));
-  if (!names.ok()) return;  // it never had any
+  // A trim of this process has looked already, and its files must wait for their own round.
+  if (std::ranges::count(dropped_, uid, &Dropped::uid) > 0) return;
   Dropped dropped{uid, {}, durable_};
-  std::vector<SegmentRange> kept = filer_.ranges(*log);
-  for (const std::string& text : *names) {
-    auto name = parse_segment_file_name(text);
-    if (!name || name->first > log->state().start.index) continue;
-    auto is_it = [&](const SegmentRange& range) {
-      return range.first == name->first && range.term == name->term;
-    };
-    if (std::none_of(kept.begin(), kept.end(), is_it)) dropped.names.push_back(*name);
-  }
+  add_strays(*log, {}, dropped);
   if (!dropped.names.empty()) dropped_.push_back(std::move(dropped));
 }
 
@@ -122,6 +135,7 @@ void ShardStore::remove_dropped() {
     if (std::any_of(first.names.begin(), first.names.end(), writes)) return;
     for (const SegmentName& name : first.names) remove_file(segment_file_path(first.uid, name));
     mark<"store: segments that a trim dropped are removed">();
+    dropped_bytes_ -= first.bytes;
     dropped_.pop_front();
   }
 }

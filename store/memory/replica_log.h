@@ -86,6 +86,8 @@ class ReplicaLog {
   std::vector<SegmentRange>& segments() { return segments_; }
   const std::vector<SegmentRange>& segments() const { return segments_; }
 
+  bool may_have_strays = false;  ///< segment files that are not in segments()
+
   /// A trim entry is part of the log.
   void want_trim(Index index, ByteView body);
 

@@ -1,0 +1,108 @@
+#include "broker/space/space_account.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/mutant.h"
+
+namespace strandlog::broker {
+namespace {
+constexpr int64_t kUpdateAccountMs = 50;
+constexpr int64_t kCountLogsMs = 1000;
+constexpr size_t kMaxOwnClaims = 1000;  // further copies wait for their turn
+
+bool is_for_compaction(const wire::SpaceClaim& claim) {
+  return claim.purpose == SpacePurpose::kCompaction;
+}
+}  // namespace
+
+void SpaceAccount::claim_for_compaction(std::vector<wire::SpaceClaim> claims) {
+  if (claims == compaction_claims_) return;
+  compaction_claims_ = std::move(claims);
+  next_update_ = {};
+}
+
+void SpaceAccount::update() {
+  if (turn_.now < next_update_ && seen_claims_ == health_.claims_version()) return;
+  next_update_ = turn_.now.plus_ms(kUpdateAccountMs);
+  wire::SpaceReport report{.budget = config_.disk_budget, .claims = own_claims()};
+  report.verdicts = received_claims(report.claims);
+  // What a copy has written moves from its reservation to `used`, so both are taken together.
+  if (turn_.now >= next_count_ || !std::ranges::all_of(report.verdicts, is_for_compaction)) {
+    next_count_ = turn_.now.plus_ms(kCountLogsMs);
+    used_ = 0;
+    for (const auto& [uid, replica] : replicas_.all()) used_ += replica.stored->bytes;
+  }
+  report.used = used_;
+  report.disk_room = store_.figures().room_bytes;
+  for (wire::SpaceClaim& claim : report.verdicts) decide(claim, report);
+  granted_.clear();
+  for (const wire::SpaceClaim& claim : report.verdicts) {
+    if (claim.is_granted) granted_.emplace(claim.replica, is_for_compaction(claim));
+  }
+  metrics_.counters["disk_logs_bytes"] = report.used;
+  metrics_.counters["disk_capacity_bytes"] = capacity_of(report);
+  metrics_.counters["disk_reserved_bytes"] = report.for_copies + report.for_compaction;
+
+  const wire::SpaceReport* last = health_.space(self_.address.broker);
+  if (last != nullptr &&
+      !(are_alike(last->claims, report.claims) && are_alike(last->verdicts, report.verdicts)))
+    peers_.speak_now();
+  health_.set_space(self_.address.broker, std::move(report));
+  seen_claims_ = health_.claims_version();
+}
+
+std::vector<wire::SpaceClaim> SpaceAccount::own_claims() {
+  std::vector<wire::SpaceClaim> claims = compaction_claims_;
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    if (claims.size() >= kMaxOwnClaims) break;
+    const CatalogPartition& partition = *catalog_.partition(where);
+    const auto& [to, from, is_cancelled] = *partition.move;
+    const Replica* leader = replicas_.find(partition.group);
+    if (is_cancelled || to.uid == Uid{} || leader == nullptr || !leader->leads() ||
+        leader->group->membership().is_voter(to.uid))
+      continue;
+    if (const auto purpose = purpose_of_copy(catalog_, health_, where, from, to.broker))
+      claims.push_back({to.broker, to.uid, *purpose, leader->stored->bytes});
+  }
+  return claims;
+}
+
+std::vector<wire::SpaceClaim> SpaceAccount::received_claims(
+    const std::vector<wire::SpaceClaim>& own) const {
+  std::vector<wire::SpaceClaim> received;
+  std::set<Key> seen;  // an old leader and its successor may both list a claim
+  const auto add = [&](const std::vector<wire::SpaceClaim>& claims) {
+    for (wire::SpaceClaim claim : claims) {
+      const Key key{claim.replica, is_for_compaction(claim)};
+      if (claim.broker != self_.address.broker || !seen.insert(key).second) continue;
+      claim.is_granted = granted_.contains(key);
+      received.push_back(claim);
+    }
+  };
+  add(own);
+  for (const auto& [broker, space] : health_.spaces()) {
+    if (broker != self_.address.broker && health_.is_reachable(broker)) add(space.claims);
+  }
+  std::ranges::sort(received, {}, [](const wire::SpaceClaim& claim) {
+    return std::tuple(!claim.is_granted, claim.replica, claim.purpose);
+  });
+  return received;
+}
+
+// A copy loses its grant only if its log has outgrown the budget, which would then delete records.
+void SpaceAccount::decide(wire::SpaceClaim& claim, wire::SpaceReport& report) {
+  const Replica* copy = is_for_compaction(claim) ? nullptr : replicas_.find(claim.replica);
+  const uint64_t needed = claim.bytes - std::min(claim.bytes, copy ? copy->stored->bytes : 0);
+  const bool counts_for_budget = report.budget != 0 && claim.purpose >= SpacePurpose::kRebuild &&
+                                 !is_mutant(Mutant::kCopiesIgnoreBudget);
+  if (counts_for_budget && report.used + report.for_copies + needed > report.budget) {
+    claim.is_granted = false;
+  } else if (!claim.is_granted) {
+    claim.is_granted = needed <= room_for(report, claim.purpose);
+  }
+  if (claim.is_granted)
+    (is_for_compaction(claim) ? report.for_compaction : report.for_copies) += needed;
+}
+
+}  // namespace strandlog::broker
