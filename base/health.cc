@@ -55,6 +55,10 @@ bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
     worsen(health, HealthState::kDegraded,
            who + " has clock skew: its clock differs from the other brokers' by " +
                std::to_string(skew_ms / 1000) + " s");
+  if (const uint64_t waiting = counter(*status, "partitions_without_room", 0); waiting > 0)
+    worsen(health, HealthState::kDegraded,
+           "no broker has room for a new replica of " + counted(waiting, "partition") +
+               ": see the move-without-room events");
   if (counter(*status, "replicas_held_as_copies", 0) > 0 ||
       counter(*status, "stopped_at_unsupported_entry", 0) > 0)
     worsen(health, HealthState::kDegraded, who + " is not ready: " + status->state);

@@ -53,6 +53,7 @@ strandlog_library(broker
     controller/confirmed_reads.cc
     controller/control_plane.cc
     controller/controller.cc
+    controller/copy_admission.cc
     controller/load_survey.cc
     controller/partition_planner.cc
     controller/placement.cc

@@ -360,6 +360,7 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   for (const auto& entries : replicas_.damaged()) damaged.insert(entries.uid);
   answer.counters["replicas_damaged"] = damaged.size();
   answer.counters["replica_moves"] = catalog_.moving().size();
+  answer.counters["partitions_without_room"] = control_.partitions_without_room();
   answer.counters["uncommitted_bytes"] = replicas_.uncommitted_bytes();
   for (const auto& [name, h] : metrics_.histograms) {
     answer.histograms[name] = {h.count(),        h.sum(),           h.quantile(0.5),

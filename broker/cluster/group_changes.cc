@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "broker/replication/raft_wire.h"
+#include "broker/space/room.h"
 
 namespace strandlog::broker {
 namespace {
@@ -71,6 +72,13 @@ void GroupChanges::advance(Replica& replica, const CatalogPartition& partition) 
   if (move.to.uid != Uid{}) {
     if (!partition.made.contains(move.to.uid)) return;
     bool votes = has(now.voters, move.to.uid);  // after a loss it counted with the others
+    // Neither the copy nor the learner's promotion goes ahead without reserved space.
+    if (!votes &&
+        purpose_of_copy(catalog_, health_, {replica.spec.topic, replica.spec.partition}, move.from,
+                        move.to.broker) &&
+        reservation_of(catalog_, health_, move.to.broker, move.to.uid, false) !=
+            Reservation::kGranted)
+      return;
     if (!votes && !has(now.learners, move.to.uid)) {
       return change(replica, now.voters, {member_of(move.to)});
     }

@@ -6,6 +6,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/common/sweep.h"
 #include "broker/replication/replicas.h"
+#include "broker/view/peer_health.h"
 
 namespace strandlog::broker {
 
@@ -15,8 +16,8 @@ namespace strandlog::broker {
 /// by the shard's thread.
 class GroupChanges {
  public:
-  GroupChanges(Replicas& replicas, const Catalog& catalog)
-      : replicas_(replicas), catalog_(catalog) {}
+  GroupChanges(Replicas& replicas, const Catalog& catalog, const PeerHealth& health)
+      : replicas_(replicas), catalog_(catalog), health_(health) {}
 
   /// Takes the next step of every move in a group that is led here. Returns what the catalog does
   /// not know yet; repeat it until it does.
@@ -37,6 +38,7 @@ class GroupChanges {
 
   Replicas& replicas_;
   const Catalog& catalog_;
+  const PeerHealth& health_;
   Sweep<Uid> tidying_;
 };
 

@@ -94,8 +94,9 @@ constexpr EventKind kMoveDone{"move-done", LogLevel::kInfo,
 constexpr EventKind kMoveFailed{
     "move-failed", LogLevel::kWarn,
     "replica move cancelled: the target broker is gone, or the new replica is corrupt"};
-constexpr EventKind kMoveWithoutRoom{"move-without-room", LogLevel::kWarn,
-                                     "replica move cancelled: the target broker has no space"};
+constexpr EventKind kMoveWithoutRoom{
+    "move-without-room", LogLevel::kWarn,
+    "a new replica was cancelled or not started: the target broker has no space"};
 constexpr EventKind kMoveYielded{
     "move-yielded", LogLevel::kWarn,
     "replica move cancelled: another replica of the partition must be rebuilt first"};

@@ -36,6 +36,7 @@ class Balancer {
   void tick();
   void on_sizes(const wire::ReportSizesRequest& report) { survey_.on_sizes(report); }
   wire::BalanceAnswer describe() const;
+  const LoadSurvey& survey() const { return survey_; }
 
  private:
   enum class Phase { kRunning, kSurveying, kPlanningLeaders, kPlanningReplicas };

@@ -52,7 +52,7 @@ class ControlPlane : private CatalogFollower::Observer {
                   reporter, duty_, *this),
         server_(turn, store, peers, follower_),
         lifecycle_(config, self, turn, store, replicas, peers, catalog, leaders, follower_, duty_),
-        changes_(replicas, catalog),
+        changes_(replicas, catalog, health),
         claims_(turn, catalog),
         recovery_(self, turn, replicas, catalog, health, reporter, follower_, claims_) {}
 
@@ -66,6 +66,10 @@ class ControlPlane : private CatalogFollower::Observer {
     return follower_.begun() ? locator_.leader_of(follower_.group()) : nullptr;
   }
   void tick();
+  /// Partitions that need a new replica, for which no broker has room. Only the controller knows.
+  size_t partitions_without_room() const {
+    return controller_ ? controller_->partitions_without_room() : 0;
+  }
   /// The requests that this broker should send now.
   RequestOutbox take_requests() { return std::exchange(outbox_, {}); }
 

@@ -50,8 +50,9 @@ class Controller {
         topics_(config, turn, random, catalog, duty, writer_, confirmed_, planner_),
         operations_(config, turn, catalog, health, writer_, confirmed_),
         registry_(self, replicas, catalog, health, reporter, writer_),
-        supervisor_(config, turn, replicas, catalog, health, reporter, writer_, planner_),
-        balancer_(config, turn, catalog, locator, health, reporter, writer_, outbox) {}
+        balancer_(config, turn, catalog, locator, health, reporter, writer_, outbox),
+        room_(turn, catalog, health, balancer_.survey(), reporter),
+        supervisor_(config, turn, replicas, catalog, health, reporter, writer_, planner_, room_) {}
   Controller(const Controller&) = delete;
   Controller& operator=(const Controller&) = delete;
 
@@ -59,6 +60,7 @@ class Controller {
   OperatorRequests& operations() { return operations_; }
   Balancer& balancer() { return balancer_; }
   ConfirmedReads& confirmed_reads() { return confirmed_; }
+  size_t partitions_without_room() const { return room_.waiting(); }
 
   // ---- reports from brokers, including this one
   void on_registration(const wire::RegisterReport& report);
@@ -94,8 +96,9 @@ class Controller {
   TopicRequests topics_;
   OperatorRequests operations_;
   BrokerRegistry registry_;
-  ReplicaSupervisor supervisor_;
   Balancer balancer_;
+  CopyAdmission room_;
+  ReplicaSupervisor supervisor_;
   Time next_supervision_;
 };
 

@@ -63,7 +63,7 @@ class Planner {
     }
   }
 
-  bool delays_rebuild(const CatalogPartition& partition) const {
+  bool delays_rebuild(const wire::TopicPartition& where, const CatalogPartition& partition) const {
     if (!partition.is_relocating() || partition.move->cancelled || !can_change(partition))
       return false;
     const wire::CatalogReplica* source = partition.find(partition.move->from);
@@ -71,7 +71,8 @@ class Planner {
     // Only a rebuild that look_at() would start in place. Otherwise the move would come back.
     return std::ranges::any_of(partition.replicas, [&](const auto& replica) {
       return alive(replica.broker) && !leaves(replica.broker) && view_.has_room(replica.broker) &&
-             !view_.gave_up(replica.broker) && !is_healthy(replica, partition);
+             !view_.gave_up(replica.broker) && !is_healthy(replica, partition) &&
+             view_.fits(where, replica.uid, replica.broker);
     });
   }
 
@@ -123,6 +124,11 @@ class Planner {
     if (has_to_leave(goes)) return wish_elsewhere(spare, where, partition, goes.uid);
     bool has_room = view_.has_room(goes.broker) && !view_.gave_up(goes.broker);
     if (is_there(goes, partition) && !has_room) return false;  // both copies would be on its disk
+    if (alive(goes.broker) && !view_.fits(where, goes.uid, goes.broker)) {
+      if (wish_elsewhere(spare, where, partition, goes.uid)) return true;
+      view_.on_no_room(where, goes.uid, goes.broker);
+      return false;
+    }
     return wish(spare, where, partition, goes.uid, goes.broker);
   }
 
@@ -161,7 +167,12 @@ class Planner {
       is_complete = false;
       const bool takes_it = catalog_.wanted(broker) == wire::Wanted::kActive &&
                             !view_.is_crowded(broker) && !view_.gave_up(broker);
-      if (takes_it && wish(spare, where, partition, surplus ? surplus->uid : Uid{}, broker)) return;
+      const Uid from = surplus ? surplus->uid : Uid{};
+      if (!view_.fits(where, from, broker)) {
+        view_.on_no_room(where, from, broker);
+      } else if (takes_it && wish(spare, where, partition, from, broker)) {
+        return;
+      }
     }
     if (is_complete && surplus) remove_if_safe(spare, where, partition, *surplus);
   }
@@ -279,6 +290,12 @@ class Planner {
                       const CatalogPartition& partition, Uid from) {
     std::vector<BrokerId> free = free_for(where, partition, from);
     if (free.empty()) return false;
+    const BrokerId first = free.front();
+    std::erase_if(free, [&](BrokerId broker) { return !view_.fits(where, from, broker); });
+    if (free.empty()) {
+      view_.on_no_room(where, from, first);
+      return false;
+    }
     if (load_.empty()) count_replicas();
     const BrokerId to = std::ranges::min(free, {}, [&](BrokerId broker) {
       return std::pair(in_rack(partition, broker, from), load_[broker]);
@@ -403,7 +420,7 @@ std::vector<wire::catalog::CancelMove> plan_cancels_for_rebuilds(const Catalog& 
   const Planner planner(catalog, view);
   for (const auto& where : catalog.moving()) {
     const CatalogPartition& partition = *catalog.partition(where);
-    if (planner.delays_rebuild(partition))
+    if (planner.delays_rebuild(where, partition))
       cancels.push_back({where, partition.creation, partition.move->to.uid});
   }
   return cancels;

@@ -29,6 +29,12 @@ struct View {
   std::function<bool(BrokerId)> is_crowded = [](BrokerId) { return false; };
   /// A newcomer there was given up lately, for want of room.
   std::function<bool(BrokerId)> gave_up = [](BrokerId) { return false; };
+  /// A copy of the partition fits on the broker, in the place of that replica.
+  std::function<bool(const wire::TopicPartition&, Uid, BrokerId)> fits =
+      [](const auto&, Uid, BrokerId) { return true; };
+  /// Is called for a copy that is needed and not planned, because it does not fit.
+  std::function<void(const wire::TopicPartition&, Uid, BrokerId)> on_no_room = [](const auto&, Uid,
+                                                                                  BrokerId) {};
 };
 
 /// Moves to propose now, most endangered partitions first, under uids from catalog.next_uid() on:
@@ -39,7 +45,8 @@ struct View {
 /// that went on with fewer than it should have; and for the catalog's group a voter more while it
 /// has fewer than the cluster's size asks for (1, 3 from three brokers on, 5 from five), and one
 /// less when it leaves and every other broker has one. A reassignment, or a lower replication
-/// factor, takes one step at a time. A new replica prefers a rack that has none. None for a
+/// factor, takes one step at a time. A new replica prefers a rack that has none, and goes to
+/// another broker if it does not fit on its own. None for a
 /// partition without a live majority: nobody could take it in. To each broker come at most `most`
 /// moves at a time, not counting those that cannot end now.
 std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,

@@ -68,7 +68,13 @@ View ReplicaSupervisor::view() const {
           },
           [this](BrokerId id) { return !health_.is_full(id); },
           [this](BrokerId id) { return health_.is_crowded(id); },
-          [this](BrokerId id) { return refusals_.holds(turn_.now, id); }};
+          [this](BrokerId id) { return refusals_.holds(turn_.now, id); },
+          [this](const wire::TopicPartition& where, Uid from, BrokerId to) {
+            return room_.admits(where, from, to);
+          },
+          [this](const wire::TopicPartition& where, Uid from, BrokerId to) {
+            room_.note_waiting(where, from, to);
+          }};
 }
 
 bool ReplicaSupervisor::can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const {
@@ -118,7 +124,13 @@ void ReplicaSupervisor::make_room() {
   for (const wire::TopicPartition& where : catalog_.moving()) {
     const CatalogMove& move = *catalog_.partition(where)->move;
     if (!move.cancelled) newcomers.insert(move.to.uid);
+    if (room_.take_refusal(where)) {
+      writer_.propose_once(
+          "cancel " + std::to_string(move.to.uid.value),
+          wire::catalog::CancelMove{where, catalog_.partition(where)->creation, move.to.uid});
+    }
   }
+  room_.expire();
   refusals_.look(turn_.now, newcomers);
   const int64_t news_ms = config_.retention_check_ms + kFullIsOldMs;
   for (const auto& retreat : plan_retreats(catalog_, view())) {

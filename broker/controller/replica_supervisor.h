@@ -10,6 +10,7 @@
 #include "broker/common/event_reporter.h"
 #include "broker/common/turn.h"
 #include "broker/controller/catalog_writer.h"
+#include "broker/controller/copy_admission.h"
 #include "broker/controller/partition_planner.h"
 #include "broker/controller/reconciler.h"
 #include "broker/controller/refusals.h"
@@ -25,7 +26,7 @@ class ReplicaSupervisor {
  public:
   ReplicaSupervisor(const BrokerConfig& config, const Turn& turn, Replicas& replicas,
                     const Catalog& catalog, const PeerHealth& health, EventReporter& reporter,
-                    CatalogWriter& writer, PartitionPlanner& planner)
+                    CatalogWriter& writer, PartitionPlanner& planner, CopyAdmission& room)
       : config_(config),
         turn_(turn),
         replicas_(replicas),
@@ -33,7 +34,8 @@ class ReplicaSupervisor {
         health_(health),
         reporter_(reporter),
         writer_(writer),
-        planner_(planner) {}
+        planner_(planner),
+        room_(room) {}
 
   /// Proposes new replicas for lost, faulty and leaving ones, and restarts stuck creations.
   void replace_replicas();
@@ -65,6 +67,7 @@ class ReplicaSupervisor {
   EventReporter& reporter_;
   CatalogWriter& writer_;
   PartitionPlanner& planner_;
+  CopyAdmission& room_;
   Refusals refusals_;
   PlanCursor cursor_;
   std::map<uint64_t, Time> unfinished_;  ///< creation numbers, and when they were first seen

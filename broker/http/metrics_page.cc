@@ -76,6 +76,9 @@ constexpr StatusMetric kStatusMetrics[] = {
      "Bytes that the logs on this broker can have: the smaller of its disk and its disk.budget."},
     {"disk_reserved_bytes", "disk_reserved_bytes",
      "Bytes reserved on this broker for moves, rebuilds and compaction."},
+    {"partitions_without_room", "partitions_without_room",
+     "Partitions that need a new replica for which no broker has room. Only the controller "
+     "counts."},
     {"trims_total", "trims_total",
      "Times that retention or a request has moved the start of a log."},
     {"compactions_total", "compactions_total", "Compaction passes that this broker has finished."},

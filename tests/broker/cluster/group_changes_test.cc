@@ -67,7 +67,7 @@ class GroupChangesTest : public BrokerOne {
   }
   size_t learners() { return replica().group->membership().learners.size(); }
 
-  GroupChanges changes_{replicas_, catalog_};
+  GroupChanges changes_{replicas_, catalog_, health_};
 };
 
 TEST_F(GroupChangesTest, ANewcomerListensAndThenTakesItsPlace) {
