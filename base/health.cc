@@ -26,6 +26,19 @@ uint64_t counter(const HealthFacts::Status& status, const std::string& name, uin
 bool judge_disk(HealthVerdict& health, const std::string& who, const HealthFacts::Status& status) {
   const uint64_t free = counter(status, "disk_free_bytes", UINT64_MAX);
   const std::string left = free == UINT64_MAX ? "" : " (" + human_bytes(free) + " free)";
+  if (const uint64_t stalls = counter(status, "disk_stalls_recent", 0); stalls > 0)
+    worsen(
+        health, HealthState::kDegraded,
+        who + " has a slow disk: " + counted(stalls, "stall") + " made it give up its leaderships");
+  if (counter(status, "budget_deletions_recent", 0) > 0)
+    worsen(health, HealthState::kDegraded,
+           who +
+               " has deleted records for disk.budget in the last 5 minutes: see the budget-deleted "
+               "events");
+  if (const uint64_t over = counter(status, "disk_over_budget_bytes", 0); over > 0)
+    worsen(health, HealthState::kDegraded,
+           who + " exceeds its disk.budget by " + human_bytes(over) +
+               ", and waits for the balancer to move replicas");
   if (counter(status, "disk_full", 0) > 0) {
     worsen(health, HealthState::kDegraded, who + " rejects writes: its disk is full" + left);
     return true;

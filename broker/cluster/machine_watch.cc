@@ -10,6 +10,7 @@ namespace strandlog::broker {
 namespace {
 constexpr int64_t kSkewLastsMs = 1000;
 constexpr int64_t kFullForMs = 5000;
+constexpr int64_t kShowStallMs = 20'000;
 }  // namespace
 
 // A replica may be elected again while the disk is stalled. Shard::act() makes it step down.
@@ -18,7 +19,10 @@ void MachineWatch::watch_disk() {
   bool over = patience_.is_over(turn_.now) && !is_mutant(Mutant::kStuckDiskKeepsLeading);
   bool news = over && !stalled_;
   stalled_ = over;
+  if (over) stall_shown_until_ = turn_.now.plus_ms(kShowStallMs);
+  if (turn_.now >= stall_shown_until_) recent_stalls_ = 0;
   if (!news) return;
+  ++recent_stalls_;
   replicas_.step_down_all();
   mark<"broker: a stalled disk gives up leaderships">();
   ++metrics_.counters["disk_stalls_total"];

@@ -60,6 +60,9 @@ class MachineWatch {
   LeadershipPolicy& policy_;
   DiskPatience patience_;
   bool stalled_ = false;
+  /// Since the disk last went 20 s without one.
+  uint64_t& recent_stalls_ = metrics_.counters["disk_stalls_recent"];
+  Time stall_shown_until_;
   bool full_ = false;
   Time full_until_;
   std::optional<Time> skewed_since_;

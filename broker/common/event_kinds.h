@@ -79,6 +79,9 @@ constexpr EventKind kDiskFull{
     "the disk is full: transferring leaderships to brokers that have space"};
 constexpr EventKind kDiskHasRoom{"disk-has-room", LogLevel::kInfo,
                                  "the disk has space again: accepting records"};
+constexpr EventKind kBudgetDeleted{
+    "budget-deleted", LogLevel::kWarn,
+    "a broker's disk.budget has deleted records that the topic's retention would have kept"};
 constexpr EventKind kDiskStalled{"disk-stalled", LogLevel::kWarn,
                                  "the disk is not responding: giving up leaderships"};
 

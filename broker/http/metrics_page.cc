@@ -79,6 +79,8 @@ constexpr StatusMetric kStatusMetrics[] = {
     {"partitions_without_room", "partitions_without_room",
      "Partitions that need a new replica for which no broker has room. Only the controller "
      "counts."},
+    {"disk_over_budget_bytes", "disk_over_budget_bytes",
+     "Bytes above disk.budget that wait for the balancer, instead of being deleted."},
     {"trims_total", "trims_total",
      "Times that retention or a request has moved the start of a log."},
     {"compactions_total", "compactions_total", "Compaction passes that this broker has finished."},

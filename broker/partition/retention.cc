@@ -4,14 +4,21 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <utility>
 
 #include "base/log.h"
 #include "base/mark.h"
+#include "base/mutant.h"
 #include "broker/common/topic_settings.h"
+#include "broker/space/room.h"
 
 namespace strandlog::broker {
 namespace {
 constexpr size_t kMostTrimmed = 4096;  // partitions in one request
+// A broker that loses its room for a moment must not end the wait for the balancer.
+constexpr int64_t kBudgetWaitMs = 60'000;
+constexpr int64_t kMinAbsenceMs = 600'000;
+constexpr int64_t kShowBudgetDeletionMs = 300'000;
 }  // namespace
 
 std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
@@ -57,13 +64,14 @@ uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths) {
 // comes to about the same however far the others are with theirs.
 std::optional<uint64_t> Retention::longest_in_budget() {
   uint64_t budget = config_.disk_budget;
+  metrics_.counters["disk_over_budget_bytes"] = 0;
   if (budget == 0) return std::nullopt;
   uint64_t coming = 0;
   std::set<GroupId> compacted;       // they count, and give nothing
   std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
   for (const auto& [uid, replica] : replicas_.all()) {
     uint64_t bytes = store_.replicas().at(uid).bytes;
-    if (is_newcomer(replica)) {
+    if (is_newcomer(replica) || is_leaving(replica)) {
       coming += bytes;
       continue;
     }
@@ -86,7 +94,49 @@ std::optional<uint64_t> Retention::longest_in_budget() {
   }
   is_near_budget_ = used + coming >= budget / 10 * 9;
   if (used <= budget) return std::nullopt;
-  return longest_without(used - budget, lengths);
+  if (can_shed_a_replica()) budget_waits_until_ = turn_.now.plus_ms(kBudgetWaitMs);
+  if (turn_.now >= budget_waits_until_) return longest_without(used - budget, lengths);
+  metrics_.counters["disk_over_budget_bytes"] = used - budget;
+  return std::nullopt;
+}
+
+// The cluster has chosen the broker, so it must choose another one before records are lost for
+// that. The limit is below the balancer's own, so that the balancer finds every move that this
+// finds.
+bool Retention::can_shed_a_replica() const {
+  if (!config_.balance.is_enabled || catalog_.feature_level() < kLevelBalancing ||
+      is_mutant(Mutant::kCopiesIgnoreBudget))
+    return false;
+  std::map<BrokerId, uint64_t> rooms;
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    if (id == self_.address.broker || broker.wanted == wire::Wanted::kLeaving ||
+        health_.unreachable_ms(id) > std::max(config_.replace_after_ms, kMinAbsenceMs))
+      continue;
+    if (const wire::SpaceReport* space = health_.space(id)) {
+      const uint64_t limit = capacity_of(*space) / 4 * 3;
+      if (limit > space->used) rooms[id] = limit - space->used;
+    } else if (catalog_.feature_level() >= kLevelSpaceAccounts) {
+      rooms[id] = UINT64_MAX;  // it has not reported yet
+    }
+  }
+  return !rooms.empty() && std::ranges::any_of(replicas_.all(), [&](const auto& entry) {
+    const Replica& replica = entry.second;
+    const wire::TopicPartition where{replica.spec.topic, replica.spec.partition};
+    const CatalogPartition* partition = catalog_.partition(where);
+    if (where == kCatalogPartition || partition == nullptr || is_newcomer(replica) ||
+        is_leaving(replica))
+      return false;
+    return std::ranges::any_of(rooms, [&](const auto& room) {
+      return !partition->on(room.first) && replica.stored->bytes <= room.second;
+    });
+  });
+}
+
+bool Retention::is_leaving(const Replica& replica) const {
+  const auto* partition = catalog_.partition({replica.spec.topic, replica.spec.partition});
+  return partition && partition->move && !partition->move->cancelled &&
+         partition->move->from == replica.spec.uid &&
+         partition->move->to.broker != self_.address.broker;
 }
 
 // Who only follows cannot let go of anything by itself.
@@ -134,6 +184,7 @@ void Retention::tick() {
     next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
     health_.forget_budgets_of_unreachable_brokers();
     health_.set_longest_log(self_.address.broker, longest_in_budget());
+    if (turn_.now >= budget_shown_until_) metrics_.counters["budget_deletions_recent"] = 0;
   }
   enforcing_.start(turn_.now, config_.retention_check_ms);
   enforcing_.step(turn_.now, replicas_.all(),
@@ -153,7 +204,18 @@ void Retention::enforce(const Replica& known) {
   }
   rule.before = replica.deleted_below;
   if (!turn_.clock.is_confirmed()) rule.ms = -1;
-  if (auto start = decide(replica, rule)) trim(replica, *start, "retention");
+  const auto start = decide(replica, rule);
+  if (!start) return;
+  const bool has_budget = std::exchange(rule.most, std::nullopt).has_value();
+  const auto by_settings = has_budget ? decide(replica, rule) : start;
+  const Offset from =
+      std::max(replicas_.log_start(replica), by_settings ? by_settings->offset : Offset{});
+  const bool is_for_budget = has_budget && from < start->offset;
+  if (!trim(replica, *start, is_for_budget ? "disk.budget" : "retention") || !is_for_budget) return;
+  budget_shown_until_ = turn_.now.plus_ms(kShowBudgetDeletionMs);
+  ++metrics_.counters["budget_deletions_recent"];
+  reporter_.tell_of(replica.spec.uid, events::kBudgetDeleted,
+                    {kv("from", from), kv("to", start->offset)});
 }
 
 RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
@@ -178,18 +240,19 @@ std::optional<store::LogStart> Retention::decide(const Replica& replica,
   return decide_trim(rule, store_.replicas().at(uid), pieces, replica.commit, turn_.wall_ms);
 }
 
-void Retention::trim(Replica& replica, const store::LogStart& start, const char* why) {
+bool Retention::trim(Replica& replica, const store::LogStart& start, const char* why) {
   const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
-  if (!state.trims.empty() || !replica.group->committed_in_term()) return;  // one at a time
+  if (!state.trims.empty() || !replica.group->committed_in_term()) return false;  // one at a time
   Offset from = state.prefix ? state.prefix->start : state.start.offset;
   auto proposed =
       replicas_.propose(replica, EntryKind::kTrim, 0, store::encode_log_start(start), 0);
-  if (!proposed.ok()) return;  // a transfer is under way: the next leader looks as well
+  if (!proposed.ok()) return false;  // a transfer is under way: the next leader looks as well
   mark<"broker: retention trims a log">();
   ++metrics_.counters["trims_total"];
   LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
       kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
       kv("from", from), kv("to", start.offset));
+  return true;
 }
 
 void Retention::handle(const ReplyTo& to, const wire::TrimRequest& request) {

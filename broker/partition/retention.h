@@ -11,6 +11,7 @@
 #include "base/metrics.h"
 #include "broker/catalog/catalog.h"
 #include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
 #include "broker/common/sweep.h"
 #include "broker/common/turn.h"
@@ -49,7 +50,7 @@ class Retention {
  public:
   Retention(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
             Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
-            PeerHealth& health, Metrics& metrics)
+            PeerHealth& health, Metrics& metrics, EventReporter& reporter)
       : config_(config),
         self_(self),
         turn_(turn),
@@ -58,7 +59,8 @@ class Retention {
         catalog_(catalog),
         locator_(locator),
         health_(health),
-        metrics_(metrics) {}
+        metrics_(metrics),
+        reporter_(reporter) {}
   void tick();
   /// Whether the logs here had nine tenths of `disk.budget` at the last look: nothing else is to
   /// come, or what others have here would go for it.
@@ -73,13 +75,18 @@ class Retention {
   /// How long a log may be for all that are here to fit `disk.budget`; none: they do. One that is
   /// still to get its vote counts for nothing: it may be given up.
   std::optional<uint64_t> longest_in_budget();
+  /// The balancer could move a replica from here to a broker that has room for it.
+  bool can_shed_a_replica() const;
+  /// The replica is being moved to another broker, or has been.
+  bool is_leaving(const Replica& replica) const;
   /// The same for every broker with a voter of this group.
   std::optional<uint64_t> longest_for_voters(const Replica& replica) const;
   bool is_newcomer(const Replica& replica) const;
   bool is_compacted_topic(const Replica& replica) const;
   std::optional<store::LogStart> decide(const Replica& replica, const RetentionRule& rule) const;
   wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);
-  void trim(Replica& replica, const store::LogStart& start, const char* why);
+  /// False if it has proposed nothing.
+  bool trim(Replica& replica, const store::LogStart& start, const char* why);
 
   const BrokerConfig& config_;
   const Self& self_;
@@ -90,10 +97,13 @@ class Retention {
   const PartitionLocator& locator_;
   PeerHealth& health_;
   Metrics& metrics_;
+  EventReporter& reporter_;
   Sweep<Uid> enforcing_, limiting_;
   Time next_look_;             ///< at the disk budget
   Index segments_limited_at_;  ///< the catalog's index then
   bool is_near_budget_ = false;
+  Time budget_waits_until_;  ///< for the balancer
+  Time budget_shown_until_;  ///< `health` reports the last deletion
 };
 
 }  // namespace strandlog::broker

@@ -48,8 +48,8 @@ class DiskBudget : public BrokerOne {
     return store_->replicas().at(kShared).trims.size();
   }
 
-  Retention retention_{config_,  self_,    turn_,   *store_, replicas_,
-                       catalog_, locator_, health_, metrics_};
+  Retention retention_{config_,  self_,    turn_,   *store_,  replicas_,
+                       catalog_, locator_, health_, metrics_, reporter_};
 };
 
 TEST_F(DiskBudget, LetsGoOfRecordsWhenALogIsAdded) {
@@ -129,6 +129,30 @@ TEST_F(DiskBudget, NothingGoesForANewcomerThatTheCatalogDoesNotKnowYet) {
 TEST_F(DiskBudget, CountsALogThatIsBeingRepairedOnce) {
   make_beside(spec_.group);
   EXPECT_EQ(trims(), 0u);
+}
+
+TEST_F(DiskBudget, ADeletionIsAnEvent) {
+  config_.disk_budget /= 2;
+  EXPECT_EQ(trims(), 1u);
+  EXPECT_EQ(broker_events_.answer({}).events.back().name, "budget-deleted");
+  EXPECT_EQ(metrics_.counters["budget_deletions_recent"], 1u);
+}
+
+TEST_F(DiskBudget, WaitsForTheBalancerWhileAnotherBrokerHasRoom) {
+  config_.disk_budget /= 2;
+  config_.balance.is_enabled = true;
+  CatalogState state = catalog_with({spec_.group});
+  state.feature_level = kLevelBalancing;
+  catalog_ = *Catalog::from(std::move(state));
+  health_.set_space(BrokerId{2}, {.disk_room = 1u << 30});
+  EXPECT_EQ(trims(), 0u);
+  EXPECT_GT(metrics_.counters["disk_over_budget_bytes"], 0u);
+
+  health_.set_space(BrokerId{2}, {.disk_room = 1000});
+  turn_.now = turn_.now.plus_ms(30'000);
+  EXPECT_EQ(trims(), 0u);
+  turn_.now = turn_.now.plus_ms(30'000);
+  EXPECT_EQ(trims(), 1u);
 }
 
 }  // namespace
