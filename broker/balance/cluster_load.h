@@ -25,6 +25,8 @@ struct ClusterLoad {
     uint64_t leaders = 0;
     uint64_t replicas = 0;
     uint64_t bytes = 0;
+    uint64_t capacity = UINT64_MAX;  ///< for all its logs; that value if it is not known
+    uint64_t other_bytes = 0;        ///< what it uses beyond the known sizes of its replicas
   };
   struct Partition {
     wire::TopicPartition where;
@@ -59,6 +61,7 @@ struct BalanceStep {
   wire::TopicPartition where;
   BrokerId from, to;
   uint64_t bytes = 0;
+  bool may_share_rack = false;  ///< the source is so full that the target's rack does not matter
 };
 
 }  // namespace strandlog::broker

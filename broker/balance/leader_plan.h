@@ -12,7 +12,7 @@ namespace strandlog::broker {
 /// even as they are and makes the cluster's more even. Repeated plans therefore end.
 class LeaderPlan {
  public:
-  static constexpr size_t kMaxTransfers = 1000;
+  static constexpr size_t kMaxTransfers = 10'000;
 
   /// Changes the leaders in `load` as planned.
   explicit LeaderPlan(ClusterLoad& load) : load_(load), in_topic_(load.brokers.size()) {}

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <utility>
 
 namespace strandlog::broker {
@@ -13,6 +14,9 @@ constexpr size_t kLargestKept = 32;
 constexpr size_t kSampleSize = 256;
 // A smaller relative gain in bytes is not worth a move.
 constexpr double kMinBytesGap = 0.02;
+// Disks of one size differ a little in what else they hold.
+constexpr double kEqualCapacity = 0.8;
+constexpr double kMinWeight = 1e-6;
 
 double real(uint64_t value) { return static_cast<double>(value); }
 
@@ -25,10 +29,17 @@ ReplicaPlan::ReplicaPlan(ClusterLoad& load, const Options& options)
       arrivals_(load.brokers.size()),
       departures_(load.brokers.size()),
       is_stuck_(load.brokers.size()) {
+  double largest = 1;
+  for (const auto& broker : load.brokers) {
+    if (broker.is_active && broker.capacity != UINT64_MAX)
+      largest = std::max(largest, real(broker.capacity));
+  }
   double active = 0, replicas = 0, bytes = 0;
   for (const auto& broker : load.brokers) {
+    weights_.push_back(
+        std::clamp(real(broker.capacity) / (kEqualCapacity * largest), kMinWeight, 1.0));
     if (!broker.is_active) continue;
-    ++active;
+    active += weights_.back();
     replicas += real(broker.replicas);
     bytes += real(broker.bytes);
   }
@@ -45,6 +56,10 @@ bool ReplicaPlan::advance(size_t budget) {
     if (indexed_ < load_.partitions.size()) {
       index_partition(indexed_);
       spread_racks(indexed_++);
+      continue;
+    }
+    if (shed_ < load_.brokers.size()) {
+      shed(shed_++);
       continue;
     }
     if (!std::exchange(has_started_, true) && !is_triggered()) return true;
@@ -96,10 +111,55 @@ void ReplicaPlan::spread_racks(uint32_t position) {
   work_ += load_.brokers.size();
   for (uint32_t broker = 0; broker < load_.brokers.size(); ++broker) {
     const ClusterLoad::Broker& target = load_.brokers[broker];
-    if (!target.is_active || !target.has_room || in_rack_of(broker) > 0) continue;
+    if (!target.is_active || !fits(position, broker) || in_rack_of(broker) > 0) continue;
     if (to == kNoBroker || is_lighter(broker, to)) to = broker;
   }
   if (to != kNoBroker) move(position, from, to);
+}
+
+double ReplicaPlan::fill_of(uint32_t broker, uint64_t added) const {
+  const ClusterLoad::Broker& one = load_.brokers[broker];
+  return real(one.bytes + one.other_bytes + added) / std::max(real(one.capacity), 1.0);
+}
+
+bool ReplicaPlan::fits(uint32_t position, uint32_t to) const {
+  return load_.brokers[to].has_room && fill_of(to, load_.partitions[position].bytes) <= kLowMark;
+}
+
+// The largest replicas go first, so that the fewest moves make room.
+void ReplicaPlan::shed(uint32_t from) {
+  if (!load_.brokers[from].is_active || fill_of(from) < kHighMark) return;
+  std::vector<uint32_t> movable = candidates_[from].partitions;
+  std::erase_if(movable, [this](uint32_t position) {
+    return !load_.partitions[position].may_move || load_.partitions[position].bytes == 0;
+  });
+  std::ranges::stable_sort(movable, std::greater(),
+                           [this](uint32_t position) { return load_.partitions[position].bytes; });
+  for (const bool may_share_rack : {false, true}) {
+    for (const uint32_t position : movable) {
+      if (moves_.size() >= kMaxMoves || fill_of(from) <= (may_share_rack ? kFullMark : kLowMark))
+        break;
+      const uint32_t to = target_for(position, from, may_share_rack);
+      if (to == kNoBroker) continue;
+      move(position, from, to);
+      moves_.back().may_share_rack = may_share_rack;
+    }
+  }
+}
+
+uint32_t ReplicaPlan::target_for(uint32_t position, uint32_t from, bool may_share_rack) {
+  const auto replicas = load_.replicas_of(load_.partitions[position]);
+  if (std::ranges::count(replicas, from) == 0) return kNoBroker;  // an earlier move has taken it
+  uint32_t best = kNoBroker;
+  work_ += load_.brokers.size();
+  for (uint32_t to = 0; to < load_.brokers.size(); ++to) {
+    if (!load_.brokers[to].is_active || !fits(position, to) ||
+        std::ranges::count(replicas, to) > 0 ||
+        (!may_share_rack && !keeps_racks(position, from, to)))
+      continue;
+    if (best == kNoBroker || fill_of(to) < fill_of(best)) best = to;
+  }
+  return best;
 }
 
 bool ReplicaPlan::is_triggered() const {
@@ -165,18 +225,23 @@ void ReplicaPlan::choose_broker() {
 std::optional<uint32_t> ReplicaPlan::best_move(uint32_t from, uint32_t to) {
   const Gap between = gap(from, to);
   const double bytes_gap = between.bytes / unit_bytes_ - kMinBytesGap;
-  if (!load_.brokers[to].has_room || (between.replicas < 2 && bytes_gap <= 0)) return std::nullopt;
-  const double count_gain = (between.replicas - 1) / (mean_replicas_ * mean_replicas_);
+  // A replica changes the gap by twice this much.
+  const double unit = (1 / weights_[from] + 1 / weights_[to]) / 2;
+  if (!load_.brokers[to].has_room || (between.replicas <= unit && bytes_gap <= 0))
+    return std::nullopt;
+  const double count_gain = (between.replicas - unit) / (mean_replicas_ * mean_replicas_);
   const double ideal = std::max(between.bytes, 0.0) / std::max(between.replicas, 2.0);
   std::optional<uint32_t> best;
   std::pair<bool, double> best_rank;
   const auto consider = [&](uint32_t position) {
     const ClusterLoad::Partition& partition = load_.partitions[position];
     const double size = real(partition.bytes) / unit_bytes_;
-    if (!partition.may_move || count_gain + size * (bytes_gap - size) <= 0) return;
+    if (!partition.may_move || count_gain + size * (bytes_gap - unit * size) <= 0) return;
     const double distance = std::abs(real(partition.bytes) - ideal);
     if (best && std::pair(false, distance) >= best_rank) return;
-    if (!keeps_racks(position, from, to)) return;
+    if (!fits(position, to) || !keeps_racks(position, from, to)) return;
+    if (options_.pinned && options_.pinned->contains({partition.where, load_.brokers[from].id}))
+      return;
     work_ += 8;
     const std::pair rank(in_topic(position, to) >= in_topic(position, from), distance);
     if (best && rank >= best_rank) return;
@@ -230,14 +295,18 @@ void ReplicaPlan::move(uint32_t position, uint32_t from, uint32_t to) {
 }
 
 ReplicaPlan::Gap ReplicaPlan::gap(uint32_t from, uint32_t to) const {
-  return {real(load_.brokers[from].replicas) - real(load_.brokers[to].replicas),
-          real(load_.brokers[from].bytes) - real(load_.brokers[to].bytes)};
+  const auto between = [&](uint64_t ClusterLoad::Broker::*field) {
+    return real(load_.brokers[from].*field) / weights_[from] -
+           real(load_.brokers[to].*field) / weights_[to];
+  };
+  return {between(&ClusterLoad::Broker::replicas), between(&ClusterLoad::Broker::bytes)};
 }
 
 ReplicaPlan::Gap ReplicaPlan::deviation(uint32_t broker) const {
-  const double replicas = std::abs(real(load_.brokers[broker].replicas) - mean_replicas_);
-  return {replicas < 1 ? 0 : replicas / mean_replicas_,
-          std::abs(real(load_.brokers[broker].bytes) - mean_bytes_) / unit_bytes_};
+  const double weight = weights_[broker];
+  const double replicas = std::abs(real(load_.brokers[broker].replicas) - weight * mean_replicas_);
+  return {replicas < 1 ? 0 : replicas / (weight * mean_replicas_),
+          std::abs(real(load_.brokers[broker].bytes) - weight * mean_bytes_) / unit_bytes_};
 }
 
 }  // namespace strandlog::broker

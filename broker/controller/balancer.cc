@@ -17,7 +17,9 @@ namespace {
 
 constexpr int64_t kTickMs = 100;
 constexpr size_t kSurveyedPerTick = 4096;
-constexpr size_t kTransfersPerTick = 10;
+constexpr size_t kMinTransfersPerTick = 10, kMaxTransfersPerTick = 100;
+constexpr size_t kPartitionsPerTransferInTick = 500;
+constexpr int64_t kMinBytesRestMs = 30'000;
 // Transfers must end, and their results must be known, before the next survey.
 constexpr int64_t kRoundMs = 2000;
 constexpr int64_t kIdlePartitionsPerMs = 5;
@@ -78,9 +80,25 @@ void Balancer::extend_holds() {
   if (!command.items.empty()) writer_.propose_once("extend holds", command);
 }
 
+void Balancer::watch_moves() {
+  std::set<Uid> copying;
+  std::erase_if(running_, [&](const auto& entry) {
+    const auto& [uid, step] = entry;
+    const CatalogPartition* partition = catalog_.partition(step.where);
+    if (partition == nullptr) return true;
+    if (partition->move && partition->move->to.uid == uid) return !copying.insert(uid).second;
+    if (partition->find(uid) == nullptr) failures_.add(turn_.now, uid, step.to);
+    return true;
+  });
+  failures_.look(turn_.now, copying);
+}
+
 void Balancer::begin_round() {
   extend_holds();
+  watch_moves();
   survey_.begin(load_);
+  for (ClusterLoad::Broker& broker : load_.brokers)
+    broker.has_room = broker.has_room && !failures_.holds(turn_.now, broker.id);
   phase_ = Phase::kSurveying;
 }
 
@@ -114,7 +132,8 @@ std::string Balancer::why_replicas_wait() const {
 
 // Retention makes sizes rise and fall. So bytes alone start a run at most once per balance.hold.
 ReplicaPlan::Options Balancer::plan_options() const {
-  ReplicaPlan::Options options{.min_mean_bytes = config_.balance.min_mean_bytes};
+  ReplicaPlan::Options options{.min_mean_bytes = config_.balance.min_mean_bytes,
+                               .pinned = &placed_};
   if (is_moving_) return options;
   options.count_trigger = kTrigger;
   options.bytes_trigger =
@@ -131,22 +150,30 @@ void Balancer::end_round(std::vector<BalanceStep> moves) {
     reporter_.tell(events::kBalanceBegun, {kv("moves", moves_.size())});
   if (is_moving_ && moves_.empty() && waits_for_.empty() && catalog_.moving().empty()) {
     is_moving_ = false;
-    evens_bytes_again_ = turn_.now.plus_ms(config_.balance.hold_ms);
+    placed_.clear();
+    evens_bytes_again_ = turn_.now.plus_ms(std::max(config_.balance.hold_ms, kMinBytesRestMs));
     reporter_.tell(events::kBalanceDone, {});
   }
-  const auto sending_ms = static_cast<int64_t>(transfers_.size() / kTransfersPerTick) * kTickMs;
+  const auto sending_ms = static_cast<int64_t>(transfers_.size() / transfers_per_tick()) * kTickMs;
   const int64_t idle_ms = std::ssize(load_.partitions) / kIdlePartitionsPerMs;
   next_round_ = turn_.now.plus_ms(std::max(kRoundMs + sending_ms, idle_ms));
 }
 
+// A cluster of any size evens out its leaders in about a minute.
+size_t Balancer::transfers_per_tick() const {
+  return std::clamp(catalog_.partition_count() / kPartitionsPerTransferInTick, kMinTransfersPerTick,
+                    kMaxTransfersPerTick);
+}
+
 void Balancer::start_transfers() {
-  const size_t end = std::min(transfers_.size(), transfers_sent_ + kTransfersPerTick);
+  const size_t end = std::min(transfers_.size(), transfers_sent_ + transfers_per_tick());
   for (; transfers_sent_ < end; ++transfers_sent_) {
     const BalanceStep& step = transfers_[transfers_sent_];
     const CatalogPartition* partition = catalog_.partition(step.where);
     if (!partition || !survey_.is_free_to_change(*partition) || !survey_.is_settled(step.to))
       continue;
     outbox_.push_back({step.from, wire::TransferLeaderRequest{step.where, step.to, true}});
+    survey_.on_transfer(step);
   }
 }
 
@@ -162,7 +189,7 @@ bool Balancer::can_move(const BalanceStep& step, const CatalogPartition& partiti
       return replica.broker != step.from && catalog_.rack(replica.broker) == rack;
     });
   };
-  return others_in_rack_of(step.from) || !others_in_rack_of(step.to);
+  return step.may_share_rack || others_in_rack_of(step.from) || !others_in_rack_of(step.to);
 }
 
 void Balancer::start_moves() {
@@ -194,6 +221,8 @@ void Balancer::start_moves() {
                    {kv("partition", name_of(catalog_, step.where)), kv("broker", step.to),
                     kv("uid", uid), kv("instead_of", move.from)});
     last_proposal_ = *proposed;
+    running_[uid] = step;
+    placed_.emplace(step.where, step.to);
     uid = uid.plus(1);
     ++incoming[step.to];
     ++outgoing[step.from];
@@ -241,6 +270,11 @@ wire::BalanceAnswer Balancer::describe() const {
   // A broker that has joined since the last survey is not in the plan yet.
   if (answer.reason.empty() && brokers_.size() != catalog_.brokers().size())
     answer.reason = "the brokers have changed since the last plan";
+  for (const ClusterLoad::Broker& broker : brokers_) {
+    if (answer.reason.empty() && failures_.holds(turn_.now, broker.id))
+      answer.reason =
+          "the last move to " + name_of(broker.id) + " was cancelled, and the next one waits";
+  }
   const bool has_work = is_moving_ || !answer.moves.empty() || !answer.transfers.empty();
   answer.state = !answer.reason.empty() ? "waiting" : has_work ? "balancing" : "balanced";
   if (catalog_.is_balancing_paused()) answer.state = "paused";

@@ -1,7 +1,9 @@
 // Balancer: runs the pure plans of broker/balance on the controller, and starts their steps.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,6 +13,7 @@
 #include "broker/common/outbox.h"
 #include "broker/controller/catalog_writer.h"
 #include "broker/controller/load_survey.h"
+#include "broker/controller/refusals.h"
 
 namespace strandlog::broker {
 
@@ -46,12 +49,15 @@ class Balancer {
   void watch_topics();
   void begin_round();
   void extend_holds();
+  /// Finds the moves that have ended without their new replica, and backs off from their targets.
+  void watch_moves();
   void end_survey();
   void end_leader_plan();
   void end_round(std::vector<BalanceStep> moves);
   std::string why_replicas_wait() const;
   ReplicaPlan::Options plan_options() const;
   void start_transfers();
+  size_t transfers_per_tick() const;
   void start_moves();
   bool can_move(const BalanceStep& step, const CatalogPartition& partition) const;
   wire::BalanceAnswer::Step described(const BalanceStep& step, bool is_running) const;
@@ -89,6 +95,10 @@ class Balancer {
   Index last_proposal_;
   bool is_moving_ = false;  ///< the last plan had moves, or some of them still run
   Time evens_bytes_again_;
+  /// The replicas that this run has placed. Sizes change under a run, and it must still end.
+  std::set<std::pair<wire::TopicPartition, BrokerId>> placed_;
+  std::map<Uid, BalanceStep> running_;  ///< by the new replica
+  Refusals failures_;
   uint64_t moves_started_ = 0;
   uint64_t bytes_started_ = 0;
 };

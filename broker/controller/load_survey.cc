@@ -1,6 +1,10 @@
 #include "broker/controller/load_survey.h"
 
 #include <algorithm>
+#include <set>
+
+#include "base/mutant.h"
+#include "broker/space/room.h"
 
 namespace strandlog::broker {
 
@@ -20,6 +24,13 @@ void LoadSurvey::on_sizes(const wire::ReportSizesRequest& report) {
     sizes.resize(topic->partitions.size(), kUnknownSize);
     sizes[where.partition] = bytes;
   }
+}
+
+void LoadSurvey::on_transfer(const BalanceStep& step) {
+  constexpr int64_t kTransferNewsMs = 10'000;
+  const wire::LeaderNotice* leader = locator_.leader_of(catalog_.partition(step.where)->group);
+  transfers_[step.where] = {step.to, leader ? leader->term : Term{},
+                            turn_.now.plus_ms(kTransferNewsMs)};
 }
 
 uint64_t LoadSurvey::reported_size(const wire::TopicPartition& where) const {
@@ -62,6 +73,7 @@ void LoadSurvey::begin(ClusterLoad& load) {
   load.partitions.reserve(catalog_.partition_count());
   next_ = {};
   findings_ = {};
+  std::erase_if(transfers_, [this](const auto& entry) { return turn_.now >= entry.second.until; });
   for (const auto& [id, broker] : catalog_.brokers()) {
     const bool is_active = is_settled(id);
     load.add_broker({.id = id,
@@ -69,6 +81,9 @@ void LoadSurvey::begin(ClusterLoad& load) {
                      .is_active = is_active,
                      .may_lead = is_active && !health_.is_full(id),
                      .has_room = !health_.is_crowded(id)});
+    if (const wire::SpaceReport* space = health_.space(id);
+        space && !is_mutant(Mutant::kCopiesIgnoreBudget))
+      load.brokers.back().capacity = capacity_of(*space);
     if (is_active || broker.wanted != wire::Wanted::kActive) continue;
     // A broker that is away for a short time returns with its replicas.
     const Reachability& known = brokers_.at(id);
@@ -96,7 +111,24 @@ bool LoadSurvey::advance(ClusterLoad& load, size_t budget) {
     }
   }
   sizes_.erase(sized, sizes_.end());
+  add_other_bytes(load);
   return true;
+}
+
+// The sizes may be old or missing, and the catalog's log has none. While a broker has moves, its
+// own count has bytes that the survey takes for moved, so only the sizes count then.
+void LoadSurvey::add_other_bytes(ClusterLoad& load) const {
+  std::set<BrokerId> moving;
+  for (const wire::TopicPartition& where : catalog_.moving()) {
+    const CatalogPartition& partition = *catalog_.partition(where);
+    moving.insert(partition.move->to.broker);
+    if (const auto* source = partition.find(partition.move->from)) moving.insert(source->broker);
+  }
+  for (ClusterLoad::Broker& broker : load.brokers) {
+    const wire::SpaceReport* space = health_.space(broker.id);
+    if (space != nullptr && space->used > broker.bytes && !moving.contains(broker.id))
+      broker.other_bytes = space->used - broker.bytes;
+  }
 }
 
 void LoadSurvey::add_partition(ClusterLoad& load, const wire::TopicPartition& where,
@@ -120,10 +152,15 @@ void LoadSurvey::add_partition(ClusterLoad& load, const wire::TopicPartition& wh
   findings_.held += is_held(partition) ? 1 : 0;
   findings_.rebuilding += leader && move && is_rebuilding ? 1 : 0;
   findings_.without_size += leader && !has_size ? 1 : 0;
+  BrokerId leads = leader ? leader->broker : BrokerId{};
+  const auto transfer = transfers_.find(where);
+  const bool is_transferring =
+      transfer != transfers_.end() && (!leader || leader->term <= transfer->second.term);
+  if (is_transferring) leads = transfer->second.to;
   load.add_partition({.where = where,
                       .bytes = size_of(where),
-                      .leader = leader ? load.position_of(leader->broker) : ClusterLoad::kNone,
-                      .may_transfer = is_free,
+                      .leader = load.position_of(leads),
+                      .may_transfer = is_free && !is_transferring,
                       .may_move = is_free && has_size && scratch_.size() == partition.copies},
                      scratch_);
 }

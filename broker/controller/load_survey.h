@@ -32,6 +32,10 @@ class LoadSurvey {
   /// Notes which brokers are reachable. Call it several times a second.
   void watch_brokers();
   void on_sizes(const wire::ReportSizesRequest& report);
+  /// The balancer has asked for this transfer. It counts as done until the partition has a leader
+  /// of a later term, or for 10 s, because the news of the election may arrive after the next
+  /// survey.
+  void on_transfer(const BalanceStep& step);
 
   /// Empties `load` and adds the brokers.
   void begin(ClusterLoad& load);
@@ -51,11 +55,17 @@ class LoadSurvey {
     uint64_t start = 0;  ///< CatalogBroker::start
     Time since;
   };
+  struct Transfer {
+    BrokerId to;
+    Term term;
+    Time until;
+  };
   static constexpr uint64_t kUnknownSize = UINT64_MAX;
 
   void add_partition(ClusterLoad& load, const wire::TopicPartition& where,
                      const CatalogPartition& partition);
   bool is_held(const CatalogPartition& partition) const;
+  void add_other_bytes(ClusterLoad& load) const;
   uint64_t reported_size(const wire::TopicPartition& where) const;
 
   const BrokerConfig& config_;
@@ -65,6 +75,7 @@ class LoadSurvey {
   const PeerHealth& health_;
   std::map<BrokerId, Reachability> brokers_;
   std::map<TopicId, std::vector<uint64_t>> sizes_;
+  std::map<wire::TopicPartition, Transfer> transfers_;
   wire::TopicPartition next_;
   std::vector<uint32_t> scratch_;
   Findings findings_;

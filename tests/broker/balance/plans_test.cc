@@ -165,5 +165,59 @@ TEST(ReplicaPlan, ALargePlanComesInSmallStepsWithTheSameResult) {
   EXPECT_EQ(in_steps.replicas, at_once.replicas);
 }
 
+TEST(ReplicaPlan, SharesFollowTheCapacities) {
+  constexpr uint64_t kGiB = uint64_t{1} << 30;
+  ClusterLoad load = sample_load({.brokers = 6, .partitions = 200});
+  for (auto& broker : load.brokers) broker.capacity = 1000 * kGiB;
+  load.brokers[4].capacity = 400 * kGiB;
+  load.brokers[5].capacity = kGiB;
+  even_out_replicas(load);
+  EXPECT_NEAR(
+      static_cast<double>(load.brokers[4].bytes) / static_cast<double>(load.brokers[3].bytes), 0.5,
+      0.06);
+  EXPECT_EQ(load.brokers[5].replicas, 0u) << "no partition fits";
+}
+
+TEST(ReplicaPlan, EmptiesAFillingBrokerAndFillsNoOther) {
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    Dice dice(seed);
+    ClusterLoad load = sample_load({.racks = dice.pick<uint32_t>({0, 3}),
+                                    .topics = 6,
+                                    .partitions = 10,
+                                    .bytes = [&](uint32_t) { return 1 + dice.below(1000); }});
+    for (auto& broker : load.brokers) broker.capacity = 30'000 + dice.below(60'000);
+    load.brokers[0].capacity = load.brokers[0].bytes * 9 / 10;
+    const auto before = load.brokers;
+    even_out_replicas(load);
+    for (size_t i = 0; i < before.size(); ++i) {
+      const auto& broker = load.brokers[i];
+      ASSERT_LE(broker.bytes, std::max(before[i].bytes, broker.capacity * 8 / 10))
+          << "seed " << seed;
+    }
+    ASSERT_LE(load.brokers[0].bytes, load.brokers[0].capacity * 9 / 10) << "seed " << seed;
+  }
+}
+
+TEST(ReplicaPlan, ARunEndsAlthoughSizesKeepChanging) {
+  Dice dice(1);
+  ClusterLoad load = sample_load({.brokers = 5, .partitions = 4});
+  std::set<std::pair<wire::TopicPartition, BrokerId>> placed;
+  size_t moves = 0;
+  for (int round = 0; round < 100; ++round) {
+    for (auto& partition : load.partitions) {
+      const uint64_t bytes = 1 + dice.below(1 << 20);
+      for (const uint32_t broker : load.replicas_of(partition))
+        load.brokers[broker].bytes += bytes - partition.bytes;
+      partition.bytes = bytes;
+    }
+    ReplicaPlan plan(load, {.pinned = &placed});
+    ASSERT_TRUE(plan.advance(SIZE_MAX));
+    for (const BalanceStep& step : plan.moves()) placed.emplace(step.where, step.to);
+    moves += plan.moves().size();
+  }
+  EXPECT_GT(moves, 0u);
+  EXPECT_LE(moves, 2 * load.replicas.size());
+}
+
 }  // namespace
 }  // namespace strandlog::broker
