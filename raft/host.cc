@@ -128,7 +128,26 @@ void Host::stir_leaders() {
   }
 }
 
+// The count matters only if a follower has missed the StepDown. It then keeps refusing votes, which
+// shows as a group without a leader, unless a majority has elected one without it.
+void Host::count_losses() {
+  if (!uncounted_since_) return;
+  bool is_due = ticks_ - *uncounted_since_ >= groups_.size() / kGroupsPerTick;
+  for (; !is_due && !unchecked_losses_.empty(); unchecked_losses_.pop_front()) {
+    const auto& [tick, uid] = unchecked_losses_.front();
+    if (ticks_ - tick < silence_ticks_) break;
+    const Group* group = find(uid);
+    is_due = group == nullptr || group->leader() == Uid{};
+  }
+  if (!is_due) return;
+  ++leaderships_lost_;
+  uncounted_since_.reset();
+  unchecked_losses_.clear();
+}
+
 void Host::tick() {
+  ++ticks_;
+  count_losses();
   stir_leaders();
   for (auto& [broker, session] : sessions_) {
     if (session.echo_ticks > 0) --session.echo_ticks;
@@ -173,7 +192,12 @@ Output Host::take(Uid uid) {
 
 Output Host::take(Local& local) {
   Output output = local.group->take();
-  if (output.lost_leadership) ++leaderships_lost_;
+  if (output.lost_leadership && groups_.size() < kManyGroups) {
+    ++leaderships_lost_;
+  } else if (output.lost_leadership) {
+    uncounted_since_ = uncounted_since_.value_or(ticks_);
+    unchecked_losses_.emplace_back(ticks_, local.uid);
+  }
   return output;
 }
 

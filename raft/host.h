@@ -1,8 +1,10 @@
 // Host: the groups of one shard and the broker sessions their liveness rests on.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <unordered_map>
 #include <vector>
 
@@ -38,7 +40,9 @@ class Host : public Liveness {
   /// for what was sent before, and is no sign of life.
   void disconnected(BrokerId broker);
   bool alive(BrokerId broker) const override;
-  /// How often a local group stopped leading; goes into every heartbeat.
+  /// Rises when local groups have stopped leading; goes into every heartbeat. Each rise wakes all
+  /// groups that are led here. A host with many groups therefore collects the losses of groups that
+  /// have found their next leader, for one tick per kGroupsPerTick groups.
   uint64_t leaderships_lost() const { return leaderships_lost_; }
 
   /// After a lost leadership the other quiet leaders speak again: who hears of the loss elsewhere
@@ -59,6 +63,8 @@ class Host : public Liveness {
 
  private:
   static constexpr uint32_t kEchoTicks = 2;
+  static constexpr size_t kManyGroups = 1000;
+  static constexpr size_t kGroupsPerTick = 100;
 
   struct Session {
     BootId boot;
@@ -80,6 +86,7 @@ class Host : public Liveness {
   Output take(Local& local);
   void session_ended(BrokerId broker);
   void stir_leaders();
+  void count_losses();
   /// The broker of the member that leads `group` as far as it knows; 0 when unknown.
   static BrokerId broker_led_by(const Group& group);
   /// Whether ticks may pass it by: its silence rests on a session that stands.
@@ -89,6 +96,9 @@ class Host : public Liveness {
 
   uint32_t silence_ticks_;
   uint64_t leaderships_lost_ = 0;
+  uint64_t ticks_ = 0;
+  std::optional<uint64_t> uncounted_since_;  ///< the tick of the first loss that waits
+  std::deque<std::pair<uint64_t, Uid>> unchecked_losses_;  ///< by tick
   uint64_t stirred_for_ = 0;  ///< leaderships_lost_ when the other leaders last spoke because of it
   std::map<BrokerId, Session> sessions_;
   std::map<Uid, Local> groups_;
