@@ -43,6 +43,9 @@ Result<Index> Group::Impl::propose() {
   Leader* leader = leading();
   if (leader == nullptr) return not_leading();
   if (leader->transfer) return transferring();
+  // It steps down when its removal is committed, and would never learn what became of a later
+  // entry.
+  if (!membership().is_voter(self())) return Error{Code::kBusy, "the leader is being removed"};
   leave_quiet(*leader);
   return append_own();
 }
@@ -218,6 +221,8 @@ void Group::Impl::advance_transfer(Leader& leader) {
   if (!leader.transfer || leader.transfer->fired) return;
   auto target = leader.followers.find(leader.transfer->target);
   if (target == leader.followers.end() || target->second.match() != log_.last()) return;
+  // Otherwise the leader could not tell its clients that their last entries are committed.
+  if (commit_ != log_.last()) return;
   mark<"raft 14: a transfer's target has caught up">();
   leader.transfer->fired = true;
   send_now(leader.transfer->target, TimeoutNow{});

@@ -438,6 +438,23 @@ void Produce::fail_all(std::deque<Waiter>& waiters, const wire::WireError& error
 void Produce::lost_leadership(Uid uid) {
   auto found = waiters_.find(uid);
   if (found == waiters_.end()) return;
+  // The last commit may have come together with the loss. An entry of that term is the leader's
+  // own.
+  if (const Replica* replica = replicas_.find(uid);
+      replica != nullptr && replica->group != nullptr) {
+    const Index commit = replica->commit;
+    const auto& terms = replica->stored->terms;
+    const auto own = std::ranges::find(terms, found->second.term, &store::TermStart::term);
+    if (own != terms.end() && own->first <= commit) {
+      const Index last = std::next(own) == terms.end()
+                             ? commit
+                             : std::min(commit, std::next(own)->first.previous());
+      release(found->second.committed, last);
+      release(found->second.durable, last);
+      std::erase_if(found->second.uncommitted,
+                    [last](const Uncommitted& one) { return one.index <= last; });
+    }
+  }
   wire::WireError error{Code::kStale,
                         "leadership moved after the append: the records may or may not be stored",
                         {},
