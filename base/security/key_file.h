@@ -1,4 +1,4 @@
-// KeyFile: the keys of one client or broker. docs/SECURITY.md describes the format.
+// KeyFile: the keys of one client or broker. docs/reference/key-files.md describes the format.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// The closed list of a broker's events. Names are a contract: docs/EVENTS.md has a row for each.
+// The closed list of a broker's events. Names are a contract: see docs/reference/events.md.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-// The endpoints below /api/v1. docs/MONITORING.md describes their fields.
+// The endpoints below /api/v1. docs/reference/http.md describes their fields.
 #pragma once
 
 #include <string>

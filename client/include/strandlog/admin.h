@@ -220,7 +220,7 @@ struct BrokerStatus {
   std::map<std::string, Histogram> histograms;
 };
 
-/// Something that happened to a broker's directory, disk or replicas; docs/EVENTS.md lists them.
+/// Something that happened to a broker's directory, disk or replicas (docs/reference/events.md).
 struct BrokerEvent {
   int64_t time_ms = 0;  ///< since 1970, by that broker's clock
   std::string level;    ///< info, warn, error

@@ -21,9 +21,9 @@ std::string what_to_do(const std::string& state) {
   static const std::map<std::string, std::string> kWords = {
       {"ready", "ready for forced recovery"},
       {"broker_silent", "start its brokers, with their data or with an empty data directory"},
-      {"damaged", "corrupt on a running broker: see docs/OPERATIONS.md"},
+      {"damaged", "corrupt on a running broker: see docs/TROUBLESHOOTING.md"},
       {"catalog_first", "the catalog must be recovered first"},
-      {"no_copy", "no replica is left: see docs/OPERATIONS.md"}};
+      {"no_copy", "no replica is left: see docs/TROUBLESHOOTING.md"}};
   const auto found = kWords.find(state);
   return found == kWords.end() ? state : found->second;
 }

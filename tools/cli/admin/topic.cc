@@ -284,9 +284,10 @@ std::vector<Command> topic_commands() {
                         "revert this setting to the brokers' configured value; may be repeated"}},
        .positionals = {name,
                        {.name = "KEY=VALUE",
-                        .help = "retention.ms, retention.bytes (-1: no limit), max.message.bytes, "
-                                "cleanup.policy (delete, compact or compact,delete) and the other "
-                                "settings of compaction, which docs/OPERATIONS.md lists",
+                        .help =
+                            "retention.ms, retention.bytes (-1: no limit), max.message.bytes, "
+                            "cleanup.policy (delete, compact or compact,delete) and the other "
+                            "settings of compaction, which docs/reference/topic-configs.md lists",
                         .required = false,
                         .repeated = true}},
        .examples = {"strandlog topic set orders retention.ms=86400000",
