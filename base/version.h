@@ -29,6 +29,10 @@ constexpr uint32_t kLevelCompaction = 7;
 constexpr uint32_t kLevelTransactions = 7;
 /// Every broker reports its disk space, and responds to claims on it.
 constexpr uint32_t kLevelSpaceAccounts = 8;
+/// Lists of compacted entries in any order, with the state of an unfinished pass.
+constexpr uint32_t kLevelCompactionSteps = 8;
+/// Kafka's transaction version 2, and the removal of a deleted group's pending offsets.
+constexpr uint32_t kLevelTransactionEpochs = 8;
 constexpr uint32_t kSupportedFeatureLevel = 8;
 
 /// The only version at the first level. It reports neither its version nor its level.

@@ -316,9 +316,11 @@ Result<WantedTrim> decode_trim_entry(Index index, ByteView body) {
   WantedTrim trim{index, get_start(r)};
   if (!r.ok()) return malformed("trim entry");
   ASSIGN(trim.prefix, decode_prefix(body.last(r.left())));
+  const auto lies_between = [&](const CompactedPrefix::Part& part) {
+    return part.index > trim.start.index && part.index < index;
+  };
   const bool fits = !trim.prefix || (trim.prefix->parts.back().end == trim.start.offset &&
-                                     trim.prefix->parts.front().index > trim.start.index &&
-                                     trim.prefix->parts.back().index < index);
+                                     std::ranges::all_of(trim.prefix->parts, lies_between));
   if (!fits) return malformed("trim entry");
   return trim;
 }

@@ -118,6 +118,13 @@ void add_log_states(std::vector<Seed>& seeds) {
   const auto prefix = std::make_shared<const store::CompactedPrefix>(store::CompactedPrefix{
       Offset{1}, {{Index{5}, Offset{4}, 90, 2}, {Index{7}, Offset{9}, 80, 1, 3, 4, 5}}});
   seeds.push_back({"log_state", store::encode_trim_entry({Index{4}, Term{1}, Offset{9}}, prefix)});
+  auto in_a_pass = std::make_shared<store::CompactedPrefix>(*prefix);
+  in_a_pass->parts.front().index = Index{8};
+  in_a_pass->dirty_from = Offset{4};
+  in_a_pass->pass = {Index{7}, Offset{12}};
+  in_a_pass->marked_end = Offset{12};
+  seeds.push_back(
+      {"log_state", store::encode_trim_entry({Index{4}, Term{1}, Offset{9}}, in_a_pass)});
   const Bytes8 marker = store::Marker{7, 1, 2, false}.encode(0);
   seeds.push_back({"log_state", marker});
   store::ProducerTable table;

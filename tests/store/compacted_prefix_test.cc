@@ -27,6 +27,14 @@ TEST(CompactedPrefix, SurvivesItsEncodingAndRefusesEveryPartOfIt) {
                               static_cast<uint32_t>(dice.below(100)), dice.between(0, 1 << 30),
                               dice.between(-1, 1 << 30), dice.between(0, 1 << 30)});
     }
+    if (seed % 2 == 1) {
+      std::swap(prefix.parts.front().index, prefix.parts.back().index);
+      prefix.parts.back().tombstones_ms = CompactedPrefix::kPendingTombstones;
+      prefix.dirty_from = prefix.start;
+      if (dice.percent(50)) prefix.pass = {index, start.offset.plus(dice.below(9))};
+      if (dice.percent(50)) prefix.marked_end = start.offset.plus(1 + dice.below(9));
+    }
+    EXPECT_EQ(prefix.fits_format_7(), seed % 2 == 0);
     const auto body = encode_trim_entry(start, std::make_shared<const CompactedPrefix>(prefix));
     const WantedTrim trim = decode_trim_entry(index.plus(1), body).value();
     EXPECT_EQ(trim.start, start);
@@ -37,6 +45,16 @@ TEST(CompactedPrefix, SurvivesItsEncodingAndRefusesEveryPartOfIt) {
     for (size_t size = encode_log_start(start).size() + 1; size < body.size(); ++size)
       ASSERT_FALSE(decode_trim_entry(index.plus(1), ByteView(body).first(size)).ok());
   }
+}
+
+TEST(CompactedPrefix, KeepsTheBytesOfFormat7) {
+  const CompactedPrefix prefix{
+      Offset{1},
+      {{Index{5}, Offset{4}, 90, 2, 6, 7, 0}, {Index{7}, Offset{9}, 80, 1, 3, 4, 5}},
+      {{Index{2}, 8}}};
+  const std::vector<uint8_t> bytes{1, 2, 5, 3, 90, 2, 6, 7, 0, 2, 5, 80, 1, 3, 4, 5, 1, 2, 8};
+  EXPECT_EQ(prefix.encode(), bytes);
+  EXPECT_EQ(CompactedPrefix::decode(bytes).value(), prefix);
 }
 
 }  // namespace
