@@ -39,6 +39,10 @@ bool judge_disk(HealthVerdict& health, const std::string& who, const HealthFacts
     worsen(health, HealthState::kDegraded,
            who + " exceeds its disk.budget by " + human_bytes(over) +
                ", and waits for the balancer to move replicas");
+  if (const uint64_t waiting = counter(status, "compactions_without_room", 0); waiting > 0)
+    worsen(health, HealthState::kDegraded,
+           who + " cannot compact " + counted(waiting, "partition") +
+               " for lack of disk space: see the compaction-failed events");
   if (counter(status, "disk_full", 0) > 0) {
     worsen(health, HealthState::kDegraded, who + " rejects writes: its disk is full" + left);
     return true;
@@ -63,7 +67,7 @@ bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
     worsen(health, HealthState::kDegraded,
            who + " has " + std::to_string(damaged) +
                " replicas with corrupt entries: the broker repairs them if another replica has "
-               "those entries; see docs/OPERATIONS.md");
+               "those entries; see docs/TROUBLESHOOTING.md");
   if (const uint64_t skew_ms = counter(*status, "clock_skew_ms", 0); skew_ms > 0)
     worsen(health, HealthState::kDegraded,
            who + " has clock skew: its clock differs from the other brokers' by " +

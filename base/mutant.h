@@ -52,7 +52,7 @@ enum class Mutant {
   kPrefixNotCheckpointed,
   kCopiesIgnoreBudget,
   kTrimmedSegmentsStay,
-  kStepForgetsOldParts,
+  kStepCountsAsPass,
 };
 
 #ifdef STRANDLOG_MUTANTS

@@ -41,8 +41,11 @@ strandlog_library(broker
     compaction/cleaner.cc
     compaction/compactor.cc
     compaction/key_map.cc
+    compaction/key_scan.cc
     compaction/part_builder.cc
+    compaction/pass.cc
     compaction/schedule.cc
+    compaction/step_gate.cc
     controller/access_changes.cc
     controller/balancer.cc
     controller/broker_registry.cc

@@ -285,6 +285,7 @@ void Shard::act(const ReplicaEvent& event) {
       ++metrics_.counters["elections_won_total"];
       if (machine_.is_stalled()) replicas_.step_down(event.uid);  // its disk still does not answer
       announcer_.announce_leader(event.uid);
+      compactor_.on_elected(event.uid);
       break;
     case Kind::kLostLeadership:
       produce_.lost_leadership(event.uid);

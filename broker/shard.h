@@ -141,8 +141,10 @@ class Shard {
   Groups groups_{config_,   turn_,    broker_state_, store_,  state_store_, random_,
                  replicas_, catalog_, locator_,      health_, reporter_};
 
-  Compactor compactor_{config_,  turn_,   store_,   replicas_, catalog_,
-                       locator_, health_, metrics_, reporter_, worker_};
+  Compactor compactor_{{config_, turn_, store_, replicas_, catalog_, health_, space_, metrics_},
+                       locator_,
+                       reporter_,
+                       worker_};
   RequestOutbox outbox_;
   TransactionCoordinator transactions_{config_,       turn_,   catalog_, locator_, groups_,
                                        producer_ids_, outbox_, metrics_, reporter_};

@@ -234,7 +234,7 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
   item.high_watermark = here->high_watermark;
   item.end = state.next_offset;
   item.bytes = state.bytes;
-  if (state.prefix) item.compacted_to = state.start.offset;
+  if (state.prefix) item.compacted_to = state.prefix->compacted_end();
   item.open_transactions = oldest_open_transactions(state);
   if (located.replica) {
     item.replicas = conditions(*here, *partition);

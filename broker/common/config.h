@@ -43,6 +43,7 @@ struct CleanerConfig {
   uint64_t memory_bytes = 128u << 20;      ///< for the keys and the superseded records of one pass
   uint64_t bytes_per_second = 128u << 20;  ///< read and written; 0: no limit
   uint64_t part_bytes = 256u << 10;        ///< of one compacted entry. Not a setting
+  uint64_t step_bytes = 0;  ///< of the log that one step replaces; 0: derived. Not a setting
 };
 
 struct TransactionConfig {

@@ -37,6 +37,7 @@ struct CleanupPolicy {
   int64_t max_lag_ms = INT64_MAX;
   double min_dirty_ratio = 0.5;
   int64_t segment_ms = 604'800'000;
+  bool operator==(const CleanupPolicy&) const = default;
 };
 CleanupPolicy cleanup_policy_of(const SettingMap& settings);
 /// Cheaper than the whole policy.

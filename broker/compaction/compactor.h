@@ -3,57 +3,33 @@
 
 #include <deque>
 
-#include "base/metrics.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
 #include "broker/common/sweep.h"
-#include "broker/compaction/cleaner.h"
-#include "broker/compaction/schedule.h"
+#include "broker/compaction/pass.h"
 #include "broker/compaction/worker.h"
 #include "broker/view/partition_locator.h"
-#include "broker/view/peer_health.h"
 
 namespace strandlog::broker {
 
-/// It runs one pass at a time. It reads for the Cleaner, appends the parts to the partition's log,
-/// and ends with a trim entry that lists them. A pass that does not get that far changes nothing
-/// for readers. Followers only replicate.
+/// It chooses the partitions that are due, runs one pass at a time, and reads for that pass at a
+/// limited rate. Followers only replicate.
 class Compactor {
  public:
-  /// Without a `worker`, the Cleaner runs on the event loop.
-  Compactor(const BrokerConfig& config, const Turn& turn, store::Store& store, Replicas& replicas,
-            const Catalog& catalog, const PartitionLocator& locator, const PeerHealth& health,
-            Metrics& metrics, EventReporter& reporter, Worker* worker)
-      : config_(config),
-        turn_(turn),
-        store_(store),
-        replicas_(replicas),
-        catalog_(catalog),
-        locator_(locator),
-        health_(health),
-        metrics_(metrics),
-        reporter_(reporter),
-        worker_(worker) {}
+  /// Without a `worker`, the scans run on the event loop.
+  Compactor(const CompactionContext& context, const PartitionLocator& locator,
+            EventReporter& reporter, Worker* worker)
+      : context_(context), locator_(locator), reporter_(reporter), worker_(worker) {}
 
   void handle(const ReplyTo& to, const wire::CompactRequest& request);
   void on_read(const store::ReadDone& event);
-  /// Looks for partitions that are due, and takes the next step of the running pass.
+  /// A new leader continues an unfinished pass without waiting for the next search.
+  void on_elected(Uid uid);
+  /// Looks for partitions that are due, and advances the running pass.
   void run();
   Time next_deadline() const { return pass_ && !is_waiting_ ? resume_at_ : Time{INT64_MAX}; }
 
  private:
-  struct Pass {
-    Uid uid;
-    Term term;
-    Index start;  ///< of the log when the pass began
-    Time began;
-    Offset target = {};                     ///< the last stable offset then
-    std::shared_ptr<Cleaner> cleaner = {};  ///< null while it reads the time of the oldest record
-    std::vector<store::CompactedPrefix::Part> parts = {};  ///< appended so far
-    uint64_t ticket = 0;                                   ///< of the read in progress
-    /// Set during a dry run, which only adds up the size of the parts.
-    std::optional<uint64_t> measured_bytes = {};
-  };
   /// What the broker remembers of a partition that it leads.
   struct Known {
     std::optional<std::pair<Offset, int64_t>> oldest_dirty;  ///< an offset and its append time
@@ -61,44 +37,47 @@ class Compactor {
     std::optional<Result<void>> outcome;  ///< of the pass for that request
     bool is_queued = false;
     bool has_backlog = false;  ///< the last pass was partial
-    Time retry_at;             ///< after a failure
-    CatchUpWait catch_up;
+    int failures = 0;          ///< since the last step
+    bool lacks_room = false;   ///< the reason of the last failure
+    Time retry_at;
+    Laggards laggards;
+  };
+  struct Read {
+    uint64_t ticket = 0;
+    Uid uid;
+    Index start;  ///< of the log then
   };
 
-  std::optional<CompactionRule> rule_for(const Replica& replica) const;
+  std::optional<CompactionRule> rule_for(const Replica* replica) const;
   wire::TrimAnswer::Item request(const wire::TrimRequest::Item& asked);
+  void look_around();
   void enqueue(Uid uid);
   void begin_next();
-  /// Starts the Cleaner, or a read of the oldest record, or ends a pass that is not due.
+  /// Begins or resumes a pass if one is due, or begins a read of the oldest dirty record.
   void decide(Replica& replica, const CompactionRule& rule);
-  /// The last entry of the slowest reachable replica that is a learner or lacks the prefix.
-  std::optional<Index> slowest_copy(const Replica& replica) const;
-  bool has_room_for(uint64_t bytes) const;
-  Result<void> step(Replica& replica, const CompactionRule& rule);
-  Result<void> measure();
-  Result<void> read(store::ReadRequest request);
-  void take(store::ReadResult result);
-  Result<void> append_part(Replica& replica);
-  Result<void> finish(Replica& replica, const CompactionRule& rule);
+  bool knows_oldest_dirty(const Replica& replica, Known& known);
+  Result<void> advance(Replica& replica);
+  Result<void> read(const Replica& replica, store::ReadRequest request);
+  void take(const Replica& replica, store::ReadResult result);
   void charge(uint64_t bytes, const char* counter);
-  void fail(const Error& error);
-  void end_pass();
+  void finish(const Replica& replica);
+  void fail(Uid uid, const Error& error);
+  std::unique_ptr<CompactionPass> end_pass();
 
-  const BrokerConfig& config_;
-  const Turn& turn_;
-  store::Store& store_;
-  Replicas& replicas_;
-  const Catalog& catalog_;
+  CompactionContext context_;
   const PartitionLocator& locator_;
-  const PeerHealth& health_;
-  Metrics& metrics_;
   EventReporter& reporter_;
   Worker* worker_;
 
   Sweep<Uid> looking_;
   std::map<Uid, Known> known_;
+  std::set<Uid> elected_;  ///< until they have committed an entry in their term
   std::deque<Uid> queue_;
-  std::optional<Pass> pass_;
+  std::unique_ptr<CompactionPass> pass_;
+  /// A suspended pass keeps the result of its scan until another pass needs the memory.
+  std::unique_ptr<CompactionPass> suspended_;
+  Time began_, suspended_until_;
+  std::optional<Read> read_;  ///< for pass_, or else for an oldest dirty record
   uint64_t last_ticket_ = kCompactionTickets;
   Time resume_at_;
   bool is_waiting_ = false;  ///< for the disk, the worker or a commit, which all cause a turn

@@ -55,8 +55,7 @@ void KeyMap::halve_range() {
   }
 }
 
-bool KeyMap::next_range() {
-  if (last_ == UINT64_MAX) return false;
+void KeyMap::next_range() {
   // Hashes are uniform, so the last range tells which width nearly fills the map.
   const double width = static_cast<double>(last_ - first_) * 0.95 * static_cast<double>(capacity_) /
                        static_cast<double>(size_ + 1);
@@ -65,7 +64,6 @@ bool KeyMap::next_range() {
                                                             : first_ + static_cast<uint64_t>(width);
   std::fill(slots_.begin(), slots_.end(), Slot{});
   size_ = 0;
-  return true;
 }
 
 }  // namespace strandlog::broker

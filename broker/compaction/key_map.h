@@ -25,8 +25,9 @@ class KeyMap {
   /// Returns the key's previous position. A key outside the range changes nothing.
   std::optional<uint64_t> put(KeyHash key, uint64_t position);
   bool contains(KeyHash key) const;
-  /// Empties the map and moves on to the next hashes. False if all have had their turn.
-  bool next_range();
+  bool has_next_range() const { return last_ != UINT64_MAX; }
+  /// Empties the map and moves on to the next hashes. Only if there is a next range.
+  void next_range();
 
  private:
   struct Slot {

@@ -8,22 +8,19 @@
 namespace strandlog::broker {
 namespace {
 constexpr uint64_t kMaxPartOffsets = uint64_t{1} << 30;
-// Checkpoints list every part, so a large prefix goes on with larger parts.
-constexpr size_t kSmallParts = 32'768;
-constexpr uint64_t kLargePartFactor = 8;
 
 bool is_tombstone(const RecordView& record) { return record.key && !record.value; }
 }  // namespace
 
-void PartBuilder::drop_below(Offset offset) {
-  if (parts_ == 0 && batch_.empty()) start_ = begin_ = next_ = std::max(next_, offset);
+void PartBuilder::restart(Offset start, int64_t period_ms) {
+  begin_ = next_ = start;
+  period_ms_ = period_ms;
 }
 
 bool PartBuilder::fits(const RecordView& record, const Origin& origin) const {
-  const uint64_t limit = parts_ < kSmallParts ? part_bytes_ : part_bytes_ * kLargePartFactor;
   const bool mixes_tombstones = is_tombstone(record) && origin_.tombstones_ms != 0 &&
                                 origin_.tombstones_ms != origin.tombstones_ms;
-  return batch_.estimated_bytes_with(record) <= limit && !mixes_tombstones &&
+  return batch_.estimated_bytes_with(record) <= part_bytes_ && !mixes_tombstones &&
          origin.appended_ms / period_ms_ == origin_.appended_ms / period_ms_;
 }
 
@@ -55,8 +52,6 @@ Result<void> PartBuilder::finish(Offset end, int64_t appended_ms) {
 }
 
 Result<void> PartBuilder::flush() {
-  if (++parts_ > store::CompactedPrefix::kMaxParts)
-    return Error{Code::kTooLarge, "its live records exceed about 140 GB: use more partitions"};
   BuiltPart built;
   if (batch_.empty()) {
     built.batch = empty_batch(begin_, static_cast<int32_t>(next_.value - begin_.value));

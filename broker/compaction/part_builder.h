@@ -15,7 +15,7 @@ struct BuiltPart {
 };
 
 /// Records of many batches share one new batch, without a producer. The batches cover every offset
-/// from the start, with holes where records are gone.
+/// from the start to finish(), with holes where records are gone.
 class PartBuilder {
  public:
   /// What a record has from the entry that held it.
@@ -27,15 +27,10 @@ class PartBuilder {
 
   /// A part expires as a whole, so its append times stay within one period of `period_ms`.
   PartBuilder(Offset start, uint64_t part_bytes, int64_t period_ms)
-      : start_(start),
-        begin_(start),
-        next_(start),
-        part_bytes_(part_bytes),
-        period_ms_(period_ms) {}
+      : begin_(start), next_(start), part_bytes_(part_bytes), period_ms_(period_ms) {}
 
-  Offset start() const { return start_; }
-  /// The prefix begins at `offset` or later. Only before the first add().
-  void drop_below(Offset offset);
+  /// Begins another range of offsets. Only after finish().
+  void restart(Offset start, int64_t period_ms);
   /// Offsets must rise.
   Result<void> add(const RecordView& record, const Origin& origin);
   /// Covers the remaining offsets.
@@ -47,14 +42,12 @@ class PartBuilder {
   Result<void> skip_to(Offset offset);
   Result<void> flush();
 
-  Offset start_;
   Offset begin_, next_;  ///< the offsets of the part being built
   uint64_t part_bytes_;
   int64_t period_ms_;
   BatchBuilder batch_;
   Origin origin_;
   int64_t max_timestamp_ms_ = 0;
-  size_t parts_ = 0;
   std::deque<BuiltPart> built_;
 };
 

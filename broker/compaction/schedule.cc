@@ -6,9 +6,10 @@
 namespace strandlog::broker {
 namespace {
 
-// With min.compaction.lag.ms, a replaced prefix stays in the log for that long.
+// Without steps, a replaced prefix stays in the log for min.compaction.lag.ms.
 constexpr size_t kMaxReplacedPrefixes = 2;
 constexpr uint64_t kPrefixBytesPerDelayMs = 4096;
+constexpr uint64_t kMinGarbageBytes = 1u << 20;
 constexpr int64_t kCatchUpStallMs = 60'000;
 constexpr int64_t kMaxCatchUpWaitMs = 3'600'000;
 
@@ -24,16 +25,11 @@ bool has_expired_parts(const CompactionRule& rule, const store::CompactedPrefix&
   });
 }
 
-uint64_t bytes_below(const store::CompactedPrefix& prefix, Offset offset) {
-  uint64_t bytes = 0;
-  for (size_t i = prefix.find(offset); i > 0; --i) bytes += prefix.parts[i - 1].bytes;
-  return bytes;
-}
-
 }  // namespace
 
 Offset first_retained(const CompactionRule& rule, const store::CompactedPrefix& prefix) {
-  if (rule.retention_bytes < 0) return std::max(prefix.start, rule.deleted_below);
+  // In the middle of a pass, the size includes superseded records.
+  if (rule.retention_bytes < 0 || prefix.pass) return std::max(prefix.start, rule.deleted_below);
   size_t first = prefix.parts.size() - 1;
   uint64_t bytes = prefix.parts.back().bytes;
   while (first > 0 && bytes < static_cast<uint64_t>(rule.retention_bytes))
@@ -46,19 +42,27 @@ bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& lo
   const CleanupPolicy& policy = rule.policy;
   uint64_t clean = 0, replaced = 0;
   if (log.prefix) {
-    clean = log.prefix->bytes();
+    if (log.prefix->pass) return true;
+    clean = log.prefix->bytes_below(log.prefix->clean_end());
     for (const auto& one : log.prefix->replaced) replaced += one.bytes;
   }
+  const Offset clean_end = clean_end_of(log);
   const int64_t age_ms = std::max<int64_t>(now_ms - oldest_dirty_ms, 0);
-  const bool is_dirty = stable_end > log.start.offset;
+  const bool is_dirty = stable_end > clean_end;
   if (is_dirty && age_ms < policy.min_lag_ms) return false;
   if (log.prefix && log.prefix->replaced.size() >= kMaxReplacedPrefixes && is_dirty &&
       age_ms - policy.min_lag_ms < policy.min_lag_ms / 2)
     return false;
   if (log.prefix && has_expired_parts(rule, *log.prefix, now_ms)) return true;
-  if (log.prefix && bytes_below(*log.prefix, first_retained(rule, *log.prefix)) > clean / 4)
+  if (log.prefix &&
+      log.prefix->bytes_below(first_retained(rule, *log.prefix)) > log.prefix->bytes() / 4)
     return true;
-  if (!is_dirty) return replaced > clean;  // the last pass copied more than retention.bytes kept
+  if (!is_dirty) {
+    // Garbage is what retention.bytes has dropped, or what an abandoned step has written.
+    const bool has_garbage = log.prefix && log.next_offset == clean_end &&
+                             log.bytes > clean + std::max(clean / 8, kMinGarbageBytes);
+    return has_garbage || replaced > clean;
+  }
   if (age_ms >= policy.max_lag_ms) return true;
 
   // The estimate assumes that records have come at an even rate and have an even size.
@@ -67,8 +71,7 @@ bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& lo
   };
   const double dirty =
       static_cast<double>(log.bytes - std::min(log.bytes, clean + replaced)) *
-      std::min(share(stable_end.value - log.start.offset.value,
-                     log.next_offset.value - log.start.offset.value),
+      std::min(share(stable_end.value - clean_end.value, log.next_offset.value - clean_end.value),
                share(age_ms - policy.min_lag_ms,
                      policy.min_lag_ms == 0 ? 0 : log.last_append_time_ms - oldest_dirty_ms));
   // Like Kafka, it leaves alone what would still be the active segment.
@@ -76,21 +79,16 @@ bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& lo
   return dirty >= policy.min_dirty_ratio * (dirty + static_cast<double>(clean));
 }
 
-store::SharedPrefix make_prefix(const CompactionRule& rule, store::CompactedPrefix prefix,
-                                const store::SharedPrefix& old_prefix, Index new_start) {
-  if (prefix.parts.empty()) return {};
-  if (old_prefix) {
-    prefix.replaced = old_prefix->replaced;
-    prefix.replaced.push_back({old_prefix->parts.back().index, old_prefix->bytes()});
-    std::erase_if(prefix.replaced, [&](const auto& one) { return one.last <= new_start; });
-  }
+void drop_unretained(const CompactionRule& rule, store::CompactedPrefix& prefix) {
   const size_t first = std::min(prefix.find(first_retained(rule, prefix)), prefix.parts.size() - 1);
-  if (first > 0) {
-    prefix.start = prefix.begin_of(first);
-    prefix.replaced.push_back({prefix.parts[first - 1].index, bytes_below(prefix, prefix.start)});
-    prefix.parts.erase(prefix.parts.begin(), prefix.parts.begin() + static_cast<ptrdiff_t>(first));
-  }
-  return std::make_shared<const store::CompactedPrefix>(std::move(prefix));
+  if (first == 0) return;
+  const auto kept = prefix.parts.begin() + static_cast<ptrdiff_t>(first);
+  prefix.start = prefix.begin_of(first);
+  prefix.replaced.push_back({std::ranges::max_element(prefix.parts.begin(), kept, {},
+                                                      &store::CompactedPrefix::Part::index)
+                                 ->index,
+                             prefix.bytes_below(prefix.start)});
+  prefix.parts.erase(prefix.parts.begin(), kept);
 }
 
 bool CatchUpWait::must_wait(std::optional<Index> slowest, Time now) {

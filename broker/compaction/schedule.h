@@ -13,23 +13,32 @@ struct CompactionRule {
   int64_t retention_bytes = -1;
   uint64_t segment_bytes = 0;
   Offset deleted_below = {};  ///< by DeleteRecords, in this partition
+
+  /// A pass that began under one rule deletes nothing that the other would keep.
+  bool has_settings_of(const CompactionRule& other) const {
+    return policy == other.policy && retention_ms == other.retention_ms &&
+           retention_bytes == other.retention_bytes;
+  }
 };
+
+/// Below it, each key has one record.
+inline Offset clean_end_of(const store::ReplicaState& log) {
+  return log.prefix ? log.prefix->clean_end() : log.start.offset;
+}
 
 /// The offset from which retention.bytes and DeleteRecords keep the prefix.
 Offset first_retained(const CompactionRule& rule, const store::CompactedPrefix& prefix);
 
 /// `stable_end` is the last stable offset. `oldest_dirty_ms` is the append time of the first record
-/// above the compacted prefix; it counts only if there is one.
+/// from clean_end_of(log) on; it counts only if there is one.
 bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& log,
                        Offset stable_end, int64_t oldest_dirty_ms, int64_t now_ms);
 
-/// The prefix that the new parts make. It leaves out the first parts that exceed retention.bytes,
-/// and is null without parts.
-store::SharedPrefix make_prefix(const CompactionRule& rule, store::CompactedPrefix prefix,
-                                const store::SharedPrefix& old_prefix, Index new_start);
+/// Removes the first parts, as far as they exceed retention.bytes or are deleted.
+void drop_unretained(const CompactionRule& rule, store::CompactedPrefix& prefix);
 
-/// A pass moves the log start, so a replica that is still copying the log must start over. Passes
-/// wait for it, but at most an hour, and only a minute if it makes no progress.
+/// A replica that has not copied the entries that a step replaces must start over. Steps wait for
+/// it, but at most an hour, and only a minute if it makes no progress.
 class CatchUpWait {
  public:
   /// `slowest` is the last entry of the slowest such replica, if there is one.

@@ -78,7 +78,7 @@ std::optional<uint64_t> Retention::longest_in_budget() {
     if (is_compacted_topic(replica)) {
       // The next pass frees the rest, so other topics must not lose records for it.
       const store::SharedPrefix& prefix = store_.replicas().at(uid).prefix;
-      const uint64_t live = std::min(bytes, prefix ? prefix->bytes() : 0);
+      const uint64_t live = std::min(bytes, prefix ? prefix->bytes_below(prefix->clean_end()) : 0);
       coming += bytes - live;
       bytes = live;
       compacted.insert(replica.spec.group);

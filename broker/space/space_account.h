@@ -33,6 +33,7 @@ class SpaceAccount {
         health_(health),
         metrics_(metrics) {}
 
+  BrokerId broker() const { return self_.address.broker; }
   /// Replaces this broker's claims for compaction. Those for copies follow from the catalog.
   void claim_for_compaction(std::vector<wire::SpaceClaim> claims);
   /// Brings this broker's report in PeerHealth up to date, if that is due. Call it in every turn.

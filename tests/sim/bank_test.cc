@@ -9,7 +9,7 @@ namespace {
 
 std::vector<std::string> bank_lives_through_faults() {
   broker::BrokerConfig config = Story::small_files();
-  config.cleaner = {.backoff_ms = 200, .memory_bytes = 512, .part_bytes = 150};
+  config.cleaner = {.backoff_ms = 200, .memory_bytes = 512, .part_bytes = 150, .step_bytes = 2000};
   config.catalog_entries = 200;
   Story story(3, config);
   BankWorkload bank(story.cluster, 1, 3, 100);

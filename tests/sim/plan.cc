@@ -273,7 +273,8 @@ Plan draw_plan(uint64_t seed) {
     plan.config.cleaner = {.backoff_ms = bank.pick<int64_t>({200, 2000}),
                            .memory_bytes = bank.pick<uint64_t>({512, 1u << 20}),
                            .bytes_per_second = bank.pick<uint64_t>({0, 16u << 10}),
-                           .part_bytes = bank.pick<uint64_t>({150, 256u << 10})};
+                           .part_bytes = bank.pick<uint64_t>({150, 256u << 10}),
+                           .step_bytes = bank.pick<uint64_t>({0, 1000, 8000})};
   }
   draw_late_faults(seed, plan);
   draw_spare_strikes(seed, plan);

@@ -1,4 +1,4 @@
-// The Cleaner over a log in memory.
+// KeyScan and Cleaner over a log in memory.
 #include "broker/compaction/cleaner.h"
 
 #include <gmock/gmock.h>
@@ -20,10 +20,11 @@ using RecordsByOffset = std::map<uint64_t, KeyedRecord>;
 /// It does for the Cleaner what the Compactor and the store do.
 class CleanedLog {
  public:
-  CleanerInput input;
+  PassInput input;
+  uint64_t written_bytes = 0, largest_step_bytes = 0;
 
   CleanedLog() {
-    input.policy.compacts = true;
+    input.rule.policy.compacts = true;
     input.now_ms = 1'000'000;
     input.max_unpacked_bytes = 1 << 20;
     append(EntryKind::kNoop, {}, 0);
@@ -49,27 +50,76 @@ class CleanedLog {
     append(EntryKind::kMarker, store::Marker{producer, 0, 1, commits}.encode(0), 1);
   }
 
+  /// Scans the keys as a new leader does: for the unfinished pass, or else for a new one.
+  void begin_pass() {
+    PassInput pass = input;
+    pass.aborted = transactions_.aborted_in({}, input.end);
+    pass.min_last = input.start.index;
+    for (size_t i = 0; input.has_steps && input.prefix && i < input.prefix->parts.size(); ++i)
+      pass.min_last = std::max(pass.min_last, input.prefix->parts[i].index);
+    if (is_in_a_pass()) {
+      pass.continues = true;
+      pass.last = pass.min_last = input.prefix->pass->last;
+      pass.end = input.prefix->pass->target;
+    }
+    keys_ = std::make_shared<KeyScan>(pass);
+    while (!keys_->is_done()) feed(*keys_);
+  }
+
+  /// Returns whether the pass has further steps. An abandoned step appends no trim entry.
+  bool step(bool is_abandoned = false) {
+    if (keys_->input().last <= input.start.index) return false;
+    Cleaner cleaner(keys_, {input.start, input.prefix, {}, input.now_ms});
+    while (!cleaner.is_planned()) feed(cleaner);
+    std::vector<Cleaner::Part> written;
+    const uint64_t before = written_bytes;
+    while (!cleaner.is_done() || !cleaner.built().empty()) {
+      if (!cleaner.is_done()) feed(cleaner);
+      for (BuiltPart& built : std::exchange(cleaner.built(), {})) {
+        EXPECT_EQ(built.part, cleaner.planned().at(written.size()));
+        append(EntryKind::kCompacted, built.batch, 0);
+        built.part.index = input.last;
+        written.push_back(built.part);
+        written_bytes += built.part.bytes;
+      }
+    }
+    EXPECT_EQ(written.size(), cleaner.planned().size());
+    largest_step_bytes = std::max(largest_step_bytes, written_bytes - before);
+    if (is_abandoned) return true;
+    append(EntryKind::kTrim,
+           store::encode_trim_entry(cleaner.new_start(), cleaner.new_prefix(written, input.now_ms)),
+           0);
+    const auto trim = store::decode_trim_entry(input.last, entry(input.last).body).value();
+    input.start = trim.start;
+    input.prefix = trim.prefix;
+    EXPECT_TRUE(input.has_steps || !input.prefix || input.prefix->fits_format_7());
+    return !cleaner.is_last_step();
+  }
+
+  bool is_in_a_pass() const { return input.prefix && input.prefix->pass; }
+
   /// One pass. Returns whether it has covered all that it could.
   bool compact() {
-    input.aborted = transactions_.aborted_in({}, input.end);
-    Cleaner cleaner(input);
-    const auto dry_run = parts_of(cleaner);
-    cleaner.copy_again();
-    EXPECT_EQ(parts_of(cleaner), dry_run);
-    if (cleaner.new_start() == input.start) return true;
-    store::CompactedPrefix prefix{cleaner.prefix_start(), {}};
-    for (BuiltPart& built : cleaner.built()) {
-      append(EntryKind::kCompacted, built.batch, 0);
-      built.part.index = input.last;
-      prefix.parts.push_back(built.part);
+    begin_pass();
+    while (step()) continue;
+    return !keys_->is_partial();
+  }
+
+  /// What a consumer has in the end that reads the prefix and then the log.
+  std::map<std::string, std::string> table() const {
+    RecordsByOffset records = compacted_records();
+    for (Index at = input.start.index.plus(1); at <= input.last; at = at.plus(1)) {
+      if (entry(at).header.kind == EntryKind::kData) add_records(entry(at).body, records);
     }
-    input.start = cleaner.new_start();
-    input.prefix =
-        prefix.parts.empty() ? nullptr : std::make_shared<store::CompactedPrefix>(prefix);
-    const auto trim = store::encode_trim_entry(input.start, input.prefix);
-    append(EntryKind::kTrim, trim, 0);
-    CHECK(store::decode_trim_entry(input.last, trim).ok());
-    return !cleaner.is_partial();
+    std::map<std::string, std::string> values;
+    for (const auto& [offset, record] : records) {
+      if (record.value) {
+        values[record.key] = *record.value;
+      } else {
+        values.erase(record.key);
+      }
+    }
+    return values;
   }
 
   RecordsByOffset compacted_records() const {
@@ -81,26 +131,25 @@ class CleanedLog {
       EXPECT_EQ(header.base_offset, input.prefix->begin_of(i));
       EXPECT_EQ(header.base_offset.plus(static_cast<uint64_t>(header.last_offset_delta) + 1),
                 part.end);
-      std::vector<uint8_t> scratch;
-      const auto records = read_records(batch, 1 << 20, scratch);
-      for (const RecordView& record : records.value()) {
-        KeyedRecord& copy = found[record.offset.value];
-        copy.key = text_of(record.key.value());
-        if (record.value) copy.value = text_of(*record.value);
-      }
+      add_records(batch, found);
     }
     return found;
   }
 
  private:
-  std::vector<store::CompactedPrefix::Part> parts_of(Cleaner& cleaner) const {
-    while (!cleaner.is_done()) {
-      cleaner.take(read(cleaner.wanted()));
-      CHECK(!cleaner.error());
+  static void add_records(ByteView batch, RecordsByOffset& found) {
+    std::vector<uint8_t> scratch;
+    const auto records = read_records(batch, 1 << 20, scratch);
+    for (const RecordView& record : records.value()) {
+      KeyedRecord& copy = found[record.offset.value];
+      copy.key = text_of(record.key.value());
+      if (record.value) copy.value = text_of(*record.value);
     }
-    std::vector<store::CompactedPrefix::Part> parts;
-    for (const BuiltPart& built : cleaner.built()) parts.push_back(built.part);
-    return parts;
+  }
+
+  void feed(LogScan& scan) const {
+    scan.take(read(scan.wanted()));
+    CHECK(!scan.error());
   }
 
   void append(EntryKind kind, ByteView body, uint32_t records) {
@@ -141,6 +190,7 @@ class CleanedLog {
     return result;
   }
 
+  std::shared_ptr<KeyScan> keys_;
   std::vector<Bytes> entries_;
   store::TransactionTable transactions_;
 };
@@ -151,6 +201,8 @@ TEST(Cleaner, KeepsTheLatestRecordOfEachKeyAtItsOffset) {
     CleanedLog log;
     log.input.config.memory_bytes = dice.percent(50) ? 2048 : 1 << 20;
     log.input.config.part_bytes = 100 + dice.below(2000);
+    log.input.config.step_bytes = dice.percent(30) ? 0 : 1 + dice.below(3000);
+    log.input.has_steps = dice.percent(80);
     const uint64_t keys = 1 + dice.below(1000);
     std::map<std::string, std::pair<uint64_t, KeyedRecord>> latest;
     for (int pass = 0; pass < 4; ++pass) {
@@ -172,9 +224,87 @@ TEST(Cleaner, KeepsTheLatestRecordOfEachKeyAtItsOffset) {
   }
 }
 
+// Leaders change, steps are abandoned, producers write meanwhile, and tombstones expire.
+TEST(Cleaner, EveryStepLeavesTheSameTable) {
+  for (uint64_t seed = 0; seed < 150; ++seed) {
+    Dice dice(seed);
+    CleanedLog log;
+    log.input.config.memory_bytes = dice.percent(50) ? 512 : 1 << 20;
+    log.input.config.part_bytes = 100 + dice.below(600);
+    log.input.config.step_bytes = 1 + dice.below(2000);
+    log.input.rule.policy.delete_retention_ms = dice.between(0, 500);
+    log.input.rule.policy.min_lag_ms = dice.percent(50) ? 0 : dice.between(1, 500);
+    const uint64_t keys = 1 + dice.below(200);
+    std::map<std::string, std::string> expected;
+    bool has_pass = false;
+    for (int turn = 0; turn < 150; ++turn) {
+      log.input.now_ms += dice.between(0, 30);
+      for (uint64_t batches = dice.below(3); batches > 0; --batches) {
+        std::vector<KeyedRecord> records(1 + dice.below(8));
+        for (KeyedRecord& record : records) {
+          record.key = std::to_string(dice.below(keys));
+          expected.erase(record.key);
+          if (dice.percent(80)) record.value = expected[record.key] = std::to_string(dice.next());
+        }
+        log.produce(records, dice.pick<Codec>({Codec::kNone, Codec::kLz4}));
+      }
+      if (!has_pass || dice.percent(15)) log.begin_pass();
+      has_pass = log.step(dice.percent(10));
+      ASSERT_EQ(log.table(), expected) << "seed " << seed << ", turn " << turn;
+    }
+    for (int pass = 0; pass < 3; ++pass) {
+      log.input.now_ms += 1000;
+      while (!log.compact()) continue;
+    }
+    ASSERT_EQ(log.table(), expected) << "seed " << seed;
+    ASSERT_EQ(log.compacted_records().size(), expected.size()) << "seed " << seed;
+  }
+}
+
+TEST(Cleaner, ALeaderChangeAfterEveryStepCopiesNothingTwice) {
+  CleanedLog steady, changing;
+  for (CleanedLog* log : {&steady, &changing}) {
+    log->input.config.part_bytes = 1000;
+    log->input.config.step_bytes = 4000;
+    for (int i = 0; i < 1000; ++i) log->produce({{std::to_string(i % 700), std::string(100, 'x')}});
+  }
+  steady.compact();
+  do changing.begin_pass();
+  while (changing.step());
+  EXPECT_EQ(changing.compacted_records().size(), 700u);
+  EXPECT_EQ(changing.written_bytes, steady.written_bytes);
+  EXPECT_LT(changing.largest_step_bytes, 4000u);
+}
+
+TEST(Cleaner, SmallPartsDoNotPileUp) {
+  CleanedLog log;
+  log.input.config.part_bytes = 2000;
+  log.input.config.step_bytes = 8000;
+  for (int pass = 0, key = 0; pass < 60; ++pass) {
+    for (int i = 0; i < 10; ++i) log.produce({{std::to_string(key++), std::string(100, 'x')}});
+    log.begin_pass();
+    while (log.step()) log.produce({{"hot", "x"}});
+  }
+  EXPECT_LT(log.input.prefix->parts.size(), 2 * log.input.prefix->bytes() / 2000);
+}
+
+TEST(Cleaner, ATombstoneAgesFromTheEndOfItsPass) {
+  CleanedLog log;
+  log.input.rule.policy.delete_retention_ms = 8000;
+  log.input.config.step_bytes = 1;
+  log.produce({{"a", "1"}});
+  log.produce({{"a", {}}});
+  log.produce({{"b", "2"}});
+  log.begin_pass();
+  while (log.step()) log.input.now_ms += 100'000;
+  log.input.now_ms += 7999;
+  log.compact();
+  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{1, {"a", {}}}, {2, {"b", "2"}}}));
+}
+
 TEST(Cleaner, ATombstoneStaysForDeleteRetentionAfterItsFirstPass) {
   CleanedLog log;
-  log.input.policy.delete_retention_ms = 8000;
+  log.input.rule.policy.delete_retention_ms = 8000;
   log.produce({{"a", "1"}, {"b", "2"}, {"a", {}}});
   const RecordsByOffset with_tombstone{{1, {"b", "2"}}, {2, {"a", {}}}};
   for (const int64_t later_ms : {100'000, 7999}) {
@@ -202,7 +332,7 @@ TEST(Cleaner, AnAbortedRecordNeitherStaysNorSupersedes) {
 
 TEST(Cleaner, RecordsWithinTheMinimumLagStayInTheLog) {
   CleanedLog log;
-  log.input.policy.min_lag_ms = 5000;
+  log.input.rule.policy.min_lag_ms = 5000;
   log.produce({{"a", "1"}, {"a", "2"}});
   log.input.now_ms += 5000;
   log.produce({{"a", "3"}, {"a", "4"}});
@@ -233,7 +363,7 @@ TEST(PartBuilder, NoPartExceedsWhatReplicationCarries) {
 
 TEST(Cleaner, RetentionAlsoExpiresCompactedRecords) {
   CleanedLog log;
-  log.input.retention_ms = 8000;
+  log.input.rule.retention_ms = 8000;
   log.produce({{"a", "1"}});
   log.input.now_ms += 5000;
   log.produce({{"b", "2"}});

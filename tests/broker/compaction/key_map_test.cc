@@ -17,7 +17,7 @@ TEST(KeyMap, KeysThatShareTheirHighBitsStayApart) {
   EXPECT_EQ(keys.put({7, 1}, KeyMap::kMaxPosition), 0u);
   EXPECT_EQ(keys.put({7, 1}, 3), KeyMap::kMaxPosition);
   EXPECT_FALSE(keys.contains({7, 3}));
-  EXPECT_FALSE(keys.next_range());
+  EXPECT_FALSE(keys.has_next_range());
 }
 
 TEST(KeyMap, EveryKeyIsCompleteInExactlyOneRange) {
@@ -29,14 +29,14 @@ TEST(KeyMap, EveryKeyIsCompleteInExactlyOneRange) {
     std::map<size_t, int> ranges_of;
     int ranges = 0;
     do {
-      ++ranges;
+      if (ranges++ > 0) keys.next_range();
       for (size_t i = 0; i < hashes.size(); ++i) ASSERT_EQ(keys.put(hashes[i], i), std::nullopt);
       for (size_t i = 0; i < hashes.size(); ++i) {
         if (!keys.contains(hashes[i])) continue;
         ++ranges_of[i];
         ASSERT_EQ(keys.put(hashes[i], 0), i) << "seed " << seed;
       }
-    } while (keys.next_range());
+    } while (keys.has_next_range());
     EXPECT_GT(ranges, 3);
     EXPECT_LT(ranges, 64);
     ASSERT_EQ(ranges_of.size(), hashes.size()) << "seed " << seed;

@@ -82,11 +82,40 @@ TEST_F(CompactionSchedule, OldCopiesWithinTheMinimumLagDelayAPass) {
 }
 
 TEST_F(CompactionSchedule, RetentionBytesDropsOnlyWholePartsBeyondTheLimit) {
-  EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{0});
-  rule_.retention_bytes = 401;
-  EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{0});
-  rule_.retention_bytes = 400;
-  EXPECT_EQ(make_prefix(rule_, prefix_, {}, {})->start, Offset{60});
+  const auto start_with = [this](int64_t retention_bytes) {
+    rule_.retention_bytes = retention_bytes;
+    store::CompactedPrefix prefix = prefix_;
+    drop_unretained(rule_, prefix);
+    return prefix.start;
+  };
+  EXPECT_EQ(start_with(-1), Offset{0});
+  EXPECT_EQ(start_with(401), Offset{0});
+  EXPECT_EQ(start_with(400), Offset{60});
+  prefix_.pass = {Index{9}, Offset{100}};
+  EXPECT_EQ(start_with(400), Offset{0}) << "the size still includes superseded records";
+}
+
+TEST_F(CompactionSchedule, AnUnfinishedPassIsAlwaysDue) {
+  EXPECT_FALSE(is_due(1, 100));
+  prefix_.pass = {Index{9}, Offset{100}};
+  EXPECT_TRUE(is_due(1, 100));
+}
+
+TEST_F(CompactionSchedule, MovedRecordsCountAsDirty) {
+  log_.next_offset = Offset{100};
+  log_.bytes = 1000;
+  rule_.segment_bytes = 100;
+  rule_.policy.min_dirty_ratio = 0.3;
+  EXPECT_FALSE(is_due(1, 100));
+  prefix_.dirty_from = Offset{60};
+  EXPECT_TRUE(is_due(1, 100));
+}
+
+TEST_F(CompactionSchedule, TheCopiesOfAbandonedStepsAreFreedWithoutDirtyRecords) {
+  log_.next_offset = Offset{100};
+  EXPECT_FALSE(is_due(1, 100));
+  log_.bytes = 2u << 20;
+  EXPECT_TRUE(is_due(1, 100));
 }
 
 TEST_F(CompactionSchedule, DeletedRecordsAreFreedWithoutDirtyOnes) {
