@@ -175,46 +175,97 @@ Result<Exit> dump(Invocation& invocation) {
   return inspection.sound() ? Exit::kDone : Exit::kCorruption;
 }
 
-/// The first offset of an entry that the prefix lists.
-std::optional<Offset> begin_of_part(const store::CompactedPrefix& prefix, Index index) {
-  const auto found = std::partition_point(prefix.parts.begin(), prefix.parts.end(),
-                                          [&](const auto& part) { return part.index < index; });
-  if (found == prefix.parts.end() || found->index != index) return std::nullopt;
-  return prefix.begin_of(static_cast<size_t>(found - prefix.parts.begin()));
-}
+/// Gives out the parts of compacted prefixes by offset, although they may lie in any order. It
+/// keeps those that come early, up to a limit; the others need another scan.
+class PartOrder {
+ public:
+  using Visit = std::function<void(const Bytes& entry, Offset begin)>;
+
+  void take(const store::InspectedEntry& entry, const Visit& visit) {
+    const store::CompactedPrefix& prefix = *entry.log.prefix;
+    Log& log = logs_[entry.replica.uid];
+    if (log.numbers.empty()) {
+      for (size_t i = 0; i < prefix.parts.size(); ++i) log.numbers[prefix.parts[i].index] = i;
+    }
+    const auto number = log.numbers.find(entry.entry.header.index);
+    if (number == log.numbers.end() || number->second < log.next) return;
+    log.seen.insert(number->second);
+    if (log.early.emplace(number->second, Bytes::copy(entry.entry.whole)).second)
+      early_bytes_ += entry.entry.whole.size();
+    // A part that a whole scan has not brought is corrupt.
+    while (log.next < prefix.parts.size() &&
+           (log.early.contains(log.next) || (scans_ > 0 && !log.seen.contains(log.next)))) {
+      if (const auto part = log.early.extract(log.next)) {
+        early_bytes_ -= part.mapped().size();
+        visit(part.mapped(), prefix.begin_of(log.next));
+      }
+      ++log.next;
+    }
+    while (early_bytes_ > kMaxEarlyBytes && !log.early.empty())
+      early_bytes_ -= log.early.extract(std::prev(log.early.end())).mapped().size();
+  }
+  /// Call it after each scan.
+  bool needs_another_scan() {
+    ++scans_;
+    return std::ranges::any_of(logs_, [](const auto& entry) {
+      return entry.second.seen.lower_bound(entry.second.next) != entry.second.seen.end();
+    });
+  }
+  bool has_prefix() const { return !logs_.empty(); }
+
+ private:
+  static constexpr uint64_t kMaxEarlyBytes = 256u << 20;
+  struct Log {
+    std::map<Index, size_t> numbers;  ///< of the parts
+    std::set<size_t> seen;
+    std::map<size_t, Bytes> early;
+    size_t next = 0;
+  };
+  std::map<Uid, Log> logs_;
+  uint64_t early_bytes_ = 0;
+  int scans_ = 0;
+};
 
 /// A deleted topic's records, too, as long as they lie there.
 Result<Exit> cat_log(Invocation& invocation) {
   const std::string& topic = invocation.positionals[1];
   uint64_t written = 0, gaps = 0;
-  // A compacted prefix has the lowest offsets, but comes late in its log. So the rest of such a log
-  // needs a second scan.
-  bool is_second_scan = false, has_prefix = false;
-  const auto visit = [&](const store::InspectedEntry& entry) {
-    const EntryHeader& header = entry.entry.header;
-    const store::SharedPrefix& prefix = entry.log.prefix;
-    if (entry.replica.topic_name != topic || (is_second_scan && !prefix)) return;
-    has_prefix = has_prefix || prefix != nullptr;
-    const bool reads_prefix = prefix && !is_second_scan;
-    const auto begin = reads_prefix ? begin_of_part(*prefix, header.index) : header.base_offset;
-    if (!begin || (!reads_prefix && header.record_count == 0)) return;
+  const auto print = [&](const store::InspectedEntry& entry, const Bytes& whole, Offset begin,
+                         bool is_compacted) {
     const client::TopicPartition where{topic, static_cast<int32_t>(entry.replica.partition)};
-    client::FetchedRun run{where, 0, {}, entry.replica.group, {Bytes::copy(entry.entry.whole)}};
-    run.is_compacted = reads_prefix;
+    client::FetchedRun run{where, 0, {}, entry.replica.group, {whole}};
+    run.is_compacted = is_compacted;
     const store::TransactionTable& transactions = entry.log.producers.transactions();
-    for (const auto& one : transactions.aborted_in(header.base_offset, header.next_offset()))
+    const Offset end = is_compacted ? begin : entry.entry.header.next_offset();
+    for (const auto& one : transactions.aborted_in(begin, end))
       run.aborted.push_back({one.producer, one.epoch, one.first_offset, one.marker_offset});
     client::RunReader reader(std::move(run), kMaxUnpackedBytes);
     client::Polled found;
-    auto position = static_cast<int64_t>(begin->value);
+    auto position = static_cast<int64_t>(begin.value);
     reader.read(SIZE_MAX, position, found);
     for (const auto& record : found.records) write_record(invocation, record, written++ == 0);
     for (const auto& event : found.events) invocation.note("gap: " + event.error.text);
     gaps += found.events.size();
   };
+  // A compacted prefix has the lowest offsets, but comes late in its log. So the rest of such a log
+  // is printed by the last scan.
+  PartOrder parts;
+  bool is_first_scan = true, is_last_scan = false;
+  const auto visit = [&](const store::InspectedEntry& entry) {
+    const EntryHeader& header = entry.entry.header;
+    if (entry.replica.topic_name != topic) return;
+    if (entry.log.prefix && !is_last_scan) {
+      parts.take(entry, [&](const Bytes& part, Offset begin) { print(entry, part, begin, true); });
+    } else if ((entry.log.prefix || is_first_scan) && header.record_count > 0) {
+      print(entry, Bytes::copy(entry.entry.whole), header.base_offset, false);
+    }
+  };
   ASSIGN(const auto inspection, store::inspect_directory(invocation.positionals[0], visit));
-  is_second_scan = true;
-  if (has_prefix) TRY(store::inspect_directory(invocation.positionals[0], visit));
+  is_first_scan = false;
+  while (parts.has_prefix() && !is_last_scan) {
+    is_last_scan = !parts.needs_another_scan();
+    TRY(store::inspect_directory(invocation.positionals[0], visit));
+  }
   end_records(invocation, written > 0);
   const auto& all = inspection.replicas;
   if (std::none_of(all.begin(), all.end(),
