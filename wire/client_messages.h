@@ -82,6 +82,9 @@ struct FetchRequest {
   std::string rack = {};
   bool reads_compacted = false;  ///< the client can read entries of kind kCompacted
   bool reads_committed = false;  ///< only up to the last stable offset, with `aborted`
+  /// Not on the wire. The response does not have to fit a message, and only its first entry is of
+  /// use beyond the limits.
+  bool is_for_kafka = false;
   bool operator==(const FetchRequest&) const = default;
 };
 

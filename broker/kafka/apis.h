@@ -26,6 +26,7 @@ struct KafkaCall {
   KafkaClient client;
   RefusedBatches& refused;  ///< of the connection
   bool is_short_of_memory;  ///< many responses wait for slow clients
+  bool may_wait_long;       ///< false while the requests in progress hold much memory
   /// Of the connection. A produce sets it while its appends have not started.
   bool& is_held_back;
 };

@@ -48,7 +48,7 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   client.host = host_;
   client.version = header.version;
   const KafkaCall call{backend_,           broker_,      login_, std::move(client), refused_,
-                       is_short_of_memory, is_held_back_};
+                       is_short_of_memory, true, is_held_back_};
   const Time arrived = backend_.now();
   Screened<Request> screened = AccessScreen::apply(backend_, request, header.version);
   std::optional<typename Request::Response> served = std::move(screened.refusal);

@@ -10,9 +10,9 @@ using kafka::ErrorCode;
 
 using FetchTarget = Target<kafka::FetchRequest::Partition, kafka::FetchResponse::Partition>;
 
-constexpr size_t kPartitionsPerFetch = 4096;
 constexpr uint32_t kMaxFetchWaitMs = 120'000;
 constexpr uint32_t kConfirmEndMs = 2000;  // for a quorum to confirm that an offset is out of range
+constexpr uint32_t kMaxFetchWaitWhileShortMs = 500;
 constexpr uint32_t kFetchBytesWhileShort = 64u << 10;
 
 uint32_t at_least_zero(int32_t value) { return static_cast<uint32_t>(std::max(value, 0)); }
@@ -42,10 +42,14 @@ bool append_batches(Metrics& metrics, const Bytes& run, const GroupId& group,
   return true;
 }
 
+Offset offset_of(const FetchTarget& target) {
+  return {static_cast<uint64_t>(target.asked->offset)};
+}
+
 void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchAnswer::Item& item,
                  std::span<const Bytes> runs) {
   kafka::FetchResponse::Partition& answered = *target.answered;
-  const Offset from{static_cast<uint64_t>(target.asked->offset)};
+  const Offset from = offset_of(target);
   const bool is_lost = item.error && item.error->code == Code::kLost;
   if (item.error && !is_lost && item.error->code != Code::kBusy) {
     answered.error = read_error(*item.error);
@@ -70,6 +74,44 @@ void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchA
   answered.log_start_offset = kafka_offset(item.log_start);
 }
 
+/// The offset after compacted batches that may have no record from `from` on.
+std::optional<Offset> end_of_possible_hole(const kafka::Records& records, Offset from) {
+  std::optional<Offset> end;
+  for (const Bytes& batch : records.pieces) {
+    const auto header = decode_batch_header(batch);
+    if (!header.ok() || (header->base_offset >= from && header->record_count > 0))
+      return std::nullopt;
+    end = header->base_offset.plus(static_cast<uint64_t>(header->last_offset_delta) + 1);
+  }
+  return end;
+}
+
+wire::FetchRequest native_fetch(const kafka::FetchRequest& request, uint32_t max_bytes) {
+  wire::FetchRequest native;
+  native.max_wait_ms = 0;
+  native.max_bytes = max_bytes;
+  native.rack = request.rack.substr(0, wire::kMaxRackBytes);
+  native.reads_compacted = true;
+  native.reads_committed = request.isolation_level != 0;
+  native.is_for_kafka = true;
+  return native;
+}
+
+// KafkaJS advances one offset per fetch through a hole, unless the response has a later record.
+Task<bool> append_next_batch(Backend& backend, wire::FetchRequest native, FetchTarget target,
+                             Offset from) {
+  native.items.push_back({target.where, from, 1});
+  auto task =
+      backend.call<wire::FetchAnswer>(std::move(native), backend.now().plus_ms(kConfirmEndMs));
+  const auto outcome = co_await task;
+  if (error_at(outcome, 0) != nullptr) co_return false;
+  for (const wire::TransactionRange& range : outcome.answer.items[0].aborted)
+    target.answered->aborted.push_back({range.producer, kafka_offset(range.first)});
+  for (const Bytes& run : outcome.records)
+    append_batches(backend.metrics(), run, target.group, target.answered->records);
+  co_return true;
+}
+
 }  // namespace
 
 // The broker keeps no fetch sessions. It responds with session 0, so every request is complete.
@@ -79,6 +121,7 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
     response.error = ErrorCode::kFetchSessionIdNotFound;
     co_return response;
   }
+  request.forgotten = decltype(request.forgotten)();
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
   size_t asked = 0;
   for (const auto& topic : request.topics) asked += topic.partitions.size();
@@ -86,48 +129,51 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
     if (target.asked->offset < 0) target.answered->error = ErrorCode::kOffsetOutOfRange;
     return target.asked->offset < 0;
   });
-  bool may_wait = targets.size() == asked && request.min_bytes > 0;
+  if (targets.empty()) co_return response;
   uint32_t bytes_left = at_least_zero(request.max_bytes);
   if (call.is_short_of_memory) bytes_left = std::min(bytes_left, kFetchBytesWhileShort);
+  wire::FetchRequest native = native_fetch(request, bytes_left);
+  if (targets.size() == asked && request.min_bytes > 0) {
+    native.max_wait_ms = std::min(at_least_zero(request.max_wait_ms),
+                                  call.may_wait_long ? kMaxFetchWaitMs : kMaxFetchWaitWhileShortMs);
+    native.min_bytes = at_least_zero(request.min_bytes);
+  }
+  for (const FetchTarget& target : targets)
+    native.items.push_back(
+        {target.where, offset_of(target), at_least_zero(target.asked->max_bytes)});
+  const Time deadline = call.backend.now().plus_ms(native.max_wait_ms + kConfirmEndMs);
+  auto task = call.backend.call<wire::FetchAnswer>(std::move(native), deadline);
+  const auto outcome = co_await task;
+  std::span<const Bytes> runs = outcome.records;
   bool has_records = false;
-  for (const auto& chunk : in_chunks(targets, kPartitionsPerFetch)) {
-    const bool is_last = &chunk.back() == &targets.back();
-    wire::FetchRequest native;
-    native.max_wait_ms =
-        may_wait && is_last ? std::min(at_least_zero(request.max_wait_ms), kMaxFetchWaitMs) : 0;
-    native.min_bytes = std::max(at_least_zero(request.min_bytes), 1u);
-    native.max_bytes = bytes_left;
-    native.reads_compacted = true;
-    native.reads_committed = request.isolation_level != 0;
-    native.rack = request.rack.substr(0, wire::kMaxRackBytes);
-    for (const FetchTarget& target : chunk) {
-      native.items.push_back({target.where, Offset{static_cast<uint64_t>(target.asked->offset)},
-                              at_least_zero(target.asked->max_bytes)});
+  for (size_t i = 0; i < targets.size(); ++i) {
+    kafka::FetchResponse::Partition& answered = *targets[i].answered;
+    if (outcome.error) {
+      answered.error = read_error(*outcome.error);
+      continue;
     }
-    const Time deadline = call.backend.now().plus_ms(native.max_wait_ms + kConfirmEndMs);
-    auto task = call.backend.call<wire::FetchAnswer>(std::move(native), deadline);
-    const auto outcome = co_await task;
-    std::span<const Bytes> runs = outcome.records;
-    for (size_t i = 0; i < chunk.size(); ++i) {
-      kafka::FetchResponse::Partition& answered = *chunk[i].answered;
-      if (outcome.error) {
-        answered.error = read_error(*outcome.error);
-        continue;
-      }
-      const wire::FetchAnswer::Item& item = outcome.answer.items[i];
-      set_fetched(call.backend.metrics(), chunk[i], item, runs.first(item.frames));
-      runs = runs.subspan(item.frames);
-      // As in Kafka, only the response's first batch may exceed the limits.
-      const size_t bytes = total_bytes(answered.records.pieces);
-      if (has_records && bytes > std::min(bytes_left, at_least_zero(chunk[i].asked->max_bytes))) {
-        answered.records.pieces.clear();
-        answered.aborted.clear();
-        continue;
-      }
-      bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));
-      has_records |= bytes > 0;
-      may_wait &= bytes == 0 && answered.error == ErrorCode::kNone && item.follower == BrokerId{};
+    const wire::FetchAnswer::Item& item = outcome.answer.items[i];
+    set_fetched(call.backend.metrics(), targets[i], item, runs.first(item.frames));
+    runs = runs.subspan(item.frames);
+    // As in Kafka, only the response's first batch may exceed the limits.
+    const size_t limit =
+        has_records ? std::min(bytes_left, at_least_zero(targets[i].asked->max_bytes)) : SIZE_MAX;
+    const auto hole_end =
+        item.is_compacted && !item.is_end && total_bytes(answered.records.pieces) <= limit
+            ? end_of_possible_hole(answered.records, offset_of(targets[i]))
+            : std::nullopt;
+    if (hole_end) {
+      auto appending =
+          append_next_batch(call.backend, native_fetch(request, 1), targets[i], *hole_end);
+      co_await appending;
     }
+    if (total_bytes(answered.records.pieces) > limit) {
+      answered.records.pieces.clear();
+      answered.aborted.clear();
+    }
+    const size_t bytes = total_bytes(answered.records.pieces);
+    bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));
+    has_records |= bytes > 0;
   }
   co_return response;
 }

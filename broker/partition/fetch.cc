@@ -14,6 +14,25 @@ constexpr uint32_t kMaxFetchBytes = 12u << 20;
 constexpr uint64_t kMaxAnswerBytes = 15u << 20;
 constexpr size_t kMaxJoinedBytes = 1u << 20;  // so that a joined piece fits into a frame
 constexpr size_t kMaxItems = 4096;
+// Each read may bring a whole entry, however few bytes were asked for.
+constexpr size_t kMaxOpenReads = 8;
+
+uint64_t mean_entry_bytes(const store::ReplicaState& log) {
+  return log.bytes / std::max<uint64_t>(log.last.value - log.start.index.value, 1);
+}
+
+// Other entries lie between the parts, and so may the parts of other offsets.
+std::vector<Bytes> select_parts(const store::ReadResult& result,
+                                const store::CompactedPrefix& prefix, Offset& end) {
+  size_t part = prefix.find(end);
+  Index index = result.first.previous();
+  return select_entries(result.pieces, [&](EntryKind) {
+    index = index.plus(1);
+    if (part == prefix.parts.size() || prefix.parts[part].index != index) return false;
+    end = prefix.parts[part++].end;
+    return true;
+  });
+}
 
 std::vector<wire::TransactionRange> aborted_in(const Replica& replica, Offset from,
                                                const store::ReadResult& found) {
@@ -41,7 +60,7 @@ wire::WireError above_end(Offset asked, Offset end) {
 
 void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms) {
   ++metrics_.counters["fetch_requests_total"];
-  if (request.items.size() > kMaxItems) {
+  if (request.items.size() > kMaxItems && !request.is_for_kafka) {
     to.fail(Code::kTooLarge, "a fetch can name at most 4096 partitions; this one names " +
                                  std::to_string(request.items.size()));
     return;
@@ -57,7 +76,9 @@ void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_
   pending.request = request;
   pending.arrived = turn_.now;
   pending.latest = turn_.now.plus_ms(deadline_ms);
-  for (const auto& item : request.items) pending.items.emplace_back().asked = item;
+  pending.items.reserve(request.items.size());
+  for (const auto& item : std::exchange(pending.request.items, {}))
+    pending.items.emplace_back().asked = item;
   set_deadline(id);
   attempt(id);
 }
@@ -91,12 +112,15 @@ void Fetch::attempt(uint64_t id) {
   if (found == fetches_.end() || found->second.open_reads > 0) return;
   PendingFetch& pending = found->second;
   bool anything = pending.items.empty();
-  for (size_t i = 0; i < pending.items.size(); ++i) anything |= look(id, i);
-  if (pending.open_reads > 0) return;  // their end comes back here through finish()
-  if (pending.deadline <= turn_.now || (anything && is_worth_an_answer(pending))) {
+  while (pending.next_item < pending.items.size() && pending.open_reads < kMaxOpenReads)
+    anything |= look(id, pending.next_item++);
+  if (pending.open_reads > 0) return;  // the last of them comes back here
+  if (pending.has_read_disk || pending.deadline <= turn_.now ||
+      (anything && is_worth_an_answer(pending))) {
     finish(id);
   } else {
     for (Item& item : pending.items) let_go(item);  // read again when there is more
+    pending.next_item = pending.taken = 0;
     park(id);
   }
 }
@@ -106,15 +130,22 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
   uint64_t bytes = 0;
   for (const Item& item : pending.items) {
     if (item.error || item.follower) return true;
-    bytes += item.found.bytes;
+    // Whole entries rarely fill a limit exactly. Waiting adds nothing to a read that was cut short.
+    const bool is_cut = item.prefix || item.found.last < item.wanted_last;
+    bytes += std::max(item.found.bytes, is_cut ? item.limit : 0);
   }
   return bytes >=
          std::min(pending.request.min_bytes, std::min(pending.request.max_bytes, kMaxFetchBytes));
 }
 
 // Compacted entries lie between the others, and a reader wants only one of the two kinds.
-void Fetch::keep(const wire::FetchRequest& request, Item& item, store::ReadResult result) {
-  result.pieces = select_entries(result.pieces, item.prefix != nullptr);
+void Fetch::keep(PendingFetch& pending, Item& item, store::ReadResult result) {
+  const wire::FetchRequest& request = pending.request;
+  item.parts_end = item.asked.from;
+  result.pieces = item.prefix ? select_parts(result, *item.prefix, item.parts_end)
+                              : select_entries(result.pieces, [](EntryKind kind) {
+                                  return kind != EntryKind::kCompacted;
+                                });
   join_pieces(result.pieces, store::kMaxReadPieces);
   result.bytes = total_bytes(result.pieces);
   item.aborted.clear();
@@ -128,12 +159,14 @@ void Fetch::keep(const wire::FetchRequest& request, Item& item, store::ReadResul
     }
   }
   held_bytes_ += result.bytes;
+  pending.taken += result.bytes;
   item.found = std::move(result);
 }
 
 void Fetch::let_go(Item& item) {
   held_bytes_ -= item.found.bytes;
   item.found = {};
+  item.limit = 0;
   item.aborted.clear();
 }
 
@@ -225,8 +258,8 @@ bool Fetch::is_end(const Replica& replica, const Item& item,
   Offset next = item.asked.from;
   if (item.found.bytes > 0 && !item.prefix) {
     next = store_.next_offset_at(item.uid, item.found.last).value_or(Offset{});
-  } else if (item.found.bytes > 0 && item.found.last == item.prefix->parts.back().index) {
-    next = item.prefix->parts.back().end;
+  } else if (item.found.bytes > 0) {
+    next = item.parts_end;
   }
   const Offset end = end_for(request, replica);
   return next == end || (next > end && next <= replica.high_watermark);
@@ -237,14 +270,33 @@ PartitionLocator::Located Fetch::locate(const wire::FetchRequest& request, const
                          : locator_.serving(item.asked.where, request.rack);
 }
 
+// KafkaJS does not advance past a response without records.
+void Fetch::skip_empty_parts(const wire::FetchRequest& request, Item& item,
+                             const Replica& replica) const {
+  if (replica.part_at(item.asked.from) == nullptr) return;
+  const store::CompactedPrefix& prefix = *replica.stored->prefix;
+  size_t part = prefix.find(item.asked.from);
+  while (part < prefix.parts.size() && prefix.parts[part].records == 0) ++part;
+  if (prefix.begin_of(part) < end_for(request, replica))
+    item.asked.from = std::max(item.asked.from, prefix.begin_of(part));
+}
+
 bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
   PendingFetch& pending = fetches_.at(id);
   Item& item = pending.items[index];
   uint64_t most = std::min(pending.request.max_bytes, kMaxFetchBytes);
-  uint64_t taken = 0;
-  for (const Item& other : pending.items) taken += other.found.bytes + other.reading;
+  const uint64_t taken = pending.taken;
   if (taken > 0 && taken >= most) return true;
   uint64_t bytes = std::min<uint64_t>(item.asked.max_bytes, most - std::min(taken, most));
+  const uint64_t entry_bytes = mean_entry_bytes(*replica.stored);
+  if (pending.request.is_for_kafka) {
+    if (taken > 0 && entry_bytes > 2 * bytes) {  // it would most likely be discarded
+      item.limit = bytes;
+      item.wanted_last = replica.commit;
+      return true;
+    }
+    skip_empty_parts(pending.request, item, replica);
+  }
   // Not asked of the sum: a fetch longer than the bound would be told to retry for ever.
   if (held_bytes_ >= config_.max_fetch_bytes) {
     item.error = wire::WireError{Code::kBusy,
@@ -274,8 +326,10 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
     }
     item.prefix = replica.stored->prefix;
     request.from = part->index;
-    request.last = item.prefix->parts.back().index;
+    request.last = item.prefix->last_in_order(item.prefix->find(item.asked.from), bytes).index;
   }
+  item.limit = bytes;
+  item.wanted_last = request.last;
   uint64_t ticket = kFetchTickets | ++next_ticket_;
   store::ReadResult result;
   auto ready = store_.read(request, ticket, result);
@@ -284,11 +338,13 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
     return true;
   }
   if (*ready) {
-    keep(pending.request, item, std::move(result));
+    keep(pending, item, std::move(result));
     return true;
   }
-  item.reading = bytes;
-  held_bytes_ += bytes;
+  item.reading = std::max(bytes, entry_bytes);
+  held_bytes_ += item.reading;
+  pending.taken += item.reading;
+  pending.has_read_disk = true;
   ++pending.open_reads;
   deadlines_.erase({pending.deadline, id});  // its answer follows the read, however late
   reads_[ticket] = {id, index};
@@ -313,14 +369,15 @@ void Fetch::on_read(const store::ReadDone& event) {
   auto fetch = fetches_.find(owner.fetch);
   if (fetch == fetches_.end()) return;
   Item& item = fetch->second.items[owner.item];
+  fetch->second.taken -= item.reading;
   held_bytes_ -= std::exchange(item.reading, 0);
   --fetch->second.open_reads;
   if (event.result.ok()) {
-    keep(fetch->second.request, item, *event.result);
+    keep(fetch->second, item, *event.result);
   } else {
     tell_unreadable(item, event, fetch->second.request.of_copy);
   }
-  if (fetch->second.open_reads == 0) finish(owner.fetch);
+  attempt(owner.fetch);
 }
 
 // Another replica may have what is damaged here, and is going to lead; else readers go on behind
@@ -399,7 +456,8 @@ Fetch::PendingFetch Fetch::take(uint64_t id) {
 void Fetch::finish(uint64_t id) {
   if (!fetches_.contains(id)) return;
   PendingFetch pending = take(id);
-  share_frames(pending.items);
+  const bool is_message = !pending.request.is_for_kafka;
+  if (is_message) share_frames(pending.items);
   wire::FetchAnswer answer;
   std::vector<Bytes> frames;
   uint64_t bytes = 0;
@@ -424,8 +482,9 @@ void Fetch::finish(uint64_t id) {
                                         {}}
                       : located.error;
     }
-    bool has_room = frames.size() + item.found.pieces.size() <= wire::kMaxBlobFrames &&
-                    bytes + item.found.bytes <= kMaxAnswerBytes;
+    bool has_room =
+        (!is_message || frames.size() + item.found.pieces.size() <= wire::kMaxBlobFrames) &&
+        bytes + item.found.bytes <= kMaxAnswerBytes;
     if (!out.error && has_room) {
       const Replica* replica = replicas_.find(item.uid);
       out.is_end = replica && is_end(*replica, item, pending.request);

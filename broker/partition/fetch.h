@@ -48,9 +48,12 @@ class Fetch {
     bool confirming = false;     ///< a quorum is asked whether this replica still leads
     bool end_confirmed = false;  ///< it said so: what the log does not have, nobody committed
     uint64_t reading = 0;        ///< bytes a disk read under way may bring
+    uint64_t limit = 0;          ///< of the last read, in bytes
+    Index wanted_last;           ///< of the last read
     store::ReadResult found;
     /// While it reads the compacted prefix: that prefix, which may be replaced meanwhile.
     store::SharedPrefix prefix;
+    Offset parts_end;                             ///< of the parts in `found`
     std::vector<wire::TransactionRange> aborted;  ///< in `found`
     std::optional<Offset> lost_until;  ///< nobody has what was asked for: this comes next
     std::optional<wire::BrokerAddress> follower;  ///< the consumer should fetch there
@@ -63,6 +66,9 @@ class Fetch {
     Time latest;    ///< the same while a majority is asked about an end
     std::vector<Item> items;
     size_t open_reads = 0;
+    size_t next_item = 0;  ///< the first that the running attempt has not looked at
+    uint64_t taken = 0;    ///< found, or expected from the open reads
+    bool has_read_disk = false;
   };
   struct ReadOwner {
     uint64_t fetch;
@@ -85,7 +91,9 @@ class Fetch {
   Offset end_for(const wire::FetchRequest& request, const Replica& replica) const;
   PartitionLocator::Located locate(const wire::FetchRequest& request, const Item& item) const;
   bool start_read(uint64_t id, size_t index, Replica& replica);
-  void keep(const wire::FetchRequest& request, Item& item, store::ReadResult result);
+  void skip_empty_parts(const wire::FetchRequest& request, Item& item,
+                        const Replica& replica) const;
+  void keep(PendingFetch& pending, Item& item, store::ReadResult result);
   void tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const;
   void let_go(Item& item);
   static void share_frames(std::vector<Item>& items);

@@ -22,16 +22,16 @@ void for_each_entry(const std::vector<Bytes>& pieces, const GroupId& group, Visi
   }
 }
 
-/// Slices of `pieces` with only the compacted entries, or with only the others.
-inline std::vector<Bytes> select_entries(const std::vector<Bytes>& pieces, bool wants_compacted) {
+/// Slices of `pieces` with the entries that `wants` accepts. It gets the kind of each, in order.
+template <class Predicate>
+std::vector<Bytes> select_entries(const std::vector<Bytes>& pieces, Predicate wants) {
   std::vector<Bytes> selected;
   for (const Bytes& piece : pieces) {
     size_t begin = 0;
     for (size_t at = 0; at < piece.size();) {
       const size_t end =
           at + kEntryHeaderBytes + load_le<uint32_t>(piece.data() + at + kEntryAtBodyBytes);
-      if ((static_cast<EntryKind>(piece.data()[at + kEntryAtKind]) == EntryKind::kCompacted) !=
-          wants_compacted) {
+      if (!wants(static_cast<EntryKind>(piece.data()[at + kEntryAtKind]))) {
         if (at > begin) selected.push_back(piece.slice(begin, at - begin));
         begin = end;
       }
