@@ -91,6 +91,7 @@ strandlog_library(broker
     kafka/fetch_api.cc
     kafka/framed_stream.cc
     kafka/groups_api.cc
+    kafka/late_requests.cc
     kafka/listener.cc
     kafka/login.cc
     kafka/membership_api.cc

@@ -286,6 +286,8 @@ void Shard::act(const ReplicaEvent& event) {
       if (machine_.is_stalled()) replicas_.step_down(event.uid);  // its disk still does not answer
       announcer_.announce_leader(event.uid);
       compactor_.on_elected(event.uid);
+      if (acts && acts->spec.topic_name == wire::kGroupsTopic)
+        kafka_backend_.late_requests().on_elected(acts->spec.partition);
       break;
     case Kind::kLostLeadership:
       produce_.lost_leadership(event.uid);

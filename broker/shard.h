@@ -190,8 +190,8 @@ class Shard {
                               mending_,
                               forwarder_,
                               security_.authenticator};
-  Backend kafka_backend_{config_,  turn_,    broker_state_, random_,    catalog_,
-                         metrics_, control_, dispatcher_,   forwarder_, security_};
+  Backend kafka_backend_{config_,  turn_,       broker_state_, random_,   catalog_, metrics_,
+                         control_, dispatcher_, forwarder_,    security_, health_};
   KafkaListener kafka_listener_;
 
   // ---- the loop's own state

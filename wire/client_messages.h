@@ -62,6 +62,8 @@ struct ProduceRequest {
   /// that transaction; see TransactionRequest::number.
   std::string transactional_id = {};
   uint64_t transaction = 0;
+  /// Never encoded. It does so without a number too, as in Kafka's transaction version 2.
+  bool adds_partitions = false;
   bool operator==(const ProduceRequest&) const = default;
 };
 

@@ -162,6 +162,8 @@ struct Commit {
 /// With its offsets, if it has no members, and nobody used it since `used_ms`: it expires, which
 /// is remembered. With -1 it is deleted, whenever it was used, and nothing is remembered.
 struct Forget {
+  /// As `used_ms`, from feature level 8: like -1, and open transactions lose their offsets too.
+  static constexpr int64_t kWithPendingOffsets = -2;
   std::string group;
   int64_t used_ms = -1;
   bool operator==(const Forget&) const = default;
@@ -210,6 +212,8 @@ struct GroupHeartbeatAnswer {
 /// As groups::Commit, of offsets that a log can have: at most INT64_MAX.
 struct CommitOffsetsRequest {
   groups::Commit commit;
+  /// Only inside a broker, never encoded: see ProduceRequest::adds_partitions.
+  bool adds_group = false;
   bool operator==(const CommitOffsetsRequest&) const = default;
 };
 struct CommitOffsetsAnswer {

@@ -19,9 +19,10 @@ Error refusal_for(const wire::WireError& error) {
   return {Code::kInvalidArgument, error.text};
 }
 
-wire::TransactionRequest question_for(const std::string& id, uint64_t number) {
+wire::TransactionRequest question_for(const std::string& id, uint64_t number, bool adds) {
   using Action = wire::TransactionRequest::Action;
-  return {.action = number == 0 ? Action::kVerify : Action::kAdd, .id = id, .number = number};
+  return {
+      .action = number != 0 || adds ? Action::kAdd : Action::kVerify, .id = id, .number = number};
 }
 
 uint64_t bytes_held_for(const std::vector<Bytes>& frames,
@@ -50,7 +51,8 @@ void TransactionGate::add(const ReplyTo& to, wire::ProduceRequest request, Time 
     return appends_.add_produce(to, std::move(request), deadline, frames);
   if (const auto room = check_room(request.transactional_id); !room.ok())
     return produce_.refuse(to, request, frames, {room.error().code, room.error().text, {}, {}});
-  wire::TransactionRequest question = question_for(request.transactional_id, request.transaction);
+  wire::TransactionRequest question =
+      question_for(request.transactional_id, request.transaction, request.adds_partitions);
   size_t next_frame = 0;
   for (auto& item : request.items) {
     const size_t frame = std::exchange(next_frame, next_frame + item.frames);
@@ -79,7 +81,8 @@ void TransactionGate::add(const ReplyTo& to, wire::CommitOffsetsRequest request,
   if (commit.removes) return to.fail(Code::kInvalidArgument, "a transaction cannot remove offsets");
   if (const auto room = check_room(commit.transactional_id); !room.ok())
     return to.fail(room.error().code, room.error().text);
-  wire::TransactionRequest question = question_for(commit.transactional_id, commit.transaction);
+  wire::TransactionRequest question =
+      question_for(commit.transactional_id, commit.transaction, request.adds_group);
   question.producer = commit.producer;
   question.epoch = commit.epoch;
   question.groups = {commit.group};

@@ -140,6 +140,8 @@ struct GroupTable::Apply {
     if (group != all.end() && group->second.has_members()) return;
     if (command.used_ms < 0) {
       expired.erase(command.group);
+      if (command.used_ms == groups::Forget::kWithPendingOffsets)
+        table.transactions_.drop_offsets(command.group);
     } else if (group != all.end() && command.used_ms == group->second.used_ms) {
       std::vector<TopicPartition> committed;
       for (const auto& offset : table.offsets_of(command.group)) committed.push_back(offset.where);

@@ -226,7 +226,10 @@ void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) 
                                         std::to_string(group->members.size()) +
                                         " members: stop them first");
   }
-  auto proposed = propose(*led.replica, wire::groups::Forget{request.group, -1});
+  wire::groups::Forget forget{request.group};
+  if (catalog_.feature_level() >= kLevelTransactionEpochs)
+    forget.used_ms = wire::groups::Forget::kWithPendingOffsets;
+  auto proposed = propose(*led.replica, forget);
   if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
   led.partition->pending[*proposed] = to;
 }

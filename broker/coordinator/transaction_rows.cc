@@ -104,6 +104,13 @@ void TransactionRows::supersede(const std::string& group, const wire::TopicParti
   }
 }
 
+void TransactionRows::drop_offsets(const std::string& group) {
+  for (auto at = offsets_.lower_bound({group, INT64_MIN});
+       at != offsets_.end() && at->first.first == group; ++at) {
+    if (!std::exchange(at->second.offsets, {}).empty()) changed_offsets_.insert(at->first);
+  }
+}
+
 void TransactionRows::forget_ended(int64_t now_ms) {
   if (now_ms - forgotten_ms_ < kRememberEndedMs) return;
   forgotten_ms_ = now_ms;

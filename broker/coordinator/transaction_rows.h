@@ -29,6 +29,8 @@ class TransactionRows {
   /// Drops the pending offsets that were sent before one that now counts, so that a late marker
   /// cannot move the group back. A later command gives its offsets a higher time.
   void supersede(const std::string& group, const wire::TopicPartition& where, int64_t sent_ms);
+  /// Drops all pending offsets of the group.
+  void drop_offsets(const std::string& group);
 
   /// Everything, for a snapshot.
   std::vector<Bytes> rows() const;

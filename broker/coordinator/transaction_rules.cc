@@ -25,6 +25,11 @@ Error not_owner(const TransactionState& state, const TransactionRequest& request
   const std::string id = "transactional ID \"" + state.id + "\"";
   if (state.phase == TransactionPhase::kDead)
     return {Code::kUnknownProducer, id + " has expired or was never initialized"};
+  const bool has_committed = state.phase == TransactionPhase::kPrepareCommit ||
+                             state.phase == TransactionPhase::kCompleteCommit;
+  if (request.producer == state.previous_producer && request.epoch == state.previous_epoch &&
+      has_committed)
+    return {Code::kFenced, "the transaction of " + id + " was committed"};
   if (request.producer == state.previous_producer && request.epoch == state.previous_epoch)
     return {Code::kFenced,
             "the transaction of " + id + " was aborted, by its timeout or on request"};
@@ -124,6 +129,44 @@ TransactionDecision decide_end(const TransactionState& state, const TransactionR
   return {state, wrong_phase(state, commits ? "cannot commit" : "cannot abort")};
 }
 
+// The response names the producer ID and epoch of the next transaction.
+TransactionDecision with_usable_epoch(const TransactionState& state, TransactionState next,
+                                      const TransactionContext& context) {
+  if (next.epoch <= kLastProducerEpoch) return {next};
+  if (next.is_prepared()) return {next, {}, true};  // the markers need the old producer ID
+  const auto producer = context.new_producer_id();
+  if (!producer.ok()) return {state, producer.error()};
+  next.producer = *producer;
+  next.epoch = 0;
+  return {next};
+}
+
+// KIP-890. An abort raises the epoch also without a transaction, whose first batch may be late.
+TransactionDecision decide_end_of_epoch(const TransactionState& state,
+                                        const TransactionRequest& request,
+                                        const TransactionContext& context) {
+  const bool commits = request.action == TransactionStep::kCommit;
+  const auto prepared =
+      commits ? TransactionPhase::kPrepareCommit : TransactionPhase::kPrepareAbort;
+  const auto complete =
+      commits ? TransactionPhase::kCompleteCommit : TransactionPhase::kCompleteAbort;
+  const bool is_repeated = request.producer == state.previous_producer &&
+                           request.epoch == state.previous_epoch &&
+                           (state.phase == prepared || state.phase == complete);
+  if (is_repeated) return with_usable_epoch(state, state, context);
+  if (!is_owner(state, request)) return {state, not_owner(state, request)};
+  if (state.is_prepared()) return {state, {}, true};
+  const bool is_open = state.phase == TransactionPhase::kOngoing;
+  if (commits && !is_open) return {state, wrong_phase(state, "cannot commit")};
+  TransactionState next = state;
+  next.phase = is_open ? prepared : complete;
+  next.previous_producer = state.producer;
+  next.previous_epoch = state.epoch;
+  ++next.epoch;
+  next.updated_ms = context.now_ms;
+  return with_usable_epoch(state, std::move(next), context);
+}
+
 }  // namespace
 
 TransactionDecision decide_transaction(const TransactionState& state,
@@ -136,6 +179,7 @@ TransactionDecision decide_transaction(const TransactionState& state,
     if (state.phase == TransactionPhase::kDead) return {state, not_owner(state, request)};
     return {state, wrong_phase(state, "no transaction is open")};
   }
+  if (request.raises_epoch) return decide_end_of_epoch(state, request, context);
   if (!is_owner(state, request)) return {state, not_owner(state, request)};
   if (request.action == TransactionStep::kAdd) return decide_add(state, request, context);
   if (request.action != TransactionStep::kVerify) return decide_end(state, request, context.now_ms);

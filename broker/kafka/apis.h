@@ -24,6 +24,7 @@ struct KafkaCall {
   Backend& broker;
   KafkaLogin& login;
   KafkaClient client;
+  uint64_t connection;      ///< see LateRequests
   RefusedBatches& refused;  ///< of the connection
   bool is_short_of_memory;  ///< many responses wait for slow clients
   bool may_wait_long;       ///< false while the requests in progress hold much memory
@@ -40,6 +41,9 @@ Task<kafka::InitProducerIdResponse> serve(const KafkaCall& call,
                                           kafka::InitProducerIdRequest request);
 
 // transactions_api.cc
+/// The requests of a producer with that API key, for the coordinator of `name`.
+LateRequests::Sender sender_of(const KafkaCall& call, const std::string& name, int64_t producer,
+                               int16_t epoch, int16_t api_key);
 Task<kafka::InitProducerIdResponse> init_transactions(const KafkaCall& call,
                                                       kafka::InitProducerIdRequest request);
 Task<kafka::AddPartitionsToTxnResponse> serve(const KafkaCall& call,

@@ -18,6 +18,7 @@
 #include "broker/common/config.h"
 #include "broker/common/turn.h"
 #include "broker/controller/control_plane.h"
+#include "broker/kafka/late_requests.h"
 #include "broker/kafka/scheduler.h"
 #include "broker/kafka/task.h"
 
@@ -31,7 +32,8 @@ class Backend {
  public:
   Backend(const BrokerConfig& config, const Turn& turn, const BrokerState& broker_state,
           Random& random, const Catalog& catalog, Metrics& metrics, ControlPlane& control,
-          Dispatcher& dispatcher, Forwarder& forwarder, Security& security)
+          Dispatcher& dispatcher, Forwarder& forwarder, Security& security,
+          const PeerHealth& health)
       : config_(config),
         turn_(turn),
         broker_state_(broker_state),
@@ -41,7 +43,8 @@ class Backend {
         control_(control),
         dispatcher_(dispatcher),
         forwarder_(forwarder),
-        security_(security) {}
+        security_(security),
+        health_(health) {}
 
   const Principal& principal() const { return principal_; }
   void set_principal(Principal principal) { principal_ = std::move(principal); }
@@ -52,6 +55,8 @@ class Backend {
 
   const BrokerConfig& config() const { return config_; }
   const Catalog& catalog() const { return catalog_; }
+  const PeerHealth& health() const { return health_; }
+  LateRequests& late_requests() { return calls_->late_requests; }
   Metrics& metrics() { return metrics_; }
   Scheduler& scheduler() { return calls_->scheduler; }
   Time now() const { return turn_.now; }
@@ -108,6 +113,7 @@ class Backend {
     void fail(const ReplyTo& to, wire::WireError error) override;
 
     Scheduler scheduler;
+    LateRequests late_requests;
     uint64_t last_request = 0;
     Time counted_turn;
     size_t immediate_calls = 0;  ///< in that turn
@@ -153,6 +159,7 @@ class Backend {
   Dispatcher& dispatcher_;
   Forwarder& forwarder_;
   Security& security_;
+  const PeerHealth& health_;
   Principal principal_ = Principal::broker();
   std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
 };

@@ -68,8 +68,8 @@ void describe_brokers(const wire::MetadataAnswer& metadata,
                       const std::map<int32_t, KafkaNode>& nodes, BrokerId self,
                       Response& response) {
   response.cluster_id = metadata.cluster.text();
-  response.controller_id =
-      node_id(nodes.contains(node_id(metadata.catalog_leader)) ? metadata.catalog_leader : self);
+  const bool has_controller = kafka_nodes(metadata).contains(node_id(metadata.catalog_leader));
+  response.controller_id = node_id(has_controller ? metadata.catalog_leader : self);
   for (const auto& [id, node] : nodes)
     response.brokers.push_back({id, node.host, node.port, node.rack});
 }
@@ -130,12 +130,19 @@ std::vector<wire::TopicPartition> local_partitions(const Backend& backend,
 
 }  // namespace
 
-Task<kafka::ApiVersionsResponse> serve(const KafkaCall&, kafka::ApiVersionsRequest) {
+Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersionsRequest) {
   kafka::ApiVersionsResponse response;
   kafka::AllRequests::for_each([&](auto type) {
     constexpr kafka::Api api = decltype(type)::type::kApi;
     response.apis.push_back({api.key, api.min_version, api.max_version});
   });
+  // A producer uses transaction version 2 with all brokers as soon as one has named it.
+  if (const uint32_t level = call.backend.catalog().feature_level();
+      level >= kLevelTransactionEpochs) {
+    response.supported_features.push_back({"transaction.version", 1, 2});
+    response.features_epoch = level;
+    response.features.push_back({"transaction.version", 2, 2});
+  }
   co_return response;
 }
 
@@ -152,7 +159,8 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     if (has_created) metadata = co_await describe_topics(backend, names);
   }
   const auto nodes = kafka_nodes(metadata);
-  describe_brokers(metadata, nodes, backend.config().id, response);
+  describe_brokers(metadata, recent_kafka_nodes(metadata, backend.health()), backend.config().id,
+                   response);
   std::set<BrokerId> alive;
   for (const auto& broker : metadata.brokers) {
     if (broker.alive) alive.insert(broker.address.broker);

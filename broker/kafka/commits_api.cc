@@ -12,10 +12,11 @@ using kafka::ErrorCode;
 constexpr size_t kMaxOffsetMetadata = 4096;
 constexpr size_t kOffsetsPerCommit = 5000;
 
-Task<Outcome<wire::CommitOffsetsAnswer>> start_commit(Backend& backend,
-                                                      wire::groups::Commit commit) {
-  return backend.call<wire::CommitOffsetsAnswer>(wire::CommitOffsetsRequest{std::move(commit)},
-                                                 backend.now().plus_ms(kCoordinatorMs));
+Task<Outcome<wire::CommitOffsetsAnswer>> start_commit(Backend& backend, wire::groups::Commit commit,
+                                                      bool adds_group = false) {
+  return backend.call<wire::CommitOffsetsAnswer>(
+      wire::CommitOffsetsRequest{std::move(commit), adds_group},
+      backend.now().plus_ms(kCoordinatorMs));
 }
 
 /// Of the partitions in `wanted`, or without it of all that have an offset.
@@ -173,9 +174,17 @@ Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetComm
 
 Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
                                            kafka::TxnOffsetCommitRequest request) {
+  constexpr int16_t kFirstVersionThatAddsGroup = 5;
+  const bool adds_group = call.client.version >= kFirstVersionThatAddsGroup;
+  const bool may_be_late =
+      !adds_group && !call.backend.late_requests().admit(
+                         sender_of(call, request.group, request.producer_id, request.producer_epoch,
+                                   kafka::TxnOffsetCommitRequest::kApi.key),
+                         call.connection);
   kafka::TxnOffsetCommitResponse response;
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
   std::erase_if(targets, [&](const auto& target) {
+    if (may_be_late) target.answered->error = ErrorCode::kCoordinatorLoadInProgress;
     if (target.asked->metadata && target.asked->metadata->size() > kMaxOffsetMetadata)
       target.answered->error = ErrorCode::kOffsetMetadataTooLarge;
     if (request.transactional_id.empty()) target.answered->error = ErrorCode::kInvalidRequest;
@@ -192,7 +201,7 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
     for (const auto& target : chunk)
       commit.items.push_back({target.where, Offset{static_cast<uint64_t>(target.asked->offset)},
                               target.asked->metadata.value_or("")});
-    auto task = start_commit(call.backend, std::move(commit));
+    auto task = start_commit(call.backend, std::move(commit), adds_group);
     const auto outcome = co_await task;
     if (!outcome.error && outcome.answer.refused.empty()) continue;
     ErrorCode error = transactional_commit_error(outcome.error);

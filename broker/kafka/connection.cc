@@ -47,7 +47,7 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   client.id = header.client_id.size() <= kMaxClientId ? header.client_id : "(too long)";
   client.host = host_;
   client.version = header.version;
-  const KafkaCall call{backend_,           broker_,      login_, std::move(client), refused_,
+  const KafkaCall call{backend_,           broker_,      login_, std::move(client), number_, refused_,
                        is_short_of_memory, true, is_held_back_};
   const Time arrived = backend_.now();
   Screened<Request> screened = AccessScreen::apply(backend_, request, header.version);

@@ -50,6 +50,7 @@ class KafkaConnection {
         login_(backend_, port.passwords, opened),
         stream_(*port.server, opened.stream, broker.now()),
         host_(opened.peer_host),
+        number_(broker.late_requests().open_connection()),
         wake_(std::move(wake)) {}
 
   void on_event(StreamEvent::Kind kind) { stream_.on_event(kind); }
@@ -95,6 +96,7 @@ class KafkaConnection {
   KafkaLogin login_;
   FramedStream stream_;
   std::string host_;
+  uint64_t number_;
   std::function<void()> wake_;
   RefusedBatches refused_;
   bool is_held_back_ = false;

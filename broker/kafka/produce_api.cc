@@ -13,6 +13,7 @@ using kafka::ErrorCode;
 using ProduceTarget = Target<kafka::ProduceRequest::Partition, kafka::ProduceResponse::Partition>;
 
 constexpr int16_t kFirstVersionWithBatches = 3;
+constexpr int16_t kFirstVersionThatAddsPartitions = 12;
 constexpr size_t kMaxRefusedBatches = 4096;  // per connection
 
 ErrorCode check_produce(const kafka::ProduceRequest& request, int16_t version) {
@@ -43,19 +44,20 @@ std::vector<std::span<ProduceTarget>> in_appends(std::span<ProduceTarget> rest) 
 }
 
 // With acks=0 the listener still needs the outcome, to close the connection after an error.
-Task<Outcome<wire::ProduceAnswer>> start_append(Backend& backend,
+Task<Outcome<wire::ProduceAnswer>> start_append(const KafkaCall& call,
                                                 const kafka::ProduceRequest& request,
                                                 std::span<ProduceTarget> targets, Time deadline) {
   wire::ProduceRequest native;
   native.acks = request.acks == -1 ? 2 : 1;
   native.transactional_id = request.transactional_id.value_or("");
+  native.adds_partitions = call.client.version >= kFirstVersionThatAddsPartitions;
   std::vector<Bytes> frames;
   for (const ProduceTarget& target : targets) {
     native.items.push_back(
         {.where = target.where, .attempt = wire::kNoAttempt, .may_encode_again = true});
     frames.push_back(batches_in(target));
   }
-  return backend.call<wire::ProduceAnswer>(std::move(native), deadline, std::move(frames));
+  return call.backend.call<wire::ProduceAnswer>(std::move(native), deadline, std::move(frames));
 }
 
 bool is_backlogged(const Backend& backend, const std::vector<ProduceTarget>& targets) {
@@ -172,8 +174,7 @@ Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest 
   const auto chunks = in_appends(targets);
   std::vector<Task<Outcome<wire::ProduceAnswer>>> appends;
   appends.reserve(chunks.size());
-  for (const auto& chunk : chunks)
-    appends.push_back(start_append(call.backend, request, chunk, deadline));
+  for (const auto& chunk : chunks) appends.push_back(start_append(call, request, chunk, deadline));
   for (size_t c = 0; c < chunks.size(); ++c) {
     const auto outcome = co_await appends[c];
     for (size_t i = 0; i < chunks[c].size(); ++i) {

@@ -114,11 +114,13 @@ Task<bool> wait_for_leaders(Backend& backend, std::vector<std::string> names,
   co_return true;
 }
 
-std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata) {
+namespace {
+std::map<int32_t, KafkaNode> nodes_if(const wire::MetadataAnswer& metadata,
+                                      const std::function<bool(BrokerId)>& lists_dead) {
   std::map<int32_t, KafkaNode> nodes;
   for (const auto& broker : metadata.brokers) {
     const auto address = wire::parse_host_port(broker.software.kafka_address);
-    if (!broker.alive || !address.ok()) continue;
+    if (!address.ok() || (!broker.alive && !lists_dead(broker.address.broker))) continue;
     const std::string& host = address->host;
     nodes[node_id(broker.address.broker)] = {
         host.starts_with('[') ? host.substr(1, host.size() - 2) : host, address->port};
@@ -126,6 +128,20 @@ std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata) {
       nodes[node_id(broker.address.broker)].rack = broker.software.rack;
   }
   return nodes;
+}
+}  // namespace
+
+std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata) {
+  return nodes_if(metadata, [](BrokerId) { return false; });
+}
+
+// librdkafka discards a broker that Metadata omits, and may then wait for it forever as the
+// coordinator of a group. Kafka lists a broker until its session has expired.
+std::map<int32_t, KafkaNode> recent_kafka_nodes(const wire::MetadataAnswer& metadata,
+                                                const PeerHealth& health) {
+  constexpr int64_t kListDeadBrokerMs = 30'000;
+  return nodes_if(
+      metadata, [&](BrokerId broker) { return health.unreachable_ms(broker) < kListDeadBrokerMs; });
 }
 
 std::vector<wire::MetadataAnswer::Replica> ordered_replicas(

@@ -12,6 +12,8 @@ namespace {
 using kafka::ErrorCode;
 using TransactionAction = wire::TransactionRequest::Action;
 
+constexpr int16_t kFirstVersionWithFencedStep = 2;
+
 /// `knows_fenced`: the request's version has the error PRODUCER_FENCED.
 ErrorCode transaction_error(const std::optional<wire::WireError>& error, bool knows_fenced) {
   if (!error) return ErrorCode::kNone;
@@ -42,11 +44,17 @@ Task<Outcome<wire::TransactionAnswer>> start_step(Backend& backend, wire::Transa
                                                backend.now().plus_ms(kCoordinatorMs));
 }
 
-Task<ErrorCode> run_step(const KafkaCall& call, wire::TransactionRequest step) {
-  constexpr int16_t kFirstVersionWithFenced = 2;
+// A client waits for each response of its coordinator before it sends the next request.
+void expect_end(const KafkaCall& call, const std::string& id, int64_t producer, int16_t epoch) {
+  call.backend.late_requests().expect(
+      sender_of(call, id, producer, epoch, kafka::EndTxnRequest::kApi.key), call.connection);
+}
+
+Task<ErrorCode> add_to_transaction(const KafkaCall& call, wire::TransactionRequest step) {
+  expect_end(call, step.id, step.producer, step.epoch);
   auto task = start_step(call.backend, std::move(step));
   const auto outcome = co_await task;
-  co_return transaction_error(outcome.error, call.client.version >= kFirstVersionWithFenced);
+  co_return transaction_error(outcome.error, call.client.version >= kFirstVersionWithFencedStep);
 }
 
 Task<Outcome<wire::DescribeTransactionsAnswer>> start_describe(Backend& backend, uint32_t partition,
@@ -57,10 +65,11 @@ Task<Outcome<wire::DescribeTransactionsAnswer>> start_describe(Backend& backend,
       backend.now().plus_ms(kCoordinatorMs));
 }
 
+/// The request's filters are sorted.
 bool is_listed(const kafka::ListTransactionsRequest& request, const wire::TransactionState& state,
                int64_t now_ms) {
   const auto passes = [](const auto& filter, const auto& value) {
-    return filter.empty() || std::find(filter.begin(), filter.end(), value) != filter.end();
+    return filter.empty() || std::ranges::binary_search(filter, value);
   };
   return passes(request.states, std::string(name_of(state.phase))) &&
          passes(request.producer_ids, state.producer) &&
@@ -68,6 +77,14 @@ bool is_listed(const kafka::ListTransactionsRequest& request, const wire::Transa
 }
 
 }  // namespace
+
+LateRequests::Sender sender_of(const KafkaCall& call, const std::string& name, int64_t producer,
+                               int16_t epoch, int16_t api_key) {
+  const CatalogTopic* topic = call.backend.catalog().topic_named(wire::kGroupsTopic);
+  const auto logs = static_cast<uint32_t>(topic != nullptr ? topic->partitions.size() : 1);
+  return {wire::partition_of_group(name, logs), call.backend.principal().name, producer, epoch,
+          api_key};
+}
 
 Task<kafka::InitProducerIdResponse> init_transactions(const KafkaCall& call,
                                                       kafka::InitProducerIdRequest request) {
@@ -103,7 +120,7 @@ Task<kafka::AddPartitionsToTxnResponse> serve(const KafkaCall& call,
     }
   }
   if (!knows_all) co_return response;
-  auto task = run_step(call, std::move(step));
+  auto task = add_to_transaction(call, std::move(step));
   const ErrorCode error = co_await task;
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) partition.error = error;
@@ -116,17 +133,27 @@ Task<kafka::AddOffsetsToTxnResponse> serve(const KafkaCall& call,
   wire::TransactionRequest step =
       step_for(TransactionAction::kAdd, request.transactional_id, request);
   step.groups.push_back(request.group);
-  auto task = run_step(call, std::move(step));
+  auto task = add_to_transaction(call, std::move(step));
   const ErrorCode error = co_await task;
   co_return kafka::AddOffsetsToTxnResponse{0, error};
 }
 
 Task<kafka::EndTxnResponse> serve(const KafkaCall& call, kafka::EndTxnRequest request) {
-  auto task = run_step(
-      call, step_for(request.commits ? TransactionAction::kCommit : TransactionAction::kAbort,
-                     request.transactional_id, request));
-  const ErrorCode error = co_await task;
-  co_return kafka::EndTxnResponse{0, error};
+  constexpr int16_t kFirstVersionWithNewEpoch = 5;
+  wire::TransactionRequest step =
+      step_for(request.commits ? TransactionAction::kCommit : TransactionAction::kAbort,
+               request.transactional_id, request);
+  step.raises_epoch = call.client.version >= kFirstVersionWithNewEpoch;
+  if (!step.raises_epoch &&
+      !call.backend.late_requests().admit(
+          sender_of(call, step.id, step.producer, step.epoch, kafka::EndTxnRequest::kApi.key),
+          call.connection))
+    co_return kafka::EndTxnResponse{0, ErrorCode::kCoordinatorLoadInProgress};
+  auto task = start_step(call.backend, std::move(step));
+  const auto outcome = co_await task;
+  co_return kafka::EndTxnResponse{
+      0, transaction_error(outcome.error, call.client.version >= kFirstVersionWithFencedStep),
+      outcome.answer.producer, outcome.answer.epoch};
 }
 
 Task<kafka::DescribeTransactionsResponse> serve(const KafkaCall& call,
@@ -173,6 +200,8 @@ Task<kafka::ListTransactionsResponse> serve(const KafkaCall& call,
   for (const std::string& state : request.states) {
     if (!states.contains(state)) response.unknown_states.push_back(state);
   }
+  std::ranges::sort(request.states);
+  std::ranges::sort(request.producer_ids);
   const CatalogTopic* topic = call.backend.catalog().topic_named(wire::kGroupsTopic);
   const size_t partitions = topic ? topic->partitions.size() : 0;
   for (uint32_t number = 0, page = 0; number < partitions;) {

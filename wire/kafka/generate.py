@@ -24,7 +24,7 @@ PRIMITIVES = {
     "bytes": "std::string",
     "records": "Records",
 }
-FIELD = re.compile(r"( +)(\w+) (\w+)(\[\])?(\?)?(?: (\d+)(?:\+|-(\d+)))?(?: = (\S+))?")
+FIELD = re.compile(r"( +)(\w+) (\w+)(\[\])?(\?)?(?: (\d+)(?:\+|-(\d+)))?(?: tag (\d+))?(?: = (\S+))?")
 API = re.compile(r"api (\w+) (\d+) (\d+)-(\d+) flexible (\w+) elements (\d+)")
 
 
@@ -36,6 +36,7 @@ class Field:
     is_nullable: bool
     first: int
     last: int
+    tag: int | None
     default: str
 
 
@@ -81,7 +82,7 @@ def parse(text: str) -> tuple[list[Api], list[Message]]:
         elif line.startswith("message "):
             messages.append(Message(line.split()[1]))
         elif match := FIELD.fullmatch(line):
-            indent, name, kind, array, nullable, first, last, default = match.groups()
+            indent, name, kind, array, nullable, first, last, tag, default = match.groups()
             del enclosing[len(indent) // 2 :]
             structs = messages[-1].structs
             structs[enclosing[-1]].append(
@@ -92,6 +93,7 @@ def parse(text: str) -> tuple[list[Api], list[Message]]:
                     bool(nullable),
                     int(first or 0),
                     int(last or NEVER),
+                    int(tag) if tag else None,
                     default or "",
                 )
             )
@@ -141,13 +143,17 @@ def definitions(message: Message) -> list[str]:
     lines = []
     for name in message.in_dependency_order():
         kind = f"{message.name}::{name}" if name else message.name
-        for head in (f"read(Reader& io, {kind}& value)", f"write(Writer& io, const {kind}& value)"):
-            lines += [
-                f"{'static ' if name else ''}void {head} {{",
-                *map(transfer, message.structs[name]),
-                "  io.tagged_fields();",
-                "}",
-            ]
+        plain = [transfer(one) for one in message.structs[name] if one.tag is None]
+        tagged = [one for one in message.structs[name] if one.tag is not None]
+        linkage = "[[maybe_unused]] static " if name else ""
+        lines += [f"{linkage}void read(Reader& io, {kind}& value) {{", *plain, "  io.tagged_fields();", "}"]
+        lines += [
+            f"{linkage}void write(Writer& io, const {kind}& value) {{",
+            *plain,
+            f"  io.tagged_fields({len(tagged)});",
+            *(f"  io.tagged({one.tag}, value.{one.name});" for one in tagged),
+            "}",
+        ]
     return lines
 
 

@@ -37,8 +37,8 @@ void Writer::field(const Records& value) {
   for (const Bytes& piece : value.pieces) records_.emplace_back(fields_.size(), piece);
 }
 
-void Writer::tagged_fields() {
-  if (is_flexible_) fields_.push_back(0);
+void Writer::tagged_fields(uint8_t count) {
+  if (is_flexible_) fields_.push_back(count);
 }
 
 std::vector<Bytes> Writer::finish() && {

@@ -52,7 +52,18 @@ class Writer {
   template <class Struct>
   requires std::is_class_v<Struct>
   void field(const Struct& value) { write(*this, value); }
-  void tagged_fields();
+  /// Ends a structure in a flexible version. `count` calls of tagged() follow, with rising tags.
+  void tagged_fields(uint8_t count = 0);
+  template <class Value>
+  void tagged(uint8_t tag, const Value& value) {
+    if (!is_flexible_) return;
+    Writer inner(version_, true);
+    inner.field(value);
+    const ByteView bytes = ByteView(inner.fields_).subspan(sizeof(int32_t));
+    field(tag);
+    length(std::ssize(bytes) - 1, 0);  // a size, unlike a length, has no null
+    append(bytes);
+  }
 
  private:
   void append(ByteView bytes) { fields_.insert(fields_.end(), bytes.begin(), bytes.end()); }

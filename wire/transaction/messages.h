@@ -37,7 +37,7 @@ struct TransactionState {
   int64_t producer = -1;
   int16_t epoch = 0;
   /// The producer with this ID and epoch may take over the current ones. Its epoch was raised at
-  /// its own request or by a timeout.
+  /// its own request, by the end of its transaction, or by a timeout.
   int64_t previous_producer = -1;
   int16_t previous_epoch = -1;
   uint32_t timeout_ms = 0;
@@ -77,6 +77,9 @@ struct TransactionRequest {
   uint32_t timeout_ms = 0;  ///< for kInit
   std::vector<TopicPartition> partitions = {};
   std::vector<std::string> groups = {};
+  /// Only inside a broker, never encoded. Kafka's transaction version 2: a commit or an abort
+  /// raises the epoch, so that a late request cannot affect the next transaction.
+  bool raises_epoch = false;
   bool operator==(const TransactionRequest&) const = default;
 };
 

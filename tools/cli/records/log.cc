@@ -3,7 +3,9 @@
 #include <array>
 #include <cinttypes>
 #include <cstdio>
+#include <functional>
 #include <map>
+#include <set>
 
 #include "client/consumer/run_reader.h"
 #include "store/engine/inspect.h"
