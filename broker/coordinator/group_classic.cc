@@ -140,9 +140,6 @@ Result<void> Groups::check_classic_commit(Partition& partition,
 }
 
 void Groups::tick_classic(Partition& partition) {
-  for (const auto& [name, group] : partition.log.table().groups()) {
-    if (group.has_classic_members()) open_classic(partition, name);
-  }
   for (auto& [name, group] : partition.classic) group.tick();
   std::erase_if(partition.classic, [](const auto& entry) { return entry.second.is_idle(); });
 }

@@ -65,21 +65,23 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
   session.heard = turn_.now;
   session.has_joined |= is_member;  // put out meanwhile, it is told
   if (request.generation == 0 || !request.is_incremental) session.told.reset();
+  bool holds_the_same = true;
   if (!request.keeps_owned || request.generation == 0) {
-    session.holds = {request.owned.begin(), request.owned.end()};
+    const auto before =
+        std::exchange(session.holds, Assigned(request.owned.begin(), request.owned.end()));
     // It may still be taking up its last assignment.
     if (session.told) session.holds->insert(session.told->begin(), session.told->end());
+    holds_the_same = session.holds == before;
   }
   if (session.waiting) {  // its member has more to say, and waits for this one
     session.waiting->to.fail(Code::kStale, "a later heartbeat superseded this one");
   }
   session.waiting = Waiting{to, deadline};
   session.wants = request.member;
-  const bool is_settled =
-      is_member && live.settled == settled_by(*group) && *group->member(id) == request.member;
-  if (is_settled) {  // nobody else is concerned
-    return answer_waiting(group, live, id, session, group->owned_by(id));
-  }
+  const bool concerns_nobody_else = is_member && *group->member(id) == request.member &&
+                                    (live.settled == settled_by(*group) ||
+                                     (live.planned == settled_by(*group) && holds_the_same));
+  if (concerns_nobody_else) return answer_waiting(group, live, id, session);
   look(*led.replica, partition, request.group);
 }
 
@@ -143,7 +145,9 @@ void Groups::look(Replica& replica, Partition& partition, const std::string& nam
     live.sessions.try_emplace(id, Session{turn_.now, {}, {}, {}});
   }
   plan(replica, name, *group, live);
-  answer_waiting(partition, name);
+  for (auto& [id, session] : live.sessions) {
+    if (session.waiting) answer_waiting(group, live, id, session);
+  }
 }
 
 // What everybody should have follows from members and catalog: while these stay, so does it.
@@ -160,24 +164,14 @@ void Groups::plan(Replica& replica, const std::string& name, const ConsumerGroup
     if (!is_read && give.items.size() < kMostGiven) give.items.push_back(std::move(item));
   }
   if (live.leaving.empty()) live.settled = now;
+  live.planned = give.items.empty() ? std::optional(now) : std::nullopt;
   if (give.items.empty()) return;
   auto proposed = propose(replica, give);
   if (proposed.ok()) live.proposed = *proposed;
 }
 
-void Groups::answer_waiting(Partition& partition, const std::string& name) {
-  const ConsumerGroup* group = partition.log.table().find(name);
-  Live& live = partition.live[name];
-  auto waits = [](const auto& one) { return one.second.waiting.has_value(); };
-  if (std::none_of(live.sessions.begin(), live.sessions.end(), waits)) return;
-  auto owned = group ? group->owned() : std::map<std::string, Assigned>();
-  for (auto& [id, session] : live.sessions) {
-    if (session.waiting) answer_waiting(group, live, id, session, std::move(owned[id]));
-  }
-}
-
-void Groups::answer_waiting(const ConsumerGroup* group, const Live& live, const std::string& id,
-                            Session& session, Assigned assigned) {
+void Groups::answer_waiting(const ConsumerGroup* group, Live& live, const std::string& id,
+                            Session& session) {
   const bool is_late = session.waiting->deadline <= turn_.now;
   if (!group || !group->members.contains(id)) {
     if (!is_late) return;
@@ -185,13 +179,41 @@ void Groups::answer_waiting(const ConsumerGroup* group, const Live& live, const 
     session.waiting.reset();
     return;
   }
-  for (const auto& where : live.leaving) assigned.erase(where);
+  if (std::exchange(live.owned_at, group->generation) != group->generation)
+    live.owned = group->owned();
+  Assigned assigned = live.owned[id];
+  std::erase_if(assigned, [&](const auto& where) { return live.leaving.contains(where); });
   if (assigned == session.holds && !is_late) return;
   session.waiting->to.answer(wire::GroupHeartbeatAnswer{
       group->generation, {assigned.begin(), assigned.end()}, session.told == assigned});
   session.waiting.reset();
   session.told = assigned;
   if (session.holds) session.holds->merge(assigned);
+}
+
+void Groups::look_at_changed(Replica& replica, Partition& partition) {
+  for (const std::string& name : std::exchange(partition.changed, {})) {
+    const auto live = partition.live.find(name);
+    if (live == partition.live.end() || live->second.proposed > partition.log.applied()) continue;
+    live->second.proposed = {};
+    look(replica, partition, name);
+  }
+}
+
+void Groups::tick_members(Replica& replica, Partition& partition, bool has_new_catalog) {
+  for (auto next = partition.live.begin(); next != partition.live.end();) {
+    auto& [name, live] = *next;
+    const ConsumerGroup* group = partition.log.table().find(name);
+    const bool is_new = !group || live.sessions.size() != group->members.size();
+    if (has_new_catalog || is_new) look(replica, partition, name);
+    for (auto& [id, session] : live.sessions) {
+      if (session.waiting && session.waiting->deadline <= turn_.now)
+        answer_waiting(group, live, id, session);
+    }
+    const bool is_idle = live.sessions.empty() && (!group || group->members.empty()) &&
+                         live.proposed <= partition.log.applied();
+    next = is_idle ? partition.live.erase(next) : std::next(next);
+  }
 }
 
 void Groups::expire_sessions(Replica& replica, Partition& partition) {

@@ -69,6 +69,15 @@ Result<void> check(const wire::groups::Commit& commit) {
   return {};
 }
 
+/// Null unless the command is one that a Live waits for.
+const std::string* group_changed_by(const wire::groups::Command& command) {
+  if (const auto* join = std::get_if<wire::groups::Join>(&command)) return &join->group;
+  if (const auto* leave = std::get_if<wire::groups::Leave>(&command)) return &leave->group;
+  if (const auto* give = std::get_if<wire::groups::Give>(&command)) return &give->group;
+  const auto* forget = std::get_if<wire::groups::Forget>(&command);
+  return forget != nullptr ? &forget->group : nullptr;
+}
+
 }  // namespace
 
 // ------------------------------------------------------------------------------------ where
@@ -323,7 +332,9 @@ void Groups::describe_live(Partition& partition, wire::GroupState& state) const 
 void Groups::note_end(Partition& partition, const std::string& group) {
   auto live = partition.live.find(group);
   const bool is_there = partition.log.table().find(group) != nullptr;
-  if (live != partition.live.end() && !is_there) live->second.settled.reset();
+  if (live == partition.live.end() || is_there) return;
+  live->second.settled = live->second.planned = std::nullopt;
+  live->second.owned_at.reset();
 }
 
 GroupLog::Applied Groups::applied_in(Partition& partition) {
@@ -336,6 +347,7 @@ GroupLog::Applied Groups::applied_in(Partition& partition) {
     // Who was deposed may find another leader's entry there; lost_leadership() is about to follow.
     const Replica* replica = replicas_.find(partition.log.uid());
     if (!replica || !replica->leads()) return;
+    if (const std::string* group = group_changed_by(command)) partition.changed.insert(*group);
     if (const auto* logged = std::get_if<wire::groups::SetGeneration>(&command)) {
       const auto classic = partition.classic.find(logged->group);
       if (classic != partition.classic.end()) classic->second.on_applied(index);
@@ -372,14 +384,7 @@ void Groups::advanced(const Replica& replica) {
   answer_questions();
   Replica* leader = replicas_.find(replica.spec.uid);
   if (!leader || !leader->leads() || !partition.log.is_loaded(*leader)) return;
-  std::vector<std::string> names;
-  for (const auto& [name, live] : partition.live) {
-    if (live.proposed != Index{} && live.proposed <= partition.log.applied()) names.push_back(name);
-  }
-  for (const std::string& name : names) {
-    partition.live[name].proposed = {};
-    look(*leader, partition, name);
-  }
+  look_at_changed(*leader, partition);
 }
 
 void Groups::on_read(const store::ReadDone& event) {
@@ -393,6 +398,7 @@ void Groups::lost_leadership(Uid uid) {
   auto found = partitions_.find(uid);
   if (found == partitions_.end()) return;
   Partition& partition = *found->second;
+  partition.opened_in.reset();
   for (const auto& [index, to] : std::exchange(partition.pending, {})) {
     to.fail(Code::kStale,
             "the group coordinator changed: the request may or may not have been committed");
@@ -411,6 +417,7 @@ void Groups::lost_leadership(Uid uid) {
 void Groups::tick() {
   if (turn_.now < next_look_) return;
   next_look_ = turn_.now.plus_ms(kGroupsLookMs);
+  subscriptions_.tick();
   answer_questions();
   const bool is_news = seen_catalog_ != catalog_.applied();
   seen_catalog_ = catalog_.applied();
@@ -425,36 +432,41 @@ void Groups::tick() {
     partition->log.tick();
     partition->log.advance();
     if (!replica->leads() || !partition->log.is_loaded(*replica)) continue;
+    look_at_changed(*replica, *partition);
     expire_sessions(*replica, *partition);
+    sweep_groups(*replica, *partition);
     tick_classic(*partition);
-    for (const auto& [name, group] : partition->log.table().groups()) {
-      if (!group.members.empty()) partition->live.try_emplace(name);
-    }
-    std::vector<std::string> names;
-    for (const auto& [name, live] : partition->live) names.push_back(name);
-    for (const std::string& name : names) {
-      const ConsumerGroup* group = partition->log.table().find(name);
-      const Live& live = partition->live[name];
-      const bool is_new = !group || live.sessions.size() != group->members.size();
-      if (is_news || is_new) look(*replica, *partition, name);
-      answer_waiting(*partition, name);
-      if (!group && live.sessions.empty()) partition->live.erase(name);
-    }
-    forget_unused(*replica, *partition);
+    tick_members(*replica, *partition, is_news);
     partition->log.shorten(*replica);
   }
 }
 
-void Groups::forget_unused(Replica& replica, Partition& partition) {
-  if (!turn_.clock.is_confirmed()) return;
-  for (const auto& [name, group] : partition.log.table().groups()) {
-    const bool is_old = group.used_ms + config_.offsets_retention_ms < turn_.wall_ms;
-    if (group.has_members() || !is_old || partition.classic.contains(name) ||
-        partition.live[name].proposed != Index{})
-      continue;
-    auto proposed = propose(replica, wire::groups::Forget{name, group.used_ms});
-    if (proposed.ok()) partition.live[name].proposed = *proposed;
+// Most groups may have only offsets. A new coordinator goes through all at once, so that the
+// sessions of their members begin.
+void Groups::sweep_groups(Replica& replica, Partition& partition) {
+  const auto& groups = partition.log.table().groups();
+  const auto open = [&](const std::string& name, const ConsumerGroup& group) {
+    if (!group.members.empty()) partition.live.try_emplace(name);
+    if (group.has_classic_members()) open_classic(partition, name);
+  };
+  if (std::exchange(partition.opened_in, replica.group->term()) != replica.group->term()) {
+    for (const auto& [name, group] : groups) open(name, group);
   }
+  partition.sweep.start(turn_.now, 0);
+  partition.sweep.step(turn_.now, groups, [&](const std::string& name, const ConsumerGroup& group) {
+    open(name, group);
+    forget_if_unused(replica, partition, name, group);
+  });
+}
+
+void Groups::forget_if_unused(Replica& replica, Partition& partition, const std::string& name,
+                              const ConsumerGroup& group) {
+  const bool is_old = group.used_ms + config_.offsets_retention_ms < turn_.wall_ms;
+  if (!turn_.clock.is_confirmed() || group.has_members() || !is_old ||
+      partition.classic.contains(name) || partition.live[name].proposed != Index{})
+    return;
+  auto proposed = propose(replica, wire::groups::Forget{name, group.used_ms});
+  if (proposed.ok()) partition.live[name].proposed = *proposed;
 }
 
 }  // namespace strandlog::broker

@@ -16,6 +16,7 @@
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
+#include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/coordinator/classic_group.h"
 #include "broker/coordinator/group_log.h"
@@ -111,6 +112,11 @@ class Groups {
     Index proposed;  ///< last change of members or owners: nothing is planned before it is applied
     /// The generation, and the catalog, with which everybody had what it should.
     std::optional<std::pair<uint64_t, Index>> settled;
+    /// The same for the last plan. It waits only for members to let go of `leaving`.
+    std::optional<std::pair<uint64_t, Index>> planned;
+    /// ConsumerGroup::owned() as of that generation. Owners change only with the generation.
+    std::optional<uint64_t> owned_at;
+    std::map<std::string, std::set<wire::TopicPartition>> owned;
   };
   struct Partition {
     Partition(Groups& groups, const store::ReplicaSpec& spec);
@@ -119,6 +125,9 @@ class Groups {
     std::map<std::string, ClassicGroup> classic;  ///< the same
     std::map<Index, ReplyTo> pending;             ///< commits and deletions, by their entries
     std::map<Index, std::function<void(bool)>> appended;  ///< by append()
+    std::set<std::string> changed;  ///< groups whose members or owners have just changed
+    std::optional<Term> opened_in;  ///< every group with members is in `live` or `classic` since
+    Sweep<std::string> sweep;
   };
   struct Question {
     ReplyTo to;
@@ -157,11 +166,14 @@ class Groups {
     return {group.generation, catalog_.applied()};
   }
   using Assigned = std::set<wire::TopicPartition>;
-  void answer_waiting(Partition& partition, const std::string& name);
-  void answer_waiting(const ConsumerGroup* group, const Live& live, const std::string& id,
-                      Session& session, Assigned assigned);
+  void answer_waiting(const ConsumerGroup* group, Live& live, const std::string& id,
+                      Session& session);
+  void look_at_changed(Replica& replica, Partition& partition);
+  void tick_members(Replica& replica, Partition& partition, bool has_new_catalog);
+  void sweep_groups(Replica& replica, Partition& partition);
   void expire_sessions(Replica& replica, Partition& partition);
-  void forget_unused(Replica& replica, Partition& partition);
+  void forget_if_unused(Replica& replica, Partition& partition, const std::string& name,
+                        const ConsumerGroup& group);
   void describe_live(Partition& partition, wire::GroupState& state) const;
   /// Null, with the error set, if this broker does not coordinate the group or it is not classic.
   /// Only a join `creates` a group.
@@ -187,7 +199,7 @@ class Groups {
   EventReporter& reporter_;
   std::map<Uid, std::unique_ptr<Partition>> partitions_;
   std::map<uint64_t, Question> questions_;
-  Subscriptions subscriptions_{catalog_};
+  Subscriptions subscriptions_{catalog_, turn_};
   uint64_t next_token_ = 0;
   Time next_look_;
   Index seen_catalog_;

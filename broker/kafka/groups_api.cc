@@ -24,10 +24,14 @@ std::optional<std::string> unless_empty(const std::string& text) {
   return text.empty() ? std::nullopt : std::optional(text);
 }
 
-bool passes_filter(const std::vector<std::string>& filter, const std::string& value) {
-  return filter.empty() || std::ranges::any_of(filter, [&](const std::string& one) {
-           return lowercase(one) == lowercase(value);
-         });
+std::set<std::string> filter_of(const std::vector<std::string>& values) {
+  std::set<std::string> filter;
+  for (const std::string& value : values) filter.insert(lowercase(value));
+  return filter;
+}
+
+bool passes_filter(const std::set<std::string>& filter, const std::string& value) {
+  return filter.empty() || filter.contains(lowercase(value));
 }
 
 // A group that only ever had commits from outside is a classic group without a protocol type.
@@ -54,17 +58,16 @@ std::string assignor_of(const wire::GroupState& group) {
   return 2 * for_range > std::ssize(group.members) ? "range" : "uniform";
 }
 
-std::map<std::string, std::vector<int32_t>> owned_topics(const Catalog& catalog,
-                                                         const wire::GroupState& group,
-                                                         const std::string& member) {
-  std::map<std::string, std::vector<int32_t>> topics;
+/// The partitions by member and topic.
+std::map<std::string, std::map<std::string, std::vector<int32_t>>> owned_topics(
+    const Catalog& catalog, const wire::GroupState& group) {
+  std::map<std::string, std::map<std::string, std::vector<int32_t>>> members;
   for (const wire::OwnedPartition& owned : group.owners) {
-    const CatalogTopic* topic = owned.member == member ? catalog.topic(owned.where.topic) : nullptr;
-    if (topic)
-      topics[translate_topic_name(topic->name)].push_back(
+    if (const CatalogTopic* topic = catalog.topic(owned.where.topic))
+      members[owned.member][translate_topic_name(topic->name)].push_back(
           static_cast<int32_t>(owned.where.partition));
   }
-  return topics;
+  return members;
 }
 
 // As in Kafka, the protocol and its bytes are shown only while the group is stable.
@@ -84,9 +87,10 @@ void add_consumer_members(const Catalog& catalog, const wire::GroupState& group,
   if (group.members.empty()) return;
   described.protocol = assignor_of(group);
   if (group.phase != wire::GroupPhase::kStable) described.state = "PreparingRebalance";
+  auto owned = owned_topics(catalog, group);
   for (const wire::GroupMember& member : group.members) {
     kafka::ConsumerProtocolAssignment assignment;
-    for (auto& [topic, partitions] : owned_topics(catalog, group, member.id))
+    for (auto& [topic, partitions] : owned[member.id])
       assignment.topics.push_back({topic, std::move(partitions)});
     described.members.push_back(
         {member.id, unless_empty(member.instance), member.client, "/" + member.host,
@@ -100,6 +104,8 @@ void add_consumer_members(const Catalog& catalog, const wire::GroupState& group,
 // Each broker lists the groups that it coordinates.
 Task<kafka::ListGroupsResponse> serve(const KafkaCall& call, kafka::ListGroupsRequest request) {
   kafka::ListGroupsResponse response;
+  const auto states = filter_of(request.states);
+  const auto types = filter_of(request.types);
   const CatalogTopic* topic = call.backend.catalog().topic_named(wire::kGroupsTopic);
   const size_t partitions = topic ? topic->partitions.size() : 0;
   const Time deadline = call.backend.now().plus_ms(kCoordinatorMs);
@@ -113,7 +119,7 @@ Task<kafka::ListGroupsResponse> serve(const KafkaCall& call, kafka::ListGroupsRe
     }
     for (const wire::GroupState& group : outcome.answer.groups) {
       const std::string type = uses_consumer_protocol(group) ? "consumer" : "classic";
-      if (passes_filter(request.states, state_name(group)) && passes_filter(request.types, type)) {
+      if (passes_filter(states, state_name(group)) && passes_filter(types, type)) {
         response.groups.push_back({group.name, protocol_type_of(group), state_name(group), type});
       }
     }
@@ -163,9 +169,10 @@ Task<kafka::ConsumerGroupDescribeResponse> serve(const KafkaCall& call,
     described.epoch = described.assignment_epoch =
         static_cast<int32_t>(std::min<uint64_t>(group.generation, INT32_MAX));
     described.assignor = assignor_of(group);
+    auto owned = owned_topics(call.backend.catalog(), group);
     for (const wire::GroupMember& member : group.members) {
       kafka::ConsumerGroupDescribeResponse::Assignment assignment;
-      for (auto& [topic, partitions] : owned_topics(call.backend.catalog(), group, member.id)) {
+      for (auto& [topic, partitions] : owned[member.id]) {
         assignment.topics.push_back(
             {call.backend.catalog().topic_named(translate_topic_name(topic))->id.bytes, topic,
              std::move(partitions)});

@@ -72,6 +72,7 @@ ErrorCode heartbeat_error(const wire::WireError& error) {
   if (error.code == Code::kInvalidArgument)
     return ErrorCode::kInvalidRegularExpression;  // the rest is checked
   if (error.code == Code::kTooLarge) return ErrorCode::kInvalidRequest;
+  if (error.code == Code::kBusy) return ErrorCode::kCoordinatorLoadInProgress;
   return coordinator_error(error);
 }
 
