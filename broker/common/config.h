@@ -27,6 +27,8 @@ struct KafkaConfig {
   int64_t max_idle_ms = 600'000;
   /// Above this, fetches return little, and connections that have not read for 5 s are closed.
   uint64_t max_unsent_bytes = 256u << 20;
+  /// For the requests in progress. Above it, large requests wait before they are read or started.
+  uint64_t max_in_flight_bytes = 128u << 20;
 };
 
 struct BalanceConfig {

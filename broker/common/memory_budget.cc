@@ -22,6 +22,8 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
         2 * kLargestMessageBytes);  // twice: for live appends and for catch-up
   lower(config.max_fetch_bytes, 2, 3 * kLargestMessageBytes);
   lower(config.kafka.max_unsent_bytes, 2);
+  lower(config.kafka.max_in_flight_bytes, 4);
+  lower(config.kafka.max_request_bytes, 4);
   TransportLimits& transport = config.transport;
   lower(transport.unsent_to_clients, 4);
   lower(transport.unsent_per_link, 1, 2 * kLargestMessageBytes);

@@ -222,8 +222,14 @@ Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetch
     request.groups.push_back({.group = request.group, .topics = std::move(request.topics)});
   kafka::OffsetFetchResponse response;
   std::set<std::string> seen;
-  for (const auto& asked : request.groups) {
+  uint64_t bytes = 0;
+  for (auto& asked : request.groups) {
     if (!seen.insert(asked.group).second) continue;
+    if (bytes > call.backend.config().kafka.max_in_flight_bytes / 4) {  // the client asks again
+      response.groups.push_back({asked.group, {}, ErrorCode::kCoordinatorLoadInProgress});
+      continue;
+    }
+    if (asked.topics) merge_repeats(*asked.topics);
     const FoundGroup group = co_await read_offsets(call.backend, asked.group, asked.topics);
     auto& answered = response.groups.emplace_back();
     answered.group = asked.group;
@@ -231,6 +237,10 @@ Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetch
     if (group.error == ErrorCode::kNone || call.client.version < kFirstVersionWithGroupError) {
       answered.topics =
           committed_offsets(call.backend.catalog(), group, asked.topics, request.require_stable);
+    }
+    for (const auto& topic : answered.topics) {
+      for (const auto& partition : topic.partitions)
+        bytes += sizeof partition + partition.metadata.size();
     }
   }
   if (call.client.version < kFirstVersionWithGroups) {

@@ -131,7 +131,9 @@ Task<typename Request::Response> alter_all(const KafkaCall& call, Request reques
 Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
                                            kafka::DescribeConfigsRequest request) {
   kafka::DescribeConfigsResponse response;
+  std::set<std::tuple<int8_t, std::string, std::optional<std::vector<std::string>>>> seen;
   for (const auto& asked : request.resources) {
+    if (!seen.emplace(asked.type, asked.name, asked.keys).second) continue;
     auto& answered = response.resources.emplace_back();
     answered.type = asked.type;
     answered.name = asked.name;

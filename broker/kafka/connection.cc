@@ -8,6 +8,12 @@ namespace {
 constexpr size_t kMaxClientId = 255;
 constexpr int64_t kWaitForBrokerMs = 5000;
 constexpr int64_t kReceiveRequestMs = 60'000;
+// Smaller requests never wait for memory, so heartbeats and commits go on.
+constexpr size_t kLargeToRead = 64u << 10;
+constexpr size_t kLargeToDecode = 4u << 10;
+constexpr size_t kDecodedBytesPerElement = 512;
+// An array element takes about as long to serve as this many bytes of records.
+constexpr size_t kTurnBytesPerElement = 128;
 
 constexpr std::optional<Traffic> traffic_of(int16_t api_key) {
   if (api_key == kafka::ProduceRequest::kApi.key) return Traffic::kProduce;
@@ -40,15 +46,22 @@ Task<Result<std::vector<Bytes>>> refuse_api_versions(int32_t correlation_id) {
 
 template <class Request>
 Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::RequestHeader header,
-                                                     bool is_short_of_memory) {
+                                                     Allowance allowance) {
   bool wants_response = true;
   if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) wants_response = request.acks != 0;
   KafkaClient client;
   client.id = header.client_id.size() <= kMaxClientId ? header.client_id : "(too long)";
   client.host = host_;
   client.version = header.version;
-  const KafkaCall call{backend_,           broker_,      login_, std::move(client), number_, refused_,
-                       is_short_of_memory, true, is_held_back_};
+  const KafkaCall call{backend_,
+                       broker_,
+                       login_,
+                       std::move(client),
+                       number_,
+                       refused_,
+                       allowance.is_short_of_memory,
+                       allowance.may_wait_long,
+                       is_held_back_};
   const Time arrived = backend_.now();
   Screened<Request> screened = AccessScreen::apply(backend_, request, header.version);
   std::optional<typename Request::Response> served = std::move(screened.refusal);
@@ -72,7 +85,8 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
 }
 
 Result<Task<KafkaConnection::Response>> KafkaConnection::start(const kafka::RawRequest& raw,
-                                                               bool is_short_of_memory) {
+                                                               Allowance allowance,
+                                                               size_t& elements) {
   constexpr kafka::Api kVersions = kafka::ApiVersionsRequest::kApi;
   if (raw.header.key == kVersions.key && !kVersions.serves(raw.header.version)) {
     wake_();
@@ -83,9 +97,9 @@ Result<Task<KafkaConnection::Response>> KafkaConnection::start(const kafka::RawR
   std::optional<Task<Response>> started;
   kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
     if (raw.header.key != Request::kApi.key) return;
-    auto request = kafka::decode_request<Request>(raw);
+    auto request = kafka::decode_request<Request>(raw, &elements);
     if (request.ok()) {
-      started.emplace(run(std::move(*request), raw.header, is_short_of_memory));
+      started.emplace(run(std::move(*request), raw.header, allowance));
     } else {
       error = request.error();
     }
@@ -143,16 +157,26 @@ bool KafkaConnection::may_read(Allowance allowance) const {
          in_flight_.size() < kMaxInFlight && in_flight_bytes_ < kMaxInFlightBytes;
 }
 
+Result<std::optional<Bytes>> KafkaConnection::read_frame(Allowance allowance) {
+  if (!allowance.may_read_large) {
+    TRY(stream_.check_open(backend_.now()));
+    waits_for_memory_ = stream_.unread_size() >= kLargeToRead;
+    if (waits_for_memory_ || (!stream_.unread_size() && stream_.buffer_bytes() == 0))
+      return {std::nullopt};
+  }
+  return stream_.read(backend_.now(), login_.is_stranger()
+                                          ? KafkaLogin::kMaxRequestBytes
+                                          : backend_.config().kafka.max_request_bytes);
+}
+
 Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
+  waits_for_memory_ = false;
   if (!may_read(allowance)) {
     if (!next_) TRY(stream_.check_open(backend_.now()));
     return {std::nullopt};
   }
   if (!next_) {
-    ASSIGN(const auto frame,
-           stream_.read(backend_.now(), login_.is_stranger()
-                                            ? KafkaLogin::kMaxRequestBytes
-                                            : backend_.config().kafka.max_request_bytes));
+    ASSIGN(const auto frame, read_frame(allowance));
     if (!frame) return {std::nullopt};
     if (login_.expects_bare_token()) return start_bare_token(*frame);
     ASSIGN(next_, kafka::decode_header(*frame));
@@ -161,12 +185,23 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   if (!backend_.is_ready() || (!is_produce && !in_flight_.empty())) return {std::nullopt};
   TRY(login_.admit(next_->header.key));
   if (is_throttled()) return {std::nullopt};
+  if (const uint64_t limit = backend_.config().kafka.max_in_flight_bytes / 4;
+      !is_produce && next_->rest.size() > limit) {
+    return Error{Code::kTooLarge, "only a Produce request can have more than " +
+                                      std::to_string(limit) + " bytes with this memory.budget"};
+  }
+  waits_for_memory_ =
+      !is_produce && !allowance.may_decode_large && next_->rest.size() >= kLargeToDecode;
+  if (waits_for_memory_) return {std::nullopt};
   const kafka::RawRequest raw = *std::exchange(next_, std::nullopt);
-  ASSIGN(auto response, start(raw, allowance.is_short_of_memory));
+  size_t elements = 0;
+  ASSIGN(auto response, start(raw, allowance, elements));
   const size_t bytes = raw.rest.size() + raw.header.client_id.size();
+  if (!is_produce) decoded_bytes_ = bytes + elements * kDecodedBytesPerElement;
+  has_fetched_last_ = raw.header.key == kafka::FetchRequest::kApi.key;
   in_flight_.push_back({bytes, is_produce, std::move(response)});
   in_flight_bytes_ += bytes;
-  return {bytes};
+  return {bytes + elements * kTurnBytesPerElement};
 }
 
 Result<void> KafkaConnection::flush() {
@@ -174,6 +209,7 @@ Result<void> KafkaConnection::flush() {
   if (!login_.has_failed()) TRY(login_.check());
   for (; !in_flight_.empty() && in_flight_.front().response.is_done(); in_flight_.pop_front()) {
     in_flight_bytes_ -= in_flight_.front().bytes;
+    decoded_bytes_ = 0;
     ASSIGN(auto pieces, in_flight_.front().response.take());
     stream_.send(std::move(pieces), backend_.now());
   }
@@ -199,8 +235,9 @@ Result<void> KafkaConnection::check_timeouts() {
 }
 
 KafkaConnection::Usage KafkaConnection::usage() const {
-  return {stream_.buffer_bytes() + (next_ ? next_->rest.size() : 0), in_flight_bytes_,
-          stream_.unsent_bytes()};
+  return {stream_.buffer_bytes(), next_ ? next_->rest.size() : 0,
+          in_flight_bytes_,       decoded_bytes_,
+          stream_.unsent_bytes(), has_fetched_last_ ? 0 : stream_.unsent_bytes()};
 }
 
 }  // namespace strandlog::broker

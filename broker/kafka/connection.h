@@ -32,14 +32,21 @@ class KafkaConnection {
 
   /// Memory that the connection holds.
   struct Usage {
-    size_t receiving = 0;  ///< of a request that has not started
-    size_t in_flight = 0;
+    size_t receiving = 0;  ///< of an incomplete request
+    size_t waiting = 0;    ///< of a complete request that has not started
+    size_t in_flight = 0;  ///< of the requests that have started
+    /// An estimate of what the fields and the response of a request other than Produce take.
+    size_t decoded = 0;
     size_t unsent = 0;
+    size_t unsent_copies = 0;  ///< `unsent`, unless it refers to records that others share
   };
   /// What the listener allows in this step.
   struct Allowance {
     bool may_pipeline = true;  ///< a produce may start while others are in flight
     bool is_short_of_memory = false;
+    bool may_read_large = true;
+    bool may_decode_large = true;
+    bool may_wait_long = true;
   };
 
   /// `wake` is called when a response is ready; flush() must follow.
@@ -54,8 +61,8 @@ class KafkaConnection {
         wake_(std::move(wake)) {}
 
   void on_event(StreamEvent::Kind kind) { stream_.on_event(kind); }
-  /// Starts at most one request. Returns its size, or nothing if it started none. After an error
-  /// the connection must be closed; kClosed is the only one that is not worth a log line.
+  /// Starts at most one request. Returns its cost in bytes, or nothing if it started none. After an
+  /// error the connection must be closed; kClosed is the only one that is not worth a log line.
   Result<std::optional<size_t>> start_next(Allowance allowance);
   /// Writes the responses that are ready. Errors as start_next().
   Result<void> flush();
@@ -66,6 +73,8 @@ class KafkaConnection {
   Usage usage() const;
   /// start_next() may find a request without a new event from the stream.
   bool has_input() const { return next_ || stream_.has_input(); }
+  /// The last start_next() has left a large request for later.
+  bool waits_for_memory() const { return waits_for_memory_; }
   const std::string& host() const { return host_; }
   /// When the request that has not started began to arrive.
   Time receiving_since() const { return stream_.reading_since(); }
@@ -87,9 +96,10 @@ class KafkaConnection {
   /// The next request must wait for its user's quota.
   bool is_throttled();
   Task<bool> wake_after(int64_t ms);
-  Result<Task<Response>> start(const kafka::RawRequest& raw, bool is_short_of_memory);
+  Result<std::optional<Bytes>> read_frame(Allowance allowance);
+  Result<Task<Response>> start(const kafka::RawRequest& raw, Allowance allowance, size_t& elements);
   template <class Request>
-  Task<Response> run(Request request, kafka::RequestHeader header, bool is_short_of_memory);
+  Task<Response> run(Request request, kafka::RequestHeader header, Allowance allowance);
 
   Backend& broker_;
   Backend backend_;  ///< with the client's principal
@@ -104,6 +114,9 @@ class KafkaConnection {
   std::optional<Time> next_starts_at_;     ///< while it waits for the quota
   std::list<InFlight> in_flight_;
   size_t in_flight_bytes_ = 0;
+  size_t decoded_bytes_ = 0;
+  bool has_fetched_last_ = false;
+  bool waits_for_memory_ = false;
   std::optional<Task<bool>> throttle_timer_;
 };
 

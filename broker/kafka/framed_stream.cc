@@ -32,6 +32,11 @@ Result<void> FramedStream::check_open(Time now) {
   return {};
 }
 
+std::optional<size_t> FramedStream::unread_size() const {
+  if (size_filled_ < size_field_.size() || body_) return std::nullopt;
+  return load_be<uint32_t>(size_field_.data());
+}
+
 void FramedStream::grow(size_t capacity) {
   std::shared_ptr<uint8_t[]> larger(new uint8_t[capacity]);  // untouched, so not resident yet
   std::copy_n(body_.get(), body_filled_, larger.get());

@@ -35,6 +35,8 @@ class FramedStream {
 
   /// read() may make progress without a new event.
   bool has_input() const { return is_readable_ || (size_filled_ == size_field_.size() && !body_); }
+  /// The size of the next request, if it is known and nothing else of it has been read.
+  std::optional<size_t> unread_size() const;
   /// Of the incomplete request.
   size_t buffer_bytes() const { return capacity_; }
   size_t unsent_bytes() const { return unsent_bytes_; }

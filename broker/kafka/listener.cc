@@ -50,6 +50,30 @@ void KafkaListener::receive() {
   }
 }
 
+// Requests that may wait for minutes get only half of the memory, so that others need not wait for
+// them.
+KafkaConnection::Allowance KafkaListener::allowance() const {
+  const uint64_t limit = backend_.config().kafka.max_in_flight_bytes;
+  return {.may_pipeline = total_.in_flight < kMaxPipelinedBytes,
+          .is_short_of_memory = has_too_much_unsent(),
+          .may_read_large = total_.waiting + total_.in_flight < limit,
+          .may_decode_large = total_.decoded < limit,
+          .may_wait_long = total_.decoded < limit / 2};
+}
+
+void KafkaListener::wake_starved() {
+  const KafkaConnection::Allowance allowed = allowance();
+  std::erase_if(starved_, [&](StreamId stream) {
+    const auto entry = connections_.find(stream);
+    if (entry == connections_.end()) return true;
+    if (!(entry->second.counted.waiting > 0 ? allowed.may_decode_large : allowed.may_read_large))
+      return false;
+    entry->second.is_starved = false;
+    enqueue(stream);
+    return true;
+  });
+}
+
 void KafkaListener::enqueue(StreamId stream) {
   if (!std::exchange(connections_.at(stream).is_queued, true)) queue_.push_back(stream);
 }
@@ -61,13 +85,14 @@ size_t KafkaListener::start_requests(StreamId stream) {
   entry.is_queued = false;
   size_t bytes = 0;
   for (size_t count = 0; count < kRequestsPerVisit && bytes < kBytesPerVisit; ++count) {
-    const auto started = entry.connection->start_next(
-        {(total_.in_flight < kMaxPipelinedBytes), has_too_much_unsent()});
+    const auto started = entry.connection->start_next(allowance());
     if (!started.ok()) {
       close(stream, started.error());
       return bytes;
     }
     recount(entry, entry.connection->usage());
+    if (entry.connection->waits_for_memory() && !std::exchange(entry.is_starved, true))
+      starved_.push_back(stream);
     if (!*started) return bytes;
     ++backend_.metrics().counters["kafka_requests_total"];
     bytes += **started;
@@ -89,7 +114,9 @@ void KafkaListener::respond() {
     }
     recount(entry, entry.connection->usage());
     if (entry.connection->has_input()) enqueue(stream);
+    shed_slow_readers();
   }
+  wake_starved();
 }
 
 Time KafkaListener::next_deadline() const {
@@ -98,6 +125,9 @@ Time KafkaListener::next_deadline() const {
 
 void KafkaListener::recount(Entry& entry, KafkaConnection::Usage usage) {
   total_.receiving += usage.receiving - entry.counted.receiving;
+  total_.waiting += usage.waiting - entry.counted.waiting;
+  total_.decoded += usage.decoded - entry.counted.decoded;
+  total_.unsent_copies += usage.unsent_copies - entry.counted.unsent_copies;
   total_.in_flight += usage.in_flight - entry.counted.in_flight;
   total_.unsent += usage.unsent - entry.counted.unsent;
   entry.counted = usage;
@@ -119,15 +149,29 @@ void KafkaListener::close(StreamId stream, const Error& why) {
 
 // A well-behaved client sends a request at once, so it is never the one that has taken longest.
 void KafkaListener::shed_slow_senders() {
-  const size_t limit =
-      std::max<size_t>(kMaxReceivingBytes, 2 * backend_.config().kafka.max_request_bytes);
-  while (total_.receiving > limit) {
+  const KafkaConfig& config = backend_.config().kafka;
+  const size_t limit = 2 * std::max(config.max_in_flight_bytes, config.max_request_bytes);
+  while (total_.receiving + total_.waiting > limit) {
     const auto slowest = std::ranges::min_element(connections_, {}, [](const auto& entry) {
-      return entry.second.counted.receiving > 0 ? entry.second.connection->receiving_since()
-                                                : Time{INT64_MAX};
+      const KafkaConnection::Usage& usage = entry.second.counted;
+      return usage.receiving + usage.waiting > 0 ? entry.second.connection->receiving_since()
+                                                 : Time{INT64_MAX};
     });
     close(slowest->first,
           {Code::kBusy, "incomplete requests use too much memory, and this one is the oldest"});
+  }
+}
+
+// A small request can have a large response. The client that has read least recently loses its own.
+void KafkaListener::shed_slow_readers() {
+  while (total_.unsent_copies > 2 * backend_.config().kafka.max_unsent_bytes) {
+    const auto slowest = std::ranges::min_element(connections_, {}, [](const auto& entry) {
+      return entry.second.counted.unsent_copies > 0 ? entry.second.connection->written_at()
+                                                    : Time{INT64_MAX};
+    });
+    if (slowest->second.counted.unsent_copies == total_.unsent_copies) return;
+    close(slowest->first,
+          {Code::kBusy, "unsent responses use too much memory, and this client is the slowest"});
   }
 }
 
@@ -147,7 +191,7 @@ void KafkaListener::sweep() {
   }
   backend_.metrics().counters["kafka_connections"] = connections_.size();
   backend_.metrics().counters["kafka_buffered_bytes"] =
-      total_.receiving + total_.in_flight + total_.unsent;
+      total_.receiving + total_.waiting + total_.in_flight + total_.unsent;
 }
 
 }  // namespace strandlog::broker

@@ -15,8 +15,6 @@ namespace strandlog::broker {
 /// client that breaks a limit or sends a malformed request loses its own connection only.
 class KafkaListener {
  public:
-  /// Above this, the connection that has been sending its request for longest is closed.
-  static constexpr size_t kMaxReceivingBytes = 256u << 20;
   /// Above this, each connection has only one produce in flight. It is below the size at which a
   /// partition refuses records, so producers are held back instead of getting errors.
   static constexpr size_t kMaxPipelinedBytes = 24u << 20;
@@ -34,17 +32,21 @@ class KafkaListener {
     std::unique_ptr<KafkaConnection> connection;
     KafkaConnection::Usage counted = {};  ///< its part of total_
     bool is_queued = false;
+    bool is_starved = false;
   };
 
   bool has_too_much_unsent() const {
     return total_.unsent > backend_.config().kafka.max_unsent_bytes;
   }
+  KafkaConnection::Allowance allowance() const;
   void enqueue(StreamId stream);
   /// Returns the bytes of the requests that it has started.
   size_t start_requests(StreamId stream);
   void recount(Entry& entry, KafkaConnection::Usage usage);
   void close(StreamId stream, const Error& why);
   void shed_slow_senders();
+  void shed_slow_readers();
+  void wake_starved();
   void sweep();
 
   Backend& backend_;
@@ -52,6 +54,7 @@ class KafkaListener {
   std::vector<StreamEvent> events_;
   std::deque<StreamId> queue_;     ///< connections that may be able to start a request
   std::set<StreamId> responding_;  ///< connections that may have something to write
+  std::deque<StreamId> starved_;   ///< connections whose large request waits for memory
   std::map<StreamId, Entry> connections_;
   KafkaConnection::Usage total_;
   bool was_ready_ = false;

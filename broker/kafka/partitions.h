@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
 #include <vector>
@@ -50,6 +51,23 @@ auto resolve_partitions(const Catalog& catalog, Request& request, Response& resp
     }
   }
   return targets;
+}
+
+/// Leaves each topic once, at its first place, and each of its partitions once.
+template <class Topic>
+void merge_repeats(std::vector<Topic>& topics) {
+  std::vector<Topic> merged;
+  std::map<std::string, size_t> places;
+  std::set<std::pair<size_t, int32_t>> seen;
+  for (const Topic& topic : topics) {
+    const auto [place, is_new] = places.try_emplace(topic.name, merged.size());
+    if (is_new) merged.push_back({topic.name});
+    for (const int32_t index : topic.partitions) {
+      if (seen.emplace(place->second, index).second)
+        merged[place->second].partitions.push_back(index);
+    }
+  }
+  topics = std::move(merged);
 }
 
 /// A native request names fewer partitions than a Kafka request may.

@@ -18,7 +18,10 @@ constexpr size_t kConcurrentElections = 64;
 /// The topics of a request as a list of all partitions, if the request names none.
 template <class Topic>
 std::vector<Topic> named_or_all(const Catalog& catalog, std::optional<std::vector<Topic>> named) {
-  if (named) return std::move(*named);
+  if (named) {
+    merge_repeats(*named);
+    return std::move(*named);
+  }
   std::vector<Topic> all;
   for (const auto& [id, topic] : catalog.topics()) {
     Topic& listed = all.emplace_back();

@@ -41,8 +41,9 @@ Result<Message> decode_with(Reader& reader) {
   return message;
 }
 
+/// `elements` gets the number of all array elements.
 template <class Request>
-Result<Request> decode_request(const RawRequest& raw) {
+Result<Request> decode_request(const RawRequest& raw, size_t* elements = nullptr) {
   constexpr Api api = Request::kApi;
   const int16_t version = raw.header.version;
   if (!api.serves(version)) {
@@ -51,7 +52,9 @@ Result<Request> decode_request(const RawRequest& raw) {
   }
   Reader reader(raw.rest, version, api.is_flexible(version), api.max_elements);
   reader.tagged_fields();
-  return decode_with<Request>(reader);
+  auto request = decode_with<Request>(reader);
+  if (elements != nullptr) *elements = api.max_elements - reader.elements_left();
+  return request;
 }
 
 template <class Request>

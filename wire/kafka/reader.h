@@ -23,6 +23,7 @@ class Reader {
   int16_t version() const { return version_; }
   /// kInvalidArgument or kTooLarge.
   const std::optional<Error>& error() const { return error_; }
+  size_t elements_left() const { return elements_left_; }
   Bytes rest() const { return input_.slice(position_, input_.size() - position_); }
 
   template <std::integral Number>
