@@ -93,8 +93,8 @@ std::optional<uint64_t> Retention::longest_in_budget() {
     used += length;
   }
   is_near_budget_ = used + coming >= budget / 10 * 9;
-  if (used <= budget) return std::nullopt;
   if (can_shed_a_replica()) budget_waits_until_ = turn_.now.plus_ms(kBudgetWaitMs);
+  if (used <= budget) return std::nullopt;
   if (turn_.now >= budget_waits_until_) return longest_without(used - budget, lengths);
   metrics_.counters["disk_over_budget_bytes"] = used - budget;
   return std::nullopt;
