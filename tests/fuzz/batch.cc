@@ -75,6 +75,17 @@ void check_batch(ByteView batch) {
   if (accepted.ok() && batch.size() <= kMaxUnpackedBytes) {  // a leader takes what can be read
     CHECK(validate_records(*accepted, batch, kMaxUnpackedBytes).ok() == records.ok());
   }
+  size_t visited = 0;
+  std::vector<uint8_t> other_scratch;
+  const auto outcome =
+      visit_records(batch, kMaxUnpackedBytes, other_scratch, [&](const RecordView& record) {
+        std::vector<HeaderView> first;
+        CHECK(decode_headers(record, 1, first) == records.value().at(visited++).headers.size());
+        return true;
+      });
+  CHECK(outcome.ok() == records.ok() && visited == (records.ok() ? records->size() : 0));
+  if (header.ok() && header->codec().ok())
+    (void)check_kafka_framing(header->codec().value(), batch.subspan(kBatchHeaderBytes)).ok();
   if (!records.ok()) {
     Code code = records.error().code;
     CHECK(code == Code::kCorruptBatch || code == Code::kTooLarge || code == Code::kUnsupported);

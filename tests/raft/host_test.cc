@@ -218,6 +218,28 @@ TEST(Host, CountsLostLeaderships) {
   EXPECT_EQ(host.leaderships_lost(), 1u);
 }
 
+TEST(Host, WithManyGroupsCountsSeveralLossesAsOne) {
+  constexpr uint64_t kGroups = 1000;
+  Host host(1000);
+  for (uint64_t uid = 1; uid <= kGroups; ++uid) {
+    const Given alone{.self = uid, .voters = {uid}};
+    host.add(GroupTester::config(alone), GroupTester::restored(alone), uid);
+  }
+  host.tick();
+  host.take();
+  for (const uint64_t uid : {1, 2, 3}) {
+    host.find(Uid{uid})->persisted(Index{0}, Term{0}, {Term{1}, Uid{uid}});
+    host.touch(Uid{uid});
+    host.take();
+    host.find(Uid{uid})->step_down();
+    host.touch(Uid{uid});
+    host.take();
+  }
+  EXPECT_EQ(host.leaderships_lost(), 0u);
+  for (int i = 0; i < 10; ++i) host.tick();
+  EXPECT_EQ(host.leaderships_lost(), 1u);
+}
+
 // Who hears of the loss wakes up and would campaign against leaders that stay silent.
 TEST(Host, ALostLeadershipEndsTheSilenceOfTheOtherLeaders) {
   Host host(1000);

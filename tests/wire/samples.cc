@@ -325,6 +325,13 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.damaged = {{Uid{8}, Index{1}, Index{2}, Offset{3}}, {Uid{9}, Index{4}, Index{4}, Offset{0}}};
   full.lacking = {{Uid{10}, Index{5}, Index{7}, Offset{0}}};
   full.longest_log = 12;
+  full.space = {1,
+                2,
+                3,
+                4,
+                5,
+                {{BrokerId{6}, Uid{7}, SpaceClaim::Purpose::kRebuild, 8}},
+                {{BrokerId{9}, Uid{10}, SpaceClaim::Purpose::kCompaction, 11, true}}};
   full.catalog = {Index{13}, true};
   full.request = "request";
   full.response = "response";

@@ -64,6 +64,13 @@ TEST_F(ConsumerProtocolTest, APatternMustBeValidAndMatchWholeNames) {
   EXPECT_TRUE(described().value().members.at(0).topics.empty());
 }
 
+TEST_F(ConsumerProtocolTest, APatternWithAHugeProgramIsRefused) {
+  std::string pattern = "t";
+  for (int i = 0; i < 4; ++i) pattern += "|(?:.?){" + std::to_string(1000 - i) + "}x";
+  Member a{"a"};
+  EXPECT_EQ(send(a, pattern, true), "invalid-argument");
+}
+
 TEST_F(ConsumerProtocolTest, WaitsForTheFeatureLevel) {
   have_partitions(4);  // a catalog at the first level
   Member a{"a"};

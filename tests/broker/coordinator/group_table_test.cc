@@ -78,6 +78,19 @@ TEST_F(GroupTableTest, ALateMarkerDoesNotMoveAnOffsetBack) {
   EXPECT_EQ(offset(0), 50u);
 }
 
+TEST_F(GroupTableTest, ADeletedGroupDoesNotReturnWithAnOpenTransaction) {
+  apply(groups::Commit{.group = "g",
+                       .member = {},
+                       .items = {{where(0), {10}}},
+                       .transactional_id = "t",
+                       .producer = 1,
+                       .serial = 1});
+  apply(groups::Forget{"g", groups::Forget::kWithPendingOffsets});
+  table_ = copy_of(table_);
+  apply(wire::WriteMarkersRequest{1, 0, 1, true, {}, "g"});
+  EXPECT_FALSE(table_.describe("g"));
+}
+
 TEST_F(GroupTableTest, APartitionChangesHandsOnlyFromItsOwnerToAMember) {
   apply(groups::Join{"g", member("a")});
   apply(groups::Join{"g", member("b")});

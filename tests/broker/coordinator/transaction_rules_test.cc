@@ -100,5 +100,61 @@ TEST_F(TransactionRules, TooManyPartitionsChangeNothing) {
   EXPECT_EQ(state_.phase, Phase::kEmpty);
 }
 
+class TransactionEpochs : public TransactionRules {
+ protected:
+  wire::TransactionRequest end(Action action) {
+    wire::TransactionRequest ending = request(action);
+    ending.raises_epoch = true;
+    return ending;
+  }
+};
+
+TEST_F(TransactionEpochs, ALateRequestCannotTouchTheNextTransaction) {
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  const auto late = {end(Action::kCommit), end(Action::kAbort), request(Action::kAdd, 0, 1)};
+  ASSERT_FALSE(decide(end(Action::kCommit)));
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  const wire::TransactionState open = state_;
+  for (const auto& one : late) EXPECT_EQ(decide(one), Code::kFenced);
+  EXPECT_EQ(state_, open);
+}
+
+TEST_F(TransactionEpochs, ARetryGetsTheSameEpochAndCannotReverse) {
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  const auto commit = end(Action::kCommit), abort = end(Action::kAbort);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_FALSE(decide(commit));
+    EXPECT_EQ(state_.epoch, commit.epoch + 1);
+    EXPECT_EQ(decide(abort), Code::kFenced);
+    if (i == 1) state_ = completed(state_, 5);
+  }
+}
+
+TEST_F(TransactionEpochs, AnAbortWithoutATransactionFencesItsLateBatch) {
+  const auto late = request(Action::kAdd);
+  EXPECT_EQ(decide(end(Action::kCommit)), Code::kConflict);
+  EXPECT_FALSE(decide(end(Action::kAbort)));
+  EXPECT_EQ(decide(late), Code::kFenced);
+}
+
+TEST_F(TransactionEpochs, ATimeoutCannotBeCommitted) {
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  const auto commit = end(Action::kCommit), abort = end(Action::kAbort);
+  state_ = aborted_by_force(state_, 5);
+  EXPECT_EQ(decide(commit), Code::kFenced);
+  EXPECT_FALSE(decide(abort));
+}
+
+TEST_F(TransactionEpochs, TheLastEpochIsFollowedByANewProducerId) {
+  state_.epoch = INT16_MAX - 1;
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  const auto commit = end(Action::kCommit);
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_FALSE(decide(commit));
+    EXPECT_EQ(std::pair(state_.producer, state_.epoch), std::pair(commit.producer + 1, int16_t{0}));
+  }
+  EXPECT_FALSE(decide(request(Action::kAdd)));
+}
+
 }  // namespace
 }  // namespace strandlog::broker
