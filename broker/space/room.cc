@@ -11,7 +11,7 @@ namespace {
 uint64_t rest_of(uint64_t whole, uint64_t taken) { return whole - std::min(whole, taken); }
 
 // Where disk.budget serves as retention, it holds every copy at the limit, and the logs swing
-// around it. A copy under the same budget deletes nothing that the other copy does not.
+// around it. A rebuild in place only gives the broker back what its own budget was limiting.
 bool is_cut_by_smaller_budget(const PeerHealth& health, const CatalogPartition& partition,
                               BrokerId to) {
   const wire::SpaceReport* target = health.space(to);
@@ -52,7 +52,7 @@ std::optional<SpacePurpose> purpose_of_copy(const Catalog& catalog, const PeerHe
   if (topic->name == wire::kGroupsTopic && (is_in_place || restores_redundancy))
     return std::nullopt;
   if (replaced != nullptr && !is_in_place) return SpacePurpose::kMove;
-  if (!restores_redundancy || is_cut_by_smaller_budget(health, partition, to))
+  if (!restores_redundancy || (is_in_place && is_cut_by_smaller_budget(health, partition, to)))
     return SpacePurpose::kRepair;
   return SpacePurpose::kRebuild;
 }
