@@ -99,12 +99,12 @@ wire::FetchRequest native_fetch(const kafka::FetchRequest& request, uint32_t max
 
 // KafkaJS advances one offset per fetch through a hole, unless the response has a later record.
 Task<bool> append_next_batch(Backend& backend, wire::FetchRequest native, FetchTarget target,
-                             Offset from) {
+                             Offset from, size_t max_bytes) {
   native.items.push_back({target.where, from, 1});
   auto task =
       backend.call<wire::FetchAnswer>(std::move(native), backend.now().plus_ms(kConfirmEndMs));
   const auto outcome = co_await task;
-  if (error_at(outcome, 0) != nullptr) co_return false;
+  if (error_at(outcome, 0) != nullptr || total_bytes(outcome.records) > max_bytes) co_return false;
   for (const wire::TransactionRange& range : outcome.answer.items[0].aborted)
     target.answered->aborted.push_back({range.producer, kafka_offset(range.first)});
   for (const Bytes& run : outcome.records)
@@ -163,8 +163,8 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
             ? end_of_possible_hole(answered.records, offset_of(targets[i]))
             : std::nullopt;
     if (hole_end) {
-      auto appending =
-          append_next_batch(call.backend, native_fetch(request, 1), targets[i], *hole_end);
+      auto appending = append_next_batch(call.backend, native_fetch(request, 1), targets[i],
+                                         *hole_end, limit - total_bytes(answered.records.pieces));
       co_await appending;
     }
     if (total_bytes(answered.records.pieces) > limit) {

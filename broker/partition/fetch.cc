@@ -17,8 +17,13 @@ constexpr size_t kMaxItems = 4096;
 // Each read may bring a whole entry, however few bytes were asked for.
 constexpr size_t kMaxOpenReads = 8;
 
-uint64_t mean_entry_bytes(const store::ReplicaState& log) {
-  return log.bytes / std::max<uint64_t>(log.last.value - log.start.index.value, 1);
+// After its wait, a fetch that has read something begins new reads for only so long.
+constexpr int64_t kMaxReadingMs = 500;
+
+// From below: the size of a trimmed log includes all of its first segment.
+uint64_t mean_entry_bytes(const store::ReplicaState& log, uint64_t segment_bytes) {
+  const uint64_t trimmed = log.start.index == Index{} ? 0 : std::min(log.bytes, segment_bytes);
+  return (log.bytes - trimmed) / std::max<uint64_t>(log.last.value - log.start.index.value, 1);
 }
 
 // Other entries lie between the parts, and so may the parts of other offsets.
@@ -286,9 +291,11 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
   Item& item = pending.items[index];
   uint64_t most = std::min(pending.request.max_bytes, kMaxFetchBytes);
   const uint64_t taken = pending.taken;
-  if (taken > 0 && taken >= most) return true;
+  const bool is_late = pending.has_read_disk && pending.open_reads == 0 &&
+                       turn_.now >= pending.deadline.plus_ms(kMaxReadingMs);
+  if (is_late || (taken > 0 && taken >= most)) return true;
   uint64_t bytes = std::min<uint64_t>(item.asked.max_bytes, most - std::min(taken, most));
-  const uint64_t entry_bytes = mean_entry_bytes(*replica.stored);
+  const uint64_t entry_bytes = mean_entry_bytes(*replica.stored, config_.store.segment_bytes);
   if (pending.request.is_for_kafka) {
     if (taken > 0 && entry_bytes > 2 * bytes) {  // it would most likely be discarded
       item.limit = bytes;

@@ -141,10 +141,11 @@ TEST_F(FetchTest, OfManyLongEntriesIsAnsweredWithWhatAMessageCarries) {
     for (int i = 0; i < 100; ++i) poll();
   }
   wire::FetchRequest fetch;
+  fetch.max_bytes = UINT32_MAX;
   fetch.items.assign(20, {partition(0), Offset{end_}, 1});
   fetch_.handle(client(1), fetch, 60'000);
   ASSERT_TRUE(answers().empty()) << "a disk read is under way";
-  read();
+  for (int wave = 0; wave < 2; ++wave) read();
   const auto all = answers();
   ASSERT_EQ(all.size(), 1u);
   size_t entries = 0;
