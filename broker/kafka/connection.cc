@@ -8,7 +8,7 @@ namespace {
 constexpr size_t kMaxClientId = 255;
 constexpr int64_t kWaitForBrokerMs = 5000;
 constexpr int64_t kReceiveRequestMs = 60'000;
-// Smaller requests never wait for memory, so heartbeats and commits go on.
+// Smaller requests neither wait for memory nor make others wait.
 constexpr size_t kLargeToRead = 64u << 10;
 constexpr size_t kLargeToDecode = 4u << 10;
 constexpr size_t kDecodedBytesPerElement = 512;
@@ -192,12 +192,16 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   }
   waits_for_memory_ =
       !is_produce && !allowance.may_decode_large && next_->rest.size() >= kLargeToDecode;
-  if (waits_for_memory_) return {std::nullopt};
+  if (waits_for_memory_) {
+    TRY(stream_.check_open(backend_.now()));
+    return {std::nullopt};
+  }
   const kafka::RawRequest raw = *std::exchange(next_, std::nullopt);
   size_t elements = 0;
   ASSIGN(auto response, start(raw, allowance, elements));
   const size_t bytes = raw.rest.size() + raw.header.client_id.size();
-  if (!is_produce) decoded_bytes_ = bytes + elements * kDecodedBytesPerElement;
+  if (!is_produce && raw.rest.size() >= kLargeToDecode)
+    decoded_bytes_ = bytes + elements * kDecodedBytesPerElement;
   has_fetched_last_ = raw.header.key == kafka::FetchRequest::kApi.key;
   in_flight_.push_back({bytes, is_produce, std::move(response)});
   in_flight_bytes_ += bytes;
@@ -235,9 +239,14 @@ Result<void> KafkaConnection::check_timeouts() {
 }
 
 KafkaConnection::Usage KafkaConnection::usage() const {
-  return {stream_.buffer_bytes(), next_ ? next_->rest.size() : 0,
-          in_flight_bytes_,       decoded_bytes_,
-          stream_.unsent_bytes(), has_fetched_last_ ? 0 : stream_.unsent_bytes()};
+  Usage usage{.receiving = stream_.buffer_bytes(),
+              .in_flight = in_flight_bytes_,
+              .decoded = decoded_bytes_,
+              .unsent = stream_.unsent_bytes(),
+              .unsent_copies = has_fetched_last_ ? 0 : stream_.unsent_bytes()};
+  // One user's quota must not hold the requests of others back.
+  if (next_) (next_starts_at_ ? usage.receiving : usage.waiting) += next_->rest.size();
+  return usage;
 }
 
 }  // namespace strandlog::broker

@@ -41,13 +41,26 @@ void KafkaListener::receive() {
   }
   if (backend_.now() >= next_sweep_) sweep();
   size_t bytes = 0;
-  for (size_t left = std::min(queue_.size(), kConnectionsPerTurn);
-       left > 0 && bytes < kBytesPerTurn; --left) {
+  size_t left = std::min(queue_.size(), kConnectionsPerTurn);
+  for (; left > 0 && bytes < kBytesPerTurn; --left) {
     const StreamId stream = queue_.front();
     queue_.pop_front();
     bytes += start_requests(stream);
     shed_slow_senders();
   }
+  // The others keep their places. A small request need not wait for the large ones before it.
+  for (size_t i = 0; i < left; ++i) start_small_request(queue_[i]);
+}
+
+void KafkaListener::start_small_request(StreamId stream) {
+  const auto found = connections_.find(stream);
+  if (found == connections_.end() || found->second.counted.receiving > 0) return;
+  KafkaConnection::Allowance allowed = allowance();
+  allowed.may_pipeline = allowed.may_read_large = allowed.may_decode_large = false;
+  const auto started = found->second.connection->start_next(allowed);
+  if (!started.ok()) return close(stream, started.error());
+  recount(found->second, found->second.connection->usage());
+  if (*started) ++backend_.metrics().counters["kafka_requests_total"];
 }
 
 // Requests that may wait for minutes get only half of the memory, so that others need not wait for

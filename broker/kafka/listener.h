@@ -42,6 +42,7 @@ class KafkaListener {
   void enqueue(StreamId stream);
   /// Returns the bytes of the requests that it has started.
   size_t start_requests(StreamId stream);
+  void start_small_request(StreamId stream);
   void recount(Entry& entry, KafkaConnection::Usage usage);
   void close(StreamId stream, const Error& why);
   void shed_slow_senders();
