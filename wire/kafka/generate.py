@@ -139,6 +139,11 @@ def transfer(one: Field) -> str:
     return f"  if ({' && '.join(bounds)}) {call}" if bounds else f"  {call}"
 
 
+def is_set(one: Field) -> str:
+    """A tagged field is left out while it has its default."""
+    return f"(!value.{one.name}.empty())" if one.is_array else f"(value.{one.name} != {one.default or 0})"
+
+
 def definitions(message: Message) -> list[str]:
     lines = []
     for name in message.in_dependency_order():
@@ -150,8 +155,8 @@ def definitions(message: Message) -> list[str]:
         lines += [
             f"{linkage}void write(Writer& io, const {kind}& value) {{",
             *plain,
-            f"  io.tagged_fields({len(tagged)});",
-            *(f"  io.tagged({one.tag}, value.{one.name});" for one in tagged),
+            f"  io.tagged_fields(static_cast<uint8_t>({' + '.join(map(is_set, tagged)) or 0}));",
+            *(f"  if {is_set(one)} io.tagged({one.tag}, value.{one.name});" for one in tagged),
             "}",
         ]
     return lines
