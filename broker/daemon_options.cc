@@ -146,12 +146,14 @@ OptionTable daemon_options() {
       bytes_option("segment.bytes", "64MiB", 1 * kMiB, kGiB,
                    "the size at which the broker starts a new segment"),
       bytes_option("disk.reserve.bytes", "64MiB", 0, 1024 * kGiB,
-                   "free disk space to reserve; the broker rejects writes that would use it"),
+                   "free disk space to reserve; the broker rejects producers' writes that would "
+                   "use it, but replication can use most of it"),
       bytes_option("max.message.bytes", "1MiB", 1024, kMaxBatchBytes,
                    "maximum size of a record batch; a topic can override it"),
       bytes_option("max.unpacked.bytes", "64MiB", 1024, kGiB,
                    "maximum size of a compressed batch's records after unpacking; once a request "
-                   "has unpacked this much, its other batches are refused"),
+                   "has unpacked this much, its other batches are refused; a memory.budget below 1 "
+                   "GiB lowers it"),
       {.name = "validate.compressed",
        .type = OptionType::kBool,
        .fallback = "true",
@@ -258,10 +260,11 @@ OptionTable daemon_options() {
        .help = "the oldest records of a partition may be deleted while it is larger than this; a "
                "topic can override it; -1: no size limit",
        .takes_units_of = OptionType::kBytes},
-      bytes_option("disk.budget", "0", 0, int64_t{1} << 50,
-                   "limit on the total size of this broker's partitions; above it, the oldest "
-                   "records of the largest partitions are deleted from all replicas, regardless of "
-                   "topic retention settings; 0: no limit"),
+      bytes_option(
+          "disk.budget", "0", 0, int64_t{1} << 50,
+          "limit on the total size of this broker's partitions; above it, the oldest "
+          "records of the largest partitions are deleted from all replicas, regardless of "
+          "topic retention settings, unless the balancer can move a replica away; 0: no limit"),
       {.name = "retention.check.interval",
        .type = OptionType::kDuration,
        .fallback = "5s",
@@ -320,7 +323,8 @@ OptionTable daemon_options() {
        .help = "the shortest session timeout that a member of a classic Kafka group may ask for",
        .takes_units_of = OptionType::kDuration},
       bytes_option("socket.request.max.bytes", "100MiB", 1024, kGiB,
-                   "maximum size of a Kafka request; a larger one closes its connection"),
+                   "maximum size of a Kafka request; a larger one closes its connection; at most "
+                   "an eighth of memory.budget"),
       {.name = "max.connections",
        .type = OptionType::kInteger,
        .unit = "N",

@@ -34,4 +34,11 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
   store.settled_bytes = std::min(store.settled_bytes, config.rebuild_window_bytes / 2);
 }
 
+uint64_t max_unpacked_request_bytes(const BrokerConfig& config) {
+  const uint64_t in_flight = config.kafka.max_in_flight_bytes;
+  const bool is_lowered = in_flight < KafkaConfig{}.max_in_flight_bytes;
+  return is_lowered ? std::min(config.max_unpacked_bytes, in_flight / 2)
+                    : config.max_unpacked_bytes;
+}
+
 }  // namespace strandlog::broker

@@ -6,6 +6,7 @@
 #include "base/endian.h"
 #include "base/mutant.h"
 #include "base/record_batch.h"
+#include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
 
 namespace strandlog::broker {
@@ -36,7 +37,7 @@ bool is_out_of_step(Code code) {
 
 // Unpacking runs on the event loop, so one request may ask for only so much of it.
 Result<int64_t> Produce::check_records(const BatchHeader& header, ByteView batch, bool needs_keys) {
-  const uint64_t batch_limit = config_.max_unpacked_bytes;
+  const uint64_t batch_limit = max_unpacked_request_bytes(config_);
   int64_t max_timestamp_ms = header.max_timestamp_ms;
   const Codec codec = header.codec().value();
   if (codec == Codec::kNone) {
@@ -47,17 +48,24 @@ Result<int64_t> Produce::check_records(const BatchHeader& header, ByteView batch
   // Some Kafka clients leave the highest timestamp at -1.
   if (!config_.validates_compressed && !needs_keys && max_timestamp_ms >= header.base_timestamp_ms)
     return max_timestamp_ms;
-  if (unpacked_ >= batch_limit) {
+  // The setting applies to each batch. The share of a small memory.budget applies to them all.
+  const uint64_t limit =
+      batch_limit -
+      (batch_limit < config_.max_unpacked_bytes ? std::min(unpacked_, batch_limit) : 0);
+  const bool is_spent = unpacked_ >= batch_limit;
+  if (!is_spent) {
+    const auto size = validate_records(header, batch, limit, needs_keys, &max_timestamp_ms);
+    const uint64_t cost = size.ok() ? *size : limit;
+    unpacked_ += cost;
+    unpacked_in_turn_ += cost;
+    if (size.ok()) return max_timestamp_ms;
+    if (size.error().code != Code::kTooLarge) return size.error();
+  }
+  if (is_spent || limit < batch_limit) {
     return Error{unpacked_before_item_ > 0 ? Code::kBusy : Code::kTooLarge,
                  "the request's earlier batches have unpacked to max.unpacked.bytes = " +
                      std::to_string(batch_limit) + ": send the rest in another request"};
   }
-  const auto size = validate_records(header, batch, batch_limit, needs_keys, &max_timestamp_ms);
-  const uint64_t cost = size.ok() ? *size : batch_limit;
-  unpacked_ += cost;
-  unpacked_in_turn_ += cost;
-  if (size.ok()) return max_timestamp_ms;
-  if (size.error().code != Code::kTooLarge) return size.error();
   return Error{Code::kTooLarge,
                "a batch unpacks to more than max.unpacked.bytes = " + std::to_string(batch_limit)};
 }
