@@ -12,7 +12,10 @@ else()
   endforeach()
   set(rows command installed one_broker three_brokers groups group_flow operations recovery returning retention resources hostile network disk_faults
     surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow scale
-    balance service http_port console security security_flow compaction transactions)
+    balance service http_port console security security_flow compaction transactions
+    request_costs kafka_fetch)
+  add_executable(largest_requests largest_requests.cc)
+  target_link_libraries(largest_requests PRIVATE strandlog_flags base wire_schema)
 endif()
 add_executable(bank_worker bank_worker.cc)
 target_link_libraries(bank_worker PRIVATE strandlog_flags client)
@@ -20,7 +23,7 @@ set(port 17000)
 foreach(row ${rows})
   math(EXPR next "${port} + 500")
   set(python ${Python3_EXECUTABLE})
-  if(row MATCHES "^(kafka_|console|balance|security|compaction|transactions)")
+  if(row MATCHES "^(kafka_|console|balance|security|compaction|transactions|request_costs)")
     set(python /usr/bin/python3)  # the one that has Debian's Kafka clients and Selenium
   endif()
   add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)

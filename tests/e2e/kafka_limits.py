@@ -16,9 +16,9 @@ OFFSETS = int(os.environ.get("E2E_OFFSETS", "100000"))
 API_VERSIONS = kafka_wire.frame(18, 0, b"")
 
 
-def batch(value, producer=-1, sequence=-1):
+def batch(value, producer=-1, sequence=-1, key=None):
     builder = DefaultRecordBatchBuilder(2, 0, 0, producer, 0 if producer >= 0 else -1, sequence, 1 << 21)
-    builder.append(0, 1, None, value, [])
+    builder.append(0, 1, key, value, [])
     return bytes(builder.build())
 
 
