@@ -9,10 +9,11 @@ import time
 import bank
 import cluster as c
 import confluent_kafka
+import kafka_table as table
 import kafka_wire as wire
 import web
 
-INVALID_TXN_STATE = 48
+COORDINATOR_LOAD_IN_PROGRESS, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, PRODUCER_FENCED = 14, 47, 48, 90
 
 
 def new_producer(k, name="p", timeout_ms=60_000):
@@ -176,6 +177,98 @@ def a_late_batch_opens_no_transaction():
         c.require(read(k, "--read-uncommitted") == ["first"], "the late batch was stored")
 
 
+class BareProducer:
+    def __init__(self, k, connection):
+        k.on_cluster("topic", "create", "t")
+        table.call(connection, "FindCoordinator", keys=["p"])
+        self.ids = {"transactional_id": "p"}
+
+        def initializes():
+            response = table.call(connection, "InitProducerId", transaction_timeout_ms=60_000, **self.ids)
+            if response["error"] == 0:
+                self.take_epoch(response)
+            return response["error"] == 0
+
+        c.wait_for("the producer has an ID", initializes, quietly=True)
+
+    def take_epoch(self, response):
+        c.require(response["error"] == 0, response)
+        self.ids = self.ids | {name: response[name] for name in ("producer_id", "producer_epoch")}
+
+    def produce(self, connection, version, value, sequence=0, ids=None):
+        ids = ids or self.ids
+        fields = struct.pack(">hiqqqhii", 0x10, 0, 0, 0, ids["producer_id"], ids["producer_epoch"], sequence, 1)
+        checked = fields + b"\x0e\0\0\0\x01\x02" + value + b"\0"
+        batch = struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
+        topics = [{"name": "t", "partitions": [{"records": batch}]}]
+        response = table.call(connection, "Produce", version, acks=-1, timeout_ms=10_000, topics=topics, **ids)
+        return response["topics"][0]["partitions"][0]["error"]
+
+    def send_offset(self, connection, version, offset, ids=None):
+        topics = [{"name": "t", "partitions": [{"offset": offset}]}]
+        response = table.call(connection, "TxnOffsetCommit", version, group="g", topics=topics, **(ids or self.ids))
+        return response["topics"][0]["partitions"][0]["error"]
+
+
+def expect_offset(k, offset):
+    def is_committed():
+        done = k.on_cluster("offsets", "get", "g", "-o", "json", code=None)
+        return done.returncode == 0 and [one["offset"] for one in json.loads(done.stdout)] == [offset]
+
+    c.wait_for(f"the group is at {offset}", is_committed, quietly=True)
+
+
+def version_2_gives_each_transaction_an_epoch():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        producer = BareProducer(k, connection)
+        c.require(b"transaction.version\0\2" in table.call(connection, "ApiVersions")[2], "it is not finalized")
+        late = producer.ids
+        c.require(producer.produce(connection, 12, b"a") == 0, "Produce did not add its partition")
+        producer.take_epoch(table.call(connection, "EndTxn", commits=False, **producer.ids))
+        c.require(producer.produce(connection, 12, b"b") == 0, "the next transaction did not begin")
+        c.require(producer.send_offset(connection, 5, 2) == 0, "TxnOffsetCommit did not add its group")
+        errors = (
+            table.call(connection, "EndTxn", commits=False, **late)["error"],
+            producer.produce(connection, 12, b"x", 1, late),
+            producer.send_offset(connection, 5, 1, late),
+        )
+        c.require(errors == (PRODUCER_FENCED, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_EPOCH), errors)
+        producer.take_epoch(table.call(connection, "EndTxn", commits=True, **producer.ids))
+        expect_records(k, "b")
+        expect_offset(k, 2)
+
+
+def a_replaced_connection_cannot_end_a_transaction():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as old, wire.Connection(k, 1) as new:
+        producer = BareProducer(k, old)
+        topics = [{"name": "t", "partitions": [0]}]
+        for sequence, value in enumerate((b"a", b"b")):
+            table.call(new, "AddPartitionsToTxn", topics=topics, **producer.ids)
+            table.call(new, "AddOffsetsToTxn", group="g", **producer.ids)
+            c.require(producer.produce(new, 9, value, sequence) == 0, "the batch was refused")
+            c.wait_for("the offset is sent", lambda: producer.send_offset(new, 3, 2) == 0, quietly=True)
+            if value == b"b":
+                late_end = table.call(old, "EndTxn", 3, commits=False, **producer.ids)
+                errors = {late_end["error"], producer.send_offset(old, 3, 1)}
+                c.require(errors == {COORDINATOR_LOAD_IN_PROGRESS}, errors)
+            c.require(table.call(new, "EndTxn", 3, commits=value == b"b", **producer.ids)["error"] == 0, value)
+        expect_records(k, "b")
+        expect_offset(k, 2)
+
+
+def metadata_lists_a_broker_that_has_just_died():
+    with c.Cluster() as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t", "-p", "3")
+        k.dev("kill", 3)
+
+        def listed_brokers():
+            metadata = table.call(connection, "Metadata", topics=[{"name": "t"}])
+            return metadata["topics"][0]["partitions"][0]["offline"] and metadata["brokers"]
+
+        c.wait_for("broker 3 is offline", listed_brokers, quietly=True)
+        c.require(len(listed_brokers()) == 3, "librdkafka would discard its coordinator")
+
+
 def a_killed_replay_repeats_nothing():
     with c.Cluster(1) as k:
         for topic in ("source", "t"):
@@ -208,6 +301,9 @@ if __name__ == "__main__":
         offsets_after_an_open_transaction_exist,
         a_timeout_and_a_successor_abort,
         a_late_batch_opens_no_transaction,
+        version_2_gives_each_transaction_an_epoch,
+        a_replaced_connection_cannot_end_a_transaction,
+        metadata_lists_a_broker_that_has_just_died,
         a_killed_replay_repeats_nothing,
         bank.totals_hold_through_kills_and_a_wipe,
     )

@@ -1,0 +1,77 @@
+#!/usr/bin/python3
+"""What a Kafka fetch waits for, what it reads, and how it passes ranges without records."""
+
+import os
+import time
+
+import cluster as c
+import kafka_table as table
+import kafka_wire as wire
+import web
+from kafka.record.memory_records import MemoryRecords
+from kafka_limits import batch
+
+LONG_WAIT_MS = 60_000
+
+
+def request(partitions, offset=0, limit=1 << 20, **more):
+    items = [{"index": index, "offset": offset, "max_bytes": limit} for index in partitions]
+    return {"max_bytes": 50 << 20, "min_bytes": 1, "topics": [{"name": "t", "partitions": items}], **more}
+
+
+def produce(connection, partitions, data):
+    topics = [{"name": "t", "partitions": [{"index": index, "records": data} for index in partitions]}]
+    response = table.call(connection, "Produce", acks=-1, timeout_ms=10_000, topics=topics)
+    c.require(not any(one["error"] for one in response["topics"][0]["partitions"]), response)
+
+
+def a_full_response_does_not_wait_for_min_bytes():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t")
+        for _ in range(3):
+            produce(connection, [0], batch(bytes(600_000)))
+        began = time.monotonic()
+        table.call(connection, "Fetch", **request([0], min_bytes=1 << 20, max_wait_ms=LONG_WAIT_MS))
+        c.require(time.monotonic() - began < LONG_WAIT_MS / 2000, "the fetch waited")
+
+
+def any_partition_wakes_a_wide_fetch():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as consumer, wire.Connection(k, 1) as producer:
+        k.on_cluster("topic", "create", "t", "-p", "4100")
+        consumer.socket.sendall(table.Codec("Fetch").frame(request(range(4100), max_wait_ms=LONG_WAIT_MS)))
+        c.wait_for("the fetch waits", lambda: k.counters(1)["pending_fetches"] == 1, quietly=True)
+        produce(producer, [0], batch(b"wake up"))
+        c.require(b"wake up" in consumer.response()[1], "the fetch missed the record")
+
+
+def a_small_limit_reads_one_large_batch():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t", "-p", "10")
+        produce(connection, range(10), batch(os.urandom(500_000)))
+        table.call(connection, "Fetch", **request(range(10), limit=1024))
+        c.require(k.counters(1)["fetch_bytes_total"] < 600_000, "the broker read batches that it discarded")
+
+
+def a_response_in_a_hole_has_the_next_record():
+    with c.Cluster(1, {"log.cleaner.backoff.ms": "200ms"}) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t", "--config=cleanup.policy=compact", "--config=delete.retention.ms=0")
+        web.produce(k, "t", b"first:1\n" + b"dead:1\n" * 1000, "-K:")
+        produce(connection, [0], batch(None, key=b"dead"))
+        k.on_cluster("topic", "compact", "t")
+        c.wait_for("the tombstone is gone", lambda: k.on_cluster("cat", "t", "-f", "%k").stdout == b"first")
+        web.produce(k, "t", b"next:1\n", "-K:")
+        fetched = table.call(connection, "Fetch", **request([0], offset=1, limit=1))
+        records, keys = MemoryRecords(fetched["topics"][0]["partitions"][0]["records"]), []
+        while records.has_next():
+            keys += [record.key for record in records.next_batch()]
+        c.require(keys[-1] == b"next", f"the response has only {keys}")
+
+
+if __name__ == "__main__":
+    rows = (
+        a_full_response_does_not_wait_for_min_bytes,
+        any_partition_wakes_a_wide_fetch,
+        a_small_limit_reads_one_large_batch,
+        a_response_in_a_hole_has_the_next_record,
+    )
+    c.main({row.__name__: row for row in rows})
