@@ -9,7 +9,8 @@ namespace {
 constexpr int64_t kClientTurnUs = 20;
 constexpr int64_t kAskTimeoutMs = 5000;
 
-// A value is a name and so many dots: histories keep its name and length, anything else as it is.
+}  // namespace
+
 std::string brief(const std::string& value) {
   size_t name = std::min(value.find('.'), value.size());
   std::string_view dots = std::string_view(value).substr(name);
@@ -17,8 +18,6 @@ std::string brief(const std::string& value) {
   bool is_ours = dots.empty() || dots.substr(1) == dots.substr(0, dots.size() - 1);
   return is_ours ? value.substr(0, name) + "+" + std::to_string(value.size() - name) : value;
 }
-
-}  // namespace
 
 SimClient::SimClient(Schedule& schedule, Network& network, Dice dice, const Options& options,
                      History& history)

@@ -133,4 +133,7 @@ class SimPort : public client::Port {
   SimClient& client_;
 };
 
+/// A value is a name and so many dots: histories keep its name and length, anything else as it is.
+std::string brief(const std::string& value);
+
 }  // namespace strandlog::sim
