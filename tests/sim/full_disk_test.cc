@@ -62,7 +62,9 @@ TEST(FullDisk, CompactionBeginsOnlyACopyThatFits) {
     story.expect_soon([&] { return is_written; }, "the records were not written");
     runtime->finish();
     const auto compacts_with = [&](uint64_t room) {
-      story.disk(1).leave_free(config.store.reserve_bytes + room);
+      // With less than this beside its reserve, a broker counts as full.
+      constexpr uint64_t kRoomForAnAppend = 3'200'000;
+      story.disk(1).leave_free(config.store.reserve_bytes + kRoomForAnAppend + room);
       story.wait_ms(5000);
       return client::compact_logs(story.cluster.port(), {{"c", 0}}, 5000, 30'000).ok();
     };
@@ -73,7 +75,7 @@ TEST(FullDisk, CompactionBeginsOnlyACopyThatFits) {
     story.expect(!compacts_with(3'000'000), "4 MB fitted into 3 MB");
     story.expect(story.events(1, "compaction-failed") == 1, "the client did not give up at once");
     story.expect(size() < before + 100'000, "the failed pass left a copy behind");
-    story.expect(compacts_with(6'500'000), "a copy that fits was refused");
+    story.expect(compacts_with(4'500'000), "a copy that fits was refused");
     story.expect(size() > 4'000'000 && size() < 4'500'000, "the live records have another size");
     return story.cluster.violations();
   });

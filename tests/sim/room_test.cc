@@ -1,4 +1,4 @@
-// Where what a lost broker had does not fit: it is given up there, and comes once there is room.
+// Where what a lost broker had does not fit: it is not started, and comes once there is room.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -34,9 +34,8 @@ Violations a_newcomer_fills_its_disk() {
   }
   story.disk(fourth).leave_free(9u << 19);
   story.kill(gone);
-  story.expect_soon([&] { return copies_on(story, fourth) == 1; }, "nobody takes its place");
-
-  story.expect_soon([&] { return copies_on(story, fourth) == 0; }, "it stays on a full disk");
+  story.expect(!story.cluster.wait_for(30'000, [&] { return copies_on(story, fourth) == 1; }),
+               "a copy that does not fit is started");
 
   story.send(1, 10);
   story.disk(fourth).set_capacity(store::FakeDisk::kAmple);
@@ -46,7 +45,7 @@ Violations a_newcomer_fills_its_disk() {
   return story.end(false);
 }
 
-TEST(Room, ANewcomerThatFillsItsDiskIsGivenUpUntilThereIsSome) { tell(a_newcomer_fills_its_disk); }
+TEST(Room, ANewcomerThatWouldFillItsDiskWaitsUntilThereIsSome) { tell(a_newcomer_fills_its_disk); }
 
 }  // namespace
 }  // namespace strandlog::sim

@@ -54,9 +54,13 @@ broker::BrokerConfig Story::small_files() {
 }
 
 Story::Story(size_t brokers, const broker::BrokerConfig& config, size_t racks)
-    : cluster(7, options_of(brokers, config, racks)), client(cluster.add_client(uncompressed())) {
+    : Story(options_of(brokers, config, racks)) {}
+
+Story::Story(const SimCluster::Options& options)
+    : cluster(7, options), client(cluster.add_client(uncompressed())) {
   cluster.come_to_life();
-  cluster.create_topic(kTopic, {kPartitions, static_cast<uint32_t>(std::min<size_t>(brokers, 3))});
+  cluster.create_topic(kTopic,
+                       {kPartitions, static_cast<uint32_t>(std::min<size_t>(options.brokers, 3))});
 }
 
 // ---------------------------------------------------------------------------------- what happens

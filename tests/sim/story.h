@@ -19,6 +19,7 @@ class Story {
  public:
   explicit Story(size_t brokers = 3, const broker::BrokerConfig& config = small_files(),
                  size_t racks = 0);
+  explicit Story(const SimCluster::Options& options);
   static broker::BrokerConfig small_files();
 
   SimCluster cluster;
