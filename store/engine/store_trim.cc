@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/mark.h"
+#include "base/mutant.h"
 #include "store/engine/shard_store.h"
 
 namespace strandlog::store {
@@ -88,6 +89,7 @@ void ShardStore::drop_segments(const std::vector<SegmentRange>& before, ReplicaL
     dropped.names.push_back({range.first, range.term});
     dropped.bytes += range.bytes;
   }
+  if (is_mutant(Mutant::kTrimmedSegmentsStay)) return;
   if (log.may_have_strays) log.may_have_strays = add_strays(log, before, dropped);
   dropped_bytes_ += dropped.bytes;
   if (!dropped.names.empty()) dropped_.push_back(std::move(dropped));

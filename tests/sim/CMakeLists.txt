@@ -16,6 +16,7 @@ add_library(sim STATIC
   cluster_core.cc
   cluster_deletions.cc
   cluster_looks.cc
+  cluster_space.cc
   cluster_voters.cc
   disk.cc
   effects.cc
@@ -24,6 +25,7 @@ add_library(sim STATIC
   injector_disks.cc
   injector_machines.cc
   injector_network.cc
+  kafka_consumers.cc
   kafka_link.cc
   kafka_workload.cc
   logs.cc
@@ -57,6 +59,7 @@ strandlog_test(sim_test
     bounds_test.cc
     broker_test.cc
     catalog_test.cc
+    compaction_test.cc
     coordinator_test.cc
     cpu_limit_test.cc
     damage_test.cc
@@ -91,13 +94,14 @@ strandlog_test(sim_test
     story.cc
     ${CMAKE_SOURCE_DIR}/tools/sim/cpu_limit.cc
     ${CMAKE_SOURCE_DIR}/tools/sim/marks.cc
+    space_test.cc
     told_test.cc
     voters_test.cc
     watch_test.cc
   DEPS sim)
 set_tests_properties(sim_test PROPERTIES LABELS sim)
-# A hundred seeds from the number in seed_base, which a change raises after running them: what is
-# repeated here is what its author saw. Sanitizers are about thirty times slower.
+# A hundred seeds from the number in seed_base, which stays as it is, so that a seed that fails is
+# fixed and not left behind. Sanitizers are about thirty times slower.
 file(STRINGS seed_base first)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS seed_base)
 if(STRANDLOG_SANITIZE)

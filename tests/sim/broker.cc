@@ -96,6 +96,11 @@ void SimBroker::turn(uint64_t boot) {
   Process& p = *process_;
   p.next_turn = Time{INT64_MAX};
   p.shard->run_once();
+  if (std::exchange(p.looked_in, p.store->gathering()) != p.store->gathering()) {
+    for (const auto& [uid, replica] : p.store->replicas()) {
+      if (replica.life == store::Life::kDead) deleted_.insert(uid);
+    }
+  }
   directory_.is_file_copy &= p.shard->is_unverified_copy();
   if (const broker::ClusterClock& time = p.shard->cluster_clock(); time.is_confirmed()) {
     const int64_t elapsed_ms = schedule_.now().us / 1000;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "broker/shard.h"
@@ -140,6 +141,8 @@ class SimBroker {
   store::FakeDisk& disk() { return directory_.disk; }
   const store::FakeDisk& disk() const { return directory_.disk; }
   const store::MemoryStateStore& state() const { return directory_.state; }
+  /// The simulator has seen the replica marked as deleted.
+  bool has_deleted(Uid replica) const { return deleted_.contains(replica); }
   /// Another word for each start.
   std::string process() const { return host_ + "#" + std::to_string(boot_); }
   /// Only while up.
@@ -166,6 +169,7 @@ class SimBroker {
     std::unique_ptr<broker::Shard> shard;
     Time next_turn{INT64_MAX};
     uint64_t errors_before = 0;  ///< made up by the disk
+    RoundNumber looked_in;       ///< for deleted replicas
   };
   SimClock new_clock() const;
   Result<void> compose(Process& process);
@@ -184,6 +188,7 @@ class SimBroker {
   std::string host_;
   Directory directory_;
   std::optional<Directory> lost_;
+  std::set<Uid> deleted_;
   bool has_older_copy_ = false;
   std::unique_ptr<Process> process_;
   uint64_t boot_ = 0;

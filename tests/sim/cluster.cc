@@ -49,6 +49,7 @@ void SimCluster::add_broker(size_t number, const Options& options) {
   SimBroker::Options of;
   of.config = options.config;
   of.config.id = BrokerId{number};
+  if (options.budgets.contains(number)) of.config.disk_budget = options.budgets.at(number);
   if (options.racks > 0) of.config.rack = "rack" + std::to_string(number % options.racks);
   of.config.listen = of.config.advertise = host_name(number) + ":9000";
   of.config.listen_peer = of.config.advertise_peer = host_name(number) + ":9001";

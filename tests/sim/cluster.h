@@ -32,7 +32,8 @@ class SimCluster {
     size_t brokers = 3;
     broker::BrokerConfig config;  ///< what all brokers have in common
     bool clocks_drift = false;
-    size_t racks = 0;  ///< the brokers take turns in them
+    size_t racks = 0;                         ///< the brokers take turns in them
+    std::map<size_t, uint64_t> budgets = {};  ///< disk.budget, by the broker's number
   };
   SimCluster(uint64_t seed, const Options& options);
   ~SimCluster();
@@ -129,6 +130,12 @@ class SimCluster {
   /// I15, I21, I24: the replicas of a partition end up with the same entries, byte for byte, whose
   /// times do not decrease.
   void compare_replicas();
+  /// I36: a log begins above 0 only if the retention settings explain that. For a run without
+  /// trim requests, topic configs for retention, or compaction in topics(), after
+  /// compare_replicas().
+  void expect_explained_deletions();
+  /// I37: when its disk is short of space, a broker deletes every segment below its log starts.
+  void expect_space_freed();
   /// For I21: notes which logs begin later than before.
   void look_at_starts();
   /// I16, I19, I23, I26 of the brokers that run now; some of it once they have answered.

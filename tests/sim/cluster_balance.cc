@@ -41,7 +41,9 @@ std::string SimCluster::imbalance() {
   std::set<std::string> all_racks;
   for (const auto& broker : balance->brokers) {
     racks[broker.broker] = broker.rack.empty() ? std::to_string(broker.broker) : broker.rack;
-    all_racks.insert(racks[broker.broker]);
+    // A broker with a budget may have no room for its rack's share.
+    if (this->broker(static_cast<size_t>(broker.broker)).config().disk_budget == 0)
+      all_racks.insert(racks[broker.broker]);
   }
   for (const auto& [name, topic] : topics_) {
     const auto described = admin().describe_topic(name);

@@ -140,9 +140,7 @@ void SimCluster::check_vote(const VoteSeen& seen) {
                  (replica.term == seen.term && replica.vote == seen.candidate);
         });
     // A vote may wait in a link until its replica is deleted and forgotten.
-    const bool is_forgotten = broker->is_up() && broker->store().may_have_died(seen.voter) &&
-                              !broker->store().replicas().contains(seen.voter);
-    if (durable || is_forgotten) return;
+    if (durable || broker->has_deleted(seen.voter)) return;
     violated("I14: replica " + std::to_string(seen.voter.value) + " voted for " +
              std::to_string(seen.candidate.value) + " in term " + std::to_string(seen.term.value) +
              " before its disk knew it for good");

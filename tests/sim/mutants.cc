@@ -196,6 +196,17 @@ const std::vector<MutantRow>& all_mutants() {
        "a checkpoint omits the compacted prefix",
        {"I35"},
        "Bank.*"},
+      {Mutant::kCopiesIgnoreBudget,
+       "42",
+       "the cluster fills a broker beyond its budget",
+       {"I36"},
+       "Space.*"},
+      {Mutant::kTrimmedSegmentsStay, "43", "a trim deletes no segment file", {"I37"}, "Space.*"},
+      {Mutant::kStepCountsAsPass,
+       "44",
+       "a step of compaction counts as the whole pass",
+       {"I35"},
+       "Compaction.*"},
   };
   return all;
 }

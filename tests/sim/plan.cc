@@ -183,6 +183,16 @@ void draw_spare_strikes(uint64_t seed, Plan& plan) {
   sort_by_time(plan.strikes);
 }
 
+void draw_small_broker(uint64_t seed, Plan& plan) {
+  Dice dice(seed * 0x9e3779b97f4a7c15u + 36);
+  if (!plan.config.balance.is_enabled || plan.brokers <= std::max<size_t>(plan.replication, 3) ||
+      !dice.percent(80))
+    return;
+  plan.small_broker = {1 + dice.below(plan.brokers),
+                       dice.pick<uint64_t>({0, 32u << 10, 256u << 10, 2u << 20}),
+                       plan.drawn.empty() ? 0 : dice.pick<uint64_t>({0, 8u << 20, 32u << 20})};
+}
+
 template <class Number>
 bool read_number(std::string_view text, Number& into) {
   auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), into);
@@ -276,6 +286,7 @@ Plan draw_plan(uint64_t seed) {
                            .part_bytes = bank.pick<uint64_t>({150, 256u << 10}),
                            .step_bytes = bank.pick<uint64_t>({0, 1000, 8000})};
   }
+  draw_small_broker(seed, plan);
   draw_late_faults(seed, plan);
   draw_spare_strikes(seed, plan);
   return plan;

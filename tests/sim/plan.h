@@ -75,6 +75,13 @@ struct Plan {
   bool topics_come_and_go = false;
   bool has_kafka_clients = false;
   bool has_bank = false;  ///< see BankWorkload
+  /// One broker has less space than the others, which can hold everything without it.
+  struct SmallBroker {
+    size_t number = 0;
+    uint64_t budget = 0;     ///< its disk.budget; 0: none
+    uint64_t disk_room = 0;  ///< beside the reserve, until it is healed; 0: plenty
+  };
+  std::optional<SmallBroker> small_broker;
   std::vector<Fault> drawn;
   std::vector<Strike> strikes;  ///< by time
   broker::BrokerConfig config;  ///< what all brokers have in common

@@ -3,6 +3,7 @@
 
 #include "tests/sim/bank_workload.h"
 #include "tests/sim/injector.h"
+#include "tests/sim/kafka_consumers.h"
 #include "tests/sim/kafka_workload.h"
 #include "tests/sim/workload.h"
 
@@ -57,6 +58,7 @@ class Life {
     if (goes_on()) cluster_.heal();
     if (is_well() && workload_->has_operated()) cluster_.let_all_take_part();
     if (is_well() && kafka_) kafka_->finish();
+    if (is_well() && kafka_consumers_) kafka_consumers_->finish();
     if (is_well() && bank_) bank_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
@@ -68,6 +70,8 @@ class Life {
     if (goes_on() && all_are_up()) cluster_.compare_replicas();
     if (goes_on() && all_are_up()) cluster_.compare_catalogs();
     if (is_well() && all_are_up()) workload_->access().check();
+    if (is_well() && all_are_up()) cluster_.expect_explained_deletions();
+    if (is_well() && all_are_up()) cluster_.expect_space_freed();
     cluster_.judge();
     return outcome();
   }
@@ -78,6 +82,7 @@ class Life {
     options.brokers = plan.brokers;
     options.racks = plan.racks;
     options.config = plan.config;
+    if (plan.small_broker) options.budgets[plan.small_broker->number] = plan.small_broker->budget;
     options.clocks_drift =
         std::find(plan.drawn.begin(), plan.drawn.end(), Fault::kClock) != plan.drawn.end();
     return options;
@@ -100,6 +105,14 @@ class Life {
     if (is_well() && plan_.has_bank)
       bank_.emplace(cluster_, plan_.seed + 4, plan_.replication, 500);
     cluster_.note(knobs_of(plan_.config));
+    if (const auto& small = plan_.small_broker) {
+      cluster_.note("broker" + std::to_string(small->number) + " is small: budget=" +
+                    std::to_string(small->budget) + " disk=" + std::to_string(small->disk_room));
+      if (small->disk_room != 0)
+        cluster_.broker(small->number)
+            .disk()
+            .leave_free(plan_.config.store.reserve_bytes + small->disk_room);
+    }
   }
 
   void use_and_abuse() {
@@ -118,8 +131,10 @@ class Life {
       cluster_.history().youngest_to_go_ms = youngest_ms;
       schedule_look_at_starts();
     }
-    if (plan_.has_kafka_clients)
+    if (plan_.has_kafka_clients) {
       kafka_.emplace(cluster_, plan_.seed + 3, Workload::kTopic, plan_.partitions);
+      kafka_consumers_.emplace(cluster_, plan_.seed + 5, Workload::kTopic, plan_.partitions);
+    }
     workload_->run();
     if (kafka_) kafka_->stop_producing();
     injector_.end();
@@ -187,7 +202,7 @@ class Life {
     for (const GroupCommit& commit : cluster_.group().commits) {
       out.commits_seen += commit.outcome == GroupCommit::Outcome::kTaken;
     }
-    out.kafka_checked = kafka_ ? kafka_->checked() : 0;
+    out.kafka_checked = kafka_ ? std::min(kafka_->checked(), kafka_consumers_->checked()) : 0;
     out.operations = operations_of(cluster_);
     out.virtual_ms = cluster_.schedule().now().us / 1000;
     out.fingerprint = cluster_.fingerprint();
@@ -202,6 +217,7 @@ class Life {
   EffectCounts effects_;
   std::optional<Workload> workload_;
   std::optional<KafkaWorkload> kafka_;
+  std::optional<KafkaConsumers> kafka_consumers_;
   std::optional<BankWorkload> bank_;
   std::shared_ptr<bool> looking_ = std::make_shared<bool>(true);
   bool is_promise_due_ = false;  ///< the next one is looked at

@@ -1,0 +1,66 @@
+// What a simulated cluster may delete, and what it must.
+#include <algorithm>
+
+#include "store/format/segment_format.h"
+#include "tests/sim/cluster.h"
+
+namespace strandlog::sim {
+namespace {
+
+constexpr int64_t kFreedWithinMs = 60'000;
+// Two wall clocks that jump by an hour each, and their drift.
+constexpr int64_t kMaxClockErrorMs = 7'500'000;
+
+/// A segment file whose successor begins at or below the first entry of the log; empty if none.
+std::string obsolete_segment(const SimBroker& broker) {
+  if (!broker.is_up() || !broker.is_whole()) return {};
+  const std::vector<std::string> files = broker.disk().files();
+  for (const auto& [uid, log] : broker.store().replicas()) {
+    if (log.life != store::Life::kLive || log.fault) continue;
+    const std::string folder = store::segment_directory(uid) + "/";
+    std::map<Index, std::string> segments;
+    for (const std::string& path : files) {
+      if (!path.starts_with(folder)) continue;
+      if (const auto name = store::parse_segment_file_name(path.substr(folder.size())))
+        segments[name->first] = path;
+    }
+    if (segments.size() > 1 && std::next(segments.begin())->first <= log.start.index.plus(1))
+      return segments.begin()->second;
+  }
+  return {};
+}
+
+}  // namespace
+
+// I21 checks the age of what retention.ms deletes.
+void SimCluster::expect_explained_deletions() {
+  for (const auto& broker : brokers_) {
+    const broker::BrokerConfig& config = broker->config();
+    const int64_t oldest_ms = schedule_.now().us / 1000 + kMaxClockErrorMs;
+    if (!broker->is_up() || (config.retention_ms >= 0 && config.retention_ms < oldest_ms)) continue;
+    for (const auto& [uid, log] : broker->store().replicas()) {
+      const bool keeps_enough =
+          config.retention_bytes >= 0 && log.bytes >= static_cast<uint64_t>(config.retention_bytes);
+      if (!is_watched(log.spec, log.life) || log.start.offset == Offset{} || keeps_enough) continue;
+      violated("I36: " + log.spec.topic_name + "/" + std::to_string(log.spec.partition) + " on " +
+               broker->host() + " has lost its records below " +
+               std::to_string(log.start.offset.value) + ", which no setting asks for; it keeps " +
+               std::to_string(log.bytes) + " bytes");
+    }
+  }
+}
+
+// A broker with plenty of space may wait for its next checkpoint.
+void SimCluster::expect_space_freed() {
+  for (const auto& broker : brokers_) {
+    if (obsolete_segment(*broker).empty()) continue;
+    broker->disk().leave_free(broker->config().store.reserve_bytes);
+    const Time deadline = schedule_.now().plus_ms(kFreedWithinMs);
+    while (!obsolete_segment(*broker).empty() && schedule_.now() < deadline) run_ms(500);
+    if (const std::string path = obsolete_segment(*broker); !path.empty())
+      violated("I37: " + broker->host() + " is short of space, and still has " + path);
+    broker->disk().set_capacity(store::FakeDisk::kAmple);
+  }
+}
+
+}  // namespace strandlog::sim
