@@ -25,6 +25,7 @@ SETTINGS = ("--journal.file.bytes", "1MiB", "--journal.max.bytes", "20MiB", "--s
 TOPIC_SETTINGS = {"max.message.bytes": "500000", "retention.ms": "-1"}
 RECORDS, TRIMMED, COMMITTED = 6000, 1000, 2500
 DELETED, ASSIGNMENT = 7, b"all partitions"
+STEP_KEYS = 3000
 KEYED = [b"k%d:v%d" % (i % 7, i) for i in range(50)]
 LARGE = [b"%d " % i + b"y" * 200_000 for i in range(8)]
 
@@ -114,6 +115,27 @@ def check_transaction_state(k):
     c.require([one["transactional_id"] for one in k.json("txn", "list")] == ["fixture"], "the IDs differ")
 
 
+def add_unfinished_pass(k, programs):
+    """Feature level 8: a prefix in the middle of a pass."""
+    k.on_cluster("topic", "create", "steps")
+    for _ in range(2):
+        for first in range(0, STEP_KEYS, 100):
+            k.produce("steps", b"".join(b"%d:%s\n" % (i, record(i)) for i in range(first, first + 100)),
+                      "-K", ":", "-z", "none")
+    k.stop()
+    k.start(1, *SETTINGS, "--log.cleaner.io.max.bytes.per.second=1MiB", "--log.cleaner.backoff.ms=100ms",
+            "--security.dir", k.path("keys/broker-1"), "--security.mode", "prepare", programs=programs)
+    k.wait_healthy()
+    k.on_cluster("topic", "set", "steps", "cleanup.policy=compact", "max.compaction.lag.ms=1")
+    c.wait_for("four steps are taken", lambda: k.counters(1).get("compaction_steps_total", 0) >= 4)
+    c.require(k.counters(1).get("compactions_total", 0) == 0, "the pass has ended")
+
+
+def check_unfinished_pass(k):
+    expected = [record(i) for i in range(STEP_KEYS)]
+    c.wait_for("the pass ends", lambda: k.lines("steps") == expected, quietly=True)
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -136,6 +158,7 @@ def make(programs, name):
         k.on_cluster("cluster", "balance", "--pause")
         add_access_state(k)
         add_transaction_state(k)
+        add_unfinished_pass(k, programs)
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
         subprocess.run(["tar", "-cJf", os.path.join(FIXTURES, name + ".tar.xz"), "--sort=name",
@@ -144,8 +167,10 @@ def make(programs, name):
 
 
 def check_contents(k, appended, level):
-    first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1, "table": 7}
+    first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1, "steps": 8, "table": 7}
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 8:
+        check_unfinished_pass(k)
     if level >= 7:
         check_transaction_state(k)
     if level >= 6:

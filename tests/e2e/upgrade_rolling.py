@@ -16,6 +16,7 @@ from daemons import Daemons
 OLD = os.environ["STRANDLOG_OLD_BIN"]
 BROKERS = (1, 2, 3)
 KEYS = 30
+COMPACTION_LEVEL = 7
 
 
 class OldClient(Daemons):
@@ -87,6 +88,8 @@ def roll(k, step, programs, *settings):
         read = k.on_cluster("consume", "t", "-g", "g", "-n", "100").stdout.split()
         c.require(k.read_by_group.isdisjoint(read), "the group read records twice")
         k.read_by_group.update(read)
+        if k.version is not None:
+            compact_with_each_leader(k)
         time.sleep(0.5)
 
 
@@ -120,6 +123,16 @@ def old_client_is_told_about_compaction(k):
     k.on_cluster("topic", "delete", "gone")
 
 
+def compact_with_each_leader(k):
+    """Every version continues the compacted prefix that the others wrote."""
+    for broker in BROKERS:
+        k.version += 1
+        k.produce("table", b"".join(b"%d:%d\n" % (key, k.version) for key in range(KEYS)), "-K", ":")
+        k.on_cluster("partition", "transfer-leader", "table/0", "--to", str(broker))
+        k.on_cluster("topic", "compact", "table")
+        c.require(k.lines("table") == [b"%d" % k.version] * KEYS, "the compacted records differ")
+
+
 def upgrade_and_rollback_under_traffic():
     with OldClient(3) as k:
         k.read_by_group = set()
@@ -127,20 +140,28 @@ def upgrade_and_rollback_under_traffic():
             k.start(broker, programs=OLD)
         k.initialize()
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
+        old = k.levels()[0][0]
+        c.wait_for("the old level is in force", lambda: k.levels() == ([old] * 3, old))
+        k.version = 0 if old >= COMPACTION_LEVEL else None
+        if k.version is not None:
+            k.on_cluster("topic", "create", "table", "-r", "3", "--config", "cleanup.policy=compact")
         traffic = Traffic(k)
-        roll(k, "held-upgrade", c.BIN, "--feature.level.max", "1")
+        roll(k, "held-upgrade", c.BIN, "--feature.level.max", str(old))
         supported, level = k.levels()
-        c.require(min(supported) > 1 and level == 1, f"held: {supported}, {level}")
+        c.require(min(supported) > old and level == old, f"held: {supported}, {level}")
         roll(k, "rollback", OLD)
-        c.require(k.levels() == ([1, 1, 1], 1), f"rolled back: {k.levels()}")
+        c.require(k.levels() == ([old] * 3, old), f"rolled back: {k.levels()}")
         roll(k, "upgrade", c.BIN)
         c.wait_for("the level rises", lambda: k.levels() == (supported, supported[0]))
         for broker in BROKERS:
             k.tells(broker, "feature-level-raised")
         old_broker_refuses_an_upgraded_directory(k)
-        old_client_is_told_about_compaction(k)
+        if k.version is None:
+            old_client_is_told_about_compaction(k)
+        else:
+            compact_with_each_leader(k)
         traffic.finish()
-        c.require(len(set(k.topics(1)) - {"__groups"}) == 10, k.topics(1))
+        c.require(len(set(k.topics(1)) - {"__groups", "table"}) == 10, k.topics(1))
 
 
 if __name__ == "__main__":
