@@ -4,6 +4,8 @@ import argparse
 import json
 import os
 import pathlib
+import shutil
+import statistics
 import subprocess
 import sys
 import time
@@ -11,6 +13,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
 import cluster as c
 import processes
+from daemons import Daemons
 
 BROKERS = (1, 2, 3)
 KEY_BYTES = 9
@@ -76,14 +79,65 @@ def measure(keys, records, value_bytes):
         print(f"   p99 in us, per 4 s: before {before}, during {during}, after {after}", flush=True)
 
 
+def restart_with_free_space(k, size):
+    """The brokers share a disk. Their reserve takes all of it but `size` for each of them."""
+    for broker in BROKERS:
+        k.stop(broker)
+    reserve = shutil.disk_usage(k.dir).free - len(BROKERS) * size
+    for broker in BROKERS:
+        k.start(broker, "--balance.enable=false", f"--disk.reserve.bytes={reserve}")
+    k.wait_healthy()
+
+
+def measure_under_pressure(keys, records, value_bytes, leader_seconds):
+    """A fifth of the space is free, and the leader changes."""
+    with Daemons(len(BROKERS)) as k:
+        for broker in BROKERS:
+            k.start(broker, "--balance.enable=false")
+        k.initialize()
+        k.on_cluster("topic", "create", "t")
+        k.on_cluster("topic", "create", "bench", "--config=retention.bytes=16000000")
+        load(k, keys, records, value_bytes)
+        stored = disk_bytes(k, 1)
+        restart_with_free_space(k, stored // 4)
+        before = [p99_us(k) for _ in range(5)]
+        k.on_cluster("topic", "set", "t", "cleanup.policy=compact", "max.compaction.lag.ms=1000")
+        began, during, changes, largest = time.monotonic(), [], 0, stored
+        while not any(k.counters(broker).get("compactions_total") for broker in BROKERS):
+            c.require(time.monotonic() < began + 1800, "the pass does not end")
+            if time.monotonic() > began + (changes + 1) * leader_seconds:
+                changes += 1
+                k.on_cluster("partition", "transfer-leader", "t/0", "--to", str(k.leader("t") % 3 + 1))
+            read = sum(k.counters(broker).get("compaction_read_bytes_total", 0) for broker in BROKERS)
+            if read > 0:
+                during.append(p99_us(k))
+            largest = max(largest, *(disk_bytes(k, broker) for broker in BROKERS))
+        seconds = time.monotonic() - began
+        after = [p99_us(k) for _ in range(5)]
+        count = k.on_cluster("cat", "t", "-f", ".").stdout.count(b".")
+        c.require(count == keys, f"{count} records are left of {keys} keys")
+        usual = statistics.median(before + after)
+        within = sum(one <= 2 * usual for one in during)
+        print(f"{stored / 1e9:.2f} GB to {disk_bytes(k, 1) / 1e9:.2f} GB with {stored / 4e9:.2f} GB free")
+        print(f"   {seconds:.0f} s, {changes} leader changes, at most {(largest - stored) >> 20} MiB more")
+        print(f"   p99 in us, per 4 s: before {before}, during {during}, after {after}")
+        print(f"   at most twice the usual {usual:.0f} us in {within} of {len(during)} windows", flush=True)
+
+
 def main():
     parser = argparse.ArgumentParser(prog="tools/bench --compaction", description=__doc__)
     parser.add_argument("--compaction", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--keys", type=int, default=1_000_000, help="default 1000000")
     parser.add_argument("--records", type=int, default=5_000_000, help="default 5000000")
     parser.add_argument("--value-bytes", type=int, default=1000, help="default 1000")
+    parser.add_argument(
+        "--leader-seconds", type=int, help="changes the leader so often, on disks that are 80%% full"
+    )
     options = parser.parse_args()
-    measure(options.keys, options.records, options.value_bytes)
+    if options.leader_seconds:
+        measure_under_pressure(options.keys, options.records, options.value_bytes, options.leader_seconds)
+    else:
+        measure(options.keys, options.records, options.value_bytes)
 
 
 if __name__ == "__main__":
