@@ -54,7 +54,9 @@ def a_small_limit_reads_one_large_batch():
 
 def a_response_in_a_hole_has_the_next_record():
     with c.Cluster(1, {"log.cleaner.backoff.ms": "200ms"}) as k, wire.Connection(k, 1) as connection:
-        k.on_cluster("topic", "create", "t", "--config=cleanup.policy=compact", "--config=delete.retention.ms=0")
+        k.on_cluster(
+            "topic", "create", "t", "--config=cleanup.policy=compact", "--config=delete.retention.ms=0"
+        )
         web.produce(k, "t", b"first:1\n" + b"dead:1\n" * 1000, "-K:")
         produce(connection, [0], batch(None, key=b"dead"))
         k.on_cluster("topic", "compact", "t")

@@ -88,7 +88,9 @@ def filled_broker():
         offsets = [{"index": index, "offset": 1, "metadata": "m" * 4000} for index in range(200)]
 
         def commits():
-            done = table.call(connection, "OffsetCommit", group="g", topics=[{"name": "t", "partitions": offsets}])
+            done = table.call(
+                connection, "OffsetCommit", group="g", topics=[{"name": "t", "partitions": offsets}]
+            )
             return done["topics"][0]["partitions"][0]["error"] == 0
 
         c.wait_for("the offsets are committed", commits, quietly=True)

@@ -197,16 +197,22 @@ class BareProducer:
 
     def produce(self, connection, version, value, sequence=0, ids=None):
         ids = ids or self.ids
-        fields = struct.pack(">hiqqqhii", 0x10, 0, 0, 0, ids["producer_id"], ids["producer_epoch"], sequence, 1)
+        fields = struct.pack(
+            ">hiqqqhii", 0x10, 0, 0, 0, ids["producer_id"], ids["producer_epoch"], sequence, 1
+        )
         checked = fields + b"\x0e\0\0\0\x01\x02" + value + b"\0"
         batch = struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
         topics = [{"name": "t", "partitions": [{"records": batch}]}]
-        response = table.call(connection, "Produce", version, acks=-1, timeout_ms=10_000, topics=topics, **ids)
+        response = table.call(
+            connection, "Produce", version, acks=-1, timeout_ms=10_000, topics=topics, **ids
+        )
         return response["topics"][0]["partitions"][0]["error"]
 
     def send_offset(self, connection, version, offset, ids=None):
         topics = [{"name": "t", "partitions": [{"offset": offset}]}]
-        response = table.call(connection, "TxnOffsetCommit", version, group="g", topics=topics, **(ids or self.ids))
+        response = table.call(
+            connection, "TxnOffsetCommit", version, group="g", topics=topics, **(ids or self.ids)
+        )
         return response["topics"][0]["partitions"][0]["error"]
 
 
@@ -221,7 +227,9 @@ def expect_offset(k, offset):
 def version_2_gives_each_transaction_an_epoch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         producer = BareProducer(k, connection)
-        c.require(b"transaction.version\0\2" in table.call(connection, "ApiVersions")[2], "it is not finalized")
+        c.require(
+            b"transaction.version\0\2" in table.call(connection, "ApiVersions")[2], "it is not finalized"
+        )
         late = producer.ids
         c.require(producer.produce(connection, 12, b"a") == 0, "Produce did not add its partition")
         producer.take_epoch(table.call(connection, "EndTxn", commits=False, **producer.ids))
@@ -251,7 +259,9 @@ def a_replaced_connection_cannot_end_a_transaction():
                 late_end = table.call(old, "EndTxn", 3, commits=False, **producer.ids)
                 errors = {late_end["error"], producer.send_offset(old, 3, 1)}
                 c.require(errors == {COORDINATOR_LOAD_IN_PROGRESS}, errors)
-            c.require(table.call(new, "EndTxn", 3, commits=value == b"b", **producer.ids)["error"] == 0, value)
+            c.require(
+                table.call(new, "EndTxn", 3, commits=value == b"b", **producer.ids)["error"] == 0, value
+            )
         expect_records(k, "b")
         expect_offset(k, 2)
 
