@@ -1,6 +1,7 @@
 #include "broker/lost_space.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "base/log.h"
 
@@ -8,11 +9,29 @@ namespace strandlog::broker {
 namespace {
 constexpr int64_t kSpaceLookMs = 1000;
 constexpr int64_t kSpareForMs = 10'000;
+
+uint64_t bytes_below(const std::filesystem::path& directory) {
+  uint64_t sum = 0;
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator file(directory, error), end; file != end;
+       file.increment(error)) {
+    const uint64_t size = file->file_size(error);
+    if (!error) sum += size;
+  }
+  return sum;
+}
 }  // namespace
 
-void LostSpace::look(const Shard& shard, Time now) {
-  if (left_.empty() || now < next_look_) return;
+LostSpace::LostSpace(const std::string& data_directory)
+    : stores_(data_directory), left_(stores_.all()) {
+  for (const store::Identity& one : left_)
+    bytes_[one.store] = bytes_below(data_directory + "/lost/" + one.store.text());
+}
+
+void LostSpace::look(Shard& shard, Time now) {
+  if (bytes_.empty() || now < next_look_) return;
   next_look_ = now.plus_ms(kSpaceLookMs);
+  shard.set_counter("disk_reclaimable_bytes", 0);
   if (is_removing_) return spare_since_.reset();  // whether that was enough is seen later
   // What another cluster had may be nowhere else.
   const auto next = std::find_if(left_.begin(), left_.end(), [&](const store::Identity& store) {
@@ -24,6 +43,10 @@ void LostSpace::look(const Shard& shard, Time now) {
   }
   if (!spare_since_) spare_since_ = now;
   if (now < spare_since_->plus_ms(kSpareForMs)) return;
+  uint64_t reclaimable = 0;
+  for (const store::Identity& one : left_)
+    reclaimable += one.cluster == shard.cluster() ? bytes_[one.store] : 0;
+  shard.set_counter("disk_reclaimable_bytes", reclaimable);
   const bool has_place = left_.size() < store::DataDirectory::kMostLost;
   if (!shard.is_full() && (has_place || !shard.has_all_copies())) return;
   remove(next->store,

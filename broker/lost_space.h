@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <optional>
 #include <string>
 #include <thread>
@@ -13,19 +14,20 @@
 namespace strandlog::broker {
 
 /// Their space is needed when the disk is full, which it may be before all is back that they held;
-/// and when a further one would find no place. The oldest goes first. Beside the shard, on its
-/// thread; files are deleted on another one.
+/// and when a further one would find no place. So the space account counts those that may be
+/// deleted as free. The oldest goes first. Beside the shard, on its thread; files are deleted on
+/// another one.
 class LostSpace {
  public:
-  explicit LostSpace(const std::string& data_directory)
-      : stores_(data_directory), left_(stores_.all()) {}
-  void look(const Shard& shard, Time now);
+  explicit LostSpace(const std::string& data_directory);
+  void look(Shard& shard, Time now);
 
  private:
   void remove(const StoreId& store, const std::string& why);
 
   store::LostStores stores_;
   std::vector<store::Identity> left_;  ///< none comes while the process runs
+  std::map<StoreId, uint64_t> bytes_;
   Time next_look_;
   std::optional<Time> spare_since_;
   std::atomic<bool> is_removing_ = false;
