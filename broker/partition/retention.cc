@@ -71,7 +71,10 @@ std::optional<uint64_t> Retention::longest_in_budget() {
   std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
   for (const auto& [uid, replica] : replicas_.all()) {
     uint64_t bytes = store_.replicas().at(uid).bytes;
-    if (is_newcomer(replica) || is_leaving(replica)) {
+    // The catalog grows with the cluster's own work, for which no topic may lose records.
+    const bool is_catalog =
+        wire::TopicPartition{replica.spec.topic, replica.spec.partition} == kCatalogPartition;
+    if (is_catalog || is_newcomer(replica) || is_leaving(replica)) {
       coming += bytes;
       continue;
     }

@@ -51,8 +51,8 @@ std::optional<SpacePurpose> purpose_of_copy(const Catalog& catalog, const PeerHe
       replaced == nullptr || catalog.is_lost(*replaced) || !health.is_reachable(replaced->broker);
   if (topic->name == wire::kGroupsTopic && (is_in_place || restores_redundancy))
     return std::nullopt;
-  if (replaced != nullptr && !is_in_place) return SpacePurpose::kMove;
-  if (!restores_redundancy || (is_in_place && is_cut_by_smaller_budget(health, partition, to)))
+  if (!is_in_place) return SpacePurpose::kMove;
+  if (!restores_redundancy || is_cut_by_smaller_budget(health, partition, to))
     return SpacePurpose::kRepair;
   return SpacePurpose::kRebuild;
 }
@@ -74,6 +74,8 @@ Reservation reservation_of(const Catalog& catalog, const PeerHealth& health, Bro
 std::string lack_of_room(const PeerHealth& health, BrokerId broker, SpacePurpose purpose,
                          uint64_t bytes) {
   const wire::SpaceReport* space = health.space(broker);
+  if (space != nullptr && purpose == SpacePurpose::kMove && bytes <= room_for(*space, purpose))
+    return name_of(broker) + " keeps its room for its lost replicas or for other copies";
   return name_of(broker) + " has room for " + human_bytes(space ? room_for(*space, purpose) : 0) +
          ", and " + human_bytes(bytes) + " are needed";
 }

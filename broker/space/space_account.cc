@@ -14,6 +14,28 @@ constexpr size_t kMaxOwnClaims = 1000;  // further copies wait for their turn
 bool is_for_compaction(const wire::SpaceClaim& claim) {
   return claim.purpose == SpacePurpose::kCompaction;
 }
+
+// A replica that the broker lost with its last disk, and that the others can still give back.
+bool awaits_a_rebuild(const Catalog& catalog, BrokerId broker) {
+  const auto is_lost = [&](const wire::CatalogReplica& one) { return catalog.is_lost(one); };
+  for (const auto& [id, topic] : catalog.topics()) {
+    for (const CatalogPartition& partition : topic.partitions) {
+      const auto& all = partition.replicas;
+      const auto own = std::ranges::find(all, broker, &wire::CatalogReplica::broker);
+      if (own != all.end() && is_lost(*own) &&
+          2 * std::ranges::count_if(all, is_lost) < std::ssize(all))
+        return true;
+    }
+  }
+  return false;
+}
+
+// The broker does not know the sizes of its lost replicas, only that the others hold them.
+bool may_be_short_for_rebuilds(const PeerHealth& health, const wire::SpaceReport& own) {
+  uint64_t all_logs = 0;
+  for (const auto& [broker, space] : health.spaces()) all_logs += space.used;
+  return own.budget != 0 || capacity_of(own) < all_logs;
+}
 }  // namespace
 
 void SpaceAccount::claim_for_compaction(std::vector<wire::SpaceClaim> claims) {
@@ -34,8 +56,17 @@ void SpaceAccount::update() {
     for (const auto& [uid, replica] : replicas_.all()) used_ += replica.stored->bytes;
   }
   report.used = used_;
-  report.disk_room = store_.figures().room_bytes;
-  for (wire::SpaceClaim& claim : report.verdicts) decide(claim, report);
+  // Quarantined stores are deleted when the disk fills (LostSpace).
+  report.disk_room = store_.figures().room_bytes + metrics_.counters["disk_reclaimable_bytes"];
+  const auto is_new_move = [](const wire::SpaceClaim& claim) {
+    return claim.purpose == SpacePurpose::kMove && !claim.is_granted;
+  };
+  const bool rebuilds_come_first = std::ranges::any_of(report.verdicts, is_new_move) &&
+                                   may_be_short_for_rebuilds(health_, report) &&
+                                   awaits_a_rebuild(catalog_, self_.address.broker);
+  for (wire::SpaceClaim& claim : report.verdicts) {
+    if (!rebuilds_come_first || !is_new_move(claim)) decide(claim, report);
+  }
   granted_.clear();
   for (const wire::SpaceClaim& claim : report.verdicts) {
     if (claim.is_granted) granted_.emplace(claim.replica, is_for_compaction(claim));

@@ -76,6 +76,34 @@ TEST(Space, ARebuildThatDoesNotFitIsShownAndNotStarted) {
   });
 }
 
+// Each broker has room for its six partitions only, and a fourth replica of each waits for room.
+TEST(Space, AWipedBrokerGetsItsOwnReplicasBeforeNewOnes) {
+  tell([] {
+    SimCluster::Options options = with_a_small_broker();
+    options.config.balance.is_enabled = false;
+    options.config.replace_after_ms = 600'000;
+    for (size_t broker = 1; broker <= 4; ++broker) options.budgets[broker] = 720'000;
+    Story story(options);
+    story.cluster.create_topic("wide", {8, 3});
+    for (int i = 0; i < 800; ++i) {
+      story.client.produce({"wide", i % 8}, 8, 1000);
+      story.wait_ms(5);
+    }
+    story.wait_ms(5000);
+    const auto raised = story.cluster.admin().set_replication("wide", 4);
+    story.expect(raised.ok(), "the replication factor is refused");
+    for (size_t broker = 1; broker <= 4; ++broker) {
+      story.wait_ms(20'000);
+      story.kill(broker);
+      story.cluster.broker(broker).wipe();
+      story.start(broker);
+      story.wait_ms(60'000);
+    }
+    story.cluster.expect_explained_deletions();
+    return story.cluster.violations();
+  });
+}
+
 TEST(Space, ReplicasLeaveABrokerThatOutgrowsItsBudget) {
   tell([] {
     Story story(with_a_small_broker());
