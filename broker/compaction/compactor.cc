@@ -159,6 +159,10 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
   }
   known.laggards.set_urgent(is_requested || context_.health.is_crowded(context_.space.broker()));
   if (known.laggards.still_block(context_.health, replica, context_.turn.now)) return;
+  // Each step appends as much as it frees, so a copy would never catch up with continuous passes.
+  if (!resumes && log.prefix && !log.prefix->pass &&
+      known.laggards.must_wait(context_.health, replica, log.prefix_listed_at, context_.turn.now))
+    return;
   // After a failure, the records that were written since may be the remedy.
   pass_ = resumes ? std::move(suspended_)
                   : CompactionPass::begin(context_, replica, rule, known.failures == 0);

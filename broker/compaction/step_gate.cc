@@ -50,7 +50,7 @@ Result<StepGate::Verdict> StepGate::admit(const Replica& replica, const Step& st
     return worst;
   }
   if (!short_since_) short_since_ = now;
-  const int64_t rank = claims_.front().broker.value % kRanks;
+  const auto rank = static_cast<int64_t>(claims_.front().broker.value % kRanks);
   if (now < short_since_->plus_ms(kSpacePatienceMs + rank * kPatiencePerRankMs))
     return Verdict::kWait;
   release();
