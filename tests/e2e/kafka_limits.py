@@ -97,10 +97,12 @@ def producers_wait_for_slow_followers():
 def repeated_names_do_not_block_the_broker():
     with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as busy, kafka_wire.Connection(k, 1) as other:
         k.on_cluster("topic", "create", "t")
-        topic = b"\2" + kafka_wire.string("t") + kafka_wire.array([kafka_wire.string("none")])
+        # With the same keys, the broker would describe the topic only once.
+        keys = (kafka_wire.array([kafka_wire.string(f"none{n}")]) for n in range(4000))
+        topics = kafka_wire.array([b"\2" + kafka_wire.string("t") + one for one in keys])
 
         def served_meanwhile():
-            busy.socket.sendall(kafka_wire.frame(32, 1, kafka_wire.array([topic] * 4000) + b"\0"))
+            busy.socket.sendall(kafka_wire.frame(32, 1, topics + b"\0"))
             served = 0
             while not select.select([busy.socket], [], [], 0)[0]:
                 other.call(API_VERSIONS)
