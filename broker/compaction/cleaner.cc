@@ -14,6 +14,7 @@ constexpr uint64_t kManyParts = 32'768;
 constexpr uint64_t kMaxPartBytes = 8u << 20;
 constexpr uint64_t kStepBytesPerListedPart = 512;
 constexpr int64_t kMaxTrimDelayMs = 5000;
+constexpr uint64_t kPartHeaderBytes = kEntryHeaderBytes + kBatchHeaderBytes;
 
 // Times are rounded to an eighth of the duration that they are compared with. That keeps the number
 // of parts, and of passes that only expire something, small.
@@ -131,10 +132,11 @@ Result<void> Cleaner::take_entry(const EntryView& entry, bool may_hold) {
 
 void Cleaner::consider_as_end(const EntryView& entry, bool may_hold) {
   const EntryHeader& header = entry.header;
-  if (may_hold && scanned_bytes_ < hold_bytes_ &&
-      (held_.empty() || held_.back().header.index.plus(1) == header.index))
-    held_.push_back(entry);
-  scanned_bytes_ += entry.whole.size();
+  // If the lists of earlier steps counted, each pass could need more steps than the last.
+  if (header.kind != EntryKind::kTrim) {
+    if (may_hold && scanned_bytes_ < hold_bytes_) held_.push_back(entry);
+    scanned_bytes_ += entry.whole.size();
+  }
   scan_from_ = header.index.plus(1);
   // Only a list can carry the state of the pass, and a list needs a part.
   const bool has_parts = (input_.prefix && first_kept_ < input_.prefix->parts.size()) ||
@@ -157,7 +159,8 @@ void Cleaner::choose_parts() {
     return i >= first_kept_ && (!pass.has_steps || parts[i].index <= new_start_.index);
   };
   for (size_t i = first_kept_; i < parts.size(); ++i) {
-    const bool joins = parts[i].index <= pass.last && parts[i].bytes < pass.config.part_bytes / 2 &&
+    const bool joins = parts[i].index <= pass.last &&
+                       parts[i].bytes < kPartHeaderBytes + pass.config.part_bytes / 2 &&
                        ((i > 0 && is_replaced(i - 1)) || is_replaced(i + 1));
     if (is_replaced(i) || joins) rewritten_.push_back(i);
   }
