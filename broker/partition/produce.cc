@@ -339,7 +339,9 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
       waiters.uncommitted.push_back({accepted.last, item.where, accepted.sender});
     auto& queue = request.acks == 1 ? waiters.durable : waiters.committed;
     wait_for(queue, {accepted.last, pending, index, accepted.sender, item.where});
-    if (accepted.last <= accepted.replica->commit) release(queue, accepted.last);
+    // A new leader's high watermark may lag its commit index, and readers must get a duplicate too.
+    if (accepted.last <= accepted.replica->commit && accepted.replica->group->committed_in_term())
+      release(queue, accepted.last);
   }
   if (pending->answered) return;
   if (pending->open == 0) {
@@ -432,7 +434,7 @@ void Produce::advanced(const Replica& replica) {
   auto& uncommitted = found->second.uncommitted;
   while (!uncommitted.empty() && uncommitted.front().index <= replica.commit)
     uncommitted.pop_front();
-  release(found->second.committed, replica.commit);
+  if (replica.group->committed_in_term()) release(found->second.committed, replica.commit);
   if (replica.group) release(found->second.durable, replica.group->durable());
 }
 
@@ -457,10 +459,14 @@ void Produce::lost_leadership(Uid uid) {
       const Index last = std::next(own) == terms.end()
                              ? commit
                              : std::min(commit, std::next(own)->first.previous());
-      release(found->second.committed, last);
-      release(found->second.durable, last);
-      std::erase_if(found->second.uncommitted,
-                    [last](const Uncommitted& one) { return one.index <= last; });
+      // If it leads again, readers must get what it has acknowledged.
+      const Offset end = store_.next_offset_at(uid, last).value_or(replica->stored->next_offset);
+      if (end <= replica->high_watermark) {
+        release(found->second.committed, last);
+        release(found->second.durable, last);
+        std::erase_if(found->second.uncommitted,
+                      [last](const Uncommitted& one) { return one.index <= last; });
+      }
     }
   }
   wire::WireError error{Code::kStale,
