@@ -480,6 +480,11 @@ void Fetch::finish(uint64_t id) {
       out.high_watermark = replica->high_watermark;
       out.stable_end = replica->stable().end;
       out.log_start = item.lost_until.value_or(replicas_.log_start(*replica));
+      // A deposed leader may have been given a log start whose compacted prefix it lacks so far.
+      if (!out.error && !replica->leads() && out.log_start >= item.asked.from) {
+        if (const auto located = locate(pending.request, item); !located.replica)
+          out.error = located.error;
+      }
     } else if (!out.error || item.uid != Uid{}) {  // gone while others of this fetch were read
       auto located = locate(pending.request, item);
       out.error = located.replica
