@@ -25,7 +25,7 @@ class LateRequests {
     int64_t producer = -1;
     int16_t epoch = -1;
     int16_t api_key = 0;
-    auto operator<=>(const Sender&) const = default;
+    auto operator<=>(const Sender&) const = default;  // NOLINT(modernize-use-nullptr)
   };
 
   /// The number of a new connection. Numbers rise.
