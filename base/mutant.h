@@ -52,7 +52,7 @@ enum class Mutant {
   kPrefixNotCheckpointed,
   kCopiesIgnoreBudget,
   kTrimmedSegmentsStay,
-  kStepCountsAsPass,
+  kNextLeaderSkipsKeys,
 };
 
 #ifdef STRANDLOG_MUTANTS

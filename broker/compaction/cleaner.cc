@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "broker/replication/entry_runs.h"
 
 namespace strandlog::broker {
@@ -279,8 +278,7 @@ store::SharedPrefix Cleaner::new_prefix(const std::vector<Part>& written, int64_
   const Offset marked_end = std::max(pass.end, old ? old->compacted_end() : Offset{});
   if (marked_end > new_start_.offset) prefix.marked_end = marked_end;
   Offset clean_end = old ? old->clean_end() : input_.start.offset;
-  if (is_last_step() || is_mutant(Mutant::kStepCountsAsPass))
-    clean_end = std::max(clean_end, pass.end);
+  if (is_last_step()) clean_end = std::max(clean_end, pass.end);
   if (clean_end < new_start_.offset) prefix.dirty_from = clean_end;
   if (is_last_step()) {
     finish_pass(prefix, now_ms);

@@ -89,7 +89,7 @@ Result<void> KeyScan::take_entry(const EntryView& entry) {
     ++part_;
   }
   TRY(for_each_record(entry, part, [this](const RecordView& record, uint64_t position) {
-    if (!record.key) return true;
+    if (!record.key || (input_.continues && is_mutant(Mutant::kNextLeaderSkipsKeys))) return true;
     if (phase_ == Phase::kCleanParts) {
       if (keys_->contains(hash_of(*record.key))) supersede(position);
     } else if (const auto earlier = keys_->put(hash_of(*record.key), position)) {

@@ -22,14 +22,9 @@ class CompactedStory : public Story {
       auto producer = writer.producer({.compression = client::Compression::kNone}).value();
       for (int i = 0; i < 2 * keys; ++i) {
         for (int32_t partition = 0; partition < static_cast<int32_t>(partitions); ++partition)
-          CHECK(producer
-                    .send({"c",
-                           partition,
-                           std::to_string(i * 7 % keys),
-                           std::string(1000, 'x'),
-                           {},
-                           {}})
-                    .ok());
+          CHECK(
+              producer.send({"c", partition, std::to_string(i / 2), std::string(1000, 'x'), {}, {}})
+                  .ok());
         if (i % 10 == 0) CHECK(producer.flush(client::milliseconds(10'000)).ok());
       }
       is_written = producer.close(client::milliseconds(10'000)).ok();
@@ -110,7 +105,7 @@ TEST(Compaction, APassEndsThoughNoLeaderStaysForIt) {
         story.expect_one_record_per_key();
         return story.end();
       },
-      Mutant::kStepCountsAsPass);
+      Mutant::kNextLeaderSkipsKeys);
 }
 
 // Each partition lies in one segment, so nothing is freed before the end of its pass.

@@ -202,9 +202,9 @@ const std::vector<MutantRow>& all_mutants() {
        {"I36"},
        "Space.*"},
       {Mutant::kTrimmedSegmentsStay, "43", "a trim deletes no segment file", {"I37"}, "Space.*"},
-      {Mutant::kStepCountsAsPass,
+      {Mutant::kNextLeaderSkipsKeys,
        "44",
-       "a step of compaction counts as the whole pass",
+       "a new leader continues a pass without its keys",
        {"I35"},
        "Compaction.*"},
   };
