@@ -15,7 +15,7 @@ class LogScan {
   virtual store::ReadRequest wanted() const = 0;
   /// The result of that read.
   virtual void take(const store::ReadResult& result) = 0;
-  /// No replica can read the entries from `first` up to offset `next`. The scan goes on without
+  /// No replica can read the entries from `first` up to offset `next`. The scan continues without
   /// their records.
   virtual void skip_lost(Index first, Offset next) = 0;
   virtual bool is_done() const = 0;

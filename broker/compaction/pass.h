@@ -18,7 +18,7 @@ class CompactionPass {
     kRunAgain,     ///< it has appended an entry
     kAwaitCommit,  ///< which causes a turn
     kPause,        ///< for a few milliseconds
-    kSuspend,      ///< it cannot go on for now, and another partition may
+    kSuspend,      ///< it is blocked, so another partition may run
     kEnd,
   };
   struct Totals {

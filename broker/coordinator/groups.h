@@ -112,7 +112,7 @@ class Groups {
     Index proposed;  ///< last change of members or owners: nothing is planned before it is applied
     /// The generation, and the catalog, with which everybody had what it should.
     std::optional<std::pair<uint64_t, Index>> settled;
-    /// The same for the last plan. It waits only for members to let go of `leaving`.
+    /// The same for the last plan. It waits only for members to revoke `leaving`.
     std::optional<std::pair<uint64_t, Index>> planned;
     /// ConsumerGroup::owned() as of that generation. Owners change only with the generation.
     std::optional<uint64_t> owned_at;

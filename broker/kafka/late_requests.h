@@ -8,7 +8,7 @@
 namespace strandlog::broker {
 
 /// Before transaction version 2, an EndTxn or TxnOffsetCommit does not say which transaction it
-/// belongs to. A client that gets no response sends it again on a new connection, and goes on. If
+/// belongs to. A client that gets no response sends it again on a new connection, and continues. If
 /// the first one arrives after that, it would end or change the next transaction.
 ///
 /// So a request counts only if no newer connection has carried that kind of request for the
