@@ -15,6 +15,7 @@ constexpr int64_t kShowStallMs = 20'000;
 
 // A replica may be elected again while the disk is stalled. Shard::act() makes it step down.
 void MachineWatch::watch_disk() {
+  patience_.begin_turn(turn_.now);
   patience_.look(turn_.now, store_.disk_lanes());
   bool over = patience_.is_over(turn_.now) && !is_mutant(Mutant::kStuckDiskKeepsLeading);
   bool news = over && !stalled_;

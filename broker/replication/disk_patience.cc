@@ -6,6 +6,15 @@ namespace {
 constexpr auto kJournal = static_cast<size_t>(DiskOp::Lane::kJournal);
 }  // namespace
 
+void DiskPatience::begin_turn(Time now) {
+  const int64_t paused_us = now.us - last_turn_.value_or(now).plus_ms(stall_ms_ / 2).us;
+  last_turn_ = now;
+  if (paused_us <= 0) return;
+  for (Lane& lane : lanes_) {
+    if (lane.owes_since) lane.owes_since->us += paused_us;
+  }
+}
+
 void DiskPatience::look(Time now, const store::DiskLanes& lanes) {
   for (size_t i = 0; i < lanes.size(); ++i) {
     bool answered = lanes[i].answered != lanes_[i].answered;

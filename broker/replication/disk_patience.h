@@ -18,6 +18,9 @@ class DiskPatience {
 
   explicit DiskPatience(int64_t stall_ms) : stall_ms_(stall_ms) {}
 
+  /// Call in every turn, before look(). A process that was paused has not waited for its disk, so
+  /// the time between two turns counts for at most half of the limit.
+  void begin_turn(Time now);
   /// Sees what the disk has been given and has answered by now: after each.
   void look(Time now, const store::DiskLanes& lanes);
   /// One lane has had something to answer for longer than its limit, and has answered nothing.
@@ -31,6 +34,7 @@ class DiskPatience {
     uint64_t answered = 0;
   };
   int64_t stall_ms_;
+  std::optional<Time> last_turn_;
   std::array<Lane, DiskOp::kLanes> lanes_;
 };
 

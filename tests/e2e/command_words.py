@@ -30,6 +30,8 @@ def every_form_of_every_command():
         ["bench", "latency", "-t", topic(), "--duration", "100ms", "--rate", "100"],
     ]
     for words in commands:
+        if words == ["health"]:  # other suites share the disk, and a slow flush shows for 20 s
+            c.wait_for("healthy", lambda: run("health", code=None).code == 0)
         in_every_form(*words)
     for i, form in enumerate(("json", "jsonl")):
         run("topic", "create", f"form{i}", "-o", form).json()

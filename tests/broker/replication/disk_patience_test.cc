@@ -66,5 +66,23 @@ TEST_F(Patience, IsNotLentByOneLaneToAnother) {
   EXPECT_TRUE(is_over_after(0));
 }
 
+TEST(DiskPatience, DoesNotBlameTheDiskForAPauseOfTheProcess) {
+  DiskPatience patience(kLimitMs);
+  store::DiskLanes lanes = {};
+  lanes[static_cast<size_t>(DiskOp::Lane::kJournal)].open = 1;
+  Time now;
+  const auto is_over_after = [&](int64_t ms) {
+    now = now.plus_ms(ms);
+    patience.begin_turn(now);
+    patience.look(now, lanes);
+    return patience.is_over(now);
+  };
+
+  EXPECT_FALSE(is_over_after(0));
+  EXPECT_FALSE(is_over_after(10 * kLimitMs));
+  EXPECT_FALSE(is_over_after(kLimitMs / 2));
+  EXPECT_TRUE(is_over_after(1));
+}
+
 }  // namespace
 }  // namespace strandlog::broker
