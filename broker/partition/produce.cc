@@ -481,7 +481,7 @@ void Produce::lost_leadership(Uid uid) {
 }
 
 void Produce::expire() {
-  unpacked_in_turn_ = 0;
+  is_yielding_ = std::exchange(unpacked_in_turn_, 0) >= kUnpackedBytesPerTurn;
   while (!by_deadline_.empty()) {
     auto first = by_deadline_.begin();
     auto pending = first->second.lock();
@@ -497,6 +497,7 @@ void Produce::expire() {
 }
 
 Time Produce::next_deadline() const {
+  if (is_yielding_) return turn_.now;
   return by_deadline_.empty() ? Time{INT64_MAX} : by_deadline_.begin()->first;
 }
 

@@ -55,17 +55,20 @@ class Produce {
   void handle(const ReplyTo& to, const wire::WriteMarkersRequest& request, Time deadline);
   /// What was appended and not committed may or may not survive: tells the producers so.
   void lost_leadership(Uid uid);
-  /// False once this turn has unpacked so much that further requests must wait for the next one:
-  /// Raft's heartbeats leave only at the end of a turn.
-  bool has_time_left() const { return unpacked_in_turn_ < (8u << 20); }
-  /// Ends a turn.
+  /// False once this turn has unpacked so much that further requests must wait: Raft's heartbeats
+  /// leave only at the end of a turn. It stays false in the next turn, which serves the requests
+  /// that have arrived meanwhile.
+  bool has_time_left() const { return !is_yielding_ && unpacked_in_turn_ < kUnpackedBytesPerTurn; }
   /// The partition might refuse records with kBusy once `waiting_bytes` more have been appended.
   bool is_backlogged(const wire::TopicPartition& where, uint64_t waiting_bytes) const;
+  /// Ends a turn.
   void expire();
   Time next_deadline() const;
   size_t waiting() const { return by_deadline_.size(); }
 
  private:
+  static constexpr uint64_t kUnpackedBytesPerTurn = 8u << 20;
+
   struct Pending {
     ReplyTo to;
     wire::ProduceAnswer answer;
@@ -168,6 +171,7 @@ class Produce {
   /// Bytes unpacked for the request being handled, and for its items before the present one.
   uint64_t unpacked_ = 0, unpacked_before_item_ = 0;
   uint64_t unpacked_in_turn_ = 0;
+  bool is_yielding_ = false;  ///< the last turn reached kUnpackedBytesPerTurn
   std::multimap<Time, std::weak_ptr<Pending>> by_deadline_;
 };
 

@@ -322,7 +322,7 @@ TEST_F(ProduceTest, LimitsWhatABatchAndARequestUnpackTo) {
   EXPECT_EQ(outcome(), "0");
 }
 
-TEST_F(ProduceTest, LeavesRequestsToTheNextTurnOnceItHasUnpackedMuch) {
+TEST_F(ProduceTest, LeavesATurnToOtherRequestsOnceItHasUnpackedMuch) {
   BatchBuilder builder;
   const std::string value(8u << 20, 'x');
   ASSERT_TRUE(builder.add({.value = view_of(value)}).ok());
@@ -330,6 +330,9 @@ TEST_F(ProduceTest, LeavesRequestsToTheNextTurnOnceItHasUnpackedMuch) {
   send_numbered(1, {Bytes::take(*builder.build(Codec::kZstd))});
 
   EXPECT_FALSE(produce_.has_time_left());
+  produce_.expire();
+  EXPECT_FALSE(produce_.has_time_left());
+  EXPECT_EQ(produce_.next_deadline(), turn_.now);
   produce_.expire();
   EXPECT_TRUE(produce_.has_time_left());
 }
