@@ -123,6 +123,16 @@ TEST(Health, NamesWhatWouldHaveNoMajorityWithoutABroker) {
   EXPECT_EQ(health.document["without_majority"], Json::array({"t/0"}));
 }
 
+TEST(Health, DoesNotCountAReplicaOnAFullDiskTowardTheMajority) {
+  auto findings = well();
+  findings.statuses.at(3)->counters["disk_full"] = 1;
+
+  findings.in_danger.add(topic_on({"in_sync", "in_sync", "behind"}), 3, findings.statuses);
+  EXPECT_THAT(findings.in_danger.partitions, IsEmpty());
+  findings.in_danger.add(topic_on({"in_sync", "in_sync", "behind"}), 2, findings.statuses);
+  EXPECT_THAT(findings.in_danger.partitions, ElementsAre("t/0"));
+}
+
 TEST(Health, IsUnavailableWithoutLeadersWhateverElseIsWrong) {
   auto findings = well();
   findings.partitions.leaderless = 1;

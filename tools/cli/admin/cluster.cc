@@ -202,12 +202,12 @@ Result<Health> measure(client::Admin& admin, const std::optional<int32_t>& if_st
     if (!described.ok() && described.error().code == Code::kNotFound) continue;
     if (!described.ok()) return described.error();
     findings.partitions.add(*described);
-    if (if_stop) findings.in_danger.add(*described, *if_stop);
+    if (if_stop) findings.in_danger.add(*described, *if_stop, findings.statuses);
   }
   // What its brokers know of it needs no leader; a broker that does not say is no bad news.
   if (const auto catalog = admin.describe_topic("__catalog"); catalog.ok()) {
     findings.catalog.add(*catalog);
-    if (if_stop) findings.in_danger.add(*catalog, *if_stop);
+    if (if_stop) findings.in_danger.add(*catalog, *if_stop, findings.statuses);
   }
   return judge(findings);
 }

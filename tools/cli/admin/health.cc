@@ -10,6 +10,13 @@ bool is_in_step(const client::ReplicaDescription& replica) {
   return replica.state == "in_sync" || replica.state == "behind";
 }
 
+bool has_full_disk(const Statuses& statuses, int32_t broker) {
+  const auto status = statuses.find(broker);
+  if (status == statuses.end() || !status->second.ok()) return false;
+  const auto is_full = status->second->counters.find("disk_full");
+  return is_full != status->second->counters.end() && is_full->second > 0;
+}
+
 HealthFacts facts_of(const HealthFindings& findings) {
   HealthFacts facts;
   for (const auto& broker : findings.cluster.brokers) {
@@ -44,11 +51,13 @@ void PartitionCounts::add(const client::TopicDescription& topic) {
   }
 }
 
-void InDanger::add(const client::TopicDescription& topic, int32_t without) {
+void InDanger::add(const client::TopicDescription& topic, int32_t without,
+                   const Statuses& statuses) {
   for (const auto& partition : topic.partitions) {
     const auto& all = partition.replicas;
     const auto left = std::count_if(all.begin(), all.end(), [&](const auto& replica) {
-      return replica.broker != without && is_in_step(replica);
+      return replica.broker != without && is_in_step(replica) &&
+             !has_full_disk(statuses, replica.broker);
     });
     const bool has_one = std::any_of(
         all.begin(), all.end(), [&](const auto& replica) { return replica.broker == without; });

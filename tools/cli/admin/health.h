@@ -17,16 +17,17 @@ struct PartitionCounts : HealthFacts::Partitions {
   void add(const client::TopicDescription& topic);
 };
 
+/// Of the living brokers, and of some silent ones, by number.
+using Statuses = std::map<int32_t, client::Result<client::BrokerStatus>>;
+
 /// Partitions that would have no majority if a broker stopped now.
 struct InDanger {
   std::optional<int32_t> broker;  ///< none: nobody asked
   std::vector<std::string> partitions;
 
-  void add(const client::TopicDescription& topic, int32_t without);
+  /// A replica on a full disk cannot acknowledge records, so it does not count.
+  void add(const client::TopicDescription& topic, int32_t without, const Statuses& statuses = {});
 };
-
-/// Of the living brokers, and of some silent ones, by number.
-using Statuses = std::map<int32_t, client::Result<client::BrokerStatus>>;
 
 struct HealthFindings {
   client::ClusterDescription cluster;
