@@ -11,7 +11,8 @@ constexpr int64_t kFreedWithinMs = 60'000;
 // Two wall clocks that jump by an hour each, and their drift.
 constexpr int64_t kMaxClockErrorMs = 7'500'000;
 
-/// A segment file whose successor begins at or below the first entry of the log; empty if none.
+/// One of two segment files that could both hold the log's first entry; empty if there are none.
+/// A file that begins right after the log's start may be what a truncation has left.
 std::string obsolete_segment(const SimBroker& broker) {
   if (!broker.is_up() || !broker.is_whole()) return {};
   const std::vector<std::string> files = broker.disk().files();
@@ -21,11 +22,12 @@ std::string obsolete_segment(const SimBroker& broker) {
     std::map<Index, std::string> segments;
     for (const std::string& path : files) {
       if (!path.starts_with(folder)) continue;
-      if (const auto name = store::parse_segment_file_name(path.substr(folder.size())))
+      const auto name = store::parse_segment_file_name(path.substr(folder.size()));
+      if (!name || name->first > log.start.index.plus(1)) continue;
+      if (name->first <= log.start.index || broker.store().term_at(uid, name->first) == name->term)
         segments[name->first] = path;
     }
-    if (segments.size() > 1 && std::next(segments.begin())->first <= log.start.index.plus(1))
-      return segments.begin()->second;
+    if (segments.size() > 1) return segments.begin()->second;
   }
   return {};
 }
