@@ -136,8 +136,8 @@ class Shard {
   ListOffsets list_offsets_{config_, turn_, store_, replicas_, locator_, health_};
   TimeIndex time_index_{turn_, store_, state_store_, replicas_};
   TimeLookups time_lookups_{config_, turn_, store_, replicas_, locator_, health_, time_index_};
-  Retention retention_{config_,  self_,    turn_,   store_,   replicas_,
-                       catalog_, locator_, health_, metrics_, reporter_};
+  Retention retention_{config_,  self_,    turn_,   broker_state_, store_,   replicas_,
+                       catalog_, locator_, health_, metrics_,      reporter_};
   Groups groups_{config_,   turn_,    broker_state_, store_,  state_store_, random_,
                  replicas_, catalog_, locator_,      health_, reporter_};
 

@@ -98,7 +98,10 @@ std::optional<uint64_t> Retention::longest_in_budget() {
   is_near_budget_ = used + coming >= budget / 10 * 9;
   if (can_shed_a_replica()) budget_waits_until_ = turn_.now.plus_ms(kBudgetWaitMs);
   if (used <= budget) return std::nullopt;
-  if (turn_.now >= budget_waits_until_) return longest_without(used - budget, lengths);
+  // Until the broker has registered, its catalog may lack the partitions and brokers for a move.
+  const bool may_know_no_move = config_.balance.is_enabled && !broker_state_.is_registered;
+  if (turn_.now >= budget_waits_until_ && !may_know_no_move)
+    return longest_without(used - budget, lengths);
   metrics_.counters["disk_over_budget_bytes"] = used - budget;
   return std::nullopt;
 }

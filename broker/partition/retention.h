@@ -10,6 +10,7 @@
 
 #include "base/metrics.h"
 #include "broker/catalog/catalog.h"
+#include "broker/common/broker_state.h"
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
@@ -48,12 +49,14 @@ uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths);
 /// thread.
 class Retention {
  public:
-  Retention(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
-            Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
-            PeerHealth& health, Metrics& metrics, EventReporter& reporter)
+  Retention(const BrokerConfig& config, const Self& self, const Turn& turn,
+            const BrokerState& broker_state, store::Store& store, Replicas& replicas,
+            const Catalog& catalog, const PartitionLocator& locator, PeerHealth& health,
+            Metrics& metrics, EventReporter& reporter)
       : config_(config),
         self_(self),
         turn_(turn),
+        broker_state_(broker_state),
         store_(store),
         replicas_(replicas),
         catalog_(catalog),
@@ -91,6 +94,7 @@ class Retention {
   const BrokerConfig& config_;
   const Self& self_;
   const Turn& turn_;
+  const BrokerState& broker_state_;
   store::Store& store_;
   Replicas& replicas_;
   const Catalog& catalog_;

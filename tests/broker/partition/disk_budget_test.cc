@@ -48,8 +48,8 @@ class DiskBudget : public BrokerOne {
     return store_->replicas().at(kShared).trims.size();
   }
 
-  Retention retention_{config_,  self_,    turn_,   *store_,  replicas_,
-                       catalog_, locator_, health_, metrics_, reporter_};
+  Retention retention_{config_,  self_,    turn_,   broker_state_, *store_,  replicas_,
+                       catalog_, locator_, health_, metrics_,      reporter_};
 };
 
 TEST_F(DiskBudget, LetsGoOfRecordsWhenALogIsAdded) {
@@ -141,6 +141,7 @@ TEST_F(DiskBudget, ADeletionIsAnEvent) {
 TEST_F(DiskBudget, WaitsForTheBalancerWhileAnotherBrokerHasRoom) {
   config_.disk_budget /= 2;
   config_.balance.is_enabled = true;
+  broker_state_.is_registered = true;
   CatalogState state = catalog_with({spec_.group});
   state.feature_level = kLevelBalancing;
   catalog_ = *Catalog::from(std::move(state));
@@ -152,6 +153,16 @@ TEST_F(DiskBudget, WaitsForTheBalancerWhileAnotherBrokerHasRoom) {
   turn_.now = turn_.now.plus_ms(30'000);
   EXPECT_EQ(trims(), 0u);
   turn_.now = turn_.now.plus_ms(30'000);
+  EXPECT_EQ(trims(), 1u);
+}
+
+TEST_F(DiskBudget, WaitsForACurrentCatalogAfterARestart) {
+  config_.disk_budget /= 2;
+  config_.balance.is_enabled = true;
+  EXPECT_EQ(trims(), 0u);
+
+  broker_state_.is_registered = true;
+  turn_.now = turn_.now.plus_ms(config_.retention_check_ms);
   EXPECT_EQ(trims(), 1u);
 }
 

@@ -31,8 +31,8 @@ class TrimRequestTest : public BrokerOne {
     settle();
   }
 
-  Retention retention_{config_,  self_,    turn_,   *store_,  replicas_,
-                       catalog_, locator_, health_, metrics_, reporter_};
+  Retention retention_{config_,  self_,    turn_,   broker_state_, *store_,  replicas_,
+                       catalog_, locator_, health_, metrics_,      reporter_};
 };
 
 TEST_F(TrimRequestTest, TheLogBeginsLaterOnceThatIsCommitted) {
