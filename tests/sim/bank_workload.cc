@@ -314,6 +314,8 @@ void BankWorkload::finish() {
   wait_for_all("I24: a bank worker commits nothing after healing", [](const Worker& worker) {
     return worker.commits > 0 || worker.acknowledged == kTransfersPerWorker;
   });
+  // The workers go on, and may write faster than a throttled cleaner may read.
+  for (const auto& one : cluster_.brokers()) one->unthrottle_compaction();
   const auto is_compacted = [&] {
     return client::compact_logs(cluster_.port(), {{kBalances, 0}, {kBalances, 1}}, 5000, 30'000)
         .ok();

@@ -123,6 +123,10 @@ class SimBroker {
   /// Starts on another host from now on, with the same directory, number and ports.
   void move_to(const std::string& host, const std::vector<std::string>& seeds = {});
 
+  /// As a reload of log.cleaner.io.max.bytes.per.second=0 does.
+  void unthrottle_compaction() {
+    if (is_up()) process_->shard->config().cleaner.bytes_per_second = 0;
+  }
   bool is_up() const { return process_ != nullptr; }
   bool is_paused() const { return paused_; }
   /// Why the last process ended by itself, or did not start.

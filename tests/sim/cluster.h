@@ -188,6 +188,7 @@ class SimCluster {
   std::string damage_left();
   /// Empty if the cluster is balanced.
   std::string imbalance();
+  void cancel_reassignments();
   void await_calm();
   void await_readers(const std::vector<Place>& places);
   void await_probes(const std::vector<Place>& places);

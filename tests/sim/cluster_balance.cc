@@ -58,12 +58,31 @@ std::string SimCluster::imbalance() {
   return "";
 }
 
+// One that names a broker without room waits until its user acts, and the balancer leaves it alone.
+void SimCluster::cancel_reassignments() {
+  for (const auto& [name, topic] : topics_) {
+    const auto described = port().ask_any(wire::MetadataRequest{{name}}, 1000, 0);
+    const auto* metadata = std::get_if<wire::MetadataAnswer>(&described.answer.body);
+    if (!metadata || metadata->topics.empty()) continue;
+    for (const auto& partition : metadata->topics.front().partitions) {
+      const auto is_small = [this](BrokerId id) {
+        return broker(id.value).config().disk_budget > 0;
+      };
+      if (std::ranges::none_of(partition.assigned, is_small)) continue;
+      const wire::Reassignment cancel{{metadata->topics.front().id, partition.partition},
+                                      wire::Reassignment::Action::kCancel};
+      (void)port().ask_any(wire::ReassignRequest{{cancel}}, 1000, 0);
+    }
+  }
+}
+
 void SimCluster::expect_balance() {
   const Time deadline = schedule_.now().plus_ms(kBalancedWithinMs);
   const auto set_paused = [&](bool is_paused) {
     while (!admin().pause_balancing(is_paused).ok() && schedule_.now() < deadline) run_ms(100);
   };
   set_paused(false);
+  cancel_reassignments();
   for (int calm_looks = 0; calm_looks < 2; run_ms(kLookAtBalanceMs)) {
     check_voter_counts();
     const std::string why = imbalance();
