@@ -55,4 +55,6 @@ strandlog_library(strandlog_tools
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)
 
-add_subdirectory(sim)
+if(TARGET GTest::gmock)  # the simulator is built from tests/sim
+  add_subdirectory(sim)
+endif()
