@@ -2,6 +2,7 @@
 import concurrent.futures
 import functools
 import hashlib
+import itertools
 import os
 import re
 import subprocess
@@ -11,9 +12,12 @@ from pathlib import Path
 EXEMPT_COMMIT = "3146f38"
 CLANG_TIDY = "clang-tidy-14"
 CLANG_FLAGS = ["-xc++", "-std=c++20", "-I.", "-Iclient/include", "-isystem", "build-lint/generated",
-               '-DSTRANDLOG_SOURCE_DIR="."']
+               '-DSTRANDLOG_SOURCE_DIR="."',
+               # By default, the analyzer spends most of the run inside the standard library.
+               "-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=10000"]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "strandlog-lint"
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
+BATCH_FILES = 12
 
 
 def git(*arguments: str) -> list[str]:
@@ -63,23 +67,61 @@ def with_includes(path: str) -> set[str]:
     return found
 
 
-def tidy_one(path: str, new: set[str], version: bytes) -> str:
-    """Returns the findings. A clean result is cached under a hash of everything that it depends on."""
-    inputs = sorted(with_includes(path))
-    headers = "|".join(re.escape(name) for name in inputs if name in new)
-    command = [CLANG_TIDY, "--quiet", "--warnings-as-errors=*", f"--header-filter=(^|/)({headers})$",
-               path, "--", *CLANG_FLAGS]
-    key = hashlib.sha256(version + repr(command).encode())
-    for name in [".clang-tidy", *inputs]:
+def tidy_command(unit: str, inputs: set[str], new: set[str]) -> list[str]:
+    reported = "|".join(re.escape(name) for name in sorted(inputs & new))
+    return [CLANG_TIDY, "--quiet", "--warnings-as-errors=*", f"--header-filter=(^|/)({reported})$",
+            unit, "--", *CLANG_FLAGS]
+
+
+def clean_marker(path: str, new: set[str], version: bytes) -> Path:
+    """Exists if the file was found clean. Its name is a hash of everything that the result depends on."""
+    inputs = with_includes(path)
+    key = hashlib.sha256(version + repr(tidy_command(path, inputs, new)).encode())
+    for name in [".clang-tidy", *sorted(inputs)]:
         key.update(hashlib.sha256(Path(name).read_bytes()).digest())
-    marker = CACHE / key.hexdigest()
-    if marker.exists():
-        return ""
+    return CACHE / key.hexdigest()
+
+
+def tidy(paths: list[str], new: set[str], markers: dict[str, Path]) -> str:
+    """Returns the findings.
+
+    Most of the time goes into the headers, so several files are checked as one unit. They may clash
+    there, so only findings in a single file count: a batch that has any is split.
+    """
+    unit = paths[0]
+    if len(paths) > 1:
+        # The static analyzer follows included sources only from a file with this prefix.
+        unit = f"build-lint/UnifiedSource-{markers[paths[0]].name[:16]}.cc"
+        Path(unit).write_text("".join(f'#include "{path}"  // NOLINT\n' for path in paths))
+    command = tidy_command(unit, set().union(*map(with_includes, paths)), new)
     done = subprocess.run(command, capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        return done.stdout or done.stderr or f"{path}: clang-tidy exited with {done.returncode}\n"
-    marker.touch()
-    return ""
+    if len(paths) > 1:
+        Path(unit).unlink()
+    if done.returncode == 0:
+        for path in paths:
+            markers[path].touch()
+        return ""
+    if len(paths) == 1:
+        return done.stdout or done.stderr or f"{unit}: clang-tidy exited with {done.returncode}\n"
+    suspects = [path for path in paths if re.search(re.escape(path) + r":\d+:\d+: error", done.stdout)]
+    others = [path for path in paths if path not in suspects]
+    parts = [others, *([path] for path in suspects)] if suspects else [[path] for path in paths]
+    return "".join(tidy(part, new, markers) for part in parts if part)
+
+
+def batches(paths: list[str]) -> list[list[str]]:
+    """Files of one component, such as broker/ or tests/sim/, share most of their headers."""
+    def component(path: str) -> tuple[str, ...]:
+        return Path(path).parts[:2 if path.startswith("tests/") else 1]
+
+    def has_entry_point(path: str) -> bool:
+        return re.search(r"^int main\(|LLVMFuzzerTestOneInput", Path(path).read_text(), re.MULTILINE) is not None
+
+    found = [[path] for path in paths if has_entry_point(path)]
+    for _, group in itertools.groupby(sorted(path for path in paths if not has_entry_point(path)), component):
+        files = list(group)
+        found += [files[first:first + BATCH_FILES] for first in range(0, len(files), BATCH_FILES)]
+    return sorted(found, key=len, reverse=True)
 
 
 def clang_tidy(files: list[str]) -> bool:
@@ -93,8 +135,11 @@ def clang_tidy(files: list[str]) -> bool:
     subprocess.run(["capnp", "compile", f"-oc++:{generated}", *schemas], check=True)
     subprocess.run([sys.executable, "-B", "wire/kafka/generate.py", generated / "wire/kafka"], check=True)
     version = subprocess.check_output([CLANG_TIDY, "--version"]).split(b"Host CPU")[0]
+    new = set(files)
+    markers = {path: clean_marker(path, new, version) for path in units}
+    unchecked = [path for path in units if not markers[path].exists()]
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        findings = "".join(pool.map(lambda path: tidy_one(path, set(files), version), units))
+        findings = "".join(pool.map(lambda batch: tidy(batch, new, markers), batches(unchecked)))
     print(findings, end="", flush=True)
     return not findings
 
