@@ -11,6 +11,7 @@ strandlog_library(store
     disk/posix_disk.cc
     engine/checkpoint.cc
     engine/direct_writes.cc
+    engine/file_reaper.cc
     engine/inspect.cc
     engine/recovery.cc
     engine/redo.cc

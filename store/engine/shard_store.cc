@@ -88,12 +88,11 @@ Result<void> ShardStore::start() {
     appended_bytes_ += log.unfiled_bytes();
     table_.find(uid)->may_have_strays = true;
     if (log.state().life == Life::kDead) {
-      dead_.push_back({uid, RoundNumber{0}});
-      highest_dead_ = uid;
+      reaper_.on_dead(uid, RoundNumber{0});
     } else if (log.state().fault) {
       report_fault(uid, *log.state().fault);
     }
-    if (log.state().start.index > Index{0}) not_looked_at_.push_back(uid);
+    if (log.state().start.index > Index{0}) reaper_.look_at_later(uid);
   }
   bool recovered_damage = recovered.damaged;
   boot_epoch_ = recovered.highest_epoch.plus(1);
@@ -231,12 +230,7 @@ void ShardStore::set_life(Uid uid, Life life) {
   checkpoint_.on_dead(uid);
   ready_.erase(uid);
   settled_.erase(uid);
-  dead_.push_back({uid, gathering()});
-  highest_dead_ = std::max(highest_dead_, uid);
-  std::erase_if(dropped_, [&](const Dropped& dropped) {
-    if (dropped.uid == uid) dropped_bytes_ -= dropped.bytes;
-    return dropped.uid == uid;
-  });
+  reaper_.on_dead(uid, gathering());
 }
 
 void ShardStore::limit_segments(Uid uid, uint64_t bytes) {
@@ -458,7 +452,7 @@ Store::Figures ShardStore::figures() const {
   figures.room_bytes =
       figures.free_bytes -
       std::min(figures.free_bytes, space_needed(options_.reserve_bytes, kLargeAppend));
-  figures.dropped_bytes = dropped_bytes_;
+  figures.dropped_bytes = reaper_.dropped_bytes();
   figures.segment_bytes_written = filer_.bytes_written();
   figures.disk_reads = reads_.disk_reads();
   return figures;

@@ -9,6 +9,7 @@
 #include "store/disk/counting_disk.h"
 #include "store/engine/checkpoint.h"
 #include "store/engine/direct_writes.h"
+#include "store/engine/file_reaper.h"
 #include "store/engine/recovery.h"
 #include "store/journal/journal.h"
 #include "store/journal/round_draft.h"
@@ -34,9 +35,9 @@ class ShardStore final : public Store {
 
   void make(const ReplicaSpec& spec, Bytes configuration) override;
   void set_life(Uid uid, Life life) override;
-  void forget_dead_replicas() override { forgets_dead_ = true; }
+  void forget_dead_replicas() override { reaper_.forget_dead_replicas(); }
   void enable_direct_writes() override { writes_directly_ = true; }
-  bool may_have_died(Uid uid) const override { return uid <= highest_dead_; }
+  bool may_have_died(Uid uid) const override { return reaper_.may_have_died(uid); }
   void limit_segments(Uid uid, uint64_t bytes) override;
   void limit_segment_age(Uid uid, std::optional<int64_t> ms) override;
   void set_hard_state(Uid uid, Term term, Uid vote) override;
@@ -109,19 +110,6 @@ class ShardStore final : public Store {
     bool seal = false;
     std::optional<RoundNumber> image_shows;  ///< it carries a base image of that round's state
   };
-  /// A replica that died in a round; its files go when that is durable.
-  struct Dead {
-    Uid uid;
-    RoundNumber round;
-  };
-
-  /// Segment files that no log needs any more, but perhaps a base image.
-  struct Dropped {
-    Uid uid;
-    std::vector<SegmentName> names;
-    RoundNumber round;  ///< tells of it
-    uint64_t bytes = 0;
-  };
 
   /// Of a replica whose newest entries are in no round.
   struct Settled {
@@ -169,18 +157,7 @@ class ShardStore final : public Store {
   void file_ready();
   void evict();
   bool may_drop_oldest();
-  void bury();
-  void bury_one(Uid uid);
-  void forget_buried();
   void move_start(ReplicaLog& log, const LogStart& start);
-  void drop_segments(const std::vector<SegmentRange>& before, ReplicaLog& log);
-  /// Adds the files below the log start that are neither in `known` nor in the log. True if such
-  /// files are left above the start.
-  bool add_strays(const ReplicaLog& log, std::vector<SegmentRange> known, Dropped& dropped);
-  void look_for_dropped();
-  void remove_dropped();
-  void remove_file(std::string path) { to_remove_.push_back(std::move(path)); }
-  void remove_files();
   bool image_is_due() const;
   bool images_are_wanted() const;
   bool has_remnants() const;
@@ -225,18 +202,7 @@ class ShardStore final : public Store {
   std::set<Uid> ready_;                       ///< have a piece's worth of entries to file
   std::optional<std::vector<Uid>> evicting_;  ///< users of the oldest chunk that may still need it
   std::map<Uid, Settled> settled_;
-  std::deque<Dead> dead_;  ///< oldest first
-  /// Dead replicas, in the order of their steps: the removal of their files has begun; a flush of
-  /// the directory above them has begun; nothing is left of them on the disk.
-  std::vector<Uid> being_removed_, being_flushed_, buried_;
-  Uid highest_dead_;
-  bool forgets_dead_ = false;
-  uint64_t forgotten_since_checkpoint_ = 0;
-  std::deque<Dropped> dropped_;
-  uint64_t dropped_bytes_ = 0;
-  std::deque<std::string> to_remove_;  ///< files; the disk has a few at a time
-  size_t removing_ = 0;                ///< with the disk
-  std::deque<Uid> not_looked_at_;      ///< an earlier process may have left files of their trims
+  FileReaper reaper_{disk_, table_, filer_};
   RoundNumber newest_image_, older_image_;  ///< what the durable base images show
   RoundNumber damaged_until_;               ///< rounds up to this one are damaged, or an image
   RoundNumber suspect_until_;               ///< those up to this one may be

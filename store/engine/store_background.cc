@@ -1,4 +1,4 @@
-// ShardStore: what goes on behind the rounds: segments, checkpoints, memory, files of the dead.
+// ShardStore: what goes on behind the rounds: segments, checkpoints, memory.
 #include <algorithm>
 
 #include "base/log.h"
@@ -7,10 +7,6 @@
 namespace strandlog::store {
 namespace {
 
-constexpr uint64_t kRemoveTicket = uint64_t{1} << 59;
-constexpr size_t kMostRemovals = 64;
-constexpr uint64_t kFlushRemovalsTicket = kRemoveTicket + 1;
-constexpr size_t kBurialsPerPoll = 256;
 constexpr uint64_t kForgottenWorthACheckpoint = 1000;  // a start would read them all again
 constexpr uint64_t kDroppedWorthACheckpoint = 64u << 20;
 constexpr uint64_t kLookEveryPolls = 16;
@@ -82,18 +78,8 @@ void ShardStore::on_disk_done(const DiskDone& done) {
     auto added = journal_.on_done(done);
     check(added);
     if (added.ok()) keep_spare_files();
-  } else if (done.ticket == kFlushRemovalsTicket) {
-    // After a failure they stay in the table, and the next start removes their files again.
-    for (Uid uid : std::exchange(being_flushed_, {})) {
-      const auto left = disk_.list(segment_directory(uid));
-      const bool is_gone = !left.ok() && left.error().code == Code::kNotFound;
-      if (done.result.ok() && is_gone) buried_.push_back(uid);
-    }
-  } else if (done.ticket == kRemoveTicket) {
-    --removing_;
-    if (!done.result.ok() && done.result.error().code != Code::kNotFound) {
-      LOG(kWarn, "segment not removed", kv("reason", done.result.error().text));
-    }
+  } else if ((done.ticket & FileReaper::kTicket) != 0) {
+    reaper_.on_done(done);
   }
 }
 
@@ -114,11 +100,8 @@ void ShardStore::background() {
   file_settled();
   evict();
   file_ready();
-  bury();
-  if (polls_ % kLookEveryPolls == 0) look_for_dropped();
-  remove_dropped();
-  remove_files();
-  forget_buried();
+  if (polls_ % kLookEveryPolls == 0) reaper_.look_for_dropped(durable_);
+  reaper_.step(durable_, older_image_);
   if (dirty() || writing() || failed_) return;
   if (image_is_due()) {
     send({}, true);  // it protects the round before it as a seal would
@@ -173,64 +156,6 @@ void ShardStore::evict() {
   }
 }
 
-// Removes the segments of dead replicas, unless some are still being written.
-void ShardStore::bury() {
-  for (size_t left = std::min(dead_.size(), kBurialsPerPoll); left > 0; --left) {
-    const Dead dead = dead_.front();
-    dead_.pop_front();
-    if (dead.round <= durable_) filer_.give_up(dead.uid);  // what the disk had no room for
-    if (dead.round <= durable_ && filer_.idle(dead.uid)) {
-      bury_one(dead.uid);
-    } else {
-      dead_.push_back(dead);
-    }
-  }
-}
-
-void ShardStore::bury_one(Uid uid) {
-  filer_.forget(uid);
-  being_removed_.push_back(uid);
-  auto names = disk_.list(segment_directory(uid));
-  if (!names.ok()) return;  // it never had any
-  for (const std::string& name : *names) remove_file(segment_directory(uid) + "/" + name);
-  remove_file(segment_directory(uid));
-}
-
-// A forgotten replica's files would stay for ever if a crash brought them back: the removal of its
-// directory is made durable first.
-void ShardStore::forget_buried() {
-  if (!forgets_dead_) return;
-  if (!being_removed_.empty() && being_flushed_.empty() && to_remove_.empty()) {
-    being_flushed_.swap(being_removed_);
-    DiskOp op;
-    op.kind = DiskOp::Kind::kFlushDirectory;
-    op.lane = DiskOp::Lane::kBackground;  // after the removals
-    op.ticket = kFlushRemovalsTicket;
-    op.path = kSegmentsDirectory;
-    disk_.submit(std::move(op));
-  }
-  std::erase_if(buried_, [this](Uid uid) {
-    if (uid == highest_dead_) return false;
-    table_.erase(uid);
-    ++forgotten_since_checkpoint_;
-    return true;
-  });
-}
-
-// A log may have many thousand: all at once they would fill the disk's queue, and whoever comes
-// next would wait for them.
-void ShardStore::remove_files() {
-  for (; removing_ < kMostRemovals && !to_remove_.empty(); ++removing_) {
-    DiskOp op;
-    op.kind = DiskOp::Kind::kRemove;
-    op.lane = DiskOp::Lane::kBackground;
-    op.ticket = kRemoveTicket;
-    op.path = std::move(to_remove_.front());
-    to_remove_.pop_front();
-    disk_.submit(std::move(op));
-  }
-}
-
 // On a full disk an image waits for a file; rounds go on in what is left of the last one.
 bool ShardStore::image_is_due() const {
   return checkpoint_.phase() == Checkpoint::Phase::kReady && polls_ >= image_waits_until_ &&
@@ -247,7 +172,7 @@ bool ShardStore::checkpoint_due() const {
                 checkpoint_.image_bytes() * 4});
   const uint64_t enough = std::min({worth, options_.journal_max_bytes / 8, kMostToRedo});
   const bool is_long = bytes_since_checkpoint_ >= std::max(options_.journal_file_bytes, enough) ||
-                       (forgotten_since_checkpoint_ >= kForgottenWorthACheckpoint && dead_.empty());
+                       (reaper_.forgotten() >= kForgottenWorthACheckpoint && !reaper_.has_dead());
   // The first image after damage leaves the next start without remnants.
   const bool may_wait = newest_image_ < damaged_until_ && bytes_since_checkpoint_ < kMostToRedo;
   if (is_long && !(may_wait && has_remnants())) return true;
@@ -266,8 +191,9 @@ bool ShardStore::has_remnants() const {
 // while a replica lacks something for them, whatever else they hold of it may be its last copy.
 bool ShardStore::images_are_wanted() const {
   // Those of a busy store come by themselves; only where space is short there is a hurry.
-  bool may_wait = !sealed_ && !space_is_short() && dropped_bytes_ < kDroppedWorthACheckpoint;
-  if (!may_wait && !dropped_.empty() && dropped_.front().round > older_image_) return true;
+  bool may_wait =
+      !sealed_ && !space_is_short() && reaper_.dropped_bytes() < kDroppedWorthACheckpoint;
+  if (!may_wait && reaper_.waits_for_checkpoint(older_image_)) return true;
   if (lacks_journal()) return true;
   const bool is_suspect = suspect_until_ > older_image_ && !space_is_short();
   if (damaged_until_ <= older_image_ && !is_suspect) return false;
@@ -315,7 +241,7 @@ void ShardStore::bound_producers() {
 
 void ShardStore::begin_checkpoint() {
   bytes_since_checkpoint_ = 0;
-  forgotten_since_checkpoint_ = 0;
+  reaper_.on_checkpoint();
   bound_producers();
   for (auto& [uid, settled] : settled_) settled.is_awaited = true;
   checkpoint_.begin(last_round(), table_, filer_);

@@ -103,7 +103,7 @@ void ShardStore::finish_direct_writes() {
   const uint64_t bytes = direct_.finish(*unplaced_, table_);
   figures_.direct_bytes += bytes;
   // Trimmed segments stay on the disk until two checkpoints have passed.
-  if (!dropped_.empty()) bytes_since_checkpoint_ += bytes;
+  if (reaper_.has_dropped()) bytes_since_checkpoint_ += bytes;
   place_round(false);
 }
 
