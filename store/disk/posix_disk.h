@@ -21,8 +21,8 @@ namespace strandlog::store {
 /// A Disk on the file system below one directory. One thread calls it; each lane runs on
 /// a thread of its own, the background lane's with lower CPU and I/O priority.
 ///
-/// Direct modes use O_DIRECT; a file system that refuses it gets buffered ones, seen in
-/// direct_refused(), and what it remembers is dropped when such a file is opened for reading.
+/// Direct modes use O_DIRECT; a file system that refuses it gets buffered ones, and
+/// what it remembers is dropped when such a file is opened for reading.
 /// Errors: kNotFound for an absent file, kDiskFull for ENOSPC and EDQUOT, kIo for the rest; the
 /// text names what was tried, path, position and errno.
 class PosixDisk : public Disk {
@@ -40,9 +40,6 @@ class PosixDisk : public Disk {
   /// An eventfd that is readable when completions wait for poll(), which clears it. A lane that has
   /// more to do may signal later.
   int wake_fd() const { return wake_fd_; }
-  /// True once a file was opened that could not be O_DIRECT: announce only after rewriting the
-  /// last round, as on every buffered file system.
-  bool direct_refused() const { return direct_refused_; }
   /// Files that were closed for lack of descriptors, to be opened again at their next use.
   uint64_t idle_files_closed() const { return open_files_.idle_files_closed(); }
 

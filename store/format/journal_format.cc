@@ -384,12 +384,6 @@ bool item_is_whole(const Item& item, const RoundFixed& fixed, ByteView round) {
   return crc32c(payload) == item.crc;
 }
 
-bool has_whole_headers(const Item& item, const RoundFixed& fixed, ByteView round) {
-  ByteView payload = item_payload(item, fixed, round);
-  return item.kind == ItemKind::kEntries && !payload.empty() &&
-         crc_of_headers(payload, false) == item.crc;
-}
-
 bool round_is_whole(const RoundHead& head, ByteView round) {
   return round.size() == head.fixed.total_bytes &&
          std::all_of(head.items.begin(), head.items.end(),
