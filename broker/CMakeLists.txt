@@ -140,7 +140,16 @@ strandlog_library(broker
 
 add_subdirectory(http)
 
-add_executable(strandlogd main.cc daemon_options.cc directory_labels.cc lost_space.cc
-  password_thread.cc ports.cc runtime_settings.cc security_files.cc service_manager.cc settings.cc
-  worker_thread.cc)
+add_executable(strandlogd
+  daemon/daemon_options.cc
+  daemon/directory_labels.cc
+  daemon/lost_space.cc
+  daemon/main.cc
+  daemon/password_thread.cc
+  daemon/ports.cc
+  daemon/runtime_settings.cc
+  daemon/security_files.cc
+  daemon/service_manager.cc
+  daemon/settings.cc
+  daemon/worker_thread.cc)
 target_link_libraries(strandlogd PRIVATE broker http stream_server)

@@ -52,7 +52,7 @@ def block_after(pattern: str, text: str, what: str) -> str:
 
 
 def reloadable_settings() -> set[str]:
-    text = source("broker/runtime_settings.cc")
+    text = source("broker/daemon/runtime_settings.cc")
     visited = {match[1] for match in find(r'visit\("([\w.]+)"', text, "the runtime settings")}
     others = block_after(r"reloadable = \{", text, "the other reloadable settings")
     return visited | set(re.findall(r'"([\w.]+)"', others))

@@ -57,7 +57,8 @@ INNER_ARROWS = {
                    "broker/security", "broker/compaction"],
     "broker/kafka": ["broker/api"],
     "broker/http": ["broker/api"],
-    "broker": ["broker/kafka", "broker/http"],
+    "broker": ["broker/kafka"],
+    "broker/daemon": ["broker", "broker/http"],
     "store": [],
     "store/state": [],
     "store/format": ["store"],
@@ -132,8 +133,8 @@ NONDETERMINISM = [
 MAY_BE_REAL = (
     r"base/(system_env|mailbox|background_thread|log|log_writer)\..*|"
     r"store/(disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
-    r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/(main|lost_space)\..*|"
-    r"broker/(security_files|password_thread|worker_thread)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/daemon/(main|lost_space)\..*|"
+    r"broker/daemon/(security_files|password_thread|worker_thread)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )

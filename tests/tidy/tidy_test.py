@@ -45,7 +45,7 @@ REFUSED = [
     ("store/segment/segment.cc", "#include <zstd.h>", "compression"),
     ("store/segment/segment.cc", "#include <lz4frame.h>", "compression"),
     ("base/result.h", "#include <fmt/format.h>", "fmt"),
-    ("broker/main.cc", "#include <spdlog/spdlog.h>", "spdlog"),
+    ("broker/daemon/main.cc", "#include <spdlog/spdlog.h>", "spdlog"),
     ("tools/cli/main.cc", "#include <boost/program_options.hpp>", "Program_options"),
     ("broker/api/admin.cc", "#include <nlohmann/json.hpp>", "nlohmann"),
     ("base/check.cc", "#include <gtest/gtest.h>", "GoogleTest"),

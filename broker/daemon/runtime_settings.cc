@@ -1,4 +1,4 @@
-#include "broker/runtime_settings.h"
+#include "broker/daemon/runtime_settings.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "base/option_types.h"
-#include "broker/daemon_options.h"
+#include "broker/daemon/daemon_options.h"
 
 namespace strandlog::broker {
 namespace {

@@ -1,4 +1,4 @@
-#include "broker/security_files.h"
+#include "broker/daemon/security_files.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "broker/daemon_options.h"
+#include "broker/daemon/daemon_options.h"
 
 #include "base/record_batch.h"
 #include "broker/common/memory_budget.h"

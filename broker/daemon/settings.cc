@@ -1,5 +1,5 @@
 // The checks of the daemon's settings; see settings.h.
-#include "broker/settings.h"
+#include "broker/daemon/settings.h"
 
 #include <net/if.h>
 
@@ -11,7 +11,7 @@
 #include "broker/common/address.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
-#include "broker/runtime_settings.h"
+#include "broker/daemon/runtime_settings.h"
 #include "wire/common_messages.h"
 #include "wire/host_address.h"
 

@@ -5,11 +5,11 @@
 #include <optional>
 #include <vector>
 
-#include "broker/password_thread.h"
-#include "broker/security_files.h"
-#include "broker/settings.h"
+#include "broker/daemon/password_thread.h"
+#include "broker/daemon/security_files.h"
+#include "broker/daemon/settings.h"
+#include "broker/daemon/worker_thread.h"
 #include "broker/shard.h"
-#include "broker/worker_thread.h"
 #include "wire/stream/tcp_server.h"
 #include "wire/stream/tls_server.h"
 #include "wire/zmq_transport.h"

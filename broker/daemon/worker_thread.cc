@@ -1,4 +1,4 @@
-#include "broker/worker_thread.h"
+#include "broker/daemon/worker_thread.h"
 
 #include <sys/resource.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "broker/password_thread.h"
+#include "broker/daemon/password_thread.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "broker/directory_labels.h"
+#include "broker/daemon/directory_labels.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "broker/ports.h"
+#include "broker/daemon/ports.h"
 
 #include <sys/resource.h>
 

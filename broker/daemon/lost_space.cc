@@ -1,4 +1,4 @@
-#include "broker/lost_space.h"
+#include "broker/daemon/lost_space.h"
 
 #include <algorithm>
 #include <filesystem>

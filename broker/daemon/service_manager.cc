@@ -1,4 +1,4 @@
-#include "broker/service_manager.h"
+#include "broker/daemon/service_manager.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>

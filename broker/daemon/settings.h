@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "base/options.h"
 #include "broker/common/config.h"
-#include "broker/daemon_options.h"
-#include "broker/security_files.h"
+#include "broker/daemon/daemon_options.h"
+#include "broker/daemon/security_files.h"
 
 namespace strandlog::broker {
 
