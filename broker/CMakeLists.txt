@@ -66,6 +66,7 @@ strandlog_library(broker
     controller/replica_supervisor.cc
     controller/store_claims.cc
     coordinator/classic_group.cc
+    coordinator/coordinator_logs.cc
     coordinator/expired_groups.cc
     coordinator/group_classic.cc
     coordinator/group_log.cc
@@ -73,7 +74,6 @@ strandlog_library(broker
     coordinator/group_plan.cc
     coordinator/group_rows.cc
     coordinator/group_table.cc
-    coordinator/group_transactions.cc
     coordinator/groups.cc
     coordinator/marker_writer.cc
     coordinator/staged_rows.cc

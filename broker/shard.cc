@@ -171,7 +171,7 @@ void Shard::on_read(const store::ReadDone& event) {
   if (owner == kFetchTickets) fetch_.on_read(event);
   if (owner == kCatalogTickets) control_.on_read(event);
   if (owner == kScrubTickets) scrub_.on_read(event);
-  if (owner == kGroupTickets) groups_.on_read(event);
+  if (owner == kGroupTickets) logs_.on_read(event);
   if (owner == kMendTickets) mending_.on_read(event);
   if (owner == kListTickets) list_offsets_.on_read(event);
   if (owner == kTimeTickets) time_lookups_.on_read(event);
@@ -234,6 +234,7 @@ void Shard::tick() {
   scrub_.tick();
   cut_logs_.tick();
   mending_.tick();
+  logs_.tick();
   groups_.tick();
   policy_.give_way();
 }
@@ -278,7 +279,7 @@ void Shard::act(const ReplicaEvent& event) {
       if (acts) produce_.advanced(*acts);
       if (event.kind == Kind::kCommitted) fetch_.advanced(event.uid);
       if (event.kind == Kind::kCommitted) time_index_.advanced(event.uid);
-      if (acts) groups_.advanced(*acts);
+      if (acts) logs_.advanced(*acts);
       if (catalog) control_.advanced();
       break;
     case Kind::kLeads:
@@ -291,7 +292,7 @@ void Shard::act(const ReplicaEvent& event) {
       break;
     case Kind::kLostLeadership:
       produce_.lost_leadership(event.uid);
-      groups_.lost_leadership(event.uid);
+      logs_.lost_leadership(event.uid);
       fetch_.advanced(event.uid);
       if (catalog) control_.lost_leadership();
       announcer_.announce_leader(event.uid);

@@ -112,6 +112,9 @@ class Shard {
   EventReporter reporter_{turn_, store_, events_};
   PeerHealth health_{self_, replicas_, catalog_};
   PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_};
+  const ShardContext context_{config_,   self_,        broker_state_, catalog_, leaders_,
+                              health_,   state_store_, turn_,         random_,  store_,
+                              replicas_, peers_,       locator_,      metrics_, reporter_};
   SpaceAccount space_{config_, self_,    turn_,   store_,  replicas_,
                       peers_,  catalog_, health_, metrics_};
   Security security_{config_, turn_, broker_state_, catalog_, transport_, metrics_, reporter_};
@@ -138,15 +141,15 @@ class Shard {
   TimeLookups time_lookups_{config_, turn_, store_, replicas_, locator_, health_, time_index_};
   Retention retention_{config_,  self_,    turn_,   broker_state_, store_,   replicas_,
                        catalog_, locator_, health_, metrics_,      reporter_};
-  Groups groups_{config_,   turn_,    broker_state_, store_,  state_store_, random_,
-                 replicas_, catalog_, locator_,      health_, reporter_};
+  CoordinatorLogs logs_{context_};
+  Groups groups_{config_, turn_, random_, replicas_, catalog_, logs_};
 
   Compactor compactor_{{config_, turn_, store_, replicas_, catalog_, health_, space_, metrics_},
                        locator_,
                        reporter_,
                        worker_};
   RequestOutbox outbox_;
-  TransactionCoordinator transactions_{config_,       turn_,   catalog_, locator_, groups_,
+  TransactionCoordinator transactions_{config_,       turn_,   catalog_, locator_, logs_,
                                        producer_ids_, outbox_, metrics_, reporter_};
 
   // ---- repair

@@ -6,7 +6,6 @@
 
 #include "base/mutant.h"
 #include "broker/catalog/feature_level.h"
-#include "wire/codec.h"
 
 namespace strandlog::broker {
 namespace {
@@ -14,18 +13,11 @@ namespace {
 constexpr int64_t kGroupsLookMs = 100;
 constexpr size_t kMaxName = 255;
 constexpr size_t kMaxMetadata = 4096;
-constexpr size_t kMaxCommand = 1u << 20;
 constexpr size_t kMaxTopics = 1'000;  // of a member
 constexpr size_t kMostItems = 10'000;
 constexpr size_t kMostGroupsDescribed = 1'000;
 constexpr size_t kMostQuestions = 1'000;  // for a majority's word
 constexpr uint32_t kLeastSessionMs = 1'000, kMostSessionMs = 3'600'000;
-
-Result<void> check(const std::string& group) {
-  if (!group.empty() && group.size() <= kMaxName) return {};
-  return Error{Code::kInvalidArgument, "a group name must have 1 to 255 bytes; this one has " +
-                                           std::to_string(group.size())};
-}
 
 Result<void> check(const wire::GroupHeartbeatRequest& request) {
   const wire::GroupMember& member = request.member;
@@ -91,68 +83,18 @@ Groups::Led Groups::locate(const ReplyTo& to, const std::string& group) {
 
 Groups::Led Groups::locate(const ReplyTo& to, uint32_t number) {
   wire::WireError error;
-  const Led led = find(number, error);
+  const Led led = with_partition(logs_.find(number, error));
   if (!led.partition) to.fail(std::move(error));
   return led;
 }
 
 Groups::Led Groups::find(const std::string& group, wire::WireError& error) {
-  const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
-  if (auto fits = check(group); !fits.ok()) {
-    error = {fits.error().code, fits.error().text, {}, {}};
-    return {};
-  }
-  auto count = topic ? static_cast<uint32_t>(topic->partitions.size()) : 1;
-  return find(wire::partition_of_group(group, count), error);
+  return with_partition(logs_.find(group, error));
 }
 
-Groups::Led Groups::find(uint32_t number, wire::WireError& error) {
-  const CatalogTopic* topic = catalog_.topic_named(wire::kGroupsTopic);
-  if (!topic) {
-    error = {
-        Code::kStale, "this broker does not know the consumer groups topic yet: retry", {}, {}};
-    return {};
-  }
-  auto located = locator_.leading({topic->id, number});
-  if (!located.replica) {
-    error = located.error;
-    return {};
-  }
-  Partition* partition = partition_of(*located.replica);
-  partition->log.advance();
-  if (!partition->log.is_loaded(*located.replica) && !is_mutant(Mutant::kCoordinatorReadsLater)) {
-    error = {
-        Code::kNoLeader, "the group coordinator is still loading its log: retry", config_.id, {}};
-    return {};
-  }
-  return {located.replica, partition};
-}
-
-Groups::Partition::Partition(Groups& groups, const store::ReplicaSpec& spec)
-    : log(groups.config_, groups.turn_, groups.broker_state_, groups.store_, groups.state_store_,
-          groups.replicas_, groups.reporter_, spec, groups.applied_in(*this)) {}
-
-Groups::Partition* Groups::partition_of(const Replica& replica) {
-  auto& partition = partitions_[replica.spec.uid];
-  if (!partition) partition = std::make_unique<Partition>(*this, replica.spec);
-  return partition.get();
-}
-
-Result<Index> Groups::propose(Replica& replica, const wire::groups::Command& command) {
-  const Bytes body = wire::encode(command);
-  if (body.size() > kMaxCommand) {
-    return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
-                                      " bytes; the limit is " + std::to_string(kMaxCommand)};
-  }
-  if (waits_for_snapshot(store_.replicas().at(replica.spec.uid), config_.catalog_entries)) {
-    return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
-  }
-  TRY(store_.room_for(body.size() + kEntryHeaderBytes));
-  TRY(health_.majority_has_room(replica));
-  TRY(replicas_.room_for_more(replica));
-  ASSIGN(EntryHeader header,
-         replicas_.propose(replica, EntryKind::kGroups, 0, body, turn_.wall_ms));
-  return header.index;
+Groups::Led Groups::with_partition(const std::optional<CoordinatorLogs::Led>& led) {
+  if (!led) return {};
+  return {led->replica, &partitions_.try_emplace(led->uid, *led->log).first->second};
 }
 
 // ----------------------------------------------------------------------------------- requests
@@ -243,6 +185,14 @@ void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) 
   led.partition->pending[*proposed] = to;
 }
 
+void Groups::handle(const ReplyTo& to, const wire::WriteMarkersRequest& request) {
+  const Led led = locate(to, request.group);
+  if (!led.partition) return;
+  const auto proposed = propose(*led.replica, request);
+  if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
+  led.partition->pending[*proposed] = to;
+}
+
 // A coordinator that was deposed would tell offsets that others have moved on since.
 void Groups::handle(const ReplyTo& to, const wire::DescribeGroupsRequest& request,
                     uint32_t deadline_ms) {
@@ -286,7 +236,7 @@ void Groups::answer_questions() {
                        "the group coordinator did not get quorum confirmation in time: retry");
       return true;
     }
-    const GroupLog& log = partition->second->log;
+    const GroupLog& log = partition->second.log;
     if (!question.confirmed || log.applied() < *question.confirmed) return false;
     wire::DescribeGroupsAnswer answer;
     const std::set<std::string> names(question.names.begin(), question.names.end());
@@ -298,7 +248,7 @@ void Groups::answer_questions() {
         continue;
       }
       auto group = log.table().describe(name);
-      if (!group && has_classic_members(*partition->second, name)) group = state_of(name, {});
+      if (!group && has_classic_members(partition->second, name)) group = state_of(name, {});
       if (group) answer.groups.push_back(std::move(*group));
     }
     if (question.names.empty()) {
@@ -307,7 +257,7 @@ void Groups::answer_questions() {
     }
     if (log.table().staged().error()) return false;  // offsets may be missing: wait for the reload
     for (wire::GroupState& group : answer.groups) {
-      if (!question.only_offsets) describe_live(*partition->second, group);
+      if (!question.only_offsets) describe_live(partition->second, group);
     }
     question.to.answer(std::move(answer));
     return true;
@@ -337,27 +287,24 @@ void Groups::note_end(Partition& partition, const std::string& group) {
   live->second.owned_at.reset();
 }
 
-GroupLog::Applied Groups::applied_in(Partition& partition) {
-  return [this, &partition](Index index, const wire::groups::Command& command,
-                            std::vector<wire::TopicPartition> refused) {
-    const auto* forget = std::get_if<wire::groups::Forget>(&command);
-    const auto* commit = std::get_if<wire::groups::Commit>(&command);
-    if (forget || commit) note_end(partition, forget ? forget->group : commit->group);
-    auto pending = partition.pending.find(index);
-    // Who was deposed may find another leader's entry there; lost_leadership() is about to follow.
-    const Replica* replica = replicas_.find(partition.log.uid());
-    if (!replica || !replica->leads()) return;
-    if (const std::string* group = group_changed_by(command)) partition.changed.insert(*group);
-    if (const auto* logged = std::get_if<wire::groups::SetGeneration>(&command)) {
-      const auto classic = partition.classic.find(logged->group);
-      if (classic != partition.classic.end()) classic->second.on_applied(index);
-    }
-    if (const auto appended = partition.appended.extract(index)) appended.mapped()(true);
-    if (pending == partition.pending.end()) return;
-    const ReplyTo to = pending->second;
-    partition.pending.erase(pending);
-    answer_applied(partition, to, command, std::move(refused));
-  };
+void Groups::on_applied(Uid uid, Index index, const wire::groups::Command& command,
+                        const std::vector<wire::TopicPartition>& refused) {
+  const auto found = partitions_.find(uid);
+  if (found == partitions_.end()) return;
+  Partition& partition = found->second;
+  const auto* forget = std::get_if<wire::groups::Forget>(&command);
+  const auto* commit = std::get_if<wire::groups::Commit>(&command);
+  if (forget || commit) note_end(partition, forget ? forget->group : commit->group);
+  // A deposed leader may find another leader's entry at this index; see CoordinatorLogs.
+  const Replica* replica = replicas_.find(uid);
+  if (!replica || !replica->leads()) return;
+  if (const std::string* group = group_changed_by(command)) partition.changed.insert(*group);
+  if (const auto* logged = std::get_if<wire::groups::SetGeneration>(&command)) {
+    const auto classic = partition.classic.find(logged->group);
+    if (classic != partition.classic.end()) classic->second.on_applied(index);
+  }
+  if (const auto pending = partition.pending.extract(index))
+    answer_applied(partition, pending.mapped(), command, refused);
 }
 
 void Groups::answer_applied(Partition& partition, const ReplyTo& to,
@@ -377,33 +324,21 @@ void Groups::answer_applied(Partition& partition, const ReplyTo& to,
   to.answer(wire::DoneAnswer{});
 }
 
-void Groups::advanced(const Replica& replica) {
-  if (replica.spec.topic_name != wire::kGroupsTopic) return;
-  Partition& partition = *partition_of(replica);
-  partition.log.advance();
+void Groups::on_advanced(Uid uid) {
   answer_questions();
-  Replica* leader = replicas_.find(replica.spec.uid);
-  if (!leader || !leader->leads() || !partition.log.is_loaded(*leader)) return;
-  look_at_changed(*leader, partition);
+  const Led led = with_partition(logs_.led(uid));
+  if (led.partition) look_at_changed(*led.replica, *led.partition);
 }
 
-void Groups::on_read(const store::ReadDone& event) {
-  auto found = partitions_.find(Uid{event.ticket & ~kGroupTickets});
-  if (found == partitions_.end()) return;
-  if (!found->second->log.on_read(event)) return;
-  if (const Replica* replica = replicas_.find(found->first)) advanced(*replica);
-}
-
-void Groups::lost_leadership(Uid uid) {
+void Groups::on_lost_leadership(Uid uid) {
   auto found = partitions_.find(uid);
   if (found == partitions_.end()) return;
-  Partition& partition = *found->second;
+  Partition& partition = found->second;
   partition.opened_in.reset();
   for (const auto& [index, to] : std::exchange(partition.pending, {})) {
     to.fail(Code::kStale,
             "the group coordinator changed: the request may or may not have been committed");
   }
-  for (const auto& [index, done] : std::exchange(partition.appended, {})) done(false);
   for (auto& [name, classic] : std::exchange(partition.classic, {}))
     classic.fail_waiting(kafka::ErrorCode::kNotCoordinator);
   for (const auto& [name, live] : std::exchange(partition.live, {})) {
@@ -421,23 +356,13 @@ void Groups::tick() {
   answer_questions();
   const bool is_news = seen_catalog_ != catalog_.applied();
   seen_catalog_ = catalog_.applied();
-  std::erase_if(partitions_, [this](const auto& one) {
-    if (replicas_.find(one.first)) return false;
-    lost_leadership(one.first);
-    one.second->log.drop();
-    return true;
-  });
-  for (auto& [uid, partition] : partitions_) {
-    Replica* replica = replicas_.find(uid);
-    partition->log.tick();
-    partition->log.advance();
-    if (!replica->leads() || !partition->log.is_loaded(*replica)) continue;
+  for (const CoordinatorLogs::Led& led : logs_.all_led()) {
+    const auto [replica, partition] = with_partition(led);
     look_at_changed(*replica, *partition);
     expire_sessions(*replica, *partition);
     sweep_groups(*replica, *partition);
     tick_classic(*partition);
     tick_members(*replica, *partition, is_news);
-    partition->log.shorten(*replica);
   }
 }
 

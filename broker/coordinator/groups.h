@@ -6,49 +6,38 @@
 #pragma once
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "broker/catalog/catalog.h"
-#include "broker/common/broker_state.h"
 #include "broker/common/config.h"
-#include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
 #include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/coordinator/classic_group.h"
-#include "broker/coordinator/group_log.h"
+#include "broker/coordinator/coordinator_logs.h"
 #include "broker/coordinator/group_plan.h"
 #include "broker/coordinator/subscriptions.h"
 #include "broker/replication/replicas.h"
-#include "broker/view/partition_locator.h"
-#include "broker/view/peer_health.h"
-#include "store/store.h"
 
 namespace strandlog::broker {
 
 /// Used by the shard's thread. A heartbeat is answered when its member is to read something else
 /// than it does, so that a partition changes hands within some round trips, however rarely members
 /// speak otherwise.
-class Groups {
+class Groups : private CoordinatorLogs::Observer {
  public:
-  Groups(const BrokerConfig& config, const Turn& turn, BrokerState& broker_state,
-         store::Store& store, store::StateStore& state_store, Random& random, Replicas& replicas,
-         const Catalog& catalog, const PartitionLocator& locator, const PeerHealth& health,
-         EventReporter& reporter)
+  Groups(const BrokerConfig& config, const Turn& turn, Random& random, Replicas& replicas,
+         const Catalog& catalog, CoordinatorLogs& logs)
       : config_(config),
         turn_(turn),
-        broker_state_(broker_state),
-        store_(store),
-        state_store_(state_store),
         random_(random),
         replicas_(replicas),
         catalog_(catalog),
-        locator_(locator),
-        health_(health),
-        reporter_(reporter) {}
+        logs_(logs) {
+    logs.add_observer(*this);
+  }
 
   void handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& request, uint32_t deadline_ms,
               const TopicFilter& may_match = {});
@@ -68,28 +57,8 @@ class Groups {
   void handle(const kafka::LeaveGroupRequest& request, const KafkaClient& client,
               const KafkaReply<kafka::LeaveGroupRequest>& reply);
 
-  // For the TransactionCoordinator, whose state is in the same logs (group_transactions.cc).
-  /// A partition of __groups that this broker leads and has loaded.
-  struct LedLog {
-    Uid uid;
-    Term term;
-    const TransactionRows* transactions = nullptr;
-  };
-  /// The log of a transactional ID, or by its number. Without one, `error` says why.
-  std::optional<LedLog> led_log(const std::variant<std::string, uint32_t>& which,
-                                wire::WireError& error);
-  std::vector<LedLog> led_logs();
-  /// `done` runs when the state is applied, or with false when the leadership ends before. It must
-  /// not call this object.
-  Result<void> append(const LedLog& log, const wire::TransactionState& state,
-                      std::function<void(bool)> done);
-
-  /// A replica's commit or durable index moved.
-  void advanced(const Replica& replica);
-  /// A read whose ticket began here.
-  void on_read(const store::ReadDone& event);
   void on_read_index(const raft::ReadReady& ready);
-  void lost_leadership(Uid uid);
+  /// Call after CoordinatorLogs::tick().
   void tick();
 
  private:
@@ -119,12 +88,11 @@ class Groups {
     std::map<std::string, std::set<wire::TopicPartition>> owned;
   };
   struct Partition {
-    Partition(Groups& groups, const store::ReplicaSpec& spec);
-    GroupLog log;
+    explicit Partition(const GroupLog& its_log) : log(its_log) {}
+    const GroupLog& log;
     std::map<std::string, Live> live;             ///< while this replica leads
     std::map<std::string, ClassicGroup> classic;  ///< the same
     std::map<Index, ReplyTo> pending;             ///< commits and deletions, by their entries
-    std::map<Index, std::function<void(bool)>> appended;  ///< by append()
     std::set<std::string> changed;  ///< groups whose members or owners have just changed
     std::optional<Term> opened_in;  ///< every group with members is in `live` or `classic` since
     Sweep<std::string> sweep;
@@ -147,13 +115,18 @@ class Groups {
   Led locate(const ReplyTo& to, uint32_t number);
   /// The same without responding: `error` says why the result is empty.
   Led find(const std::string& group, wire::WireError& error);
-  Led find(uint32_t number, wire::WireError& error);
-  Partition* partition_of(const Replica& replica);
-  GroupLog::Applied applied_in(Partition& partition);
+  Led with_partition(const std::optional<CoordinatorLogs::Led>& led);
+  void on_applied(Uid uid, Index index, const wire::groups::Command& command,
+                  const std::vector<wire::TopicPartition>& refused) override;
+  void on_advanced(Uid uid) override;
+  void on_lost_leadership(Uid uid) override;
+  void on_dropped(Uid uid) override { partitions_.erase(uid); }
   static void note_end(Partition& partition, const std::string& group);
   void answer_applied(Partition& partition, const ReplyTo& to, const wire::groups::Command& command,
                       std::vector<wire::TopicPartition> refused);
-  Result<Index> propose(Replica& replica, const wire::groups::Command& command);
+  Result<Index> propose(Replica& replica, const wire::groups::Command& command) {
+    return logs_.propose(replica, command);
+  }
   void heartbeat(const ReplyTo& to, const Led& led, const wire::GroupHeartbeatRequest& request,
                  Time deadline);
   void drop_predecessors(Live& live, const wire::GroupMember& member);
@@ -188,16 +161,11 @@ class Groups {
 
   const BrokerConfig& config_;
   const Turn& turn_;
-  BrokerState& broker_state_;
-  store::Store& store_;
-  store::StateStore& state_store_;
   Random& random_;
   Replicas& replicas_;
   const Catalog& catalog_;
-  const PartitionLocator& locator_;
-  const PeerHealth& health_;
-  EventReporter& reporter_;
-  std::map<Uid, std::unique_ptr<Partition>> partitions_;
+  CoordinatorLogs& logs_;
+  std::map<Uid, Partition> partitions_;  ///< of the logs that this broker has led
   std::map<uint64_t, Question> questions_;
   Subscriptions subscriptions_{catalog_, turn_};
   uint64_t next_token_ = 0;

@@ -49,7 +49,7 @@ void TransactionCoordinator::handle(const ReplyTo& to, const wire::TransactionRe
   if (const auto valid = check(request); !valid.ok())
     return to.fail(valid.error().code, valid.error().text);
   wire::WireError error;
-  const auto log = groups_.led_log(request.id, error);
+  const auto log = logs_.find(request.id, error);
   if (!log) return to.fail(std::move(error));
   const wire::TransactionState* applied = log->transactions->find(request.id);
   const bool only_confirms =
@@ -94,8 +94,8 @@ void TransactionCoordinator::handle(const ReplyTo& to,
   if (request.id.size() > wire::kMaxTransactionalId)
     return to.fail(Code::kInvalidArgument, "a transactional ID must have 1 to 255 bytes");
   wire::WireError error;
-  const auto log = request.id.empty() ? groups_.led_log(request.partition, error)
-                                      : groups_.led_log(request.id, error);
+  const auto log =
+      request.id.empty() ? logs_.find(request.partition, error) : logs_.find(request.id, error);
   if (!log) return to.fail(std::move(error));
   wire::DescribeTransactionsAnswer answer;
   if (const auto* state = log->transactions->find(request.id))
@@ -115,7 +115,7 @@ void TransactionCoordinator::handle(const ReplyTo& to,
   to.answer(std::move(answer));
 }
 
-TransactionCoordinator::Live& TransactionCoordinator::live_of(const Groups::LedLog& log,
+TransactionCoordinator::Live& TransactionCoordinator::live_of(const CoordinatorLogs::Led& log,
                                                               const std::string& id) {
   Live& live = live_[id];
   if (live.uid != log.uid || live.term != log.term) {
@@ -125,24 +125,23 @@ TransactionCoordinator::Live& TransactionCoordinator::live_of(const Groups::LedL
   return live;
 }
 
-wire::TransactionState TransactionCoordinator::latest_of(const Groups::LedLog& log,
+wire::TransactionState TransactionCoordinator::latest_of(const CoordinatorLogs::Led& log,
                                                          const Live& live, const std::string& id) {
   if (live.proposals > 0) return live.latest;
   const wire::TransactionState* applied = log.transactions->find(id);
   return applied != nullptr ? *applied : wire::TransactionState{id};
 }
 
-Result<void> TransactionCoordinator::propose(const Groups::LedLog& log, Live& live,
+Result<void> TransactionCoordinator::propose(const CoordinatorLogs::Led& log, Live& live,
                                              const wire::TransactionState& state,
                                              std::function<void(bool)> done) {
-  TRY(groups_.append(
-      log, state, [this, log, id = state.id, done = std::move(done)](bool is_applied) {
-        const auto found = live_.find(id);
-        if (found != live_.end() && found->second.uid == log.uid && found->second.term == log.term)
-          --found->second.proposals;
-        ready_.insert(id);
-        if (done) done(is_applied);
-      }));
+  TRY(logs_.append(log, state, [this, log, id = state.id, done = std::move(done)](bool is_applied) {
+    const auto found = live_.find(id);
+    if (found != live_.end() && found->second.uid == log.uid && found->second.term == log.term)
+      --found->second.proposals;
+    ready_.insert(id);
+    if (done) done(is_applied);
+  }));
   live.latest = state;
   ++live.proposals;
   return {};
@@ -154,7 +153,7 @@ void TransactionCoordinator::run() {
 
 void TransactionCoordinator::advance(const std::string& id) {
   wire::WireError error;
-  const auto log = groups_.led_log(id, error);
+  const auto log = logs_.find(id, error);
   if (!log) {
     const auto found = live_.find(id);
     if (found == live_.end()) return;
@@ -199,7 +198,7 @@ void TransactionCoordinator::tick() {
         turn_.now.plus_ms(std::min(kExpiryPeriodMs, config_.transactions.id_expiration_ms));
   uint64_t open = 0;
   int64_t oldest_ms = turn_.wall_ms;
-  for (const Groups::LedLog& log : groups_.led_logs()) {
+  for (const CoordinatorLogs::Led& log : logs_.all_led()) {
     open += log.transactions->active().size();
     for (const std::string& id : log.transactions->active()) {
       const wire::TransactionState& state = *log.transactions->find(id);
@@ -218,7 +217,7 @@ void TransactionCoordinator::tick() {
       static_cast<uint64_t>((turn_.wall_ms - oldest_ms) / 1000);
 }
 
-void TransactionCoordinator::abort_if_late(const Groups::LedLog& log, const std::string& id) {
+void TransactionCoordinator::abort_if_late(const CoordinatorLogs::Led& log, const std::string& id) {
   Live& live = live_of(log, id);
   const wire::TransactionState state = latest_of(log, live, id);
   if (state.phase != wire::TransactionPhase::kOngoing ||
@@ -229,7 +228,7 @@ void TransactionCoordinator::abort_if_late(const Groups::LedLog& log, const std:
                  {kv("transactional_id", id), kv("timeout_ms", state.timeout_ms)});
 }
 
-void TransactionCoordinator::expire_ids(const Groups::LedLog& log) {
+void TransactionCoordinator::expire_ids(const CoordinatorLogs::Led& log) {
   size_t expired = 0;
   for (const auto& [id, state] : log.transactions->all()) {
     if (state.is_active() || live_.contains(id) ||

@@ -4,7 +4,7 @@
 #include <deque>
 
 #include "base/metrics.h"
-#include "broker/coordinator/groups.h"
+#include "broker/coordinator/coordinator_logs.h"
 #include "broker/coordinator/marker_writer.h"
 #include "broker/coordinator/transaction_rules.h"
 #include "broker/view/producer_ids.h"
@@ -20,13 +20,14 @@ namespace strandlog::broker {
 class TransactionCoordinator {
  public:
   TransactionCoordinator(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
-                         const PartitionLocator& locator, Groups& groups, ProducerIds& producer_ids,
-                         RequestOutbox& outbox, Metrics& metrics, EventReporter& reporter)
+                         const PartitionLocator& locator, CoordinatorLogs& logs,
+                         ProducerIds& producer_ids, RequestOutbox& outbox, Metrics& metrics,
+                         EventReporter& reporter)
       : config_(config),
         turn_(turn),
         catalog_(catalog),
         locator_(locator),
-        groups_(groups),
+        logs_(logs),
         producer_ids_(producer_ids),
         outbox_(outbox),
         metrics_(metrics),
@@ -57,21 +58,21 @@ class TransactionCoordinator {
   };
 
   Result<void> check(const wire::TransactionRequest& request) const;
-  Live& live_of(const Groups::LedLog& log, const std::string& id);
-  static wire::TransactionState latest_of(const Groups::LedLog& log, const Live& live,
+  Live& live_of(const CoordinatorLogs::Led& log, const std::string& id);
+  static wire::TransactionState latest_of(const CoordinatorLogs::Led& log, const Live& live,
                                           const std::string& id);
-  Result<void> propose(const Groups::LedLog& log, Live& live, const wire::TransactionState& state,
-                       std::function<void(bool)> done = {});
+  Result<void> propose(const CoordinatorLogs::Led& log, Live& live,
+                       const wire::TransactionState& state, std::function<void(bool)> done = {});
   void advance(const std::string& id);
   void fail_waiting(Live& live, Time before);
-  void abort_if_late(const Groups::LedLog& log, const std::string& id);
-  void expire_ids(const Groups::LedLog& log);
+  void abort_if_late(const CoordinatorLogs::Led& log, const std::string& id);
+  void expire_ids(const CoordinatorLogs::Led& log);
 
   const BrokerConfig& config_;
   const Turn& turn_;
   const Catalog& catalog_;
   const PartitionLocator& locator_;
-  Groups& groups_;
+  CoordinatorLogs& logs_;
   ProducerIds& producer_ids_;
   RequestOutbox& outbox_;
   Metrics& metrics_;

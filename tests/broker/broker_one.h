@@ -15,6 +15,7 @@
 #include "broker/common/event_reporter.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
+#include "broker/view/shard_context.h"
 #include "tests/broker/fake_responder.h"
 #include "tests/broker/sent_transport.h"
 #include "tests/dice.h"
@@ -182,6 +183,10 @@ class BrokerOne : public testing::Test {
   bool happened(ReplicaEvent::Kind kind) const {
     return std::any_of(events_.begin(), events_.end(),
                        [&](const ReplicaEvent& event) { return event.kind == kind; });
+  }
+  ShardContext context_with(store::StateStore& state) {
+    return {config_, self_,   broker_state_, catalog_, leaders_, health_,  state,    turn_,
+            dice_,   *store_, replicas_,     peers_,   locator_, metrics_, reporter_};
   }
   ReplyTo client(uint64_t request) { return responder_.address(request); }
   std::vector<wire::Answer> answers() { return std::exchange(responder_.answers, {}); }

@@ -135,6 +135,7 @@ TEST_F(GroupExpiryTest, WhoComesWhileItsGroupIsBeingForgottenBeginsItAnew) {
   be_left_alone();
   turn_.wall_ms += 2 * kKeptMs;
   turn_.now = turn_.now.plus_ms(100);
+  logs_.tick();
   groups_.tick();
   Member b{"b"};
   say(b);

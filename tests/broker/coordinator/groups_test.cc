@@ -79,6 +79,7 @@ TEST_F(GroupsTest, WhoSpeaksWhileItIsBeingPutOutHearsSo) {
   Member a{"a"};
   beat(a);
   turn_.now = turn_.now.plus_ms(11'000);
+  logs_.tick();
   groups_.tick();
   EXPECT_EQ(beat(a), "fenced") << "its partitions may be another's before it has joined again";
 }

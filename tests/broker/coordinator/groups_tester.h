@@ -48,16 +48,16 @@ class GroupsTester : public BrokerOne {
       settle();
       for (const ReplicaEvent& event : std::exchange(events_, {})) {
         if (event.kind == ReplicaEvent::Kind::kCommitted)
-          groups_.advanced(*replicas_.find(event.uid));
-        if (event.kind == ReplicaEvent::Kind::kDurable)
-          groups_.advanced(*replicas_.find(event.uid));
+          logs_.advanced(*replicas_.find(event.uid));
+        if (event.kind == ReplicaEvent::Kind::kDurable) logs_.advanced(*replicas_.find(event.uid));
         if (event.kind == ReplicaEvent::Kind::kReadReady) groups_.on_read_index(event.read);
-        if (event.kind == ReplicaEvent::Kind::kLostLeadership) groups_.lost_leadership(event.uid);
+        if (event.kind == ReplicaEvent::Kind::kLostLeadership) logs_.lost_leadership(event.uid);
       }
     }
   }
   void pass_ms(int64_t ms) {
     turn_.now = turn_.now.plus_ms(ms);
+    logs_.tick();
     groups_.tick();
     act();
   }
@@ -137,8 +137,8 @@ class GroupsTester : public BrokerOne {
   uint64_t requests_ = 0;
   std::map<uint64_t, wire::Answer> told_;  ///< by request
   store::MemoryStateStore state_;
-  Groups groups_{config_,   turn_,    broker_state_, *store_, state_,   dice_,
-                 replicas_, catalog_, locator_,      health_, reporter_};
+  CoordinatorLogs logs_{context_with(state_)};
+  Groups groups_{config_, turn_, dice_, replicas_, catalog_, logs_};
 };
 
 }  // namespace strandlog::broker

@@ -1,0 +1,167 @@
+#include "broker/coordinator/coordinator_logs.h"
+
+#include <utility>
+
+#include "base/mutant.h"
+#include "wire/codec.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kTickLogsMs = 100;
+constexpr size_t kMaxCoordinatedName = 255;
+constexpr size_t kMaxCommandBytes = 1u << 20;
+
+CoordinatorLogs::Led led_by(Replica& replica, const GroupLog& log) {
+  return {&replica, &log, replica.spec.uid, replica.group->term(), &log.table().transactions()};
+}
+
+}  // namespace
+
+std::optional<CoordinatorLogs::Led> CoordinatorLogs::find(const std::string& name,
+                                                          wire::WireError& error) {
+  if (name.empty() || name.size() > kMaxCoordinatedName) {
+    error = {Code::kInvalidArgument,
+             "a group name must have 1 to 255 bytes; this one has " + std::to_string(name.size()),
+             {},
+             {}};
+    return std::nullopt;
+  }
+  const CatalogTopic* topic = context_.catalog.topic_named(wire::kGroupsTopic);
+  const auto count = topic ? static_cast<uint32_t>(topic->partitions.size()) : 1;
+  return find(wire::partition_of_group(name, count), error);
+}
+
+std::optional<CoordinatorLogs::Led> CoordinatorLogs::find(uint32_t number, wire::WireError& error) {
+  const CatalogTopic* topic = context_.catalog.topic_named(wire::kGroupsTopic);
+  if (!topic) {
+    error = {
+        Code::kStale, "this broker does not know the consumer groups topic yet: retry", {}, {}};
+    return std::nullopt;
+  }
+  const auto located = context_.locator.leading({topic->id, number});
+  if (!located.replica) {
+    error = located.error;
+    return std::nullopt;
+  }
+  GroupLog& log = open(*located.replica);
+  log.advance();
+  if (!log.is_loaded(*located.replica) && !is_mutant(Mutant::kCoordinatorReadsLater)) {
+    error = {Code::kNoLeader,
+             "the group coordinator is still loading its log: retry",
+             context_.config.id,
+             {}};
+    return std::nullopt;
+  }
+  return led_by(*located.replica, log);
+}
+
+std::optional<CoordinatorLogs::Led> CoordinatorLogs::led(Uid uid) const {
+  const GroupLog* log = log_of(uid);
+  Replica* replica = context_.replicas.find(uid);
+  if (!log || !replica || !replica->leads() || !log->is_loaded(*replica)) return std::nullopt;
+  return led_by(*replica, *log);
+}
+
+std::vector<CoordinatorLogs::Led> CoordinatorLogs::all_led() const {
+  std::vector<Led> all;
+  for (const auto& [uid, partition] : partitions_) {
+    if (const auto one = led(uid)) all.push_back(*one);
+  }
+  return all;
+}
+
+const GroupLog* CoordinatorLogs::log_of(Uid uid) const {
+  const auto found = partitions_.find(uid);
+  return found == partitions_.end() ? nullptr : found->second.log.get();
+}
+
+GroupLog& CoordinatorLogs::open(const Replica& replica) {
+  const Uid uid = replica.spec.uid;
+  std::unique_ptr<GroupLog>& log = partitions_[uid].log;
+  if (log) return *log;
+  log = std::make_unique<GroupLog>(context_.config, context_.turn, context_.broker_state,
+                                   context_.store, context_.state_store, context_.replicas,
+                                   context_.reporter, replica.spec,
+                                   [this, uid](Index index, const wire::groups::Command& command,
+                                               const std::vector<wire::TopicPartition>& refused) {
+                                     on_applied(uid, index, command, refused);
+                                   });
+  return *log;
+}
+
+Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Command& command) {
+  const Bytes body = wire::encode(command);
+  if (body.size() > kMaxCommandBytes) {
+    return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
+                                      " bytes; the limit is " + std::to_string(kMaxCommandBytes)};
+  }
+  if (waits_for_snapshot(context_.store.replicas().at(replica.spec.uid),
+                         context_.config.catalog_entries)) {
+    return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
+  }
+  TRY(context_.store.room_for(body.size() + kEntryHeaderBytes));
+  TRY(context_.health.majority_has_room(replica));
+  TRY(context_.replicas.room_for_more(replica));
+  ASSIGN(const EntryHeader header,
+         context_.replicas.propose(replica, EntryKind::kGroups, 0, body, context_.turn.wall_ms));
+  return header.index;
+}
+
+Result<void> CoordinatorLogs::append(const Led& led, const wire::groups::Command& command,
+                                     std::function<void(bool)> done) {
+  ASSIGN(const Index index, propose(*led.replica, command));
+  partitions_.at(led.uid).appended[index] = std::move(done);
+  return {};
+}
+
+// The index alone does not identify a proposal:
+//   1. This broker proposes a command at index 7, and is deposed.
+//   2. The next leader's entry 7 replaces it, and is committed.
+//   3. This broker applies entry 7 before it gets the event for step 1.
+// So only a replica that still leads reports success. lost_leadership() fails the rest.
+void CoordinatorLogs::on_applied(Uid uid, Index index, const wire::groups::Command& command,
+                                 const std::vector<wire::TopicPartition>& refused) {
+  for (Observer* observer : observers_) observer->on_applied(uid, index, command, refused);
+  const Replica* replica = context_.replicas.find(uid);
+  if (!replica || !replica->leads()) return;
+  if (const auto appended = partitions_.at(uid).appended.extract(index)) appended.mapped()(true);
+}
+
+void CoordinatorLogs::advanced(const Replica& replica) {
+  if (replica.spec.topic_name != wire::kGroupsTopic) return;
+  open(replica).advance();
+  for (Observer* observer : observers_) observer->on_advanced(replica.spec.uid);
+}
+
+void CoordinatorLogs::on_read(const store::ReadDone& event) {
+  const auto found = partitions_.find(Uid{event.ticket & ~kGroupTickets});
+  if (found == partitions_.end() || !found->second.log->on_read(event)) return;
+  if (const Replica* replica = context_.replicas.find(found->first)) advanced(*replica);
+}
+
+void CoordinatorLogs::lost_leadership(Uid uid) {
+  const auto found = partitions_.find(uid);
+  if (found == partitions_.end()) return;
+  for (Observer* observer : observers_) observer->on_lost_leadership(uid);
+  for (const auto& [index, done] : std::exchange(found->second.appended, {})) done(false);
+}
+
+void CoordinatorLogs::tick() {
+  if (context_.turn.now < next_tick_) return;
+  next_tick_ = context_.turn.now.plus_ms(kTickLogsMs);
+  std::erase_if(partitions_, [this](const auto& one) {
+    if (context_.replicas.find(one.first)) return false;
+    lost_leadership(one.first);
+    for (Observer* observer : observers_) observer->on_dropped(one.first);
+    one.second.log->drop();
+    return true;
+  });
+  for (auto& [uid, partition] : partitions_) {
+    partition.log->tick();
+    partition.log->advance();
+    if (const auto one = led(uid)) partition.log->shorten(*one->replica);
+  }
+}
+
+}  // namespace strandlog::broker
