@@ -122,9 +122,7 @@ class Shard {
   // ---- the cluster
   CopyGuard copy_guard_{self_.address.broker, replicas_, catalog_};
   Founding founding_{self_, turn_, broker_state_, store_, random_, reporter_};
-  ControlPlane control_{config_,      self_,    turn_,     broker_state_, store_,
-                        state_store_, random_,  replicas_, peers_,        catalog_,
-                        leaders_,     locator_, health_,   metrics_,      reporter_};
+  ControlPlane control_{context_};
   LeaderAnnouncer announcer_{self_, turn_, replicas_, peers_, leaders_};
   LeadershipPolicy policy_{self_, turn_, broker_state_, replicas_, catalog_, health_};
   LeaderTransfers transfers_{config_, self_, turn_, replicas_, catalog_, locator_, health_};

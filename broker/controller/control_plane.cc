@@ -8,6 +8,26 @@ namespace {
 constexpr int64_t kTidyMs = 1000;
 }  // namespace
 
+ControlPlane::ControlPlane(const ShardContext& context)
+    : context_(context),
+      self_(context.self),
+      turn_(context.turn),
+      broker_state_(context.broker_state),
+      store_(context.store),
+      replicas_(context.replicas),
+      peers_(context.peers),
+      catalog_(context.catalog),
+      locator_(context.locator),
+      follower_(self_, turn_, broker_state_, store_, context.state_store, replicas_, peers_,
+                catalog_, context.metrics, context.reporter, duty_, *this),
+      server_(turn_, store_, peers_, follower_),
+      lifecycle_(context.config, self_, turn_, store_, replicas_, peers_, catalog_, context.leaders,
+                 follower_, duty_),
+      changes_(replicas_, catalog_, context.health),
+      claims_(turn_, catalog_),
+      recovery_(self_, turn_, replicas_, catalog_, context.health, context.reporter, follower_,
+                claims_) {}
+
 void ControlPlane::join_if_founded(Founding& founding) {
   if (!founding.take_founded()) return;
   broker_state_.waits_until = {};  // that wait concerned another cluster, or none
@@ -29,9 +49,7 @@ void ControlPlane::begin(const wire::FoundingDocument& document) {
 Controller* ControlPlane::controller() {
   if (!follower_.leads()) return nullptr;
   if (!controller_)
-    controller_.emplace(config_, self_, turn_, store_, random_, replicas_, catalog_, locator_,
-                        health_, reporter_, duty_, follower_, lifecycle_, claims_, recovery_,
-                        outbox_);
+    controller_.emplace(context_, duty_, follower_, lifecycle_, claims_, recovery_, outbox_);
   return &*controller_;
 }
 

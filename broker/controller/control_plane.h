@@ -4,25 +4,12 @@
 #include <optional>
 #include <utility>
 
-#include "base/env.h"
-#include "base/metrics.h"
-#include "broker/catalog/catalog.h"
-#include "broker/catalog/leaders.h"
 #include "broker/cluster/catalog_server.h"
 #include "broker/cluster/founding.h"
 #include "broker/cluster/group_changes.h"
 #include "broker/cluster/size_reporter.h"
-#include "broker/common/broker_state.h"
-#include "broker/common/config.h"
-#include "broker/common/event_reporter.h"
-#include "broker/common/turn.h"
 #include "broker/controller/controller.h"
-#include "broker/replication/peers.h"
-#include "broker/replication/replicas.h"
-#include "broker/view/partition_locator.h"
-#include "broker/view/peer_health.h"
-#include "store/state/state_store.h"
-#include "store/store.h"
+#include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
 
@@ -31,30 +18,7 @@ namespace strandlog::broker {
 /// them; it makes no decision itself.
 class ControlPlane : private CatalogFollower::Observer {
  public:
-  ControlPlane(const BrokerConfig& config, const Self& self, const Turn& turn,
-               BrokerState& broker_state, store::Store& store, store::StateStore& state_store,
-               Random& random, Replicas& replicas, Peers& peers, Catalog& catalog, Leaders& leaders,
-               const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics,
-               EventReporter& reporter)
-      : config_(config),
-        self_(self),
-        turn_(turn),
-        broker_state_(broker_state),
-        store_(store),
-        random_(random),
-        replicas_(replicas),
-        peers_(peers),
-        catalog_(catalog),
-        locator_(locator),
-        health_(health),
-        reporter_(reporter),
-        follower_(self, turn, broker_state, store, state_store, replicas, peers, catalog, metrics,
-                  reporter, duty_, *this),
-        server_(turn, store, peers, follower_),
-        lifecycle_(config, self, turn, store, replicas, peers, catalog, leaders, follower_, duty_),
-        changes_(replicas, catalog, health),
-        claims_(turn, catalog),
-        recovery_(self, turn, replicas, catalog, health, reporter, follower_, claims_) {}
+  explicit ControlPlane(const ShardContext& context);
 
   /// Opens the local replicas and begins with the catalog, once, when `founding` has completed.
   void join_if_founded(Founding& founding);
@@ -121,18 +85,15 @@ class ControlPlane : private CatalogFollower::Observer {
   void on_catalog_changed() override;
   void send_reports();
 
-  const BrokerConfig& config_;
+  const ShardContext context_;
   const Self& self_;
   const Turn& turn_;
   BrokerState& broker_state_;
   store::Store& store_;
-  Random& random_;
   Replicas& replicas_;
   Peers& peers_;
   Catalog& catalog_;
   const PartitionLocator& locator_;
-  const PeerHealth& health_;
-  EventReporter& reporter_;
   DutyTimer duty_;
   CatalogFollower follower_;
   CatalogServer server_;

@@ -5,6 +5,34 @@ namespace {
 constexpr int64_t kSuperviseMs = 1000;
 }  // namespace
 
+Controller::Controller(const ShardContext& context, DutyTimer& duty,
+                       const CatalogFollower& follower, const ReplicaLifecycle& lifecycle,
+                       StoreClaims& claims, CatalogRecovery& recovery, RequestOutbox& outbox)
+    : config_(context.config),
+      self_(context.self),
+      turn_(context.turn),
+      store_(context.store),
+      replicas_(context.replicas),
+      catalog_(context.catalog),
+      follower_(follower),
+      lifecycle_(lifecycle),
+      claims_(claims),
+      recovery_(recovery),
+      writer_(context.turn, context.replicas, context.locator, follower),
+      confirmed_(context.turn, context.replicas, context.catalog, context.locator),
+      planner_(context.config, context.random, context.catalog, context.health),
+      topics_(context.config, context.turn, context.random, context.catalog, duty, writer_,
+              confirmed_, planner_),
+      operations_(context.config, context.turn, context.catalog, context.health, writer_,
+                  confirmed_),
+      registry_(context.self, context.replicas, context.catalog, context.health, context.reporter,
+                writer_),
+      balancer_(context.config, context.turn, context.catalog, context.locator, context.health,
+                context.reporter, writer_, outbox),
+      room_(context.turn, context.catalog, context.health, balancer_.survey(), context.reporter),
+      supervisor_(context.config, context.turn, context.replicas, context.catalog, context.health,
+                  context.reporter, writer_, planner_, room_) {}
+
 void Controller::lead() {
   writer_.expire();
   if (!writer_.replica().group->committed_in_term() || follower_.is_stopped()) return;

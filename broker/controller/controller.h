@@ -20,7 +20,7 @@
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
-#include "store/store.h"
+#include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
 
@@ -29,30 +29,9 @@ namespace strandlog::broker {
 /// CatalogWriter refuses every proposal.
 class Controller {
  public:
-  Controller(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
-             Random& random, Replicas& replicas, const Catalog& catalog,
-             const PartitionLocator& locator, const PeerHealth& health, EventReporter& reporter,
-             DutyTimer& duty, const CatalogFollower& follower, const ReplicaLifecycle& lifecycle,
-             StoreClaims& claims, CatalogRecovery& recovery, RequestOutbox& outbox)
-      : config_(config),
-        self_(self),
-        turn_(turn),
-        store_(store),
-        replicas_(replicas),
-        catalog_(catalog),
-        follower_(follower),
-        lifecycle_(lifecycle),
-        claims_(claims),
-        recovery_(recovery),
-        writer_(turn, replicas, locator, follower),
-        confirmed_(turn, replicas, catalog, locator),
-        planner_(config, random, catalog, health),
-        topics_(config, turn, random, catalog, duty, writer_, confirmed_, planner_),
-        operations_(config, turn, catalog, health, writer_, confirmed_),
-        registry_(self, replicas, catalog, health, reporter, writer_),
-        balancer_(config, turn, catalog, locator, health, reporter, writer_, outbox),
-        room_(turn, catalog, health, balancer_.survey(), reporter),
-        supervisor_(config, turn, replicas, catalog, health, reporter, writer_, planner_, room_) {}
+  Controller(const ShardContext& context, DutyTimer& duty, const CatalogFollower& follower,
+             const ReplicaLifecycle& lifecycle, StoreClaims& claims, CatalogRecovery& recovery,
+             RequestOutbox& outbox);
   Controller(const Controller&) = delete;
   Controller& operator=(const Controller&) = delete;
 

@@ -50,9 +50,7 @@ class ControlPlaneTest : public BrokerOne {
 
   wire::FoundingDocument document_;
   store::MemoryStateStore state_;
-  ControlPlane control_{config_,  self_,    turn_,     broker_state_, *store_,
-                        state_,   dice_,    replicas_, peers_,        catalog_,
-                        leaders_, locator_, health_,   metrics_,      reporter_};
+  ControlPlane control_{context_with(state_)};
 };
 
 TEST_F(ControlPlaneTest, DoesNotDenyATopicToWhoDeletesItWhenItLeadsNoMore) {
@@ -344,9 +342,7 @@ TEST_F(ControlPlaneTest, BeginsItsLogAnewBehindASnapshot) {
   ASSERT_EQ(before.applied(), log.last);
 
   store::MemoryStateStore blank;
-  ControlPlane other{config_,  self_,    turn_,     broker_state_, *store_,
-                     blank,    dice_,    replicas_, peers_,        catalog_,
-                     leaders_, locator_, health_,   metrics_,      reporter_};
+  ControlPlane other{context_with(blank)};
   other.begin(document_);
   ASSERT_EQ(catalog_.applied(), Index{});
   other.advanced();

@@ -58,9 +58,7 @@ class TopicChangesTest : public BrokerOne {
   const CatalogTopic& topic() { return *catalog_.topic_named("orders"); }
 
   store::MemoryStateStore state_;
-  ControlPlane control_{config_,  self_,    turn_,     broker_state_, *store_,
-                        state_,   dice_,    replicas_, peers_,        catalog_,
-                        leaders_, locator_, health_,   metrics_,      reporter_};
+  ControlPlane control_{context_with(state_)};
 };
 
 TEST_F(TopicChangesTest, AnAlterationIsAnsweredOnceItIsCommitted) {
