@@ -4,11 +4,13 @@ strandlog_library(broker
     api/admin.cc
     api/append_queue.cc
     api/change_text.cc
+    api/coordinators.cc
     api/describe_access.cc
     api/dispatcher.cc
     api/forwarder.cc
     api/inspector.cc
     api/native_listener.cc
+    api/partition_services.cc
     api/peer_gate.cc
     api/peer_listener.cc
     api/transaction_gate.cc
@@ -53,6 +55,7 @@ strandlog_library(broker
     controller/catalog_operations.cc
     controller/catalog_requests.cc
     controller/catalog_writer.cc
+    controller/cluster_services.cc
     controller/confirmed_reads.cc
     controller/control_plane.cc
     controller/controller.cc
@@ -134,9 +137,27 @@ strandlog_library(broker
     space/space_account.cc
     view/partition_locator.cc
     view/peer_health.cc
+    listeners.cc
     shard.cc
   DEPS raft store wire kafka_codec security base
   PRIVATE_DEPS PkgConfig::RE2)
+
+# A unity batch has sources of one folder, because they share their headers. The files that connect
+# the handlers have a batch of their own, so a handler's header reaches few others.
+set(wiring "^(shard|listeners|api/(append_queue|coordinators|dispatcher|partition_services|peer_listener|transaction_gate))")
+get_target_property(sources broker SOURCES)
+foreach(source ${sources})
+  get_filename_component(batch ${source} DIRECTORY)
+  if(source MATCHES ${wiring})
+    set(batch wiring)
+  elseif(source MATCHES "^kafka/[a-f]")
+    set(batch kafka_first)
+  elseif(batch MATCHES "^(balance|space|view|repair)$")
+    set(batch small)
+  endif()
+  set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})
+endforeach()
+set_target_properties(broker PROPERTIES UNITY_BUILD_MODE GROUP)
 
 add_subdirectory(http)
 

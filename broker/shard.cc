@@ -5,6 +5,11 @@
 #include <set>
 
 #include "base/log.h"
+#include "broker/api/coordinators.h"
+#include "broker/api/partition_services.h"
+#include "broker/controller/cluster_services.h"
+#include "broker/listeners.h"
+#include "broker/repair/repair_services.h"
 #include "broker/view/cluster_time.h"
 
 namespace strandlog::broker {
@@ -13,7 +18,6 @@ constexpr int64_t kStopPatienceMs = 3000;
 constexpr int64_t kSealPatienceMs = 500;       // the last of them
 constexpr int64_t kRescuePatienceMs = 30'000;  // more, where all that is stored is at stake
 constexpr size_t kMostFaultyTold = 1000;
-constexpr uint32_t kInternalRequestMs = 5000;
 }  // namespace
 
 Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random,
@@ -27,8 +31,17 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
       state_store_(state),
       transport_(transport),
       events_(told),
-      worker_(worker),
-      kafka_listener_(kafka_backend_, kafka_port) {}
+      cluster_(std::make_unique<ClusterServices>(context_)),
+      partitions_(std::make_unique<PartitionServices>(context_, space_, worker)),
+      repair_(std::make_unique<RepairServices>(context_)),
+      coordinators_(std::make_unique<Coordinators>(context_, *partitions_)),
+      listeners_(std::make_unique<Listeners>(context_, Listeners::Ports{transport, kafka_port},
+                                             security_, events_, *cluster_, *partitions_,
+                                             *coordinators_, *repair_)),
+      services_{cluster_.get(), partitions_.get(), repair_.get(), coordinators_.get(),
+                listeners_.get()} {}
+
+Shard::~Shard() = default;
 
 Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId store_id,
                                            Clock& clock, Random& random, store::Store& store,
@@ -46,10 +59,10 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
   shard->turn_.wall_ms = clock.wall_ms();
   shard->next_tick_ = shard->turn_.now;
   shard->worth_telling_ = store.durable();
-  if (!shard->founding_.restore()) {
+  if (!shard->cluster_->founding.restore()) {
     return Error{Code::kCorruption, "the bootstrap document in the journal cannot be read"};
   }
-  TRY(shard->gate_.restore());
+  TRY(shard->listeners_->gate.restore());
   for (const auto& [uid, state] : store.replicas()) {
     if (state.life == store::Life::kDead) continue;
     shard->replicas_.open(uid, state.life == store::Life::kLive);
@@ -63,11 +76,11 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
   if (config.is_unverified_copy && !shard->replicas_.all().empty()) {
     shard->reporter_.tell(events::kDirectoryCopied,
                           {kv("replicas", shard->replicas_.all().size())});
-    shard->copy_guard_.hold_all();
+    shard->cluster_->copy_guard.hold_all();
   }
-  if (config.found_alone) shard->founding_.found_alone();
+  if (config.found_alone) shard->cluster_->founding.found_alone();
   for (const std::string& seed : config.seeds) shard->peers_.add_seed(seed);
-  shard->control_.join_if_founded(shard->founding_);
+  shard->cluster_->control.join_if_founded(shard->cluster_->founding);
   if (shard->broker_state_.founding == wire::FoundingState::kBlank) {
     shard->reporter_.tell(events::kBlank, {kv("broker", config.id), kv("listen", config.advertise),
                                            kv("seeds", config.seeds.size())});
@@ -83,37 +96,32 @@ void Shard::run_once() {
   receive();
   finish_disk();
   // Leaders send on until they hear of it, and there is room for little of that.
-  const bool has_room = machine_.is_full() || store_.room_for(0).ok();
-  if (!has_room && store_.room_for(0).error().code == Code::kDiskFull) {
-    machine_.watch_space(retention_.is_near_budget());
-  }
+  const bool has_room = cluster_->machine.is_full() || store_.room_for(0).ok();
+  if (!has_room && store_.room_for(0).error().code == Code::kDiskFull) watch_space();
   tick();
   settle();
-  time_lookups_.run();
-  compactor_.run();
-  run_transactions();
-  kafka_listener_.respond();
-  run_transactions();
+  for (Service* service : services_) service->run();
+  coordinators_->run_transactions(internal_client());
+  listeners_->kafka.respond();
+  coordinators_->run_transactions(internal_client());
   settle();  // a Kafka request may have gone on to its next step
   send();    // before the write: the leader's disk is not on the path
   submit();  // one write, one flush
-  expire();
+  for (Service* service : services_) service->expire();
   if (!stop_deadline_) return;
   is_sealing_ = has_ended_all() || turn_.now >= stop_deadline_->plus_ms(-kSealPatienceMs);
   if (is_sealing_) seal();
 }
 
-void Shard::watch_copy() {
-  if (copy_guard_.held() == 0) return;
-  copy_guard_.tick();
-  if (copy_guard_.held() == 0) reporter_.tell(events::kCopyVerified, {});
+void Shard::watch_space() {
+  cluster_->machine.watch_space(partitions_->retention.is_near_budget());
 }
 
 // Nothing more is taken, and so nothing promised.
 void Shard::seal() {
   transport_.poll(net_events_);
   net_events_.clear();
-  scrub_.look_for_deleted_files();
+  repair_->scrub.look_for_deleted_files();
   finish_disk();
   submit();
   if (!store_.writing()) store_.seal();
@@ -126,28 +134,28 @@ void Shard::seal() {
 }
 
 void Shard::receive() {
-  appends_.run();
+  partitions_->appends.run();
   transport_.poll(net_events_);
   for (const NetEvent& event : net_events_) {
     if (!event.incoming || event.listener == ListenerKind::kPeer) {
-      peer_listener_.on_event(event);
+      listeners_->peer.on_event(event);
     } else if (event.kind == NetEvent::Kind::kMessage) {
-      native_listener_.on_message(event);
+      listeners_->native.on_message(event);
     }
   }
   net_events_.clear();
-  kafka_listener_.receive();
+  listeners_->kafka.receive();
 }
 
 void Shard::finish_disk() {
   store_.poll(store_events_);
   for (const store::StoreEvent& event : store_events_) {
     if (const auto* durable = std::get_if<store::RoundDurable>(&event)) {
-      metrics_.histograms["journal_write_us"].add(
-          static_cast<uint64_t>(turn_.now.us - machine_.writing_since().value_or(turn_.now).us));
+      metrics_.histograms["journal_write_us"].add(static_cast<uint64_t>(
+          turn_.now.us - cluster_->machine.writing_since().value_or(turn_.now).us));
       if (!durable->touched.empty()) worth_telling_ = durable->round;
       replicas_.on_durable(*durable);
-      founding_.on_durable();
+      cluster_->founding.on_durable();
     } else if (const auto* read = std::get_if<store::ReadDone>(&event)) {
       on_read(*read);
     } else if (const auto* damaged = std::get_if<store::EntriesDamaged>(&event)) {
@@ -166,16 +174,8 @@ void Shard::finish_disk() {
 }
 
 void Shard::on_read(const store::ReadDone& event) {
-  uint64_t owner = ticket_owner(event.ticket);
-  if (owner == kSendTickets) replicas_.on_read(event);
-  if (owner == kFetchTickets) fetch_.on_read(event);
-  if (owner == kCatalogTickets) control_.on_read(event);
-  if (owner == kScrubTickets) scrub_.on_read(event);
-  if (owner == kGroupTickets) logs_.on_read(event);
-  if (owner == kMendTickets) mending_.on_read(event);
-  if (owner == kListTickets) list_offsets_.on_read(event);
-  if (owner == kTimeTickets) time_lookups_.on_read(event);
-  if (owner == kCompactionTickets) compactor_.on_read(event);
+  if (ticket_owner(event.ticket) == kSendTickets) replicas_.on_read(event);
+  for (Service* service : services_) service->on_read(event);
 }
 
 // Another replica has what this one cannot read any more; where all are damaged, each in another
@@ -184,7 +184,7 @@ void Shard::on_damage(const store::EntriesDamaged& event) {
   if (replicas_.on_damage(event)) {
     reporter_.tell_of(event.uid, events::kEntriesDamaged, {kv("why", event.what)});
   }
-  if (event.is_unreadable) mending_.leave(event.uid, event.entries.first);
+  if (event.is_unreadable) repair_->mending.leave(event.uid, event.entries.first);
   Replica* replica = replicas_.find(event.uid);
   const Index first = event.entries.first;
   const bool serves = replica && replica->group;
@@ -194,8 +194,8 @@ void Shard::on_damage(const store::EntriesDamaged& event) {
   if (serves && is_one && health_.is_rotten_everywhere(*replica, first)) {
     replica->lost.insert(first);
   }
-  if (has_heir) policy_.on_unreadable(event.uid);
-  policy_.give_way();
+  if (has_heir) cluster_->policy.on_unreadable(event.uid);
+  cluster_->policy.give_way();
 }
 
 void Shard::tick() {
@@ -212,108 +212,29 @@ void Shard::tick() {
     }
     replicas_.tick();
     health_.watch_brokers(turn_.now);
-    gate_.look_for_silent_brokers();
-    machine_.watch_space(retention_.is_near_budget());
-    machine_.watch_clock();
-    watch_copy();
-    if (catalog_.wanted(self_.address.broker) != wire::Wanted::kActive ||
-        !broker_state_.unsupported_entry.empty()) {
-      policy_.drain();
-    }
-    if (machine_.is_full()) policy_.give_way_to_space();
-    transfers_.tick();
-    time_index_.tick();
-    transactions_.tick();
-    forwarder_.expire();
+    watch_space();
+    for (Service* service : services_) service->tick();
   }
-  machine_.watch_disk();
-  if (stop_deadline_) policy_.hand_over();
-  control_.tick();
-  for (OutgoingRequest& request : control_.take_requests()) send_own(std::move(request));
-  retention_.tick();
-  scrub_.tick();
-  cut_logs_.tick();
-  mending_.tick();
-  logs_.tick();
-  groups_.tick();
-  policy_.give_way();
+  for (Service* service : services_) service->poll();
+  internal_client().send_all(cluster_->control.take_requests());
+  cluster_->policy.give_way();
 }
 
 void Shard::settle() {
   // Acting on an event may decide more; the commit and term rules bound how often.
   for (auto events = replicas_.settle(turn_.now); !events.empty();
        events = replicas_.settle(turn_.now)) {
-    for (const ReplicaEvent& event : events) act(event);
-  }
-}
-
-// A request to this broker may get its response at once, and lead to the next one.
-void Shard::run_transactions() {
-  for (;;) {
-    transactions_.run();
-    transaction_gate_.run();
-    if (outbox_.empty()) return;
-    for (OutgoingRequest& request : std::exchange(outbox_, {})) send_own(std::move(request));
-  }
-}
-
-void Shard::send_own(OutgoingRequest request) {
-  InternalClient::Callback done;
-  if (request.done) {
-    done = [inner = std::move(request.done)](Outcome<wire::AnswerBody> outcome) {
-      inner({std::move(outcome.error), std::move(outcome.answer)});
-    };
-  }
-  internal_client_.send(Principal::broker(), request.broker, std::move(request.body),
-                        kInternalRequestMs, std::move(done));
-}
-
-void Shard::act(const ReplicaEvent& event) {
-  using Kind = ReplicaEvent::Kind;
-  const Replica* acts = replicas_.find(event.uid);
-  bool catalog =
-      control_.follower().begun() && acts && acts->spec.group == control_.follower().group();
-  switch (event.kind) {
-    case Kind::kCommitted:
-    case Kind::kDurable:
-      if (acts) produce_.advanced(*acts);
-      if (event.kind == Kind::kCommitted) fetch_.advanced(event.uid);
-      if (event.kind == Kind::kCommitted) time_index_.advanced(event.uid);
-      if (acts) logs_.advanced(*acts);
-      if (catalog) control_.advanced();
-      break;
-    case Kind::kLeads:
-      ++metrics_.counters["elections_won_total"];
-      if (machine_.is_stalled()) replicas_.step_down(event.uid);  // its disk still does not answer
-      announcer_.announce_leader(event.uid);
-      compactor_.on_elected(event.uid);
-      if (acts && acts->spec.topic_name == wire::kGroupsTopic)
-        kafka_backend_.late_requests().on_elected(acts->spec.partition);
-      break;
-    case Kind::kLostLeadership:
-      produce_.lost_leadership(event.uid);
-      logs_.lost_leadership(event.uid);
-      fetch_.advanced(event.uid);
-      if (catalog) control_.lost_leadership();
-      announcer_.announce_leader(event.uid);
-      break;
-    case Kind::kLeaderChanged:
-      announcer_.announce_leader(event.uid);
-      break;
-    case Kind::kReadReady:
-      fetch_.on_read_index(event.read);
-      list_offsets_.on_read_index(event.read);
-      produce_.on_read_index(event.read);
-      groups_.on_read_index(event.read);
-      control_.on_read_index(event.read);
-      break;
+    for (const ReplicaEvent& event : events) {
+      // Applying the catalog may close the replica, so each service looks it up again.
+      for (Service* service : services_) service->on_event(event, replicas_.find(event.uid));
+    }
   }
 }
 
 void Shard::send() {
   space_.update();
-  announcer_.flush();
-  gate_.keep_remembered_stores();
+  cluster_->announcer.flush();
+  listeners_->gate.keep_remembered_stores();
   Peers::Announcement announcement;
   announcement.cluster = broker_state_.cluster;
   announcement.durable_round = worth_telling_;
@@ -321,13 +242,14 @@ void Shard::send() {
   announcement.founding = broker_state_.founding;
   announcement.clocks = turn_.clock.reading();
   if (broker_state_.founding == wire::FoundingState::kFounded)
-    announcement.document = founding_.document();
+    announcement.document = cluster_->founding.document();
   announcement.waits = turn_.now < broker_state_.waits_until;
-  if (!announcement.waits) announcement.registration = control_.follower().registration();
-  broker_state_.is_registered = control_.follower().begun() && !control_.follower().registration();
+  if (!announcement.waits) announcement.registration = cluster_->control.follower().registration();
+  broker_state_.is_registered =
+      cluster_->control.follower().begun() && !cluster_->control.follower().registration();
   announcement.outcast = !broker_state_.outcast.empty();
-  announcement.catalog = control_.report();
-  announcement.full = machine_.is_full();
+  announcement.catalog = cluster_->control.report();
+  announcement.full = cluster_->machine.is_full();
   announcement.crowded = health_.is_crowded(self_.address.broker);
   announcement.longest_log = health_.longest_log(self_.address.broker);
   announcement.space = health_.space(self_.address.broker);
@@ -337,14 +259,26 @@ void Shard::send() {
   for (const auto& entries : replicas_.damaged()) {
     if (announcement.damaged.size() < kMostFaultyTold) announcement.damaged.push_back(entries);
   }
-  announcement.lacking = cut_logs_.lacking(kMostFaultyTold);
+  announcement.lacking = repair_->cut_logs.lacking(kMostFaultyTold);
   peers_.flush(turn_.now, config_.heartbeat_ms, announcement);
   told_dropped_ = peers_.dropped();
-  told_deferred_ = appends_.bytes();
+  told_deferred_ = partitions_->appends.bytes();
 }
 
+std::string Shard::state() const { return listeners_->admin.state(); }
+
+bool Shard::is_full() const { return cluster_->machine.is_full(); }
+
+bool Shard::is_unverified_copy() const {
+  return cluster_->copy_guard.held() > 0 || !broker_state_.outcast.empty();
+}
+
+InternalClient& Shard::internal_client() { return listeners_->internal_client; }
+
+const Inspector& Shard::inspector() const { return listeners_->inspector; }
+
 ClusterId Shard::cluster() const {
-  return founding_.is_durable() ? broker_state_.cluster : ClusterId{};
+  return cluster_->founding.is_durable() ? broker_state_.cluster : ClusterId{};
 }
 
 // A leader repeats that it leads, and knows within a second when no majority hears it any more.
@@ -359,7 +293,7 @@ bool Shard::is_led_everywhere() const {
         turn_.now.plus_ms(-2 * LeaderAnnouncer::repeat_ms(leaders_.all().size()));
     return led_here.contains(group) || (was_heard && locator_.leader_of(group) != nullptr);
   };
-  const CatalogFollower& follower = control_.follower();
+  const CatalogFollower& follower = cluster_->control.follower();
   const bool knows_all = follower.begun() && !follower.registration() && is_led(follower.group());
   if (!knows_all || !broker_state_.outcast.empty() || !catalog_.written_off().empty()) return false;
   if (!replicas_.damaged().empty()) return false;
@@ -390,13 +324,7 @@ bool Shard::has_all_copies() const {
 
 void Shard::submit() {
   if (store_.dirty() && !store_.writing()) store_.submit();
-  machine_.note_disk_work();
-}
-
-void Shard::expire() {
-  produce_.expire();
-  fetch_.expire();
-  list_offsets_.expire();
+  cluster_->machine.note_disk_work();
 }
 
 void Shard::begin_stop() {
@@ -421,17 +349,15 @@ bool Shard::has_ended_all() const {
         }
         return false;  // nobody to hand it to
       });
-  return !leads && !store_.dirty() && !store_.writing() && produce_.waiting() == 0;
+  return !leads && !store_.dirty() && !store_.writing() && partitions_->produce.waiting() == 0;
 }
 
 Time Shard::next_deadline() const {
   if (is_sealing_) return turn_.now.plus_ms(config_.tick_ms);  // or the disk wakes it
-  Time next = std::min({next_tick_, produce_.next_deadline(), fetch_.next_deadline(),
-                        list_offsets_.next_deadline(), kafka_listener_.next_deadline(),
-                        compactor_.next_deadline()});
-  if (transactions_.is_ready() || transaction_gate_.is_ready()) next = turn_.now;
-  if (appends_.is_ready() || time_lookups_.is_ready() || store_.is_ready()) next = turn_.now;
-  if (store_.dirty() && !store_.writing()) next = turn_.now;
+  Time next = next_tick_;
+  for (const Service* service : services_)
+    next = std::min(next, std::max(service->next_deadline(), turn_.now));
+  if (store_.is_ready() || (store_.dirty() && !store_.writing())) next = turn_.now;
   if (auto send = replicas_.next_send()) next = std::min(next, *send);
   return next;
 }

@@ -7,17 +7,22 @@
 #include <vector>
 
 #include "base/env.h"
-#include "broker/api/inspector.h"
-#include "broker/api/internal_client.h"
-#include "broker/api/native_listener.h"
-#include "broker/api/peer_listener.h"
-#include "broker/cluster/machine_watch.h"
-#include "broker/kafka/listener.h"
-#include "broker/repair/scrub.h"
+#include "broker/kafka/port.h"
+#include "broker/security/security.h"
 #include "broker/space/space_account.h"
-#include "store/store.h"
+#include "broker/view/service.h"
+#include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
+
+class ClusterServices;
+class Inspector;
+class InternalClient;
+class Worker;
+struct Coordinators;
+struct Listeners;
+struct PartitionServices;
+struct RepairServices;
 
 /// Used by one thread. Never blocks: the caller waits for sockets and disk between turns.
 class Shard {
@@ -29,6 +34,7 @@ class Shard {
                                              store::StateStore& state_store, Transport& transport,
                                              Events& told, KafkaPort kafka_port = {},
                                              Worker* worker = nullptr);
+  ~Shard();
 
   /// One turn.
   void run_once();
@@ -40,11 +46,11 @@ class Shard {
   /// Set when the process must end at once. kStale: the store is an older copy, and nobody needs
   /// it; any other: the disk failed.
   const std::optional<Error>& failure() const { return broker_state_.failure; }
-  std::string state() const { return admin_.state(); }
+  std::string state() const;
   /// The cluster this broker belongs to once its journal says so for good; nil before.
   ClusterId cluster() const;
   /// The disk took no records a moment ago.
-  bool is_full() const { return machine_.is_full(); }
+  bool is_full() const;
   /// Whether what this broker once had, and lost or set aside, is with others as far as anybody can
   /// tell: its catalog is up to date, each partition has a leader that a majority heard a moment
   /// ago, none lacks a record, and nothing was ever given up (ADR 18).
@@ -56,12 +62,10 @@ class Shard {
   const Catalog& catalog() const { return catalog_; }
   const ClusterClock& cluster_clock() const { return turn_.clock; }
   /// The data directory is a copy, and not every replica's voters have confirmed it yet.
-  bool is_unverified_copy() const {
-    return copy_guard_.held() > 0 || !broker_state_.outcast.empty();
-  }
+  bool is_unverified_copy() const;
   /// For the HTTP port. Call them between turns, and run a turn afterwards.
-  InternalClient& internal_client() { return internal_client_; }
-  const Inspector& inspector() const { return inspector_; }
+  InternalClient& internal_client();
+  const Inspector& inspector() const;
   /// For the HTTP port and the ZAP handler.
   Security& security() { return security_; }
   /// Every part reads this object. Only a reload of settings or keys may change it, between turns.
@@ -79,18 +83,14 @@ class Shard {
   void finish_disk();
   void tick();
   void settle();
-  void run_transactions();
   void send();
   void submit();
-  void expire();
   bool has_ended_all() const;
   void seal();
 
   void on_read(const store::ReadDone& event);
   void on_damage(const store::EntriesDamaged& event);
-  void act(const ReplicaEvent& event);
-  void watch_copy();
-  void send_own(OutgoingRequest request);
+  void watch_space();
 
   // Each member takes references to earlier ones only.
   BrokerConfig config_;
@@ -101,7 +101,6 @@ class Shard {
   store::StateStore& state_store_;
   Transport& transport_;
   Events& events_;
-  Worker* worker_;
   Turn turn_{config_.max_clock_skew_ms};
   BrokerState broker_state_;
   Metrics metrics_;
@@ -119,81 +118,13 @@ class Shard {
                       peers_,  catalog_, health_, metrics_};
   Security security_{config_, turn_, broker_state_, catalog_, transport_, metrics_, reporter_};
 
-  // ---- the cluster
-  CopyGuard copy_guard_{self_.address.broker, replicas_, catalog_};
-  Founding founding_{self_, turn_, broker_state_, store_, random_, reporter_};
-  ControlPlane control_{context_};
-  LeaderAnnouncer announcer_{self_, turn_, replicas_, peers_, leaders_};
-  LeadershipPolicy policy_{self_, turn_, broker_state_, replicas_, catalog_, health_};
-  LeaderTransfers transfers_{config_, self_, turn_, replicas_, catalog_, locator_, health_};
-  MachineWatch machine_{config_, self_,   turn_,    store_,    replicas_,
-                        peers_,  health_, metrics_, reporter_, policy_};
-
-  // ---- partitions and groups
-  ProducerIds producer_ids_{self_, catalog_};
-  Produce produce_{config_,  producer_ids_, turn_,   store_,  replicas_,
-                   catalog_, locator_,      health_, metrics_};
-  Fetch fetch_{config_, turn_, store_, replicas_, locator_, health_, metrics_};
-  ListOffsets list_offsets_{config_, turn_, store_, replicas_, locator_, health_};
-  TimeIndex time_index_{turn_, store_, state_store_, replicas_};
-  TimeLookups time_lookups_{config_, turn_, store_, replicas_, locator_, health_, time_index_};
-  Retention retention_{config_,  self_,    turn_,   broker_state_, store_,   replicas_,
-                       catalog_, locator_, health_, metrics_,      reporter_};
-  CoordinatorLogs logs_{context_};
-  Groups groups_{config_, turn_, random_, replicas_, catalog_, logs_};
-
-  Compactor compactor_{{config_, turn_, store_, replicas_, catalog_, health_, space_, metrics_},
-                       locator_,
-                       reporter_,
-                       worker_};
-  RequestOutbox outbox_;
-  TransactionCoordinator transactions_{config_,       turn_,   catalog_, locator_, logs_,
-                                       producer_ids_, outbox_, metrics_, reporter_};
-
-  // ---- repair
-  Scrub scrub_{config_, self_, turn_, store_, reporter_};
-  CutLogs cut_logs_{turn_, store_, replicas_};
-  Mending mending_{turn_, store_, replicas_, peers_, catalog_, health_, metrics_, reporter_};
-
-  // ---- requests and peer messages
-  Admin admin_{self_,    turn_,   broker_state_, store_,  replicas_, catalog_,
-               locator_, health_, metrics_,      events_, control_,  copy_guard_};
-  AppendQueue appends_{config_, turn_, broker_state_, store_, replicas_, metrics_, produce_};
-  TransactionGate transaction_gate_{config_,  turn_,    catalog_, locator_,
-                                    appends_, produce_, groups_,  outbox_};
-  Dispatcher dispatcher_{
-      self_,      turn_,         broker_state_,    catalog_,   metrics_,      founding_,
-      control_,   appends_,      produce_,         fetch_,     list_offsets_, time_lookups_,
-      retention_, groups_,       admin_,           transfers_, locator_,      security_,
-      compactor_, transactions_, transaction_gate_};
-  Forwarder forwarder_{self_, turn_, peers_, health_, dispatcher_};
-  InternalClient internal_client_{self_, dispatcher_, forwarder_};
-  Inspector inspector_{self_,    broker_state_, replicas_, catalog_,
-                       locator_, health_,       metrics_,  admin_};
-  NativeListener native_listener_{turn_,    broker_state_, transport_,
-                                  metrics_, security_,     dispatcher_};
-  PeerGate gate_{config_, self_,    turn_,    broker_state_, store_,    replicas_,
-                 peers_,  catalog_, metrics_, reporter_,     founding_, control_};
-  PeerListener peer_listener_{self_,
-                              turn_,
-                              replicas_,
-                              peers_,
-                              catalog_,
-                              locator_,
-                              health_,
-                              metrics_,
-                              gate_,
-                              control_,
-                              copy_guard_,
-                              announcer_,
-                              appends_,
-                              cut_logs_,
-                              mending_,
-                              forwarder_,
-                              security_.authenticator};
-  Backend kafka_backend_{config_,  turn_,       broker_state_, random_,   catalog_, metrics_,
-                         control_, dispatcher_, forwarder_,    security_, health_};
-  KafkaListener kafka_listener_;
+  // ---- all other parts, in groups whose headers only shard.cc needs
+  std::unique_ptr<ClusterServices> cluster_;
+  std::unique_ptr<PartitionServices> partitions_;
+  std::unique_ptr<RepairServices> repair_;
+  std::unique_ptr<Coordinators> coordinators_;
+  std::unique_ptr<Listeners> listeners_;
+  std::vector<Service*> services_;  ///< those five, in the order of their timers
 
   // ---- the loop's own state
   uint64_t& told_dropped_ = metrics_.counters["peer_messages_dropped_total"];

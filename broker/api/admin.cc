@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/version.h"
+#include "broker/controller/control_plane.h"
 
 namespace strandlog::broker {
 namespace {

@@ -11,7 +11,6 @@
 #include "broker/common/events.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
-#include "broker/controller/control_plane.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
@@ -19,6 +18,8 @@
 #include "store/store.h"
 
 namespace strandlog::broker {
+
+class ControlPlane;
 
 class Admin {
  public:

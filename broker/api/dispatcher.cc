@@ -4,9 +4,34 @@
 #include <string>
 #include <utility>
 
+#include "broker/api/admin.h"
+#include "broker/api/coordinators.h"
 #include "broker/api/describe_access.h"
+#include "broker/api/partition_services.h"
+#include "broker/controller/cluster_services.h"
 
 namespace strandlog::broker {
+
+Dispatcher::Dispatcher(const ShardContext& context, Security& security, Admin& admin,
+                       ClusterServices& cluster, PartitionServices& partitions,
+                       Coordinators& coordinators)
+    : self_(context.self),
+      turn_(context.turn),
+      broker_state_(context.broker_state),
+      catalog_(context.catalog),
+      metrics_(context.metrics),
+      locator_(context.locator),
+      security_(security),
+      admin_(admin),
+      cluster_(cluster),
+      partitions_(partitions),
+      coordinators_(coordinators) {}
+
+bool Dispatcher::is_backlogged(const wire::TopicPartition& where) const {
+  return partitions_.appends.is_backlogged(where);
+}
+
+const wire::LeaderNotice* Dispatcher::controller() const { return cluster_.control.leader(); }
 
 void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
                           const std::vector<Bytes>& frames) {
@@ -26,6 +51,28 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
   PendingRequest pending{to, std::move(request.body), frames};
   if (authorize(pending) && apply_quota(pending)) serve(pending.to, pending.body, pending.frames);
 }
+
+template <class Request>
+void Dispatcher::dispatch_classic(const Principal& principal, const Request& request,
+                                  const KafkaClient& client, KafkaReply<Request> reply) {
+  ++metrics_.counters["requests_total"];
+  if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka) {
+    return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});
+  }
+  if (!authorize(principal, Access::group(security::Operation::kRead, request.group)).ok())
+    return reply({.error = kafka::ErrorCode::kGroupAuthorizationFailed});
+  coordinators_.groups.handle(request, client, std::move(reply));
+}
+
+template void Dispatcher::dispatch_classic(const Principal&, const kafka::JoinGroupRequest&,
+                                           const KafkaClient&, KafkaReply<kafka::JoinGroupRequest>);
+template void Dispatcher::dispatch_classic(const Principal&, const kafka::SyncGroupRequest&,
+                                           const KafkaClient&, KafkaReply<kafka::SyncGroupRequest>);
+template void Dispatcher::dispatch_classic(const Principal&, const kafka::HeartbeatRequest&,
+                                           const KafkaClient&, KafkaReply<kafka::HeartbeatRequest>);
+template void Dispatcher::dispatch_classic(const Principal&, const kafka::LeaveGroupRequest&,
+                                           const KafkaClient&,
+                                           KafkaReply<kafka::LeaveGroupRequest>);
 
 // A Kafka connection stops reading while its user is throttled. ZeroMQ cannot do that for one
 // client, so a native client that ignores the throttle time gets errors.
@@ -48,7 +95,7 @@ bool Dispatcher::apply_quota(PendingRequest& request) {
                                {},
                                {}};
     if (produce && produce->items.size() <= wire::kMaxBlobFrames) {
-      produce_.refuse(request.to, *produce, request.frames, busy);
+      partitions_.produce.refuse(request.to, *produce, request.frames, busy);
     } else {
       request.to.fail(busy);
     }
@@ -129,79 +176,79 @@ void Dispatcher::route(const Call& call, const wire::MetadataRequest& request) {
 
 void Dispatcher::route(const Call& call, wire::ProduceRequest& request) {
   if (!request.transactional_id.empty())
-    return transaction_gate_.add(call.to, std::move(request), turn_.now.plus_ms(call.deadline_ms),
-                                 call.frames);
-  appends_.add_produce(call.to, std::move(request), turn_.now.plus_ms(call.deadline_ms),
-                       call.frames);
+    return coordinators_.transaction_gate.add(call.to, std::move(request),
+                                              turn_.now.plus_ms(call.deadline_ms), call.frames);
+  partitions_.appends.add_produce(call.to, std::move(request), turn_.now.plus_ms(call.deadline_ms),
+                                  call.frames);
 }
 
 void Dispatcher::route(const Call& call, const wire::FetchRequest& request) {
-  fetch_.handle(call.to, request, call.deadline_ms);
+  partitions_.fetch.handle(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::ListOffsetsRequest& request) {
-  list_offsets_.handle(call.to, request, call.deadline_ms);
+  partitions_.list_offsets.handle(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::OffsetsForTimesRequest& request) {
-  time_lookups_.handle(call.to, request, call.deadline_ms);
+  partitions_.time_lookups.handle(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::SetLogStartRequest& request) {
-  control_.operate(call.to, request, call.deadline_ms);
+  cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::ProducerIdRequest& request) {
-  produce_.handle(call.to, request);
+  partitions_.produce.handle(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::TrimRequest& request) {
-  retention_.handle(call.to, request);
+  partitions_.retention.handle(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::CreateTopicRequest& request) {
-  control_.change_topic(call.to, request, call.deadline_ms);
+  cluster_.control.change_topic(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::AlterTopicRequest& request) {
-  control_.change_topic(call.to, request, call.deadline_ms);
+  cluster_.control.change_topic(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::DeleteTopicRequest& request) {
-  control_.change_topic(call.to, request, call.deadline_ms);
+  cluster_.control.change_topic(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::WantBrokerRequest& request) {
-  control_.operate(call.to, request, call.deadline_ms);
+  cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::MoveReplicaRequest& request) {
-  control_.operate(call.to, request, call.deadline_ms);
+  cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::CancelMoveRequest& request) {
-  control_.operate(call.to, request, call.deadline_ms);
+  cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::ReassignRequest& request) {
-  control_.operate(call.to, request, call.deadline_ms);
+  cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::BalanceRequest& request) {
-  control_.balance(call.to, request, call.deadline_ms);
+  cluster_.control.balance(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::ReportSizesRequest& request) {
-  control_.report_sizes(call.to, request);
+  cluster_.control.report_sizes(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::WriteOffRequest& request) {
-  control_.force_recovery(call.to, request, call.deadline_ms);
+  cluster_.control.force_recovery(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::TransferLeaderRequest& request) {
-  const bool is_accepted = transfers_.handle(call.to, request, call.deadline_ms);
-  if (is_accepted && !request.is_balancing) control_.hold(request.where);
+  const bool is_accepted = cluster_.transfers.handle(call.to, request, call.deadline_ms);
+  if (is_accepted && !request.is_balancing) cluster_.control.hold(request.where);
 }
 
 void Dispatcher::route(const Call& call, const wire::GroupHeartbeatRequest& request) {
@@ -212,21 +259,22 @@ void Dispatcher::route(const Call& call, const wire::GroupHeartbeatRequest& requ
       return authorizer.allows(principal, Access::topic(security::Operation::kDescribe, topic));
     };
   }
-  groups_.handle(call.to, request, call.deadline_ms, may_match);
+  coordinators_.groups.handle(call.to, request, call.deadline_ms, may_match);
 }
 
 void Dispatcher::route(const Call& call, const wire::CommitOffsetsRequest& request) {
   if (!request.commit.transactional_id.empty())
-    return transaction_gate_.add(call.to, request, turn_.now.plus_ms(call.deadline_ms));
-  groups_.handle(call.to, request);
+    return coordinators_.transaction_gate.add(call.to, request,
+                                              turn_.now.plus_ms(call.deadline_ms));
+  coordinators_.groups.handle(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::DescribeGroupsRequest& request) {
-  groups_.handle(call.to, request, call.deadline_ms);
+  coordinators_.groups.handle(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::DeleteGroupRequest& request) {
-  groups_.handle(call.to, request);
+  coordinators_.groups.handle(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::DescribePartitionsRequest& request) {
@@ -242,29 +290,29 @@ void Dispatcher::route(const Call& call, const wire::EventsRequest& request) {
 }
 
 void Dispatcher::route(const Call& call, const wire::FoundRequest& request) {
-  founding_.handle(call.to, request);
-  control_.join_if_founded(founding_);
+  cluster_.founding.handle(call.to, request);
+  cluster_.control.join_if_founded(cluster_.founding);
 }
 
 void Dispatcher::route(const Call& call, const wire::AlterAccessRequest& request) {
-  control_.operate(call.to, request, call.deadline_ms);
+  cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
 void Dispatcher::route(const Call& call, const wire::CompactRequest& request) {
-  compactor_.handle(call.to, request);
+  partitions_.compactor.handle(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::TransactionRequest& request) {
-  transactions_.handle(call.to, request, turn_.now.plus_ms(call.deadline_ms));
+  coordinators_.transactions.handle(call.to, request, turn_.now.plus_ms(call.deadline_ms));
 }
 
 void Dispatcher::route(const Call& call, const wire::WriteMarkersRequest& request) {
-  if (!request.group.empty()) return groups_.handle(call.to, request);
-  produce_.handle(call.to, request, turn_.now.plus_ms(call.deadline_ms));
+  if (!request.group.empty()) return coordinators_.groups.handle(call.to, request);
+  partitions_.produce.handle(call.to, request, turn_.now.plus_ms(call.deadline_ms));
 }
 
 void Dispatcher::route(const Call& call, const wire::DescribeTransactionsRequest& request) {
-  transactions_.handle(call.to, request);
+  coordinators_.transactions.handle(call.to, request);
 }
 
 void Dispatcher::route(const Call& call, const wire::DescribeAccessRequest& request) {

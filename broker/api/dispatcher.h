@@ -1,31 +1,18 @@
 // Dispatcher: the one way from a listener to the request handlers.
 #pragma once
 
-#include <utility>
 #include <vector>
 
-#include "base/metrics.h"
 #include "broker/api/access_rules.h"
-#include "broker/api/admin.h"
-#include "broker/api/append_queue.h"
-#include "broker/api/transaction_gate.h"
-#include "broker/catalog/catalog.h"
-#include "broker/cluster/founding.h"
-#include "broker/cluster/leader_transfers.h"
-#include "broker/common/broker_state.h"
-#include "broker/common/turn.h"
-#include "broker/compaction/compactor.h"
-#include "broker/controller/control_plane.h"
-#include "broker/coordinator/groups.h"
-#include "broker/coordinator/transaction_coordinator.h"
-#include "broker/partition/fetch.h"
-#include "broker/partition/list_offsets.h"
-#include "broker/partition/produce.h"
-#include "broker/partition/retention.h"
-#include "broker/partition/time_lookups.h"
-#include "broker/replication/peers.h"
+#include "broker/coordinator/kafka_client.h"
+#include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
+
+class Admin;
+class ClusterServices;
+struct Coordinators;
+struct PartitionServices;
 
 /// Every client request of every protocol passes here. The dispatcher checks the cluster's
 /// identity, decides whether this broker may serve the request now, authorizes it, charges the
@@ -35,34 +22,8 @@ class Dispatcher {
   /// A longer deadline is reduced to this one.
   static constexpr uint32_t kMaxDeadlineMs = 300'000;
 
-  Dispatcher(const Self& self, const Turn& turn, const BrokerState& broker_state,
-             const Catalog& catalog, Metrics& metrics, Founding& founding, ControlPlane& control,
-             AppendQueue& appends, Produce& produce, Fetch& fetch, ListOffsets& list_offsets,
-             TimeLookups& time_lookups, Retention& retention, Groups& groups, Admin& admin,
-             LeaderTransfers& transfers, const PartitionLocator& locator, Security& security,
-             Compactor& compactor, TransactionCoordinator& transactions,
-             TransactionGate& transaction_gate)
-      : self_(self),
-        turn_(turn),
-        broker_state_(broker_state),
-        catalog_(catalog),
-        metrics_(metrics),
-        founding_(founding),
-        control_(control),
-        appends_(appends),
-        produce_(produce),
-        fetch_(fetch),
-        list_offsets_(list_offsets),
-        time_lookups_(time_lookups),
-        retention_(retention),
-        groups_(groups),
-        admin_(admin),
-        transfers_(transfers),
-        locator_(locator),
-        security_(security),
-        compactor_(compactor),
-        transactions_(transactions),
-        transaction_gate_(transaction_gate) {}
+  Dispatcher(const ShardContext& context, Security& security, Admin& admin,
+             ClusterServices& cluster, PartitionServices& partitions, Coordinators& coordinators);
 
   /// `frames` are the record batches of a produce. The response may reach `to` during the call.
   void dispatch(const ReplyTo& to, wire::Request request, const std::vector<Bytes>& frames);
@@ -71,21 +32,13 @@ class Dispatcher {
     return security_.authorizer.require(principal, access);
   }
   /// For a protocol whose producers must wait instead of getting kBusy.
-  bool is_backlogged(const wire::TopicPartition& where) const {
-    return appends_.is_backlogged(where);
-  }
+  bool is_backlogged(const wire::TopicPartition& where) const;
+  /// The reachable controller, or null.
+  const wire::LeaderNotice* controller() const;
   /// Like dispatch(), for a request of Kafka's classic group protocol, which has no native form.
   template <class Request>
   void dispatch_classic(const Principal& principal, const Request& request,
-                        const KafkaClient& client, KafkaReply<Request> reply) {
-    ++metrics_.counters["requests_total"];
-    if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka) {
-      return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});
-    }
-    if (!authorize(principal, Access::group(security::Operation::kRead, request.group)).ok())
-      return reply({.error = kafka::ErrorCode::kGroupAuthorizationFailed});
-    groups_.handle(request, client, std::move(reply));
-  }
+                        const KafkaClient& client, KafkaReply<Request> reply);
 
  private:
   struct Call {
@@ -145,22 +98,12 @@ class Dispatcher {
   const BrokerState& broker_state_;
   const Catalog& catalog_;
   Metrics& metrics_;
-  Founding& founding_;
-  ControlPlane& control_;
-  AppendQueue& appends_;
-  Produce& produce_;
-  Fetch& fetch_;
-  ListOffsets& list_offsets_;
-  TimeLookups& time_lookups_;
-  Retention& retention_;
-  Groups& groups_;
-  Admin& admin_;
-  LeaderTransfers& transfers_;
   const PartitionLocator& locator_;
   Security& security_;
-  Compactor& compactor_;
-  TransactionCoordinator& transactions_;
-  TransactionGate& transaction_gate_;
+  Admin& admin_;
+  ClusterServices& cluster_;
+  PartitionServices& partitions_;
+  Coordinators& coordinators_;
 };
 
 }  // namespace strandlog::broker

@@ -9,6 +9,7 @@
 
 #include "broker/api/dispatcher.h"
 #include "broker/api/forwarder.h"
+#include "broker/common/outbox.h"
 
 namespace strandlog::broker {
 
@@ -40,6 +41,20 @@ class InternalClient : private Responder {
       dispatcher_.dispatch(to, std::move(request), {});
     } else {
       forwarder_.forward(broker, to, std::move(request));
+    }
+  }
+  /// Sends them with the broker's own rights.
+  void send_all(RequestOutbox requests) {
+    constexpr uint32_t kDeadlineMs = 5000;
+    for (OutgoingRequest& request : requests) {
+      Callback done;
+      if (request.done) {
+        done = [inner = std::move(request.done)](Outcome<wire::AnswerBody> outcome) {
+          inner({std::move(outcome.error), std::move(outcome.answer)});
+        };
+      }
+      send(Principal::broker(), request.broker, std::move(request.body), kDeadlineMs,
+           std::move(done));
     }
   }
 

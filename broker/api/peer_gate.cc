@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/common/address.h"
+#include "broker/controller/control_plane.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {

@@ -13,12 +13,13 @@
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/turn.h"
-#include "broker/controller/control_plane.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
+
+class ControlPlane;
 
 /// Refuses other clusters, older software, stale data directories and second processes with the
 /// same broker ID. It also finds out when this broker's own data directory is stale.

@@ -3,6 +3,9 @@
 #include <utility>
 
 #include "base/log.h"
+#include "broker/api/append_queue.h"
+#include "broker/controller/cluster_services.h"
+#include "broker/repair/repair_services.h"
 #include "broker/view/cluster_time.h"
 #include "wire/codec.h"
 
@@ -20,6 +23,27 @@ const char* explain_refusal(Refusal refusal) {
 }
 
 }  // namespace
+
+PeerListener::PeerListener(const ShardContext& context, Authenticator& authenticator,
+                           PeerGate& gate, ClusterServices& cluster, AppendQueue& appends,
+                           RepairServices& repair, Forwarder& forwarder)
+    : self_(context.self),
+      turn_(context.turn),
+      replicas_(context.replicas),
+      peers_(context.peers),
+      catalog_(context.catalog),
+      locator_(context.locator),
+      health_(context.health),
+      metrics_(context.metrics),
+      gate_(gate),
+      control_(cluster.control),
+      copy_guard_(cluster.copy_guard),
+      announcer_(cluster.announcer),
+      appends_(appends),
+      cut_logs_(repair.cut_logs),
+      mending_(repair.mending),
+      forwarder_(forwarder),
+      authenticator_(authenticator) {}
 
 void PeerListener::on_event(const NetEvent& event) {
   if (event.kind == NetEvent::Kind::kRefused) {

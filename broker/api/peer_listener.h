@@ -3,49 +3,25 @@
 
 #include <vector>
 
-#include "base/metrics.h"
-#include "broker/api/append_queue.h"
 #include "broker/api/forwarder.h"
 #include "broker/api/peer_gate.h"
-#include "broker/catalog/catalog.h"
-#include "broker/cluster/copy_guard.h"
-#include "broker/cluster/leader_announcer.h"
-#include "broker/common/turn.h"
-#include "broker/controller/control_plane.h"
-#include "broker/repair/cut_logs.h"
-#include "broker/repair/mending.h"
-#include "broker/replication/peers.h"
-#include "broker/replication/replicas.h"
-#include "broker/view/partition_locator.h"
-#include "broker/view/peer_health.h"
+#include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
+
+class AppendQueue;
+class CopyGuard;
+class CutLogs;
+class LeaderAnnouncer;
+class Mending;
+struct RepairServices;
 
 /// Only what the PeerGate admits takes effect.
 class PeerListener {
  public:
-  PeerListener(const Self& self, Turn& turn, Replicas& replicas, Peers& peers,
-               const Catalog& catalog, PartitionLocator& locator, PeerHealth& health,
-               Metrics& metrics, PeerGate& gate, ControlPlane& control, CopyGuard& copy_guard,
-               LeaderAnnouncer& announcer, AppendQueue& appends, CutLogs& cut_logs,
-               Mending& mending, Forwarder& forwarder, Authenticator& authenticator)
-      : self_(self),
-        turn_(turn),
-        replicas_(replicas),
-        peers_(peers),
-        catalog_(catalog),
-        locator_(locator),
-        health_(health),
-        metrics_(metrics),
-        gate_(gate),
-        control_(control),
-        copy_guard_(copy_guard),
-        announcer_(announcer),
-        appends_(appends),
-        cut_logs_(cut_logs),
-        mending_(mending),
-        forwarder_(forwarder),
-        authenticator_(authenticator) {}
+  PeerListener(const ShardContext& context, Authenticator& authenticator, PeerGate& gate,
+               ClusterServices& cluster, AppendQueue& appends, RepairServices& repair,
+               Forwarder& forwarder);
 
   /// A message from the peer port, or any event of an outgoing link.
   void on_event(const NetEvent& event);

@@ -13,7 +13,7 @@ constexpr int64_t kFullForMs = 5000;
 constexpr int64_t kShowStallMs = 20'000;
 }  // namespace
 
-// A replica may be elected again while the disk is stalled. Shard::act() makes it step down.
+// A replica may be elected again while the disk is stalled. ClusterServices makes it step down.
 void MachineWatch::watch_disk() {
   patience_.begin_turn(turn_.now);
   patience_.look(turn_.now, store_.disk_lanes());

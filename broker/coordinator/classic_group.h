@@ -8,21 +8,11 @@
 #include <vector>
 
 #include "broker/common/turn.h"
+#include "broker/coordinator/kafka_client.h"
 #include "wire/group_messages.h"
 #include "wire/kafka/messages.h"
 
 namespace strandlog::broker {
-
-/// Receives the response to one Kafka request, once. It must not call back into its caller.
-template <class Request>
-using KafkaReply = std::function<void(typename Request::Response)>;
-
-/// Who sent a request.
-struct KafkaClient {
-  std::string id;
-  std::string host;
-  int16_t version = 0;  ///< of the request
-};
 
 /// A rebalance has three steps. All members join. One of them, the leader, sends an assignment. The
 /// coordinator logs that generation, and only then gives each member its part. So a later

@@ -52,7 +52,7 @@ Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Ti
 
 Task<Backend::Untyped> Backend::send_to_controller(wire::RequestBody body, Time deadline) {
   for (;;) {
-    if (const wire::LeaderNotice* controller = control_.leader()) {
+    if (const wire::LeaderNotice* controller = dispatcher_.controller()) {
       const bool is_new_cluster = catalog_.feature_level() == 1;
       auto task = send(controller->broker, body, deadline, {});
       Untyped outcome = co_await task;

@@ -17,7 +17,6 @@
 #include "broker/common/broker_state.h"
 #include "broker/common/config.h"
 #include "broker/common/turn.h"
-#include "broker/controller/control_plane.h"
 #include "broker/kafka/late_requests.h"
 #include "broker/kafka/scheduler.h"
 #include "broker/kafka/task.h"
@@ -31,16 +30,14 @@ namespace strandlog::broker {
 class Backend {
  public:
   Backend(const BrokerConfig& config, const Turn& turn, const BrokerState& broker_state,
-          Random& random, const Catalog& catalog, Metrics& metrics, ControlPlane& control,
-          Dispatcher& dispatcher, Forwarder& forwarder, Security& security,
-          const PeerHealth& health)
+          Random& random, const Catalog& catalog, Metrics& metrics, Dispatcher& dispatcher,
+          Forwarder& forwarder, Security& security, const PeerHealth& health)
       : config_(config),
         turn_(turn),
         broker_state_(broker_state),
         random_(random),
         catalog_(catalog),
         metrics_(metrics),
-        control_(control),
         dispatcher_(dispatcher),
         forwarder_(forwarder),
         security_(security),
@@ -86,7 +83,7 @@ class Backend {
   bool is_backlogged(const wire::TopicPartition& where) const {
     return dispatcher_.is_backlogged(where);
   }
-  bool has_controller() const { return control_.leader() != nullptr; }
+  bool has_controller() const { return dispatcher_.controller() != nullptr; }
   /// Has no deadline of its own: the group's timeouts bound the wait.
   template <class Request>
   Task<typename Request::Response> call_classic(Request request, KafkaClient client) {
@@ -155,7 +152,6 @@ class Backend {
   Random& random_;
   const Catalog& catalog_;
   Metrics& metrics_;
-  ControlPlane& control_;
   Dispatcher& dispatcher_;
   Forwarder& forwarder_;
   Security& security_;

@@ -10,14 +10,10 @@
 
 #include "broker/kafka/apis.h"
 #include "broker/kafka/framed_stream.h"
+#include "broker/kafka/port.h"
 #include "wire/kafka/codec.h"
 
 namespace strandlog::broker {
-
-struct KafkaPort {
-  StreamServer* server = nullptr;        ///< null: the broker has no Kafka port
-  PasswordChecker* passwords = nullptr;  ///< null: no SASL PLAIN
-};
 
 /// Produce requests start as soon as they are read, so that several share one flush. Any other
 /// request runs alone, as in Kafka. The connection stops reading while its limits are reached, so a

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/controller/control_plane.h"
 #include "store/state/memory_state_store.h"
 #include "tests/broker/broker_one.h"
 

@@ -1,0 +1,50 @@
+#include "broker/api/coordinators.h"
+
+#include <utility>
+
+#include "broker/api/partition_services.h"
+
+namespace strandlog::broker {
+
+Coordinators::Coordinators(const ShardContext& context, PartitionServices& partitions)
+    : logs(context),
+      groups(context.config, context.turn, context.random, context.replicas, context.catalog, logs),
+      transactions(context.config, context.turn, context.catalog, context.locator, logs,
+                   partitions.producer_ids, outbox, context.metrics, context.reporter),
+      transaction_gate(context.config, context.turn, context.catalog, context.locator,
+                       partitions.appends, partitions.produce, groups, outbox) {}
+
+void Coordinators::on_read(const store::ReadDone& event) {
+  if (ticket_owner(event.ticket) == kGroupTickets) logs.on_read(event);
+}
+
+void Coordinators::tick() { transactions.tick(); }
+
+void Coordinators::poll() {
+  logs.tick();
+  groups.tick();
+}
+
+void Coordinators::on_event(const ReplicaEvent& event, const Replica* replica) {
+  using Kind = ReplicaEvent::Kind;
+  const bool has_advanced = event.kind == Kind::kCommitted || event.kind == Kind::kDurable;
+  if (has_advanced && replica) logs.advanced(*replica);
+  if (event.kind == Kind::kLostLeadership) logs.lost_leadership(event.uid);
+  if (event.kind == Kind::kReadReady) groups.on_read_index(event.read);
+}
+
+Time Coordinators::next_deadline() const {
+  return transactions.is_ready() || transaction_gate.is_ready() ? Time{} : Time{INT64_MAX};
+}
+
+// A request to this broker may get its response at once, and lead to the next one.
+void Coordinators::run_transactions(InternalClient& client) {
+  for (;;) {
+    transactions.run();
+    transaction_gate.run();
+    if (outbox.empty()) return;
+    client.send_all(std::exchange(outbox, {}));
+  }
+}
+
+}  // namespace strandlog::broker

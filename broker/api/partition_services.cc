@@ -1,0 +1,85 @@
+#include "broker/api/partition_services.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+
+PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& space,
+                                     Worker* worker)
+    : producer_ids(context.self, context.catalog),
+      produce(context.config, producer_ids, context.turn, context.store, context.replicas,
+              context.catalog, context.locator, context.health, context.metrics),
+      appends(context.config, context.turn, context.broker_state, context.store, context.replicas,
+              context.metrics, produce),
+      fetch(context.config, context.turn, context.store, context.replicas, context.locator,
+            context.health, context.metrics),
+      list_offsets(context.config, context.turn, context.store, context.replicas, context.locator,
+                   context.health),
+      time_index(context.turn, context.store, context.state_store, context.replicas),
+      time_lookups(context.config, context.turn, context.store, context.replicas, context.locator,
+                   context.health, time_index),
+      retention(context.config, context.self, context.turn, context.broker_state, context.store,
+                context.replicas, context.catalog, context.locator, context.health, context.metrics,
+                context.reporter),
+      compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
+                 context.health, space, context.metrics},
+                context.locator, context.reporter, worker) {}
+
+void PartitionServices::on_read(const store::ReadDone& event) {
+  const uint64_t owner = ticket_owner(event.ticket);
+  if (owner == kFetchTickets) fetch.on_read(event);
+  if (owner == kListTickets) list_offsets.on_read(event);
+  if (owner == kTimeTickets) time_lookups.on_read(event);
+  if (owner == kCompactionTickets) compactor.on_read(event);
+}
+
+void PartitionServices::tick() { time_index.tick(); }
+
+void PartitionServices::poll() { retention.tick(); }
+
+void PartitionServices::on_event(const ReplicaEvent& event, const Replica* replica) {
+  using Kind = ReplicaEvent::Kind;
+  switch (event.kind) {
+    case Kind::kCommitted:
+      if (replica) produce.advanced(*replica);
+      fetch.advanced(event.uid);
+      time_index.advanced(event.uid);
+      break;
+    case Kind::kDurable:
+      if (replica) produce.advanced(*replica);
+      break;
+    case Kind::kLeads:
+      compactor.on_elected(event.uid);
+      break;
+    case Kind::kLostLeadership:
+      produce.lost_leadership(event.uid);
+      fetch.advanced(event.uid);
+      break;
+    case Kind::kLeaderChanged:
+      break;
+    case Kind::kReadReady:
+      fetch.on_read_index(event.read);
+      list_offsets.on_read_index(event.read);
+      produce.on_read_index(event.read);
+      break;
+  }
+}
+
+void PartitionServices::run() {
+  time_lookups.run();
+  compactor.run();
+}
+
+void PartitionServices::expire() {
+  produce.expire();
+  fetch.expire();
+  list_offsets.expire();
+}
+
+Time PartitionServices::next_deadline() const {
+  if (appends.is_ready() || time_lookups.is_ready()) return Time{};
+  return std::min({produce.next_deadline(), fetch.next_deadline(), list_offsets.next_deadline(),
+                   compactor.next_deadline()});
+}
+
+}  // namespace strandlog::broker

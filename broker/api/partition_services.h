@@ -1,0 +1,40 @@
+// PartitionServices: the parts that serve and maintain the records of partitions.
+#pragma once
+
+#include "broker/api/append_queue.h"
+#include "broker/compaction/compactor.h"
+#include "broker/partition/fetch.h"
+#include "broker/partition/list_offsets.h"
+#include "broker/partition/produce.h"
+#include "broker/partition/retention.h"
+#include "broker/partition/time_lookups.h"
+#include "broker/view/service.h"
+#include "broker/view/shard_context.h"
+
+namespace strandlog::broker {
+
+/// Per thread. A new part needs a member here, and a line in each method whose call it needs.
+struct PartitionServices : Service {
+  /// Without a `worker`, compaction scans on the event loop.
+  PartitionServices(const ShardContext& context, SpaceAccount& space, Worker* worker);
+
+  void on_read(const store::ReadDone& event) override;
+  void tick() override;
+  void poll() override;
+  void on_event(const ReplicaEvent& event, const Replica* replica) override;
+  void run() override;
+  void expire() override;
+  Time next_deadline() const override;
+
+  ProducerIds producer_ids;
+  Produce produce;
+  AppendQueue appends;
+  Fetch fetch;
+  ListOffsets list_offsets;
+  TimeIndex time_index;
+  TimeLookups time_lookups;
+  Retention retention;
+  Compactor compactor;
+};
+
+}  // namespace strandlog::broker

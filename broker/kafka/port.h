@@ -1,0 +1,17 @@
+// KafkaPort: what the process gives the Kafka listener.
+#pragma once
+
+namespace strandlog {
+class StreamServer;
+}
+
+namespace strandlog::broker {
+
+class PasswordChecker;
+
+struct KafkaPort {
+  StreamServer* server = nullptr;        ///< null: the broker has no Kafka port
+  PasswordChecker* passwords = nullptr;  ///< null: no SASL PLAIN
+};
+
+}  // namespace strandlog::broker

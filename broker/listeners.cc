@@ -1,0 +1,41 @@
+#include "broker/listeners.h"
+
+#include "broker/api/partition_services.h"
+#include "broker/controller/cluster_services.h"
+
+namespace strandlog::broker {
+
+Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& security,
+                     const Events& events, ClusterServices& cluster, PartitionServices& partitions,
+                     Coordinators& coordinators, RepairServices& repair)
+    : admin(context.self, context.turn, context.broker_state, context.store, context.replicas,
+            context.catalog, context.locator, context.health, context.metrics, events,
+            cluster.control, cluster.copy_guard),
+      dispatcher(context, security, admin, cluster, partitions, coordinators),
+      forwarder(context.self, context.turn, context.peers, context.health, dispatcher),
+      internal_client(context.self, dispatcher, forwarder),
+      inspector(context.self, context.broker_state, context.replicas, context.catalog,
+                context.locator, context.health, context.metrics, admin),
+      native(context.turn, context.broker_state, ports.transport, context.metrics, security,
+             dispatcher),
+      gate(context.config, context.self, context.turn, context.broker_state, context.store,
+           context.replicas, context.peers, context.catalog, context.metrics, context.reporter,
+           cluster.founding, cluster.control),
+      peer(context, security.authenticator, gate, cluster, partitions.appends, repair, forwarder),
+      kafka_backend(context.config, context.turn, context.broker_state, context.random,
+                    context.catalog, context.metrics, dispatcher, forwarder, security,
+                    context.health),
+      kafka(kafka_backend, ports.kafka) {}
+
+void Listeners::tick() {
+  gate.look_for_silent_brokers();
+  forwarder.expire();
+}
+
+void Listeners::on_event(const ReplicaEvent& event, const Replica* replica) {
+  if (event.kind == ReplicaEvent::Kind::kLeads && replica &&
+      replica->spec.topic_name == wire::kGroupsTopic)
+    kafka_backend.late_requests().on_elected(replica->spec.partition);
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,36 @@
+// RepairServices: the parts that find and repair corrupt entries.
+#pragma once
+
+#include "broker/repair/cut_logs.h"
+#include "broker/repair/mending.h"
+#include "broker/repair/scrub.h"
+#include "broker/view/service.h"
+#include "broker/view/shard_context.h"
+
+namespace strandlog::broker {
+
+/// Per thread.
+struct RepairServices : Service {
+  explicit RepairServices(const ShardContext& context)
+      : scrub(context.config, context.self, context.turn, context.store, context.reporter),
+        cut_logs(context.turn, context.store, context.replicas),
+        mending(context.turn, context.store, context.replicas, context.peers, context.catalog,
+                context.health, context.metrics, context.reporter) {}
+
+  void on_read(const store::ReadDone& event) override {
+    const uint64_t owner = ticket_owner(event.ticket);
+    if (owner == kScrubTickets) scrub.on_read(event);
+    if (owner == kMendTickets) mending.on_read(event);
+  }
+  void poll() override {
+    scrub.tick();
+    cut_logs.tick();
+    mending.tick();
+  }
+
+  Scrub scrub;
+  CutLogs cut_logs;
+  Mending mending;
+};
+
+}  // namespace strandlog::broker
