@@ -16,6 +16,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/common/broker_state.h"
 #include "broker/common/config.h"
+#include "broker/common/kafka_errors.h"
 #include "broker/common/turn.h"
 #include "broker/kafka/late_requests.h"
 #include "broker/kafka/scheduler.h"

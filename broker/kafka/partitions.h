@@ -89,11 +89,7 @@ const wire::WireError* error_at(const Outcome<Answer>& outcome, size_t i) {
 
 /// For reads. Every client refreshes its metadata and retries after NOT_LEADER_OR_FOLLOWER.
 inline kafka::ErrorCode read_error(const wire::WireError& error) {
-  if (error.code == Code::kNotFound) return kafka::ErrorCode::kUnknownTopicOrPartition;
-  if (error.code == Code::kOutOfRange || error.code == Code::kExpired)
-    return kafka::ErrorCode::kOffsetOutOfRange;
-  if (error.code == Code::kCorruptBatch) return kafka::ErrorCode::kCorruptMessage;
-  return kafka::ErrorCode::kNotLeaderOrFollower;
+  return kafka_errors_of(error.code).read;
 }
 
 /// wire::kOffsetForgotten becomes -1.

@@ -75,22 +75,7 @@ ErrorCode invalid_batch_error(ByteView batch) {
 
 ErrorCode produce_error(Code code, ByteView batch) {
   if (code == Code::kCorruptBatch) return invalid_batch_error(batch);
-  static const std::map<Code, ErrorCode> kErrors = {
-      {Code::kNotFound, ErrorCode::kUnknownTopicOrPartition},
-      {Code::kDenied, ErrorCode::kInvalidTopic},
-      {Code::kTimeout, ErrorCode::kRequestTimedOut},
-      {Code::kStale, ErrorCode::kRequestTimedOut},  // the records may be stored
-      {Code::kBusy, ErrorCode::kNotEnoughReplicas},
-      {Code::kDiskFull, ErrorCode::kKafkaStorageError},
-      {Code::kTooLarge, ErrorCode::kMessageTooLarge},
-      {Code::kUnsupported, ErrorCode::kInvalidRecord},
-      {Code::kOutOfSequence, ErrorCode::kOutOfOrderSequenceNumber},
-      {Code::kFenced, ErrorCode::kInvalidProducerEpoch},
-      {Code::kInvalidArgument, ErrorCode::kInvalidTxnState},
-      {Code::kUnknownProducer, ErrorCode::kUnknownProducerId},
-  };
-  const auto found = kErrors.find(code);
-  return found == kErrors.end() ? ErrorCode::kNotLeaderOrFollower : found->second;
+  return kafka_errors_of(code).produce;
 }
 
 bool comes_before(const store::ProducerBatch& a, const store::ProducerBatch& b) {

@@ -27,17 +27,9 @@ void add_topics(Outcome<wire::MetadataAnswer>& outcome, std::span<const std::str
 
 KafkaError controller_error(const wire::WireError& error, kafka::ErrorCode invalid,
                             kafka::ErrorCode conflict) {
-  const std::map<Code, kafka::ErrorCode> codes = {
-      {Code::kInvalidArgument, invalid},
-      {Code::kConflict, conflict},
-      {Code::kDenied, kafka::ErrorCode::kTopicAuthorizationFailed},
-      {Code::kNotFound, kafka::ErrorCode::kUnknownTopicOrPartition},
-      {Code::kBusy, kafka::ErrorCode::kPolicyViolation},  // a limit, or too few brokers
-      {Code::kTooLarge, kafka::ErrorCode::kPolicyViolation},
-      {Code::kDiskFull, kafka::ErrorCode::kKafkaStorageError},
-  };
-  const auto found = codes.find(error.code);
-  return {found == codes.end() ? kafka::ErrorCode::kRequestTimedOut : found->second, error.text};
+  if (error.code == Code::kInvalidArgument) return {invalid, error.text};
+  if (error.code == Code::kConflict) return {conflict, error.text};
+  return {kafka_errors_of(error.code).controller, error.text};
 }
 
 Task<wire::MetadataAnswer> describe_topics(Backend& backend,

@@ -17,20 +17,9 @@ constexpr int16_t kFirstVersionWithFencedStep = 2;
 /// `knows_fenced`: the request's version has the error PRODUCER_FENCED.
 ErrorCode transaction_error(const std::optional<wire::WireError>& error, bool knows_fenced) {
   if (!error) return ErrorCode::kNone;
-  if (error->code == Code::kFenced)
-    return knows_fenced ? ErrorCode::kProducerFenced : ErrorCode::kInvalidProducerEpoch;
-  static const std::map<Code, ErrorCode> kErrors = {
-      {Code::kUnknownProducer, ErrorCode::kInvalidProducerIdMapping},
-      {Code::kConflict, ErrorCode::kInvalidTxnState},
-      {Code::kOutOfRange, ErrorCode::kInvalidTransactionTimeout},
-      {Code::kInvalidArgument, ErrorCode::kInvalidRequest},
-      {Code::kTooLarge, ErrorCode::kInvalidRequest},
-      {Code::kDenied, ErrorCode::kTransactionalIdAuthorizationFailed},
-      {Code::kUnsupported, ErrorCode::kUnsupportedVersion},
-      {Code::kBusy, ErrorCode::kConcurrentTransactions},
-  };
-  const auto found = kErrors.find(error->code);
-  return found == kErrors.end() ? coordinator_error(*error) : found->second;
+  if (error->code == Code::kFenced && !knows_fenced) return ErrorCode::kInvalidProducerEpoch;
+  if (error->code == Code::kNoLeader) return coordinator_error(*error);
+  return kafka_errors_of(error->code).transaction;
 }
 
 template <class Request>
