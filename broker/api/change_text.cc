@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "broker/api/request_traits.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -46,7 +48,8 @@ struct ChangeTexts {
   }
 
   template <class Other>
-  Texts operator()(const Other&) const {
+  requires(kRequestTraits<Other>.audit == RequestTraits::Audit::kNone) Texts operator()(
+      const Other&) const {
     return {};
   }
   Texts operator()(const wire::CreateTopicRequest& request) const {

@@ -8,6 +8,7 @@
 #include "broker/api/coordinators.h"
 #include "broker/api/describe_access.h"
 #include "broker/api/partition_services.h"
+#include "broker/api/request_traits.h"
 #include "broker/controller/cluster_services.h"
 
 namespace strandlog::broker {
@@ -126,23 +127,14 @@ Result<void> Dispatcher::check_identity(const wire::Request& request) const {
 }
 
 Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& principal) const {
-  const bool needs_no_cluster = std::holds_alternative<wire::FoundRequest>(body) ||
-                                std::holds_alternative<wire::StatusRequest>(body) ||
-                                std::holds_alternative<wire::EventsRequest>(body);
-  if (needs_no_cluster) return {};
-  if (std::holds_alternative<wire::SetLogStartRequest>(body) && !principal.is_via_broker) {
-    return Error{Code::kDenied, "only brokers can set a log's start: send a trim request instead"};
-  }
-  if (std::holds_alternative<wire::ReportSizesRequest>(body) && !principal.is_via_broker)
-    return Error{Code::kDenied, "only brokers can report the sizes of partitions"};
-  if (const auto* markers = std::get_if<wire::WriteMarkersRequest>(&body)) {
-    const bool is_operators = markers->serial == 0 && !markers->commits && markers->group.empty();
-    if (!is_operators && !principal.is_via_broker)
-      return Error{Code::kDenied, "only a transaction's coordinator can send its markers"};
-  }
-  const bool needs_security = std::holds_alternative<wire::AlterAccessRequest>(body) ||
-                              std::holds_alternative<wire::DescribeAccessRequest>(body);
-  if (needs_security && !security_.settings.is_on()) {
+  const RequestTraits traits = traits_of(body);
+  if (traits.needs == RequestTraits::Needs::kNothing) return {};
+  const auto* markers = std::get_if<wire::WriteMarkersRequest>(&body);
+  const bool is_operators_abort =
+      markers && markers->serial == 0 && !markers->commits && markers->group.empty();
+  if (!traits.refusal_for_clients.empty() && !principal.is_via_broker && !is_operators_abort)
+    return Error{Code::kDenied, std::string(traits.refusal_for_clients)};
+  if (traits.needs == RequestTraits::Needs::kSecurity && !security_.settings.is_on()) {
     return Error{Code::kUnsupported, "security is off on " + name_of(self_.address.broker) +
                                          ": see `strandlog help security init`"};
   }

@@ -2,46 +2,11 @@
 
 #include <utility>
 
+#include "broker/api/request_traits.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
 namespace {
-
-// In the order of wire::RequestBody.
-constexpr std::string_view kRequestNames[] = {"Metadata",
-                                              "Produce",
-                                              "Fetch",
-                                              "ListOffsets",
-                                              "CreateTopic",
-                                              "DeleteTopic",
-                                              "DescribePartitions",
-                                              "Status",
-                                              "Found",
-                                              "AlterTopic",
-                                              "Trim",
-                                              "WantBroker",
-                                              "MoveReplica",
-                                              "CancelMove",
-                                              "TransferLeader",
-                                              "WriteOff",
-                                              "ProducerId",
-                                              "GroupHeartbeat",
-                                              "CommitOffsets",
-                                              "DescribeGroups",
-                                              "DeleteGroup",
-                                              "Events",
-                                              "OffsetsForTimes",
-                                              "SetLogStart",
-                                              "Reassign",
-                                              "Balance",
-                                              "ReportSizes",
-                                              "AlterAccess",
-                                              "DescribeAccess",
-                                              "Compact",
-                                              "Transaction",
-                                              "WriteMarkers",
-                                              "DescribeTransactions"};
-static_assert(std::size(kRequestNames) == std::variant_size_v<wire::RequestBody>);
 
 void count_response(const ReplyTo& to, Time now) {
   if (to.metrics) to.metrics->duration_us.add(static_cast<uint64_t>(now.us - to.arrived.us));
@@ -56,7 +21,7 @@ void NativeListener::on_message(const NetEvent& event) {
     const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
     return to.fail(request.error().code, request.error().text);
   }
-  RequestMetrics& metrics = metrics_.requests[{"native", kRequestNames[request->body.index()]}];
+  RequestMetrics& metrics = metrics_.requests[{"native", traits_of(request->body).name}];
   ReplyTo to{&responder_, event.link, request->id, {}, turn_.now, &metrics};
   auto principal = security_.authenticator.principal_of(event);
   if (!principal.ok()) return to.fail(principal.error().code, principal.error().text);
