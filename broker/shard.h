@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "broker/common/counters.h"
 #include "broker/kafka/port.h"
 #include "broker/security/security.h"
 #include "broker/space/space_account.h"
@@ -127,8 +128,9 @@ class Shard {
   std::vector<Service*> services_;  ///< those five, in the order of their timers
 
   // ---- the loop's own state
-  uint64_t& told_dropped_ = metrics_.counters["peer_messages_dropped_total"];
-  uint64_t& told_deferred_ = metrics_.counters["deferred_bytes"];  ///< set in each turn
+  uint64_t& told_dropped_ = metrics_.counters[counter_name("peer_messages_dropped_total")];
+  uint64_t& told_deferred_ =
+      metrics_.counters[counter_name("deferred_bytes")];  ///< set in each turn
   std::vector<NetEvent> net_events_;
   std::vector<store::StoreEvent> store_events_;
   Time next_tick_;

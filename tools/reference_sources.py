@@ -87,7 +87,7 @@ class Metric:
 
 def metrics() -> list[Metric]:
     text = source("broker/http/metrics_page.cc")
-    rows = block_after(r"kStatusMetrics\[\] = \{", text, "kStatusMetrics")
+    rows = block_after(r"kStatusMetrics\[\] = \{", source("broker/common/counters.h"), "kStatusMetrics")
     found = [Metric(match[2], joined(match[3]), [], match[1])
              for match in find(rf'\{{"(\w+)",\s*"(\w+)",\s*({STRINGS})\}}', rows, "the status metrics")]
     require_count(len(found), rows.count('{"'), "status metrics")

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/version.h"
+#include "broker/common/counters.h"
 #include "broker/controller/control_plane.h"
 
 namespace strandlog::broker {
@@ -332,37 +333,38 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   answer.counters = metrics_.counters;
   for (const auto& counter : events_.counters()) answer.counters.insert(counter);
   auto figures = store_.figures();
-  answer.counters["journal_rounds_total"] = figures.rounds;
-  answer.counters["journal_round_bytes_total"] = figures.round_bytes;
-  answer.counters["journal_bytes"] = figures.journal_bytes;
-  answer.counters["unsegmented_bytes"] = figures.unsegmented_bytes;
-  answer.counters["segment_bytes_written_total"] = figures.segment_bytes_written;
-  answer.counters["direct_bytes_written_total"] = figures.direct_bytes;
-  answer.counters["checkpoints_total"] = figures.checkpoints;
-  answer.counters["tail_cache_bytes"] = figures.tail_cache_bytes;
-  answer.counters["disk_reads_total"] = figures.disk_reads;
-  answer.counters["disk_free_bytes"] = figures.free_bytes;
-  answer.counters["disk_full"] = figures.disk_full;
-  answer.counters["restore_sent_bytes_total"] = replicas_.copied_bytes();
-  answer.counters["appends_refused_total"] = replicas_.appends_refused();
+  answer.counters[counter_name("journal_rounds_total")] = figures.rounds;
+  answer.counters[counter_name("journal_round_bytes_total")] = figures.round_bytes;
+  answer.counters[counter_name("journal_bytes")] = figures.journal_bytes;
+  answer.counters[counter_name("unsegmented_bytes")] = figures.unsegmented_bytes;
+  answer.counters[counter_name("segment_bytes_written_total")] = figures.segment_bytes_written;
+  answer.counters[counter_name("direct_bytes_written_total")] = figures.direct_bytes;
+  answer.counters[counter_name("checkpoints_total")] = figures.checkpoints;
+  answer.counters[counter_name("tail_cache_bytes")] = figures.tail_cache_bytes;
+  answer.counters[counter_name("disk_reads_total")] = figures.disk_reads;
+  answer.counters[counter_name("disk_free_bytes")] = figures.free_bytes;
+  answer.counters[counter_name("disk_full")] = figures.disk_full;
+  answer.counters[counter_name("restore_sent_bytes_total")] = replicas_.copied_bytes();
+  answer.counters[counter_name("appends_refused_total")] = replicas_.appends_refused();
   uint64_t leaders = 0;
   uint64_t faulty = 0;
   for (const auto& [uid, replica] : replicas_.all()) {
     leaders += replica.leads() ? 1 : 0;
     faulty += replica.group ? 0 : 1;
   }
-  answer.counters["replicas"] = replicas_.all().size();
-  answer.counters["replicas_leading"] = leaders;
-  answer.counters["replicas_faulty"] = faulty;
-  answer.counters["replicas_held_as_copies"] = copy_guard_.held();
-  answer.counters["feature_level"] = catalog_.feature_level();
-  answer.counters["stopped_at_unsupported_entry"] = broker_state_.unsupported_entry.empty() ? 0 : 1;
+  answer.counters[counter_name("replicas")] = replicas_.all().size();
+  answer.counters[counter_name("replicas_leading")] = leaders;
+  answer.counters[counter_name("replicas_faulty")] = faulty;
+  answer.counters[counter_name("replicas_held_as_copies")] = copy_guard_.held();
+  answer.counters[counter_name("feature_level")] = catalog_.feature_level();
+  answer.counters[counter_name("stopped_at_unsupported_entry")] =
+      broker_state_.unsupported_entry.empty() ? 0 : 1;
   std::set<Uid> damaged;
   for (const auto& entries : replicas_.damaged()) damaged.insert(entries.uid);
-  answer.counters["replicas_damaged"] = damaged.size();
-  answer.counters["replica_moves"] = catalog_.moving().size();
-  answer.counters["partitions_without_room"] = control_.partitions_without_room();
-  answer.counters["uncommitted_bytes"] = replicas_.uncommitted_bytes();
+  answer.counters[counter_name("replicas_damaged")] = damaged.size();
+  answer.counters[counter_name("replica_moves")] = catalog_.moving().size();
+  answer.counters[counter_name("partitions_without_room")] = control_.partitions_without_room();
+  answer.counters[counter_name("uncommitted_bytes")] = replicas_.uncommitted_bytes();
   for (const auto& [name, h] : metrics_.histograms) {
     answer.histograms[name] = {h.count(),        h.sum(),           h.quantile(0.5),
                                h.quantile(0.99), h.quantile(0.999), h.max()};

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "broker/common/counters.h"
+
 namespace strandlog::broker {
 
 void AppendQueue::add_produce(const ReplyTo& to, wire::ProduceRequest request, Time deadline,
@@ -43,7 +45,7 @@ void AppendQueue::add_append(const wire::PeerMessage& sender, const wire::RaftMe
   if (backlog_.add(std::move(item))) {
     run();
   } else {
-    ++metrics_.counters["appends_dropped_total"];
+    ++metrics_.counters[counter_name("appends_dropped_total")];
   }
 }
 

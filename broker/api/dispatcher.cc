@@ -9,6 +9,7 @@
 #include "broker/api/describe_access.h"
 #include "broker/api/partition_services.h"
 #include "broker/api/request_traits.h"
+#include "broker/common/counters.h"
 #include "broker/controller/cluster_services.h"
 
 namespace strandlog::broker {
@@ -38,7 +39,7 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
                           const std::vector<Bytes>& frames) {
   Result<void> allowed = check_identity(request);
   if (allowed.ok()) {
-    ++metrics_.counters["requests_total"];
+    ++metrics_.counters[counter_name("requests_total")];
     allowed = admit(request.body, to.principal);
   }
   if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
@@ -56,7 +57,7 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
 template <class Request>
 void Dispatcher::dispatch_classic(const Principal& principal, const Request& request,
                                   const KafkaClient& client, KafkaReply<Request> reply) {
-  ++metrics_.counters["requests_total"];
+  ++metrics_.counters[counter_name("requests_total")];
   if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka) {
     return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});
   }

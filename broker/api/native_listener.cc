@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/api/request_traits.h"
+#include "broker/common/counters.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -17,7 +18,7 @@ void count_response(const ReplyTo& to, Time now) {
 void NativeListener::on_message(const NetEvent& event) {
   auto request = wire::decode_request(event.message.control);
   if (!request.ok()) {
-    ++metrics_.counters["requests_malformed_total"];
+    ++metrics_.counters[counter_name("requests_malformed_total")];
     const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
     return to.fail(request.error().code, request.error().text);
   }
@@ -41,17 +42,17 @@ void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
   if (has_records) {  // a short error may still fit
     return to.fail(Code::kBusy, "too much response data is waiting for clients to read it: retry");
   }
-  ++metrics_.counters["answers_dropped_total"];
+  ++metrics_.counters[counter_name("answers_dropped_total")];
 }
 
 void NativeResponder::fail(const ReplyTo& to, wire::WireError error) {
   const wire::Answer answer{
       to.request, broker_state_.cluster, to.throttle_ms, std::move(error), {}};
-  ++metrics_.counters["requests_failed_total"];
+  ++metrics_.counters[counter_name("requests_failed_total")];
   count_response(to, turn_.now);
   if (to.metrics) ++to.metrics->failures;
   if (!transport_.send(to.link, Message{wire::encode(answer), {}})) {
-    ++metrics_.counters["answers_dropped_total"];
+    ++metrics_.counters[counter_name("answers_dropped_total")];
   }
 }
 

@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/common/address.h"
+#include "broker/common/counters.h"
 #include "broker/controller/control_plane.h"
 #include "wire/codec.h"
 
@@ -83,7 +84,7 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
 }
 
 void PeerGate::refuse(LinkId link, const wire::PeerMessage& message, const std::string& why) {
-  ++metrics_.counters["peer_messages_refused_total"];
+  ++metrics_.counters[counter_name("peer_messages_refused_total")];
   if (refusals_.size() >= Peers::kMostPeers) refusals_.clear();
   std::string& told = refusals_[{message.from, message.boot_id}];
   if (told != why)

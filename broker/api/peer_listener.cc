@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "broker/api/append_queue.h"
+#include "broker/common/counters.h"
 #include "broker/controller/cluster_services.h"
 #include "broker/repair/repair_services.h"
 #include "broker/view/cluster_time.h"
@@ -66,7 +67,7 @@ void PeerListener::on_event(const NetEvent& event) {
     return;
   }
   if (!message.ok()) {
-    ++metrics_.counters["peer_messages_malformed_total"];
+    ++metrics_.counters[counter_name("peer_messages_malformed_total")];
     return;
   }
   if (!authenticator_.is_from_broker(event, message->from)) return;

@@ -4,6 +4,7 @@
 #include "base/mark.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/cluster/catalog_news.h"
+#include "broker/common/counters.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -15,7 +16,7 @@ void CatalogFollower::begin(const wire::FoundingDocument& document) {
     durable = known_at_start_ = store_.replicas().at(replica->spec.uid).durable;
   }
   catalog_ = tables_.load(document, durable);
-  metrics_.counters["catalog_entries_replayed"] = 0;
+  metrics_.counters[counter_name("catalog_entries_replayed")] = 0;
   StateMachine& machine = *this;
   applier_.emplace(turn_, broker_state_, store_, replicas_, reporter_, machine,
                    LogApplier::Log{kCatalogName, group(), std::nullopt, kCatalogTickets});
@@ -69,7 +70,7 @@ void CatalogFollower::retry() {
 Result<void> CatalogFollower::apply(const EntryView& entry) {
   const Index index = entry.header.index;
   const bool is_replay = index <= known_at_start_;
-  if (is_replay) ++metrics_.counters["catalog_entries_replayed"];
+  if (is_replay) ++metrics_.counters[counter_name("catalog_entries_replayed")];
   if (entry.header.kind == EntryKind::kLossMarker) {
     catalog_.lose(index);
   } else if (entry.header.kind != EntryKind::kCatalog) {

@@ -5,6 +5,7 @@
 
 #include "base/mark.h"
 #include "base/mutant.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -26,7 +27,7 @@ void MachineWatch::watch_disk() {
   ++recent_stalls_;
   replicas_.step_down_all();
   mark<"broker: a stalled disk gives up leaderships">();
-  ++metrics_.counters["disk_stalls_total"];
+  ++metrics_.counters[counter_name("disk_stalls_total")];
   reporter_.tell(events::kDiskStalled, {kv("limit_ms", config_.disk_stall_ms)});
 }
 
@@ -36,7 +37,8 @@ void MachineWatch::watch_clock() {
   if (skew_ms == 0) skewed_since_.reset();
   if (skew_ms != 0 && !skewed_since_) skewed_since_ = turn_.now;
   const bool is_skewed = skewed_since_ && turn_.now >= skewed_since_->plus_ms(kSkewLastsMs);
-  metrics_.counters["clock_skew_ms"] = is_skewed ? static_cast<uint64_t>(std::abs(skew_ms)) : 0;
+  metrics_.counters[counter_name("clock_skew_ms")] =
+      is_skewed ? static_cast<uint64_t>(std::abs(skew_ms)) : 0;
   if (std::exchange(is_skew_reported_, is_skewed) == is_skewed) return;
   if (!is_skewed) return reporter_.tell(events::kClockInSync, {});
   reporter_.tell(events::kClockSkew,

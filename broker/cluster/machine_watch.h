@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "broker/cluster/leadership_policy.h"
 #include "broker/common/config.h"
+#include "broker/common/counters.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/turn.h"
 #include "broker/replication/disk_patience.h"
@@ -61,7 +62,7 @@ class MachineWatch {
   DiskPatience patience_;
   bool stalled_ = false;
   /// Since the disk last went 20 s without one.
-  uint64_t& recent_stalls_ = metrics_.counters["disk_stalls_recent"];
+  uint64_t& recent_stalls_ = metrics_.counters[counter_name("disk_stalls_recent")];
   Time stall_shown_until_;
   bool full_ = false;
   Time full_until_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mark.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -90,7 +91,7 @@ void Compactor::look_around() {
       const Replica* replica = context_.replicas.find(entry.first);
       return !entry.second.is_queued && (!rule_for(replica) || !replica->leads());
     });
-    context_.metrics.counters["compactions_without_room"] = static_cast<uint64_t>(
+    context_.metrics.counters[counter_name("compactions_without_room")] = static_cast<uint64_t>(
         std::ranges::count_if(known_, [](const auto& entry) { return entry.second.lacks_room; }));
     if (now >= suspended_until_) suspended_.reset();
   }
@@ -190,7 +191,8 @@ Result<void> Compactor::advance(Replica& replica) {
   Known& known = known_[replica.spec.uid];
   const CompactionPass::Totals before = pass_->totals();
   ASSIGN(Next next, pass_->run(replica, known.laggards));
-  charge(pass_->totals().written_bytes - before.written_bytes, "compaction_written_bytes_total");
+  charge(pass_->totals().written_bytes - before.written_bytes,
+         counter_name("compaction_written_bytes_total"));
   if (pass_->totals().steps > before.steps) {
     known.failures = 0;
     known.lacks_room = false;
@@ -258,7 +260,7 @@ void Compactor::take(const Replica& replica, store::ReadResult result) {
     known_[replica.spec.uid].oldest_dirty = {replica.stored->start.offset, appended_ms};
     return;
   }
-  charge(result.bytes, "compaction_read_bytes_total");
+  charge(result.bytes, counter_name("compaction_read_bytes_total"));
   if (worker_ == nullptr) return pass_->scan()->take(result);
   is_waiting_ = true;
   worker_->start([scan = pass_->scan(), result = std::move(result)] { scan->take(result); });
@@ -278,7 +280,7 @@ void Compactor::finish(const Replica& replica) {
   const auto pass = end_pass();
   if (const CompactionPass::Totals& totals = pass->totals(); totals.steps > 0) {
     mark<"broker: a partition is compacted">();
-    ++context_.metrics.counters["compactions_total"];
+    ++context_.metrics.counters[counter_name("compactions_total")];
     LOG(kInfo, "compacted a partition", kv("topic", replica.spec.topic_name),
         kv("partition", replica.spec.partition), kv("steps", totals.steps),
         kv("removed_records", totals.removed_records),
@@ -303,7 +305,7 @@ void Compactor::fail(Uid uid, const Error& error) {
   // A client would retry kDiskFull, and each attempt reads all dirty records.
   if (known.requested)
     known.outcome = Error{known.lacks_room ? Code::kConflict : error.code, error.text};
-  ++context_.metrics.counters["compaction_failures_total"];
+  ++context_.metrics.counters[counter_name("compaction_failures_total")];
   reporter_.tell_of(uid, events::kCompactionFailed, {kv("why", error.text)});
 }
 

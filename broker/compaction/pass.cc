@@ -4,6 +4,7 @@
 
 #include "base/mark.h"
 #include "base/version.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -183,8 +184,9 @@ Result<CompactionPass::Next> CompactionPass::finish_step(Replica& replica) {
   ++totals_.steps;
   totals_.removed_records += cleaner_->removed_records();
   totals_.undecodable_batches += cleaner_->undecodable_batches();
-  ++context_.metrics.counters["compaction_steps_total"];
-  context_.metrics.counters["compaction_removed_records_total"] += cleaner_->removed_records();
+  ++context_.metrics.counters[counter_name("compaction_steps_total")];
+  context_.metrics.counters[counter_name("compaction_removed_records_total")] +=
+      cleaner_->removed_records();
   if (cleaner_->is_last_step()) return Next::kEnd;
   mark<"broker: a step of compaction leaves its pass unfinished">();
   drop_step();

@@ -1,5 +1,7 @@
 #include "broker/controller/cluster_services.h"
 
+#include "broker/common/counters.h"
+
 namespace strandlog::broker {
 
 ClusterServices::ClusterServices(const ShardContext& context)
@@ -53,7 +55,7 @@ void ClusterServices::on_event(const ReplicaEvent& event, const Replica* replica
       if (is_catalog) control.advanced();
       break;
     case Kind::kLeads:
-      ++context_.metrics.counters["elections_won_total"];
+      ++context_.metrics.counters[counter_name("elections_won_total")];
       if (machine.is_stalled()) context_.replicas.step_down(event.uid);
       announcer.announce_leader(event.uid);
       break;

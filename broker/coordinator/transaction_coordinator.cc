@@ -4,6 +4,7 @@
 
 #include "base/mark.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -173,7 +174,8 @@ void TransactionCoordinator::advance(const std::string& id) {
     if (!live.markers->step(turn_.now, catalog_, locator_, outbox_)) return;
     if (!propose(*log, live, completed(latest, turn_.wall_ms)).ok()) return;
     const bool commits = latest.phase == wire::TransactionPhase::kPrepareCommit;
-    ++metrics_.counters[commits ? "transactions_committed_total" : "transactions_aborted_total"];
+    ++metrics_.counters[commits ? counter_name("transactions_committed_total")
+                                : counter_name("transactions_aborted_total")];
     mark<"broker: a transaction is complete">();
   }
   live.markers.reset();
@@ -212,8 +214,8 @@ void TransactionCoordinator::tick() {
     }
     if (expires) expire_ids(log);
   }
-  metrics_.counters["transactions_open"] = open;
-  metrics_.counters["transaction_oldest_age_seconds"] =
+  metrics_.counters[counter_name("transactions_open")] = open;
+  metrics_.counters[counter_name("transaction_oldest_age_seconds")] =
       static_cast<uint64_t>((turn_.wall_ms - oldest_ms) / 1000);
 }
 

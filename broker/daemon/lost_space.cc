@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "base/log.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -31,7 +32,7 @@ LostSpace::LostSpace(const std::string& data_directory)
 void LostSpace::look(Shard& shard, Time now) {
   if (bytes_.empty() || now < next_look_) return;
   next_look_ = now.plus_ms(kSpaceLookMs);
-  shard.set_counter("disk_reclaimable_bytes", 0);
+  shard.set_counter(counter_name("disk_reclaimable_bytes"), 0);
   if (is_removing_) return spare_since_.reset();  // whether that was enough is seen later
   // What another cluster had may be nowhere else.
   const auto next = std::find_if(left_.begin(), left_.end(), [&](const store::Identity& store) {
@@ -46,7 +47,7 @@ void LostSpace::look(Shard& shard, Time now) {
   uint64_t reclaimable = 0;
   for (const store::Identity& one : left_)
     reclaimable += one.cluster == shard.cluster() ? bytes_[one.store] : 0;
-  shard.set_counter("disk_reclaimable_bytes", reclaimable);
+  shard.set_counter(counter_name("disk_reclaimable_bytes"), reclaimable);
   const bool has_place = left_.size() < store::DataDirectory::kMostLost;
   if (!shard.is_full() && (has_place || !shard.has_all_copies())) return;
   remove(next->store,

@@ -16,6 +16,7 @@
 #include "base/system_env.h"
 #include "base/text_file.h"
 #include "base/version.h"
+#include "broker/common/counters.h"
 #include "broker/daemon/directory_labels.h"
 #include "broker/daemon/lost_space.h"
 #include "broker/daemon/ports.h"
@@ -97,9 +98,9 @@ struct Process {
 };
 
 void publish_process_counters(Shard& shard, const store::PosixDisk& disk, const http::Port& http) {
-  shard.set_counter("log_lines_dropped_total", dropped_log_lines());
-  shard.set_counter("idle_files_closed_total", disk.idle_files_closed());
-  shard.set_counter("http_connections", http.connections());
+  shard.set_counter(counter_name("log_lines_dropped_total"), dropped_log_lines());
+  shard.set_counter(counter_name("idle_files_closed_total"), disk.idle_files_closed());
+  shard.set_counter(counter_name("http_connections"), http.connections());
 }
 
 void reload(Process& process, Shard& shard) {

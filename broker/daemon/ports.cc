@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -96,13 +97,18 @@ Result<void> Ports::apply_keys() {
 }
 
 Result<void> Ports::refresh() {
-  shard_->set_counter("connections_closed_at_limit_total", transport_.closed_connections());
-  shard_->set_counter("native_connections", transport_.open_connections(ListenerKind::kClient));
-  if (kafka_) shard_->set_counter("kafka_connections_refused_total", kafka_->refused_connections());
+  shard_->set_counter(counter_name("connections_closed_at_limit_total"),
+                      transport_.closed_connections());
+  shard_->set_counter(counter_name("native_connections"),
+                      transport_.open_connections(ListenerKind::kClient));
+  if (kafka_)
+    shard_->set_counter(counter_name("kafka_connections_refused_total"),
+                        kafka_->refused_connections());
   if (!files_) return {};
   if (kafka_tls_)
-    shard_->set_counter("tls_handshakes_failed_total", kafka_tls_->failed_handshakes());
-  shard_->set_counter("tls_certificate_expiry_seconds",
+    shard_->set_counter(counter_name("tls_handshakes_failed_total"),
+                        kafka_tls_->failed_handshakes());
+  shard_->set_counter(counter_name("tls_certificate_expiry_seconds"),
                       static_cast<uint64_t>(files_->tls()->expires_at()));
   return apply_keys();
 }

@@ -1,5 +1,6 @@
 // Fetch: stored batches go out as slices, without the entry headers between them.
 #include "base/record_batch.h"
+#include "broker/common/counters.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
 
@@ -20,7 +21,7 @@ uint32_t at_least_zero(int32_t value) { return static_cast<uint32_t>(std::max(va
 // OFFSET_OUT_OF_RANGE would reset the consumer to one end of the log. An empty batch moves it past
 // just the offsets whose records are lost.
 void skip_lost(Metrics& metrics, Offset from, Offset to, kafka::Records& records) {
-  ++metrics.counters["kafka_lost_ranges_skipped_total"];
+  ++metrics.counters[counter_name("kafka_lost_ranges_skipped_total")];
   const auto count = static_cast<int32_t>(std::min<uint64_t>(to.value - from.value, INT32_MAX));
   records.pieces.push_back(Bytes::take(empty_batch(from, count)));
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -60,7 +61,7 @@ void KafkaListener::start_small_request(StreamId stream) {
   const auto started = found->second.connection->start_next(allowed);
   if (!started.ok()) return close(stream, started.error());
   recount(found->second, found->second.connection->usage());
-  if (*started) ++backend_.metrics().counters["kafka_requests_total"];
+  if (*started) ++backend_.metrics().counters[counter_name("kafka_requests_total")];
 }
 
 // Requests that may wait for minutes get only half of the memory, so that others need not wait for
@@ -107,7 +108,7 @@ size_t KafkaListener::start_requests(StreamId stream) {
     if (entry.connection->waits_for_memory() && !std::exchange(entry.is_starved, true))
       starved_.push_back(stream);
     if (!*started) return bytes;
-    ++backend_.metrics().counters["kafka_requests_total"];
+    ++backend_.metrics().counters[counter_name("kafka_requests_total")];
     bytes += **started;
   }
   enqueue(stream);
@@ -149,7 +150,7 @@ void KafkaListener::recount(Entry& entry, KafkaConnection::Usage usage) {
 void KafkaListener::close(StreamId stream, const Error& why) {
   Entry& entry = connections_.at(stream);
   if (why.code != Code::kClosed) {
-    ++backend_.metrics().counters["kafka_connections_dropped_total"];
+    ++backend_.metrics().counters[counter_name("kafka_connections_dropped_total")];
     if (backend_.now() >= next_log_) {
       next_log_ = backend_.now().plus_ms(kLogClosedMs);
       LOG(kWarn, "closing a Kafka connection", kv("client", entry.connection->host()),
@@ -202,8 +203,8 @@ void KafkaListener::sweep() {
       close(stream, in_time.error());
     }
   }
-  backend_.metrics().counters["kafka_connections"] = connections_.size();
-  backend_.metrics().counters["kafka_buffered_bytes"] =
+  backend_.metrics().counters[counter_name("kafka_connections")] = connections_.size();
+  backend_.metrics().counters[counter_name("kafka_buffered_bytes")] =
       total_.receiving + total_.waiting + total_.in_flight + total_.unsent;
 }
 

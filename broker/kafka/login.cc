@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/common/counters.h"
+
 namespace strandlog::broker {
 namespace {
 constexpr const char* kWrongPassword = "the user name or the password is wrong";
@@ -70,7 +72,7 @@ Result<void> KafkaLogin::admit_without_sasl() {
   }
   if (!backend_.config().security.admits_anonymous())
     return refuse("the client has neither used SASL nor sent a certificate");
-  ++backend_.metrics().counters["kafka_anonymous_logins_total"];
+  ++backend_.metrics().counters[counter_name("kafka_anonymous_logins_total")];
   state_ = State::kDone;
   return {};
 }

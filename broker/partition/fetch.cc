@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "broker/common/counters.h"
 #include "broker/replication/entry_runs.h"
 
 namespace strandlog::broker {
@@ -64,7 +65,7 @@ wire::WireError above_end(Offset asked, Offset end) {
 }  // namespace
 
 void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms) {
-  ++metrics_.counters["fetch_requests_total"];
+  ++metrics_.counters[counter_name("fetch_requests_total")];
   if (request.items.size() > kMaxItems && !request.is_for_kafka) {
     to.fail(Code::kTooLarge, "a fetch can name at most 4096 partitions; this one names " +
                                  std::to_string(request.items.size()));
@@ -505,7 +506,7 @@ void Fetch::finish(uint64_t id) {
       bytes += item.found.bytes;
       out.frames = static_cast<uint32_t>(item.found.pieces.size());
       for (Bytes& piece : item.found.pieces) frames.push_back(std::move(piece));
-      metrics_.counters["fetch_bytes_total"] += item.found.bytes;
+      metrics_.counters[counter_name("fetch_bytes_total")] += item.found.bytes;
     }
     answer.items.push_back(std::move(out));
   }

@@ -8,6 +8,7 @@
 
 #include "base/metrics.h"
 #include "broker/common/config.h"
+#include "broker/common/counters.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
 #include "broker/replication/replicas.h"
@@ -28,8 +29,8 @@ class Fetch {
         locator_(locator),
         health_(health),
         metrics_(metrics),
-        told_pending_(metrics.counters["pending_fetches"]),
-        held_bytes_(metrics.counters["fetch_held_bytes"]) {}
+        told_pending_(metrics.counters[counter_name("pending_fetches")]),
+        held_bytes_(metrics.counters[counter_name("fetch_held_bytes")]) {}
 
   void handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms);
 

@@ -6,6 +6,7 @@
 #include "base/endian.h"
 #include "base/mutant.h"
 #include "base/record_batch.h"
+#include "broker/common/counters.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
 
@@ -188,7 +189,7 @@ Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
       return out_of_step(*batch.producer, Code::kUnknownProducer,
                          "follows batches that this partition no longer tracks");
   }
-  ++metrics_.counters["produce_batches_repeated_total"];
+  ++metrics_.counters[counter_name("produce_batches_repeated_total")];
   accepted.offsets.push_back(judged.written->offset);
   accepted.last = std::max(accepted.last, judged.written->index);
   return true;
@@ -234,14 +235,14 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
     accepted.offsets.push_back(header->base_offset);
     accepted.last = header->index;
     accepted.append_time_ms = header->append_time_ms;
-    metrics_.counters["produce_records_total"] += batch.records;
+    metrics_.counters[counter_name("produce_records_total")] += batch.records;
   }
   for (size_t i = 1; i < batches.size(); ++i) {
     accepted.are_adjacent &=
         accepted.offsets[i] == accepted.offsets[i - 1].plus(batches[i - 1].records);
   }
-  metrics_.counters["produce_batches_total"] += batches.size();
-  metrics_.counters["produce_bytes_total"] += bytes;
+  metrics_.counters[counter_name("produce_batches_total")] += batches.size();
+  metrics_.counters[counter_name("produce_bytes_total")] += bytes;
   return {};
 }
 
@@ -300,7 +301,7 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
 
 void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
                      const std::vector<Bytes>& frames) {
-  ++metrics_.counters["produce_requests_total"];
+  ++metrics_.counters[counter_name("produce_requests_total")];
   auto pending = std::make_shared<Pending>();
   pending->to = to;
   pending->arrived = turn_.now;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mark.h"
 #include "base/mutant.h"
+#include "broker/common/counters.h"
 #include "broker/common/topic_settings.h"
 #include "broker/space/room.h"
 
@@ -64,7 +65,7 @@ uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths) {
 // comes to about the same however far the others are with theirs.
 std::optional<uint64_t> Retention::longest_in_budget() {
   uint64_t budget = config_.disk_budget;
-  metrics_.counters["disk_over_budget_bytes"] = 0;
+  metrics_.counters[counter_name("disk_over_budget_bytes")] = 0;
   if (budget == 0) return std::nullopt;
   uint64_t coming = 0;
   std::set<GroupId> compacted;       // they count, and give nothing
@@ -102,7 +103,7 @@ std::optional<uint64_t> Retention::longest_in_budget() {
   const bool may_know_no_move = config_.balance.is_enabled && !broker_state_.is_registered;
   if (turn_.now >= budget_waits_until_ && !may_know_no_move)
     return longest_without(used - budget, lengths);
-  metrics_.counters["disk_over_budget_bytes"] = used - budget;
+  metrics_.counters[counter_name("disk_over_budget_bytes")] = used - budget;
   return std::nullopt;
 }
 
@@ -190,7 +191,8 @@ void Retention::tick() {
     next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
     health_.forget_budgets_of_unreachable_brokers();
     health_.set_longest_log(self_.address.broker, longest_in_budget());
-    if (turn_.now >= budget_shown_until_) metrics_.counters["budget_deletions_recent"] = 0;
+    if (turn_.now >= budget_shown_until_)
+      metrics_.counters[counter_name("budget_deletions_recent")] = 0;
   }
   enforcing_.start(turn_.now, config_.retention_check_ms);
   enforcing_.step(turn_.now, replicas_.all(),
@@ -219,7 +221,7 @@ void Retention::enforce(const Replica& known) {
   const bool is_for_budget = has_budget && from < start->offset;
   if (!trim(replica, *start, is_for_budget ? "disk.budget" : "retention") || !is_for_budget) return;
   budget_shown_until_ = turn_.now.plus_ms(kShowBudgetDeletionMs);
-  ++metrics_.counters["budget_deletions_recent"];
+  ++metrics_.counters[counter_name("budget_deletions_recent")];
   reporter_.tell_of(replica.spec.uid, events::kBudgetDeleted,
                     {kv("from", from), kv("to", start->offset)});
 }
@@ -254,7 +256,7 @@ bool Retention::trim(Replica& replica, const store::LogStart& start, const char*
       replicas_.propose(replica, EntryKind::kTrim, 0, store::encode_log_start(start), 0);
   if (!proposed.ok()) return false;  // a transfer is under way: the next leader looks as well
   mark<"broker: retention trims a log">();
-  ++metrics_.counters["trims_total"];
+  ++metrics_.counters[counter_name("trims_total")];
   LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
       kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
       kv("from", from), kv("to", start.offset));

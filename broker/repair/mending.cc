@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mark.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -152,7 +153,7 @@ void Mending::on_entries(BrokerId from, const wire::RaftMessage& message,
     return;
   }
   mark<"broker: damaged entries are written anew">();
-  ++metrics_.counters["mends_total"];
+  ++metrics_.counters[counter_name("mends_total")];
   replicas_.forget_damage(message.to, first, message.last);
   reporter_.tell_of(message.to, events::kEntriesMended,
                     {kv("first", first), kv("last", message.last), kv("from", from)});

@@ -2,18 +2,20 @@
 
 #include <utility>
 
+#include "broker/common/counters.h"
+
 namespace strandlog::broker {
 
 void AuditLog::login_failed(const char* port, const std::string& host, const std::string& user,
                             const std::string& why) {
-  ++metrics_.counters["logins_failed_total"];
+  ++metrics_.counters[counter_name("logins_failed_total")];
   report_refusal(logins_, events::kLoginFailed,
                  {kv("port", port), kv("host", host), kv("user", user), kv("why", why)});
 }
 
 void AuditLog::denied(const Principal& principal, const std::string& operation,
                       const std::string& resource) {
-  ++metrics_.counters["requests_denied_total"];
+  ++metrics_.counters[counter_name("requests_denied_total")];
   report_refusal(denials_, events::kAccessDenied,
                  {kv("user", principal.name), kv("host", principal.host),
                   kv("operation", operation), kv("resource", resource)});

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/common/counters.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -44,7 +46,8 @@ void Quotas::charge(const Principal& principal, Traffic traffic, size_t bytes) {
   if (!limit) return;
   TokenBucket& bucket = usage_of(principal).buckets.at(static_cast<size_t>(traffic));
   bucket.take(turn_.now, rate_of(*limit), static_cast<double>(bytes));
-  if (bucket.level(turn_.now, rate_of(*limit)) < 0) ++metrics_.counters["requests_throttled_total"];
+  if (bucket.level(turn_.now, rate_of(*limit)) < 0)
+    ++metrics_.counters[counter_name("requests_throttled_total")];
 }
 
 Time Quotas::paid_at(const Principal& principal, Traffic traffic) const {
@@ -85,7 +88,7 @@ Result<void> Quotas::check_room(const Principal& principal, Usage& usage) {
   if (!limit) return {};
   std::erase_if(usage.links, [this](LinkId link) { return !transport_.is_connected(link); });
   if (static_cast<uint64_t>(usage.slots.use_count() - 1) + usage.links.size() < *limit) return {};
-  ++metrics_.counters["connections_over_quota_total"];
+  ++metrics_.counters[counter_name("connections_over_quota_total")];
   return Error{Code::kBusy, "user " + principal.name + " has reached its quota of " +
                                 std::to_string(*limit) + " connections to this broker"};
 }

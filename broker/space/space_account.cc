@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/mutant.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -57,7 +58,8 @@ void SpaceAccount::update() {
   }
   report.used = used_;
   // Quarantined stores are deleted when the disk fills (LostSpace).
-  report.disk_room = store_.figures().room_bytes + metrics_.counters["disk_reclaimable_bytes"];
+  report.disk_room =
+      store_.figures().room_bytes + metrics_.counters[counter_name("disk_reclaimable_bytes")];
   const auto is_new_move = [](const wire::SpaceClaim& claim) {
     return claim.purpose == SpacePurpose::kMove && !claim.is_granted;
   };
@@ -71,9 +73,10 @@ void SpaceAccount::update() {
   for (const wire::SpaceClaim& claim : report.verdicts) {
     if (claim.is_granted) granted_.emplace(claim.replica, is_for_compaction(claim));
   }
-  metrics_.counters["disk_logs_bytes"] = report.used;
-  metrics_.counters["disk_capacity_bytes"] = capacity_of(report);
-  metrics_.counters["disk_reserved_bytes"] = report.for_copies + report.for_compaction;
+  metrics_.counters[counter_name("disk_logs_bytes")] = report.used;
+  metrics_.counters[counter_name("disk_capacity_bytes")] = capacity_of(report);
+  metrics_.counters[counter_name("disk_reserved_bytes")] =
+      report.for_copies + report.for_compaction;
 
   const wire::SpaceReport* last = health_.space(self_.address.broker);
   if (last != nullptr &&
