@@ -39,6 +39,12 @@ struct HealthFacts {
   int32_t broker_to_stop = 0;
 };
 
+/// A replica is in service unless it is lost, faulty or unreachable; it may lag. `listed` are the
+/// partition's replicas, without the target of a move, and `wanted` is its replication factor.
+constexpr bool is_under_replicated(size_t in_service, size_t listed, size_t wanted) {
+  return in_service < listed || listed < wanted;
+}
+
 enum class HealthState { kHealthy, kDegraded, kUnavailable };
 
 struct HealthVerdict {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/health.h"
+
 namespace strandlog::broker {
 
 BrokerFacts Inspector::facts() const {
@@ -65,11 +67,13 @@ void Inspector::add(PartitionSurvey& survey, const CatalogTopic* topic,
 
 void Inspector::add_led(PartitionSurvey& survey, const CatalogPartition& partition,
                         const Replica& leader) const {
-  const bool has_failure = std::ranges::any_of(partition.replicas, [this](const auto& replica) {
-    return !health_.is_reachable(replica.broker) || catalog_.is_lost(replica) ||
-           health_.is_faulty(replica);
+  const auto in_service = std::ranges::count_if(partition.replicas, [this](const auto& replica) {
+    return health_.is_reachable(replica.broker) && !catalog_.is_lost(replica) &&
+           !health_.is_faulty(replica);
   });
-  if (has_failure || partition.replicas.size() < partition.copies) ++survey.under_replicated;
+  if (is_under_replicated(static_cast<size_t>(in_service), partition.replicas.size(),
+                          partition.copies))
+    ++survey.under_replicated;
   if (!partition.move || partition.move->cancelled || partition.move->to.uid == Uid{}) return;
   const auto described = admin_.describe({leader.spec.topic, leader.spec.partition});
   for (const auto& replica : described.replicas) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/health.h"
+
 namespace strandlog::http {
 namespace {
 
@@ -19,10 +21,12 @@ bool is_alive(const Metadata& metadata, BrokerId broker) {
 }
 
 bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition) {
-  return partition.replicas.size() < partition.copies ||
-         std::ranges::any_of(partition.replicas, [&](const Metadata::Replica& replica) {
-           return replica.lost || replica.faulty || !is_alive(metadata, replica.broker);
-         });
+  const auto in_service =
+      std::ranges::count_if(partition.replicas, [&](const Metadata::Replica& replica) {
+        return !replica.lost && !replica.faulty && is_alive(metadata, replica.broker);
+      });
+  return strandlog::is_under_replicated(static_cast<size_t>(in_service), partition.replicas.size(),
+                                        partition.copies);
 }
 
 std::vector<Gateway::Reply> ClusterReader::call_all(std::vector<Gateway::Call> calls) {

@@ -41,13 +41,17 @@ HealthFacts facts_of(const HealthFindings& findings) {
 
 }  // namespace
 
+bool is_under_replicated(const client::PartitionDescription& partition) {
+  const auto& all = partition.replicas;
+  const auto in_service = static_cast<size_t>(std::ranges::count_if(all, is_in_step));
+  return strandlog::is_under_replicated(in_service, all.size(), all.size() + partition.missing);
+}
+
 void PartitionCounts::add(const client::TopicDescription& topic) {
   for (const auto& partition : topic.partitions) {
     ++total;
     if (!partition.leader) ++leaderless;
-    const auto& all = partition.replicas;
-    if (partition.missing > 0 || !std::all_of(all.begin(), all.end(), is_in_step))
-      ++under_replicated;
+    if (is_under_replicated(partition)) ++under_replicated;
   }
 }
 

@@ -13,6 +13,8 @@
 
 namespace strandlog::tools {
 
+bool is_under_replicated(const client::PartitionDescription& partition);
+
 struct PartitionCounts : HealthFacts::Partitions {
   void add(const client::TopicDescription& topic);
 };

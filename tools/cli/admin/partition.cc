@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tools/cli/admin/broker.h"
+#include "tools/cli/admin/health.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/waiting.h"
 
@@ -12,13 +13,6 @@ namespace {
 
 std::string name_text(const PartitionName& name) {
   return name.topic + "/" + std::to_string(name.partition);
-}
-
-bool is_whole(const client::PartitionDescription& partition) {
-  const auto& all = partition.replicas;
-  return partition.missing == 0 && std::all_of(all.begin(), all.end(), [](const auto& replica) {
-           return replica.state == "in_sync" || replica.state == "behind";
-         });
 }
 
 void add_partition(Report& report, Table& table, const std::string& topic,
@@ -54,7 +48,7 @@ Result<Exit> list_partitions(Invocation& invocation) {
     if (!described.ok()) return explained(invocation, described.error(), "partition list");
     for (const auto& partition : described->partitions) {
       const bool wanted = (!leaderless && !missing) || (leaderless && !partition.leader) ||
-                          (missing && !is_whole(partition));
+                          (missing && is_under_replicated(partition));
       if (wanted) add_partition(report, table, topic.name, partition);
     }
   }
