@@ -121,40 +121,23 @@ def integer(expression: str, declarations: str) -> int:
 
 
 def topic_configs() -> list[TopicConfig]:
-    kafka = source("broker/kafka/topic_configs.cc")
-    text = source("broker/common/topic_settings.h") + source("broker/common/topic_settings.cc") + kafka
-    constants: dict[str, str] = dict(re.findall(r'const char\* (k\w+) = "([\w.]+)"', text))
-
-    def name_of(token: str) -> str:
-        return constants.get(token, token.strip('"'))
-
-    reported = block_after(r"std::vector<KafkaConfigValue> configs = \{", kafka, "the topic defaults")
-    defaults: dict[str, str | None] = {}
-    for match in find(r'\{("[\w.]+"|k\w+),\s*("[^"]*"|std::to_string\(([^)]*)\))', reported, "a default"):
-        if match[3] is None:
-            defaults[name_of(match[1])] = joined(match[2])
-        elif match[3].startswith("cleanup."):
-            defaults[name_of(match[1])] = str(integer(match[3].removeprefix("cleanup."), text))
-        elif match[3].startswith("config."):
-            defaults[name_of(match[1])] = None
-
-    values: dict[str, str | tuple[int, int]] = {}
-    numbers = find(r"NumberSetting\{([^,]+),([^,]+),([^,]+)\}", text, "the numeric topic settings")
-    require_count(len(numbers), text.count("NumberSetting{"), "numeric topic settings")
-    for match in numbers:
-        values[name_of(match[1])] = (integer(match[2], text), integer(match[3], text))
-    check = block_after(r"Result<void> check_one\([^)]*\) \{", text, "check_one")
-    for match in find(r"if \(name == (k\w+)\) \{", check, "the other topic settings"):
-        refusal = find(r'" must be (.*?), not ', bracketed(check, match.end() - 1), f"values of {match[1]}")
-        values[name_of(match[1])] = refusal[0][1]
-    found = [TopicConfig(name, allowed, defaults.get(name, ""), True) for name, allowed in values.items()]
-
-    unstored = block_after(r"kConfigs = \{", kafka, "the configs that are not stored")
-    found += [TopicConfig(match[1], match[2] or "any", "", False)
-              for match in find(r'\{"([\w.]+)", "([^"]*)"\}', unstored, "a config that is not stored")]
-    special = block_after(r"bool is_unstored_config\([^)]*\) \{", kafka, "is_unstored_config")
-    found += [TopicConfig(name_of(name), "", "", False) for name in re.findall(r"name == (k\w+)", special)]
-    return sorted(found, key=lambda config: config.name)
+    text = source("broker/common/topic_config_table.h")
+    declarations = text + source("broker/common/topic_settings.h")
+    found = []
+    for match in find(r'(\{)\.name = "([\w.]+)"', text, "the topic configs"):
+        fields = dict(re.findall(r'\.(\w+) =\s*("[^"]*"|[^,]+)', bracketed(text, match.start(1))))
+        is_stored = "effect" not in fields
+        values: str | tuple[int, int] = "any"
+        if "values" in fields:
+            values = joined(fields["values"])
+        elif is_stored:
+            values = (integer(fields.get("min", "0"), declarations),
+                      integer(fields.get("max", "INT64_MAX"), declarations))
+        elif match[2] == "min.insync.replicas":
+            values = ""
+        default = None if "broker_fallback" in fields else joined(fields.get("fallback", '""'))
+        found.append(TopicConfig(match[2], values, default, is_stored))
+    return found
 
 
 def reported_broker_configs() -> list[str]:

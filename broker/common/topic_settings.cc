@@ -1,34 +1,18 @@
-// The table of topic settings; see topic_settings.h.
+// Checks and reads topic settings; their table is in topic_config_table.h.
 #include "broker/common/topic_settings.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <set>
 
 #include "base/decimal.h"
 #include "base/option_types.h"
+#include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
 namespace {
 
 constexpr const char* kMaxMessageBytes = "max.message.bytes";
-
-struct NumberSetting {
-  const char* name;
-  int64_t least, most;
-};
-constexpr int64_t kMost = int64_t{1} << 60;
-constexpr std::array kNumbers = {
-    NumberSetting{kMaxMessageBytes, 1024, kMaxBatchBytes},
-    NumberSetting{kRetentionBytes, -1, kMost},
-    NumberSetting{kRetentionMs, -1, kMost},
-    NumberSetting{"segment.bytes", 1 << 20, 1 << 30},
-    NumberSetting{kSegmentMs, 1, INT64_MAX},
-    NumberSetting{kDeleteRetentionMs, 0, INT64_MAX},
-    NumberSetting{kMinCompactionLagMs, 0, INT64_MAX},
-    NumberSetting{kMaxCompactionLagMs, 1, INT64_MAX},
-};
 
 std::optional<int64_t> number_of(const std::string& text) {
   if (text.size() > 20) return std::nullopt;  // more digits than a number has
@@ -49,48 +33,57 @@ bool is_cleanup_policy(std::string text) {
          text == "delete,compact";
 }
 
-Error unknown_setting(const std::string& name) {
-  std::vector<std::string> names = {kCleanupPolicy};
-  for (const NumberSetting& one : kNumbers) names.emplace_back(one.name);
-  names.emplace_back(kTimestampType);
-  names.emplace_back(kMinDirtyRatio);
+Result<const TopicConfig*> stored_config(const std::string& name) {
+  const TopicConfig* known = find_topic_config(name);
+  if (known && known->effect == TopicConfig::Effect::kStored) return known;
+  std::vector<std::string> names;
   std::string all;
-  for (const std::string& one : names) all += (all.empty() ? "" : ", ") + one;
-  std::string shown = name.substr(0, 40);
+  for (const TopicConfig& row : topic_config_table::kRows) {
+    if (row.effect != TopicConfig::Effect::kStored) continue;
+    names.emplace_back(row.name);
+    all.append(all.empty() ? "" : ", ").append(row.name);
+  }
+  const std::string shown = name.substr(0, 40);
   return Error{Code::kInvalidArgument, "unknown topic setting \"" + shown + "\"; valid settings: " +
                                            all + did_you_mean(shown, names)};
 }
 
-const NumberSetting* find_number(const std::string& name) {
-  const auto* found = std::find_if(kNumbers.begin(), kNumbers.end(),
-                                   [&](const NumberSetting& one) { return name == one.name; });
-  return found == kNumbers.end() ? nullptr : found;
+/// `choices` has the form "a, b or c".
+bool is_one_of(const std::string& value, std::string_view choices) {
+  for (size_t at = 0; at < choices.size();) {
+    const size_t end = std::min(choices.find_first_of(", ", at), choices.size());
+    if (end > at && choices.substr(at, end - at) == value) return value != "or";
+    at = end + 1;
+  }
+  return false;
+}
+
+bool is_valid(const TopicConfig& config, const std::string& value) {
+  switch (config.type) {
+    case TopicConfig::Type::kInt:
+    case TopicConfig::Type::kLong: {
+      const auto number = number_of(value);
+      return number && *number >= config.min && *number <= config.max;
+    }
+    case TopicConfig::Type::kRatio:
+      return ratio_of(value).has_value();
+    case TopicConfig::Type::kBoolean:
+    case TopicConfig::Type::kChoice:
+      return is_one_of(value, config.values);
+    case TopicConfig::Type::kPolicies:
+      return is_cleanup_policy(value);
+  }
+  return false;
 }
 
 Result<void> check_one(const std::string& name, const std::string& value) {
-  if (name == kCleanupPolicy) {
-    if (is_cleanup_policy(value)) return {};
-    return Error{
-        Code::kInvalidArgument,
-        name + " must be delete, compact or compact,delete, not \"" + value.substr(0, 40) + "\""};
-  }
-  if (name == kMinDirtyRatio) {
-    if (ratio_of(value)) return {};
-    return Error{Code::kInvalidArgument,
-                 name + " must be a number from 0 to 1, not \"" + value.substr(0, 40) + "\""};
-  }
-  if (name == kTimestampType) {
-    if (value == "CreateTime" || value == "LogAppendTime") return {};
-    return Error{Code::kInvalidArgument, name + " must be CreateTime or LogAppendTime, not \"" +
-                                             value.substr(0, 40) + "\""};
-  }
-  const NumberSetting* known = find_number(name);
-  if (known == nullptr) return unknown_setting(name);
-  auto number = number_of(value);
-  if (number && *number >= known->least && *number <= known->most) return {};
+  ASSIGN(const TopicConfig* config, stored_config(name));
+  if (is_valid(*config, value)) return {};
+  const std::string range =
+      "a number from " + std::to_string(config->min) + " to " + std::to_string(config->max);
   return Error{Code::kInvalidArgument,
-               name + " must be a number from " + std::to_string(known->least) + " to " +
-                   std::to_string(known->most) + ", not \"" + value.substr(0, 40) + "\""};
+               name + " must be " + std::string(config->values.empty() ? range : config->values) +
+                   ", not \"" + value.substr(0, 40) + "\""};
 }
 
 }  // namespace
@@ -104,9 +97,7 @@ Result<void> check_setting_changes(const SettingMap& set, const std::vector<std:
   TRY(check_topic_settings(set));
   std::set<std::string> seen;
   for (const std::string& name : unset) {
-    if (name != kCleanupPolicy && name != kTimestampType && name != kMinDirtyRatio &&
-        find_number(name) == nullptr)
-      return unknown_setting(name);
+    TRY(stored_config(name));
     if (!set.contains(name) && seen.insert(name).second) continue;
     return Error{Code::kInvalidArgument, name + " is changed twice in one request"};
   }
@@ -139,13 +130,18 @@ CleanupPolicy cleanup_policy_of(const SettingMap& settings) {
   return policy;
 }
 
-const char* find_compaction_setting(const SettingMap& settings) {
-  if (is_compacted(settings)) return "cleanup.policy=compact";
-  for (const char* name :
-       {kDeleteRetentionMs, kMinCompactionLagMs, kMaxCompactionLagMs, kMinDirtyRatio, kSegmentMs}) {
-    if (settings.contains(name)) return name;
+std::pair<uint32_t, std::string> highest_level_of(const SettingMap& settings) {
+  std::pair<uint32_t, std::string> highest = {kFirstFeatureLevel, ""};
+  const auto needs = [&](uint32_t level, const std::string& what) {
+    if (level > highest.first) highest = {level, what};
+  };
+  if (max_message_bytes_of(settings) > kMostMessageBytes)
+    needs(kLevelKafka, "max.message.bytes above 3 MiB");
+  if (is_compacted(settings)) needs(kLevelCompaction, "cleanup.policy=compact");
+  for (const auto& [name, value] : settings) {
+    if (const TopicConfig* config = find_topic_config(name)) needs(config->level, name);
   }
-  return nullptr;
+  return highest;
 }
 
 bool uses_log_append_time(const SettingMap& settings) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/record_batch.h"
@@ -42,8 +43,8 @@ struct CleanupPolicy {
 CleanupPolicy cleanup_policy_of(const SettingMap& settings);
 /// Cheaper than the whole policy.
 bool is_compacted(const SettingMap& settings);
-/// The first setting that a broker below kLevelCompaction would reject or ignore; null if none.
-const char* find_compaction_setting(const SettingMap& settings);
+/// The feature level from which every broker honors these settings, and the one that needs it.
+std::pair<uint32_t, std::string> highest_level_of(const SettingMap& settings);
 
 /// Kafka's names, numbers and meanings; kInvalidArgument names what there is and what fits.
 /// segment.bytes counts only below the broker's.

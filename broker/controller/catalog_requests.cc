@@ -30,13 +30,8 @@ Result<void> check_changeable(const std::string& name) {
 
 // An older broker would ignore these settings while it leads.
 Result<void> check_level_of(const SettingMap& settings, const Catalog& catalog) {
-  if (max_message_bytes_of(settings) > kMostMessageBytes) {
-    TRY(require_feature_level(catalog, kLevelKafka, "max.message.bytes above 3 MiB"));
-  }
-  if (const char* setting = find_compaction_setting(settings))
-    TRY(require_feature_level(catalog, kLevelCompaction, setting));
-  if (!settings.contains(kTimestampType)) return {};
-  return require_feature_level(catalog, kLevelKafka, kTimestampType);
+  const auto [level, setting] = highest_level_of(settings);
+  return setting.empty() ? Result<void>() : require_feature_level(catalog, level, setting);
 }
 
 /// A request that waits keeps what it carries: 1000 may, with what a topic can have each, not a

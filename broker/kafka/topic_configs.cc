@@ -1,54 +1,44 @@
 #include "broker/kafka/topic_configs.h"
 
 #include "base/decimal.h"
+#include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
 namespace {
 constexpr const char* kMinInSync = "min.insync.replicas";
 
-/// Each with the only value that holds here; empty: any value does.
-const SettingMap& unstored_configs() {
-  static const SettingMap kConfigs = {
-      {"compression.type", "producer"},
-      {"unclean.leader.election.enable", "false"},
-      {"remote.storage.enable", "false"},
-      // Every append is flushed.
-      {"flush.messages", ""},
-      {"flush.ms", ""},
-      // These tune Kafka's own files.
-      {"index.interval.bytes", ""},
-      {"segment.index.bytes", ""},
-      {"preallocate", ""},
-  };
-  return kConfigs;
+ConfigType kafka_type_of(TopicConfig::Type type) {
+  switch (type) {
+    case TopicConfig::Type::kInt:
+      return ConfigType::kInt;
+    case TopicConfig::Type::kLong:
+      return ConfigType::kLong;
+    case TopicConfig::Type::kRatio:
+      return ConfigType::kDouble;
+    case TopicConfig::Type::kBoolean:
+      return ConfigType::kBoolean;
+    case TopicConfig::Type::kPolicies:
+      return ConfigType::kList;
+    case TopicConfig::Type::kChoice:
+      break;
+  }
+  return ConfigType::kString;
 }
 }  // namespace
 
 std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config, const SettingMap& settings,
                                             size_t replicas) {
-  const CleanupPolicy cleanup;
-  std::vector<KafkaConfigValue> configs = {
-      {"cleanup.policy", "delete", ConfigType::kList},
-      {"compression.type", "producer"},
-      {kDeleteRetentionMs, std::to_string(cleanup.delete_retention_ms), ConfigType::kLong},
-      {"flush.messages", "1", ConfigType::kLong},
-      {kMaxCompactionLagMs, std::to_string(cleanup.max_lag_ms), ConfigType::kLong},
-      {"max.message.bytes", std::to_string(config.max_message_bytes), ConfigType::kInt},
-      {kTimestampType, "CreateTime"},
-      {kMinDirtyRatio, "0.5", ConfigType::kDouble},
-      {kMinCompactionLagMs, std::to_string(cleanup.min_lag_ms), ConfigType::kLong},
-      {kMinInSync, std::to_string(replicas / 2 + 1), ConfigType::kInt},
-      {kRetentionBytes, std::to_string(config.retention_bytes), ConfigType::kLong},
-      {kRetentionMs, std::to_string(config.retention_ms), ConfigType::kLong},
-      {"segment.bytes", std::to_string(config.store.segment_bytes), ConfigType::kInt},
-      {kSegmentMs, std::to_string(cleanup.segment_ms), ConfigType::kLong},
-      {"unclean.leader.election.enable", "false", ConfigType::kBoolean},
-  };
-  for (KafkaConfigValue& one : configs) {
-    const auto own = settings.find(one.name);
-    if (own == settings.end()) continue;
-    one.value = own->second;
-    one.source = ConfigSource::kTopic;
+  std::vector<KafkaConfigValue> configs;
+  for (const TopicConfig& row : topic_config_table::kRows) {
+    if (row.effect == TopicConfig::Effect::kIgnored) continue;
+    KafkaConfigValue one{std::string(row.name), std::string(row.fallback), kafka_type_of(row.type)};
+    if (row.broker_fallback) one.value = std::to_string(row.broker_fallback(config));
+    if (row.name == kMinInSync) one.value = std::to_string(replicas / 2 + 1);
+    if (const auto own = settings.find(one.name); own != settings.end()) {
+      one.value = own->second;
+      one.source = ConfigSource::kTopic;
+    }
+    configs.push_back(std::move(one));
   }
   return configs;
 }
@@ -80,7 +70,8 @@ std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config) {
 }
 
 bool is_unstored_config(const std::string& name) {
-  return name == kMinInSync || unstored_configs().contains(name);
+  const TopicConfig* known = find_topic_config(name);
+  return known && known->effect != TopicConfig::Effect::kStored;
 }
 
 Result<void> add_topic_config(const std::string& name, const std::string& value, size_t replicas,
@@ -92,9 +83,10 @@ Result<void> add_topic_config(const std::string& name, const std::string& value,
     return Error{Code::kInvalidArgument, name + " must be 1 to " + std::to_string(majority) +
                                              ": acks=all waits for a majority of the replicas"};
   }
-  if (const auto known = unstored_configs().find(name); known != unstored_configs().end()) {
-    if (known->second.empty() || known->second == value) return {};
-    return Error{Code::kInvalidArgument, name + " supports only " + known->second};
+  if (is_unstored_config(name)) {
+    const std::string only(find_topic_config(name)->values);
+    if (only.empty() || only == value) return {};
+    return Error{Code::kInvalidArgument, name + " supports only " + only};
   }
   TRY(check_topic_settings({{name, value}}));
   settings[name] = value;

@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/common/topic_config_table.h"
+#include "broker/kafka/topic_configs.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -47,6 +50,29 @@ TEST(TopicSettings, RefusesValuesThatAreNoNumberOrOutOfRange) {
 TEST(TopicSettings, AMessageLimitOfItsOwnIsOptional) {
   EXPECT_EQ(max_message_bytes_of({}), std::nullopt);
   EXPECT_EQ(max_message_bytes_of({{"max.message.bytes", "5000"}}), 5000u);
+}
+
+TEST(TopicConfigTable, EveryDefaultIsValidAndIsWhatTheBrokerApplies) {
+  SettingMap defaults;
+  for (const KafkaConfigValue& one : topic_configs(BrokerConfig(), {}, 3))
+    EXPECT_TRUE(add_topic_config(one.name, one.value, 3, defaults).ok()) << one.name;
+
+  EXPECT_EQ(cleanup_policy_of(defaults), cleanup_policy_of({}));
+  EXPECT_EQ(uses_log_append_time(defaults), uses_log_append_time({}));
+  EXPECT_TRUE(defaults.contains(kSegmentMs));
+}
+
+TEST(TopicConfigTable, TakesOnlyWholeChoices) {
+  EXPECT_TRUE(check_topic_settings({{kTimestampType, "LogAppendTime"}}).ok());
+  for (const char* value : {"", "or", "Create", "CreateTime or LogAppendTime"})
+    EXPECT_FALSE(check_topic_settings({{kTimestampType, value}}).ok()) << value;
+}
+
+TEST(TopicConfigTable, NamesTheSettingThatNeedsTheHighestFeatureLevel) {
+  EXPECT_EQ(highest_level_of({{kRetentionMs, "1"}}).first, kFirstFeatureLevel);
+  EXPECT_EQ(highest_level_of({{kTimestampType, "CreateTime"}}).first, kLevelKafka);
+  EXPECT_EQ(highest_level_of({{kTimestampType, "CreateTime"}, {kSegmentMs, "1"}}),
+            std::pair(kLevelCompaction, std::string(kSegmentMs)));
 }
 
 }  // namespace
