@@ -45,7 +45,9 @@ std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config, const Se
 
 std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config) {
   std::vector<KafkaConfigValue> configs = {
-      {"advertised.listeners", "PLAINTEXT://" + config.kafka.advertise},
+      {"advertised.listeners",
+       (config.security.admits_anonymous() ? "PLAINTEXT://" : "SASL_SSL://") +
+           config.kafka.advertise},
       {"auto.create.topics.enable", config.kafka.auto_creates_topics ? "true" : "false",
        ConfigType::kBoolean},
       {"broker.id", std::to_string(config.id.value), ConfigType::kInt},

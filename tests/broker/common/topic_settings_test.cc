@@ -75,5 +75,13 @@ TEST(TopicConfigTable, NamesTheSettingThatNeedsTheHighestFeatureLevel) {
             std::pair(kLevelCompaction, std::string(kSegmentMs)));
 }
 
+TEST(BrokerConfigs, AdvertiseTheProtocolThatClientsMustUse) {
+  BrokerConfig config;
+  config.kafka.advertise = "log1:9092";
+  EXPECT_EQ(broker_configs(config).front().value, "PLAINTEXT://log1:9092");
+  config.security.mode = SecurityMode::kRequired;
+  EXPECT_EQ(broker_configs(config).front().value, "SASL_SSL://log1:9092");
+}
+
 }  // namespace
 }  // namespace strandlog::broker
