@@ -10,9 +10,15 @@
 
 namespace strandlog::broker {
 
-/// A confirmation is the transaction's serial. The request carries it to the partition or group,
-/// which refuses it if the marker with that serial has come first. The requests of one
-/// transactional ID leave in the order of their arrival.
+/// Before a write of a transaction goes on, the gate asks the coordinator whether the transaction
+/// is open and has that partition or group. The coordinator responds with the transaction's serial,
+/// a number that grows with each transaction of a producer. The response alone is not enough:
+///   1. The coordinator confirms that transaction 7 is open.
+///   2. Transaction 7 times out, and its abort marker reaches the partition.
+///   3. The confirmation arrives. The write would open a transaction that nobody ends.
+/// So the write carries the serial, and the partition or group refuses it if it has that marker.
+///
+/// The requests of one transactional ID leave in the order of their arrival.
 class TransactionGate {
  public:
   TransactionGate(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
@@ -27,6 +33,8 @@ class TransactionGate {
         groups_(groups),
         outbox_(outbox) {}
 
+  /// Each responds to `to` once, perhaps during the call. kBusy if too much waits here, or if the
+  /// coordinator cannot be reached; nothing was written then.
   void add(const ReplyTo& to, wire::ProduceRequest request, Time deadline,
            const std::vector<Bytes>& frames);
   void add(const ReplyTo& to, wire::CommitOffsetsRequest request, Time deadline);

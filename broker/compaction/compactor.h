@@ -21,7 +21,10 @@ class Compactor {
             EventReporter& reporter, Worker* worker)
       : context_(context), locator_(locator), reporter_(reporter), worker_(worker) {}
 
+  /// Responds at once, with an item for each partition. The client repeats its request until the
+  /// partition is compacted up to the requested offset, or the item has the pass's error.
   void handle(const ReplyTo& to, const wire::CompactRequest& request);
+  /// Ignores a read that is not the latest one.
   void on_read(const store::ReadDone& event);
   /// A new leader continues an unfinished pass without waiting for the next search.
   void on_elected(Uid uid);
