@@ -1,6 +1,7 @@
 // What a simulated cluster may delete, and what it must.
 #include <algorithm>
 
+#include "base/entry.h"
 #include "store/format/segment_format.h"
 #include "tests/sim/cluster.h"
 
@@ -11,23 +12,38 @@ constexpr int64_t kFreedWithinMs = 60'000;
 // Two wall clocks that jump by an hour each, and their drift.
 constexpr int64_t kMaxClockErrorMs = 7'500'000;
 
-/// One of two segment files that could both hold the log's first entry; empty if there are none.
-/// A file that begins right after the log's start may be what a truncation has left.
+/// Whether the bytes of a segment file have the header of that entry.
+bool has_entry(ByteView file, const GroupId& group, Index index, Term term) {
+  for (size_t at = store::kSegmentHeaderBytes; at + kEntryHeaderBytes <= file.size(); ++at) {
+    const auto header = decode_entry_header(file.subspan(at), group);
+    if (header.ok() && header->index == index && header->term == term) return true;
+  }
+  return false;
+}
+
+/// A segment file that ends below the log's first entry; empty if there is none. A file that begins
+/// right after the log's start does not prove where the one before it ends: it may be what a
+/// truncation or a crash has left.
 std::string obsolete_segment(const SimBroker& broker) {
   if (!broker.is_up() || !broker.is_whole()) return {};
   const std::vector<std::string> files = broker.disk().files();
   for (const auto& [uid, log] : broker.store().replicas()) {
     if (log.life != store::Life::kLive || log.fault) continue;
     const std::string folder = store::segment_directory(uid) + "/";
-    std::map<Index, std::string> segments;
+    std::map<Index, store::SegmentName> segments;
     for (const std::string& path : files) {
       if (!path.starts_with(folder)) continue;
       const auto name = store::parse_segment_file_name(path.substr(folder.size()));
       if (!name || name->first > log.start.index.plus(1)) continue;
       if (name->first <= log.start.index || broker.store().term_at(uid, name->first) == name->term)
-        segments[name->first] = path;
+        segments[name->first] = *name;
     }
-    if (segments.size() > 1) return segments.begin()->second;
+    if (segments.size() < 2) continue;
+    std::string oldest = store::segment_file_path(uid, segments.begin()->second);
+    const store::SegmentName& next = std::next(segments.begin())->second;
+    if (next.first <= log.start.index ||
+        !has_entry(broker.disk().bytes_of(oldest), log.spec.group, next.first, next.term))
+      return oldest;
   }
   return {};
 }
