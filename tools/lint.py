@@ -115,7 +115,8 @@ def batches(paths: list[str]) -> list[list[str]]:
         return Path(path).parts[:2 if path.startswith("tests/") else 1]
 
     def has_entry_point(path: str) -> bool:
-        return re.search(r"^int main\(|LLVMFuzzerTestOneInput", Path(path).read_text(), re.MULTILINE) is not None
+        text = Path(path).read_text()
+        return re.search(r"^int main\(|LLVMFuzzerTestOneInput", text, re.MULTILINE) is not None
 
     found = [[path] for path in paths if has_entry_point(path)]
     for _, group in itertools.groupby(sorted(path for path in paths if not has_entry_point(path)), component):
