@@ -32,5 +32,13 @@ foreach(row ${rows})
   set(port ${next})
 endforeach()
 
+if(NOT STRANDLOG_SANITIZE)
+  # The longest tests start first, so that none of them runs alone at the end.
+  set_tests_properties(e2e_disk_faults e2e_embedded e2e_hostile e2e_security_flow e2e_three_brokers
+    e2e_recovery e2e_command PROPERTIES COST 100)
+  # It measures a round trip with the broker and two clients busy, which takes both cores.
+  set_tests_properties(e2e_request_costs PROPERTIES PROCESSORS 2)
+endif()
+
 add_test(NAME rows_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)
 set_tests_properties(rows_self_test PROPERTIES LABELS unit TIMEOUT 60)
