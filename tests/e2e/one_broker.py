@@ -93,6 +93,17 @@ def catalog_tables_are_kept_or_made_again():
                 c.require(mode == wanted, f"{path}/{name} has mode {mode:o}")
 
 
+def log_verify_omits_a_deleted_replica():
+    with c.Cluster(brokers=1) as k:
+        for topic in ("kept", "deleted"):
+            k.on_cluster("topic", "create", topic)
+        k.on_cluster("topic", "delete", "deleted")
+        k.dev("stop", 1)
+        listed = [p["topic"] for p in k.verified(1, "kept")[0]["partitions"]]
+        c.require(listed == ["__catalog", "kept"], listed)
+
+
 if __name__ == "__main__":
     c.main({f.__name__: f for f in (survives_kill_9, keeps_odd_lines, one_directory_one_broker,
-                                    catalog_tables_are_kept_or_made_again)})
+                                    catalog_tables_are_kept_or_made_again,
+                                    log_verify_omits_a_deleted_replica)})

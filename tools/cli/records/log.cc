@@ -98,7 +98,10 @@ Result<Exit> verify(Invocation& invocation) {
     const EntryHeader& header = found.entry.header;
     if (header.kind == EntryKind::kData) chains[found.replica.uid] = header.chain;
   };
-  ASSIGN(const auto inspection, store::inspect_directory(invocation.positionals[0], visit));
+  ASSIGN(auto inspection, store::inspect_directory(invocation.positionals[0], visit));
+  // The store remembers the newest replica that it has deleted. That is no copy of a partition.
+  std::erase_if(inspection.replicas,
+                [](const InspectedReplica& one) { return one.life == store::Life::kDead; });
   Report report{.document = document_of(inspection, chains), .table = replicas_table(inspection)};
   for (const auto& replica : inspection.replicas)
     report.names.push_back(replica.spec.topic_name + "/" + std::to_string(replica.spec.partition));
