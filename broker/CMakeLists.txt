@@ -37,6 +37,7 @@ strandlog_library(broker
     common/cluster_clock.cc
     common/event_reporter.cc
     common/events.cc
+    common/internal_client.cc
     common/memory_budget.cc
     common/responder.cc
     common/topic_settings.cc

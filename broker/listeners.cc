@@ -13,7 +13,6 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
             cluster.control, cluster.copy_guard),
       dispatcher(context, security, admin, cluster, partitions, coordinators),
       forwarder(context.self, context.turn, context.peers, context.health, dispatcher),
-      internal_client(context.self, dispatcher, forwarder),
       inspector(context.self, context.broker_state, context.replicas, context.catalog,
                 context.locator, context.health, context.metrics, admin),
       native(context.turn, context.broker_state, ports.transport, context.metrics, security,
@@ -23,9 +22,21 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
            cluster.founding, cluster.control),
       peer(context, security.authenticator, gate, cluster, partitions.appends, repair, forwarder),
       kafka_backend(context.config, context.turn, context.broker_state, context.random,
-                    context.catalog, context.metrics, dispatcher, forwarder, security,
+                    context.catalog, context.metrics, dispatcher, context.client, security,
                     context.health),
-      kafka(kafka_backend, ports.kafka) {}
+      kafka(kafka_backend, ports.kafka) {
+  context.client.connect(
+      [this, &self = context.self](InternalClient::Call call, const ReplyTo& to) {
+        wire::Request request;
+        request.deadline_ms = call.deadline_ms;
+        request.body = std::move(call.body);
+        if (call.broker == BrokerId{} || call.broker == self.address.broker) {
+          dispatcher.dispatch(to, std::move(request), call.frames);
+        } else {
+          forwarder.forward(call.broker, to, std::move(request));
+        }
+      });
+}
 
 void Listeners::tick() {
   gate.look_for_silent_brokers();

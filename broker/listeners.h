@@ -2,8 +2,8 @@
 #pragma once
 
 #include "broker/api/admin.h"
+#include "broker/api/forwarder.h"
 #include "broker/api/inspector.h"
-#include "broker/api/internal_client.h"
 #include "broker/api/native_listener.h"
 #include "broker/api/peer_listener.h"
 #include "broker/kafka/listener.h"
@@ -26,12 +26,12 @@ struct Listeners : Service {
 
   void tick() override;
   void on_event(const ReplicaEvent& event, const Replica* replica) override;
+  void resume() override { kafka.respond(); }
   Time next_deadline() const override { return kafka.next_deadline(); }
 
   Admin admin;
   Dispatcher dispatcher;
   Forwarder forwarder;
-  InternalClient internal_client;
   Inspector inspector;
   NativeListener native;
   PeerGate gate;

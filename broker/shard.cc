@@ -101,9 +101,9 @@ void Shard::run_once() {
   tick();
   settle();
   for (Service* service : services_) service->run();
-  coordinators_->run_transactions(internal_client());
-  listeners_->kafka.respond();
-  coordinators_->run_transactions(internal_client());
+  do {  // a request to this broker may get its response at once, and lead to the next one
+    for (Service* service : services_) service->resume();
+  } while (client_.exchange());
   settle();  // a Kafka request may have gone on to its next step
   send();    // before the write: the leader's disk is not on the path
   submit();  // one write, one flush
@@ -216,7 +216,6 @@ void Shard::tick() {
     for (Service* service : services_) service->tick();
   }
   for (Service* service : services_) service->poll();
-  internal_client().send_all(cluster_->control.take_requests());
   cluster_->policy.give_way();
 }
 
@@ -272,8 +271,6 @@ bool Shard::is_full() const { return cluster_->machine.is_full(); }
 bool Shard::is_unverified_copy() const {
   return cluster_->copy_guard.held() > 0 || !broker_state_.outcast.empty();
 }
-
-InternalClient& Shard::internal_client() { return listeners_->internal_client; }
 
 const Inspector& Shard::inspector() const { return listeners_->inspector; }
 
@@ -357,7 +354,8 @@ Time Shard::next_deadline() const {
   Time next = next_tick_;
   for (const Service* service : services_)
     next = std::min(next, std::max(service->next_deadline(), turn_.now));
-  if (store_.is_ready() || (store_.dirty() && !store_.writing())) next = turn_.now;
+  if (client_.has_work() || store_.is_ready() || (store_.dirty() && !store_.writing()))
+    next = turn_.now;
   if (auto send = replicas_.next_send()) next = std::min(next, *send);
   return next;
 }

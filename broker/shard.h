@@ -18,7 +18,6 @@ namespace strandlog::broker {
 
 class ClusterServices;
 class Inspector;
-class InternalClient;
 class Worker;
 struct Coordinators;
 struct Listeners;
@@ -65,7 +64,7 @@ class Shard {
   /// The data directory is a copy, and not every replica's voters have confirmed it yet.
   bool is_unverified_copy() const;
   /// For the HTTP port. Call them between turns, and run a turn afterwards.
-  InternalClient& internal_client();
+  InternalClient& internal_client() { return client_; }
   const Inspector& inspector() const;
   /// For the HTTP port and the ZAP handler.
   Security& security() { return security_; }
@@ -112,9 +111,10 @@ class Shard {
   EventReporter reporter_{turn_, store_, events_};
   PeerHealth health_{self_, replicas_, catalog_};
   PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_};
-  const ShardContext context_{config_,   self_,        broker_state_, catalog_, leaders_,
-                              health_,   state_store_, turn_,         random_,  store_,
-                              replicas_, peers_,       locator_,      metrics_, reporter_};
+  InternalClient client_;
+  const ShardContext context_{config_,      self_,    broker_state_, catalog_, leaders_,  health_,
+                              state_store_, turn_,    random_,       store_,   replicas_, peers_,
+                              locator_,     metrics_, reporter_,     client_};
   SpaceAccount space_{config_, self_,    turn_,   store_,  replicas_,
                       peers_,  catalog_, health_, metrics_};
   Security security_{config_, turn_, broker_state_, catalog_, transport_, metrics_, reporter_};

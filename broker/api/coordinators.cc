@@ -1,7 +1,5 @@
 #include "broker/api/coordinators.h"
 
-#include <utility>
-
 #include "broker/api/partition_services.h"
 
 namespace strandlog::broker {
@@ -10,9 +8,9 @@ Coordinators::Coordinators(const ShardContext& context, PartitionServices& parti
     : logs(context),
       groups(context.config, context.turn, context.random, context.replicas, context.catalog, logs),
       transactions(context.config, context.turn, context.catalog, context.locator, logs,
-                   partitions.producer_ids, outbox, context.metrics, context.reporter),
+                   partitions.producer_ids, context.client, context.metrics, context.reporter),
       transaction_gate(context.config, context.turn, context.catalog, context.locator,
-                       partitions.appends, partitions.produce, groups, outbox) {}
+                       partitions.appends, partitions.produce, groups, context.client) {}
 
 void Coordinators::on_read(const store::ReadDone& event) {
   if (ticket_owner(event.ticket) == kGroupTickets) logs.on_read(event);
@@ -37,14 +35,9 @@ Time Coordinators::next_deadline() const {
   return transactions.is_ready() || transaction_gate.is_ready() ? Time{} : Time{INT64_MAX};
 }
 
-// A request to this broker may get its response at once, and lead to the next one.
-void Coordinators::run_transactions(InternalClient& client) {
-  for (;;) {
-    transactions.run();
-    transaction_gate.run();
-    if (outbox.empty()) return;
-    client.send_all(std::exchange(outbox, {}));
-  }
+void Coordinators::resume() {
+  transactions.run();
+  transaction_gate.run();
 }
 
 }  // namespace strandlog::broker

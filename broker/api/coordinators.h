@@ -1,7 +1,6 @@
 // Coordinators: the parts that keep their state in the logs of __groups.
 #pragma once
 
-#include "broker/api/internal_client.h"
 #include "broker/api/transaction_gate.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/transaction_coordinator.h"
@@ -19,13 +18,11 @@ struct Coordinators : Service {
   void tick() override;
   void poll() override;
   void on_event(const ReplicaEvent& event, const Replica* replica) override;
+  void resume() override;
   Time next_deadline() const override;
-  /// Advances transactions and sends their requests, until all wait for something.
-  void run_transactions(InternalClient& client);
 
   CoordinatorLogs logs;
   Groups groups;
-  RequestOutbox outbox;
   TransactionCoordinator transactions;
   TransactionGate transaction_gate;
 };

@@ -124,16 +124,16 @@ void TransactionGate::ask(Held& held) {
   } else {
     // It stays at the front of its queue until the response, which comes by a deadline at the
     // latest.
-    outbox_.push_back({*coordinator, held.question, [this, &held](const PendingResponse& response) {
-                         ready_.insert(held.question.id);
-                         const auto* answer = std::get_if<wire::TransactionAnswer>(&response.body);
-                         if (answer == nullptr) {
-                           held.serial = refusal_for(response.error.value_or(wire::WireError{}));
-                           return;
-                         }
-                         held.serial = answer->serial;
-                         remember(held.question, answer->serial);
-                       }});
+    client_.send({*coordinator, held.question}, [this, &held](InternalClient::Response response) {
+      ready_.insert(held.question.id);
+      const auto* answer = std::get_if<wire::TransactionAnswer>(&response.answer);
+      if (answer == nullptr) {
+        held.serial = refusal_for(response.error.value_or(wire::WireError{}));
+        return;
+      }
+      held.serial = answer->serial;
+      remember(held.question, answer->serial);
+    });
   }
 }
 

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "broker/api/append_queue.h"
-#include "broker/common/outbox.h"
+#include "broker/common/internal_client.h"
 #include "broker/coordinator/groups.h"
 
 namespace strandlog::broker {
@@ -23,7 +23,7 @@ class TransactionGate {
  public:
   TransactionGate(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
                   const PartitionLocator& locator, AppendQueue& appends, Produce& produce,
-                  Groups& groups, RequestOutbox& outbox)
+                  Groups& groups, InternalClient& client)
       : config_(config),
         turn_(turn),
         catalog_(catalog),
@@ -31,7 +31,7 @@ class TransactionGate {
         appends_(appends),
         produce_(produce),
         groups_(groups),
-        outbox_(outbox) {}
+        client_(client) {}
 
   /// Each responds to `to` once, perhaps during the call. kBusy if too much waits here, or if the
   /// coordinator cannot be reached; nothing was written then.
@@ -76,7 +76,7 @@ class TransactionGate {
   AppendQueue& appends_;
   Produce& produce_;
   Groups& groups_;
-  RequestOutbox& outbox_;
+  InternalClient& client_;
   std::map<std::string, std::deque<Held>> held_;
   uint64_t held_bytes_ = 0;
   std::set<std::string> ready_;

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "broker/common/outbox.h"
+#include "broker/common/internal_client.h"
 #include "broker/common/sweep.h"
 #include "broker/replication/replicas.h"
 
@@ -18,14 +18,14 @@ class SizeReporter {
     return kPeriodMs + Sweep<Uid>::pass_ms(replicas);
   }
 
-  void tick(Time now, const Replicas& replicas, BrokerId controller, RequestOutbox& outbox) {
+  void tick(Time now, const Replicas& replicas, BrokerId controller, InternalClient& client) {
     wire::ReportSizesRequest report;
     sweep_.start(now, kPeriodMs);
     sweep_.step(now, replicas.all(), [&](Uid, const Replica& replica) {
       if (!replica.leads() || replica.spec.topic.is_nil()) return;
       report.items.push_back({{replica.spec.topic, replica.spec.partition}, replica.stored->bytes});
     });
-    if (!report.items.empty()) outbox.push_back({controller, std::move(report)});
+    if (!report.items.empty()) client.send({controller, std::move(report)});
   }
 
  private:

@@ -172,7 +172,7 @@ void Balancer::start_transfers() {
     const CatalogPartition* partition = catalog_.partition(step.where);
     if (!partition || !survey_.is_free_to_change(*partition) || !survey_.is_settled(step.to))
       continue;
-    outbox_.push_back({step.from, wire::TransferLeaderRequest{step.where, step.to, true}});
+    client_.send({step.from, wire::TransferLeaderRequest{step.where, step.to, true}});
     survey_.on_transfer(step);
   }
 }

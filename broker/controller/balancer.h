@@ -10,7 +10,7 @@
 #include "broker/balance/leader_plan.h"
 #include "broker/balance/replica_plan.h"
 #include "broker/common/event_reporter.h"
-#include "broker/common/outbox.h"
+#include "broker/common/internal_client.h"
 #include "broker/controller/catalog_writer.h"
 #include "broker/controller/load_survey.h"
 #include "broker/controller/refusals.h"
@@ -24,7 +24,7 @@ class Balancer {
  public:
   Balancer(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
            const PartitionLocator& locator, const PeerHealth& health, EventReporter& reporter,
-           CatalogWriter& writer, RequestOutbox& outbox)
+           CatalogWriter& writer, InternalClient& client)
       : config_(config),
         turn_(turn),
         catalog_(catalog),
@@ -32,7 +32,7 @@ class Balancer {
         health_(health),
         reporter_(reporter),
         writer_(writer),
-        outbox_(outbox),
+        client_(client),
         survey_(config, turn, catalog, locator, health),
         term_began_(turn.now) {}
 
@@ -69,7 +69,7 @@ class Balancer {
   const PeerHealth& health_;
   EventReporter& reporter_;
   CatalogWriter& writer_;
-  RequestOutbox& outbox_;
+  InternalClient& client_;
   LoadSurvey survey_;
   Time term_began_;
 

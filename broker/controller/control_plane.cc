@@ -48,8 +48,7 @@ void ControlPlane::begin(const wire::FoundingDocument& document) {
 
 Controller* ControlPlane::controller() {
   if (!follower_.leads()) return nullptr;
-  if (!controller_)
-    controller_.emplace(context_, duty_, follower_, lifecycle_, claims_, recovery_, outbox_);
+  if (!controller_) controller_.emplace(context_, duty_, follower_, lifecycle_, claims_, recovery_);
   return &*controller_;
 }
 
@@ -90,7 +89,7 @@ void ControlPlane::send_reports() {
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
   if (catalog_.feature_level() >= kLevelBalancing)
-    sizes_.tick(turn_.now, replicas_, notice->broker, outbox_);
+    sizes_.tick(turn_.now, replicas_, notice->broker, context_.client);
   if (notice->broker == self_.address.broker) {
     for (const auto& one : members) on_members(one);
     return;
@@ -180,7 +179,7 @@ void ControlPlane::report_sizes(const ReplyTo& to, const wire::ReportSizesReques
 void ControlPlane::hold(const wire::TopicPartition& where) {
   const wire::LeaderNotice* notice = leader();
   if (notice && where != kCatalogPartition && catalog_.feature_level() >= kLevelBalancing)
-    outbox_.push_back({notice->broker, wire::ReassignRequest{{{where}}}});
+    context_.client.send({notice->broker, wire::ReassignRequest{{{where}}}});
 }
 
 void ControlPlane::when_current(const ReplyTo& to, uint32_t deadline_ms, ConfirmedReads::Then then,

@@ -34,8 +34,6 @@ class ControlPlane : private CatalogFollower::Observer {
   size_t partitions_without_room() const {
     return controller_ ? controller_->partitions_without_room() : 0;
   }
-  /// The requests that this broker should send now.
-  RequestOutbox take_requests() { return std::exchange(outbox_, {}); }
 
   // ---- the local replica of the catalog
   void advanced() { follower_.advanced(); }
@@ -102,7 +100,6 @@ class ControlPlane : private CatalogFollower::Observer {
   StoreClaims claims_;
   CatalogRecovery recovery_;
   SizeReporter sizes_;
-  RequestOutbox outbox_;
   std::optional<Controller> controller_;
   bool needs_reconcile_ = false;  ///< the catalog was loaded, and not carried out yet
   Time next_tidying_;

@@ -7,7 +7,7 @@ constexpr int64_t kSuperviseMs = 1000;
 
 Controller::Controller(const ShardContext& context, DutyTimer& duty,
                        const CatalogFollower& follower, const ReplicaLifecycle& lifecycle,
-                       StoreClaims& claims, CatalogRecovery& recovery, RequestOutbox& outbox)
+                       StoreClaims& claims, CatalogRecovery& recovery)
     : config_(context.config),
       self_(context.self),
       turn_(context.turn),
@@ -28,7 +28,7 @@ Controller::Controller(const ShardContext& context, DutyTimer& duty,
       registry_(context.self, context.replicas, context.catalog, context.health, context.reporter,
                 writer_),
       balancer_(context.config, context.turn, context.catalog, context.locator, context.health,
-                context.reporter, writer_, outbox),
+                context.reporter, writer_, context.client),
       room_(context.turn, context.catalog, context.health, balancer_.survey(), context.reporter),
       supervisor_(context.config, context.turn, context.replicas, context.catalog, context.health,
                   context.reporter, writer_, planner_, room_) {}

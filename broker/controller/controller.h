@@ -30,8 +30,7 @@ namespace strandlog::broker {
 class Controller {
  public:
   Controller(const ShardContext& context, DutyTimer& duty, const CatalogFollower& follower,
-             const ReplicaLifecycle& lifecycle, StoreClaims& claims, CatalogRecovery& recovery,
-             RequestOutbox& outbox);
+             const ReplicaLifecycle& lifecycle, StoreClaims& claims, CatalogRecovery& recovery);
   Controller(const Controller&) = delete;
   Controller& operator=(const Controller&) = delete;
 

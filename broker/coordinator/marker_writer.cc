@@ -21,7 +21,7 @@ MarkerWriter::MarkerWriter(const wire::TransactionState& prepared,
                   std::move(on_progress)})) {}
 
 bool MarkerWriter::step(Time now, const Catalog& catalog, const PartitionLocator& locator,
-                        RequestOutbox& outbox) {
+                        InternalClient& client) {
   // A catalog that lags behind cannot tell that a topic was deleted.
   if (catalog.applied().value >= catalog_index_)
     std::erase_if(missing_->partitions,
@@ -36,20 +36,22 @@ bool MarkerWriter::step(Time now, const Catalog& catalog, const PartitionLocator
     if (const auto leader = locator.broker_leading(where))
       by_leader.try_emplace(*leader, marker_).first->second.partitions.push_back(where);
   }
-  for (auto& [broker, request] : by_leader) send(broker, std::move(request), outbox);
+  for (auto& [broker, request] : by_leader) send(broker, std::move(request), client);
   for (const std::string& group : missing_->groups) {
     wire::WriteMarkersRequest request = marker_;
     request.group = group;
     if (const auto coordinator = locator.coordinator_of(group))
-      send(*coordinator, std::move(request), outbox);
+      send(*coordinator, std::move(request), client);
   }
   return false;
 }
 
-void MarkerWriter::send(BrokerId broker, wire::WriteMarkersRequest request, RequestOutbox& outbox) {
+void MarkerWriter::send(BrokerId broker, wire::WriteMarkersRequest request,
+                        InternalClient& client) {
   ++missing_->in_flight;
-  auto done = [missing = missing_, group = request.group](const PendingResponse& response) {
-    if (const auto* answer = std::get_if<wire::ProduceAnswer>(&response.body)) {
+  auto done = [missing = missing_,
+               group = request.group](const InternalClient::Response& response) {
+    if (const auto* answer = std::get_if<wire::ProduceAnswer>(&response.answer)) {
       for (const auto& item : answer->items) {
         if (!item.error) missing->partitions.erase(item.where);
       }
@@ -58,7 +60,7 @@ void MarkerWriter::send(BrokerId broker, wire::WriteMarkersRequest request, Requ
     }
     if (--missing->in_flight == 0) missing->on_progress();
   };
-  outbox.push_back({broker, std::move(request), std::move(done)});
+  client.send({broker, std::move(request)}, std::move(done));
 }
 
 }  // namespace strandlog::broker

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "broker/common/outbox.h"
+#include "broker/common/internal_client.h"
 #include "broker/view/partition_locator.h"
 
 namespace strandlog::broker {
@@ -17,7 +17,7 @@ class MarkerWriter {
   /// Sends what is missing to the current leaders, unless requests are in flight or failed a moment
   /// ago. True once nothing is missing.
   bool step(Time now, const Catalog& catalog, const PartitionLocator& locator,
-            RequestOutbox& outbox);
+            InternalClient& client);
 
  private:
   /// Shared with the callbacks, which may outlive this object.
@@ -28,7 +28,7 @@ class MarkerWriter {
     std::function<void()> on_progress;
   };
 
-  void send(BrokerId broker, wire::WriteMarkersRequest request, RequestOutbox& outbox);
+  void send(BrokerId broker, wire::WriteMarkersRequest request, InternalClient& client);
 
   wire::WriteMarkersRequest marker_;
   uint64_t catalog_index_;

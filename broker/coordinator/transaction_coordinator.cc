@@ -171,7 +171,7 @@ void TransactionCoordinator::advance(const std::string& id) {
     if (applied == nullptr || !applied->is_prepared() || applied->serial != latest.serial) return;
     if (!live.markers || live.markers->serial() != latest.serial)
       live.markers.emplace(*applied, [this, id] { ready_.insert(id); });
-    if (!live.markers->step(turn_.now, catalog_, locator_, outbox_)) return;
+    if (!live.markers->step(turn_.now, catalog_, locator_, client_)) return;
     if (!propose(*log, live, completed(latest, turn_.wall_ms)).ok()) return;
     const bool commits = latest.phase == wire::TransactionPhase::kPrepareCommit;
     ++metrics_.counters[commits ? counter_name("transactions_committed_total")

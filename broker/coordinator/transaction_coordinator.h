@@ -21,7 +21,7 @@ class TransactionCoordinator {
  public:
   TransactionCoordinator(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
                          const PartitionLocator& locator, CoordinatorLogs& logs,
-                         ProducerIds& producer_ids, RequestOutbox& outbox, Metrics& metrics,
+                         ProducerIds& producer_ids, InternalClient& client, Metrics& metrics,
                          EventReporter& reporter)
       : config_(config),
         turn_(turn),
@@ -29,7 +29,7 @@ class TransactionCoordinator {
         locator_(locator),
         logs_(logs),
         producer_ids_(producer_ids),
-        outbox_(outbox),
+        client_(client),
         metrics_(metrics),
         reporter_(reporter) {}
 
@@ -74,7 +74,7 @@ class TransactionCoordinator {
   const PartitionLocator& locator_;
   CoordinatorLogs& logs_;
   ProducerIds& producer_ids_;
-  RequestOutbox& outbox_;
+  InternalClient& client_;
   Metrics& metrics_;
   EventReporter& reporter_;
   std::map<std::string, Live> live_;

@@ -62,8 +62,8 @@ void Gateway::enqueue(const void* owner, Task task) {
   eventfd_write(wake_fd_, 1);
 }
 
-void Gateway::wait(std::unique_lock<std::recursive_mutex>& lock, const void* owner,
-                   milliseconds timeout, const std::function<bool()>& is_done) {
+void Gateway::wait(std::unique_lock<std::mutex>& lock, const void* owner, milliseconds timeout,
+                   const std::function<bool()>& is_done) {
   changed_.wait_for(lock, timeout, [&] { return is_done() || !is_attached_; });
   std::erase_if(tasks_, [owner](const Queued& queued) { return queued.owner == owner; });
 }
@@ -96,8 +96,9 @@ std::vector<Gateway::Reply> Gateway::call(const broker::Principal& principal,
   std::unique_lock lock(mutex_);
   for (size_t i = 0; i < calls.size(); ++i) {
     enqueue(slots.get(), [&, i](const Loop& loop) {
-      loop.client.send(principal, calls[i].broker, std::move(calls[i].request),
-                       static_cast<uint32_t>(timeout.count()), [this, slots, i](Reply reply) {
+      loop.client.send({calls[i].broker, std::move(calls[i].request), principal,
+                        static_cast<uint32_t>(timeout.count())},
+                       [this, slots, i](Reply reply) {
                          const std::lock_guard held(mutex_);
                          (*slots)[i] = std::move(reply);
                          changed_.notify_all();

@@ -10,7 +10,8 @@
 #include <vector>
 
 #include "broker/api/inspector.h"
-#include "broker/api/internal_client.h"
+#include "broker/common/internal_client.h"
+#include "broker/security/security.h"
 
 namespace strandlog::http {
 
@@ -67,7 +68,7 @@ class Gateway {
   Result<void> run(const Task& task);
   void enqueue(const void* owner, Task task);
   /// Waits until `is_done`, and then removes the owner's tasks that have not run.
-  void wait(std::unique_lock<std::recursive_mutex>& lock, const void* owner,
+  void wait(std::unique_lock<std::mutex>& lock, const void* owner,
             std::chrono::milliseconds timeout, const std::function<bool()>& is_done);
   Error why_unanswered() const;
 
@@ -76,8 +77,8 @@ class Gateway {
   std::atomic<bool> has_tasks_ = false;
   std::atomic<Clock::time_point> last_turn_;
   Clock::time_point rests_until_;  ///< of the loop's thread
-  std::recursive_mutex mutex_;     ///< a response may arrive inside a task
-  std::condition_variable_any changed_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
   std::deque<Queued> tasks_;  ///< each waiting thread has at most one task per broker
 };
 

@@ -25,26 +25,18 @@ bool Backend::is_ready() const {
 
 Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Time deadline,
                                      std::vector<Bytes> frames) {
-  const Registration registration(*calls_);
   Scheduler::Pending<Untyped> response(scheduler(), deadline.plus_ms(kResponseGraceMs));
-  calls_->waiting[registration.id()] = response.resolver();
-  const ReplyTo to{calls_.get(), {}, registration.id(), principal_};
-  wire::Request request;
-  request.deadline_ms =
+  const auto left_ms =
       static_cast<uint32_t>(std::max<int64_t>(deadline.us - turn_.now.us, 0) / 1000);
-  request.body = std::move(body);
-  if (broker == config_.id) {
-    dispatcher_.dispatch(to, std::move(request), frames);
-  } else {
-    forwarder_.forward(broker, to, std::move(request));
-  }
-  frames.clear();
+  std::optional<Untyped> received = client_.send_now(
+      {broker, std::move(body), principal_, left_ms, std::move(frames)}, response.resolver());
   if (std::exchange(calls_->counted_turn, turn_.now) != turn_.now) calls_->immediate_calls = 0;
-  if (response.is_over() && ++calls_->immediate_calls > kImmediateCallsPerTurn) {
+  if (!received) {
+    received = co_await response;
+  } else if (++calls_->immediate_calls > kImmediateCallsPerTurn) {
     Scheduler::Pending<bool> next_turn(scheduler(), Time{turn_.now.us + 1});
     co_await next_turn;
   }
-  std::optional<Untyped> received = co_await response;
   if (!received)
     received.emplace().error = wire::WireError{Code::kTimeout, "the request timed out", {}, {}};
   co_return std::move(*received);
@@ -107,16 +99,6 @@ Task<std::optional<wire::WireError>> Backend::alter_access(wire::ChangeAccess ch
     if (!may_retry) break;
   }
   co_return altered.error;
-}
-
-void Backend::Calls::respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) {
-  const auto call = waiting.find(to.request);
-  if (call != waiting.end()) call->second({std::nullopt, std::move(body), std::move(records)});
-}
-
-void Backend::Calls::fail(const ReplyTo& to, wire::WireError error) {
-  const auto call = waiting.find(to.request);
-  if (call != waiting.end()) call->second({std::move(error), {}, {}});
 }
 
 }  // namespace strandlog::broker

@@ -1,8 +1,7 @@
 // Backend: the broker as the Kafka adapters see it.
 #pragma once
 
-#include <functional>
-#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,11 +10,10 @@
 #include "base/env.h"
 #include "base/metrics.h"
 #include "broker/api/dispatcher.h"
-#include "broker/api/forwarder.h"
-#include "broker/api/internal_client.h"
 #include "broker/catalog/catalog.h"
 #include "broker/common/broker_state.h"
 #include "broker/common/config.h"
+#include "broker/common/internal_client.h"
 #include "broker/common/kafka_errors.h"
 #include "broker/common/turn.h"
 #include "broker/kafka/late_requests.h"
@@ -32,7 +30,7 @@ class Backend {
  public:
   Backend(const BrokerConfig& config, const Turn& turn, const BrokerState& broker_state,
           Random& random, const Catalog& catalog, Metrics& metrics, Dispatcher& dispatcher,
-          Forwarder& forwarder, Security& security, const PeerHealth& health)
+          InternalClient& client, Security& security, const PeerHealth& health)
       : config_(config),
         turn_(turn),
         broker_state_(broker_state),
@@ -40,7 +38,7 @@ class Backend {
         catalog_(catalog),
         metrics_(metrics),
         dispatcher_(dispatcher),
-        forwarder_(forwarder),
+        client_(client),
         security_(security),
         health_(health) {}
 
@@ -103,31 +101,14 @@ class Backend {
   Task<std::optional<wire::WireError>> alter_access(wire::ChangeAccess change);
 
  private:
-  using Untyped = Outcome<wire::AnswerBody>;
+  using Untyped = InternalClient::Response;
 
   /// What the copies share.
-  struct Calls : Responder {
-    void respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) override;
-    void fail(const ReplyTo& to, wire::WireError error) override;
-
+  struct Calls {
     Scheduler scheduler;
     LateRequests late_requests;
-    uint64_t last_request = 0;
     Time counted_turn;
     size_t immediate_calls = 0;  ///< in that turn
-    std::map<uint64_t, std::function<void(Untyped)>> waiting;
-  };
-
-  /// Forgets the request when the coroutine ends or is cancelled.
-  class Registration {
-   public:
-    explicit Registration(Calls& calls) : calls_(calls), id_(++calls.last_request) {}
-    ~Registration() { calls_.waiting.erase(id_); }
-    uint64_t id() const { return id_; }
-
-   private:
-    Calls& calls_;
-    uint64_t id_;
   };
 
   template <class Answer>
@@ -154,7 +135,7 @@ class Backend {
   const Catalog& catalog_;
   Metrics& metrics_;
   Dispatcher& dispatcher_;
-  Forwarder& forwarder_;
+  InternalClient& client_;
   Security& security_;
   const PeerHealth& health_;
   Principal principal_ = Principal::broker();

@@ -24,6 +24,9 @@ class Service {
   virtual void on_event(const ReplicaEvent& /*event*/, const Replica* /*replica*/) {}
   /// Continues the work that the reads and events have unblocked.
   virtual void run() {}
+  /// Continues the work that waits for the responses of InternalClient. Called again after each
+  /// exchange() that has done something, so it must be cheap when nothing is ready.
+  virtual void resume() {}
   /// Fails the requests whose deadlines have passed.
   virtual void expire() {}
   /// When it needs a turn even if nothing arrives. Ticks need not be included.

@@ -8,6 +8,7 @@
 #include "broker/common/broker_state.h"
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
+#include "broker/common/internal_client.h"
 #include "broker/common/turn.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
@@ -38,6 +39,7 @@ struct ShardContext {
   PartitionLocator& locator;
   Metrics& metrics;
   EventReporter& reporter;
+  InternalClient& client;
 };
 
 }  // namespace strandlog::broker
