@@ -34,6 +34,7 @@ strandlog_library(broker
     cluster/machine_watch.cc
     cluster/replica_lifecycle.cc
     common/address.cc
+    common/broker_settings.cc
     common/cluster_clock.cc
     common/event_reporter.cc
     common/events.cc

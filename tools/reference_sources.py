@@ -51,11 +51,14 @@ def block_after(pattern: str, text: str, what: str) -> str:
     return bracketed(text, find(pattern, text, what)[0].end() - 1)
 
 
+def setting_rows() -> list[str]:
+    body = block_after(r"table = \{", source("broker/common/broker_settings.cc"), "the broker settings")
+    return [bracketed(body, match.end() - 1) for match in find(r"\n {6}\{", body, "their rows")]
+
+
 def reloadable_settings() -> set[str]:
-    text = source("broker/daemon/runtime_settings.cc")
-    visited = {match[1] for match in find(r'visit\("([\w.]+)"', text, "the runtime settings")}
-    others = block_after(r"reloadable = \{", text, "the other reloadable settings")
-    return visited | set(re.findall(r'"([\w.]+)"', others))
+    return {find(r'"([\w.]+)"', row, "a setting's name")[0][1] for row in setting_rows()
+            if re.search(r"\b(reloadable<|kReloadedByCode)", row)}
 
 
 @dataclass
@@ -143,7 +146,8 @@ def topic_configs() -> list[TopicConfig]:
 def reported_broker_configs() -> list[str]:
     body = block_after(r"broker_configs\([^)]*\) \{", source("broker/kafka/topic_configs.cc"),
                        "broker_configs")
-    return [match[1] for match in find(r'\{"([\w.]+)",', body, "the broker configs")]
+    fixed = [match[1] for match in find(r'\{"([\w.]+)",', body, "the broker configs")]
+    return sorted(fixed + re.findall(r'\{"([\w.]+)", k\w+\}', "".join(setting_rows())))
 
 
 @dataclass

@@ -107,7 +107,7 @@ struct BrokerConfig {
   bool validates_compressed = true;         ///< compressed batches are unpacked before the append
   uint32_t max_cluster_partitions = 100'000;  ///< of all topics
   bool is_unverified_copy = false;            ///< of the data directory; see CopyGuard
-  store::StoreOptions store;
+  store::StoreOptions store{.journal_max_bytes = 512u << 20};
   KafkaConfig kafka;
   BalanceConfig balance;
   CleanerConfig cleaner;

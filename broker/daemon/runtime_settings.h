@@ -1,4 +1,4 @@
-// The settings that SIGHUP can change while the broker runs.
+// Applies the table of settings to a BrokerConfig, at startup and after SIGHUP.
 #pragma once
 
 #include "base/options.h"
@@ -6,6 +6,9 @@
 
 namespace strandlog::broker {
 
+/// Sets the fields that only a restart changes.
+void apply_startup_settings(const OptionValues& values, BrokerConfig& config);
+/// Sets the fields that SIGHUP can change.
 void apply_runtime_settings(const OptionValues& values, BrokerConfig& config);
 /// Sets the level and format of the process's log.
 void apply_log_settings(const OptionValues& values);

@@ -9,6 +9,7 @@
 #include "base/option_types.h"
 #include "base/printable.h"
 #include "broker/common/address.h"
+#include "broker/common/broker_settings.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
 #include "broker/daemon/runtime_settings.h"
@@ -90,8 +91,6 @@ Result<void> read_kafka_settings(const OptionValues& values, Settings& settings)
   kafka.advertise = values.has("advertise.kafka") ? values.text("advertise.kafka") : kafka.listen;
   if (kafka.listen.empty() && !kafka.advertise.empty())
     return located(values, "advertise.kafka", "set listen.kafka too");
-  kafka.max_request_bytes = values.bytes("socket.request.max.bytes");
-  kafka.max_connections = static_cast<uint64_t>(values.integer("max.connections"));
   return {};
 }
 
@@ -211,31 +210,20 @@ Result<Settings> settings_from(const OptionValues& values) {
     return Error{Code::kInvalidArgument, "clients and brokers cannot connect to " + address +
                                              ": set " + name + " to an address of this machine"};
   }
-  broker.max_clock_skew_ms = values.duration("clock.max.skew").count();
-  if (values.has("feature.level.max")) {
-    broker.max_feature_level = static_cast<uint32_t>(values.integer("feature.level.max"));
-  }
   settings.accepts_copied_directory = values.flag("accept-copied-directory");
   if (values.origin("accept-copied-directory") == Origin::kFile) {
     return located(values, "accept-copied-directory",
                    "give it as a flag for one start; in a file it would accept every later copy");
   }
-  broker.disk_stall_ms = values.duration("disk.stall").count();
-  broker.scrub_interval_ms = values.duration("scrub.interval").count();
+  apply_startup_settings(values, broker);
   apply_memory_budget(values.bytes("memory.budget"), broker);
   if (values.origin("tail.cache.bytes") != Origin::kDefault) {
     broker.store.tail_cache_bytes = values.bytes("tail.cache.bytes");
   }
-  broker.store.journal_file_bytes = values.bytes("journal.file.bytes");
   broker.store.journal_prewrite_bytes = kMiB / 2;
-  broker.store.may_flush_all = values.flag("checkpoint.syncfs");
-  broker.store.direct_bytes = values.bytes("direct.write.bytes");
   broker.store.round_bytes =
       std::clamp<uint64_t>(broker.store.journal_file_bytes / 4, kMiB, 4 * kMiB);
-  broker.store.journal_max_bytes = values.bytes("journal.max.bytes");
-  broker.store.segment_bytes = values.bytes("segment.bytes");
-  const uint64_t reserve = values.bytes("disk.reserve.bytes");
-  broker.store.reserve_bytes = reserve;
+  const uint64_t reserve = broker.store.reserve_bytes;
   // Followers whose disks are full take what waits for a majority from half of their reserve. Were
   // it longer, the trim that is to free space could not be committed behind it.
   if (reserve > 0) {

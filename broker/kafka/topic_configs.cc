@@ -1,6 +1,9 @@
 #include "broker/kafka/topic_configs.h"
 
+#include <algorithm>
+
 #include "base/decimal.h"
+#include "broker/common/broker_settings.h"
 #include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
@@ -48,25 +51,19 @@ std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config) {
       {"advertised.listeners",
        (config.security.admits_anonymous() ? "PLAINTEXT://" : "SASL_SSL://") +
            config.kafka.advertise},
-      {"auto.create.topics.enable", config.kafka.auto_creates_topics ? "true" : "false",
-       ConfigType::kBoolean},
       {"broker.id", std::to_string(config.id.value), ConfigType::kInt},
-      {"group.min.session.timeout.ms", std::to_string(config.kafka.min_session_ms),
-       ConfigType::kInt},
-      {"log.cleaner.backoff.ms", std::to_string(config.cleaner.backoff_ms), ConfigType::kLong},
       {"log.cleanup.policy", "delete", ConfigType::kList},
       {"log.dirs", config.data_dir},
-      {"log.retention.bytes", std::to_string(config.retention_bytes), ConfigType::kLong},
-      {"log.retention.ms", std::to_string(config.retention_ms), ConfigType::kLong},
-      {"log.segment.bytes", std::to_string(config.store.segment_bytes), ConfigType::kInt},
-      {"max.connections", std::to_string(config.kafka.max_connections), ConfigType::kInt},
-      {"message.max.bytes", std::to_string(config.max_message_bytes), ConfigType::kInt},
-      {"num.partitions", std::to_string(config.kafka.default_partitions), ConfigType::kInt},
-      {"socket.request.max.bytes", std::to_string(config.kafka.max_request_bytes),
-       ConfigType::kInt},
-      {"transaction.max.timeout.ms", std::to_string(config.transactions.max_timeout_ms),
-       ConfigType::kInt},
   };
+  for (const auto& [option, use, in_kafka] : broker_settings()) {
+    if (in_kafka.name.empty()) continue;
+    const int64_t value = use.get(config);
+    const char* flag = value != 0 ? "true" : "false";
+    configs.push_back({std::string(in_kafka.name),
+                       in_kafka.type == ConfigType::kBoolean ? flag : std::to_string(value),
+                       in_kafka.type});
+  }
+  std::ranges::sort(configs, {}, &KafkaConfigValue::name);
   for (KafkaConfigValue& one : configs) one.source = ConfigSource::kBrokerFile;
   return configs;
 }

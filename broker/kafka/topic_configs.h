@@ -5,20 +5,13 @@
 #include <vector>
 
 #include "broker/common/config.h"
+#include "broker/common/config_type.h"
 #include "broker/common/topic_settings.h"
 
 namespace strandlog::broker {
 
-/// Kafka's codes for where a value comes from, and for its type.
+/// Kafka's codes for where a value comes from.
 enum class ConfigSource : int8_t { kTopic = 1, kBrokerFile = 4, kDefault = 5 };
-enum class ConfigType : int8_t {
-  kBoolean = 1,
-  kString = 2,
-  kInt = 3,
-  kLong = 5,
-  kDouble = 6,
-  kList = 7
-};
 
 struct KafkaConfigValue {
   std::string name;

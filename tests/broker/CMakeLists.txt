@@ -10,6 +10,7 @@ strandlog_test(broker_test
     catalog/leaders_test.cc
     cluster/group_changes_test.cc
     cluster/leader_transfers_test.cc
+    common/broker_settings_test.cc
     common/cluster_clock_test.cc
     common/events_test.cc
     common/internal_client_test.cc
