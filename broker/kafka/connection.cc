@@ -8,6 +8,7 @@ namespace {
 constexpr size_t kMaxClientId = 255;
 constexpr int64_t kWaitForBrokerMs = 5000;
 constexpr int64_t kReceiveRequestMs = 60'000;
+constexpr int64_t kSilenceAfterAddOffsetsMs = 3000;
 // Smaller requests neither wait for memory nor make others wait.
 constexpr size_t kLargeToRead = 64u << 10;
 constexpr size_t kLargeToDecode = 4u << 10;
@@ -19,6 +20,16 @@ constexpr std::optional<Traffic> traffic_of(int16_t api_key) {
   if (api_key == kafka::ProduceRequest::kApi.key) return Traffic::kProduce;
   if (api_key == kafka::FetchRequest::kApi.key) return Traffic::kFetch;
   return std::nullopt;
+}
+
+// A defect of librdkafka (its issue 5511) hangs a transaction after a rolling restart:
+//   1. The client has seen every broker go down once, so it discards them all and bootstraps again.
+//   2. It keeps one of them cached as its group's coordinator.
+//   3. After AddOffsetsToTxn it waits for that broker, until any of its connections changes state.
+// So the broker closes the connection if nothing follows that request. A client that is only slow
+// reconnects. Current Java and Go clients send a later version, or omit the request.
+bool is_add_offsets_of_librdkafka(const kafka::RequestHeader& header) {
+  return header.key == kafka::AddOffsetsToTxnRequest::kApi.key && header.version == 0;
 }
 
 // With acks=0, only a closed connection tells the client to refresh its metadata.
@@ -203,6 +214,7 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   if (!is_produce && raw.rest.size() >= kLargeToDecode)
     decoded_bytes_ = bytes + elements * kDecodedBytesPerElement;
   has_fetched_last_ = raw.header.key == kafka::FetchRequest::kApi.key;
+  may_be_stuck_ = is_add_offsets_of_librdkafka(raw.header);
   in_flight_.push_back({bytes, is_produce, std::move(response)});
   in_flight_bytes_ += bytes;
   return {bytes + elements * kTurnBytesPerElement};
@@ -233,7 +245,9 @@ Result<void> KafkaConnection::check_timeouts() {
   if (stream_.buffer_bytes() > 0 && now >= stream_.reading_since().plus_ms(kReceiveRequestMs)) {
     return Error{Code::kTimeout, "the client did not finish a request within 60 s"};
   }
-  if (now >= stream_.active_at().plus_ms(backend_.config().kafka.max_idle_ms))
+  const int64_t max_idle_ms =
+      may_be_stuck_ ? kSilenceAfterAddOffsetsMs : backend_.config().kafka.max_idle_ms;
+  if (now >= stream_.active_at().plus_ms(max_idle_ms))
     return Error{Code::kClosed, "the connection was idle"};
   return {};
 }

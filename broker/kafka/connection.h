@@ -112,6 +112,7 @@ class KafkaConnection {
   size_t in_flight_bytes_ = 0;
   size_t decoded_bytes_ = 0;
   bool has_fetched_last_ = false;
+  bool may_be_stuck_ = false;  ///< see is_add_offsets_of_librdkafka()
   bool waits_for_memory_ = false;
   std::optional<Task<bool>> throttle_timer_;
 };

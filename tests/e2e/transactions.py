@@ -266,6 +266,26 @@ def a_replaced_connection_cannot_end_a_transaction():
         expect_offset(k, 2)
 
 
+def silence_after_add_offsets_closes_only_that_connection():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as stuck, wire.Connection(k, 1) as newer:
+        producer = BareProducer(k, stuck)
+        for connection, version in ((stuck, 0), (newer, 3)):
+            added = table.call(connection, "AddOffsetsToTxn", version, group="g", **producer.ids)
+            c.require(added["error"] == 0, added)
+        c.require(stuck.is_closed_by_broker(), "librdkafka would not wake up")
+        c.wait_for("the offset is sent", lambda: producer.send_offset(newer, 3, 2) == 0, quietly=True)
+        c.require(table.call(newer, "EndTxn", 3, commits=True, **producer.ids)["error"] == 0, "no commit")
+        expect_offset(k, 2)
+
+        slow = new_producer(k, "slow")
+        begin_with(slow, "slow")
+        group = confluent_kafka.Consumer({"group.id": "g", "log_level": 0}).consumer_group_metadata()
+        slow.send_offsets_to_transaction([confluent_kafka.TopicPartition("t", 0, 3)], group, c.DEADLINE)
+        time.sleep(5)
+        slow.commit_transaction(c.DEADLINE)
+        expect_records(k, "slow")
+
+
 def metadata_lists_a_broker_that_has_just_died():
     with c.Cluster() as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t", "-p", "3")
@@ -313,6 +333,7 @@ if __name__ == "__main__":
         a_late_batch_opens_no_transaction,
         version_2_gives_each_transaction_an_epoch,
         a_replaced_connection_cannot_end_a_transaction,
+        silence_after_add_offsets_closes_only_that_connection,
         metadata_lists_a_broker_that_has_just_died,
         a_killed_replay_repeats_nothing,
         bank.totals_hold_through_kills_and_a_wipe,
