@@ -55,24 +55,35 @@ Task<Result<std::vector<Bytes>>> refuse_api_versions(int32_t correlation_id) {
 }
 }  // namespace
 
+KafkaCall KafkaConnection::call_for(const kafka::RequestHeader& header, Allowance allowance) {
+  KafkaClient client;
+  client.id = header.client_id.size() <= kMaxClientId ? header.client_id : "(too long)";
+  client.host = host_;
+  client.version = header.version;
+  return {backend_,
+          broker_,
+          login_,
+          std::move(client),
+          number_,
+          refused_,
+          allowance.is_short_of_memory,
+          allowance.may_wait_long,
+          is_held_back_};
+}
+
+void KafkaConnection::on_served(std::string_view api, Time arrived) {
+  backend_.metrics().requests[{"kafka", api}].duration_us.add(
+      static_cast<uint64_t>(backend_.now().us - arrived.us));
+  wake_();
+}
+
+// It is compiled once per API, so whatever does not depend on the request's type stays outside.
 template <class Request>
 Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::RequestHeader header,
                                                      Allowance allowance) {
   bool wants_response = true;
   if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) wants_response = request.acks != 0;
-  KafkaClient client;
-  client.id = header.client_id.size() <= kMaxClientId ? header.client_id : "(too long)";
-  client.host = host_;
-  client.version = header.version;
-  const KafkaCall call{backend_,
-                       broker_,
-                       login_,
-                       std::move(client),
-                       number_,
-                       refused_,
-                       allowance.is_short_of_memory,
-                       allowance.may_wait_long,
-                       is_held_back_};
+  const KafkaCall call = call_for(header, allowance);
   const Time arrived = backend_.now();
   Screened<Request> screened = AccessScreen::apply(backend_, request, header.version);
   std::optional<typename Request::Response> served = std::move(screened.refusal);
@@ -80,9 +91,7 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
     auto task = serve(call, std::move(request));
     served = co_await task;
   }
-  backend_.metrics().requests[{"kafka", Request::kApi.name}].duration_us.add(
-      static_cast<uint64_t>(backend_.now().us - arrived.us));
-  wake_();
+  on_served(Request::kApi.name, arrived);
   if (!served) co_return std::vector<Bytes>();
   auto& response = *served;
   if (screened.amend) screened.amend(response);

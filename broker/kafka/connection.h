@@ -94,6 +94,8 @@ class KafkaConnection {
   Task<bool> wake_after(int64_t ms);
   Result<std::optional<Bytes>> read_frame(Allowance allowance);
   Result<Task<Response>> start(const kafka::RawRequest& raw, Allowance allowance, size_t& elements);
+  KafkaCall call_for(const kafka::RequestHeader& header, Allowance allowance);
+  void on_served(std::string_view api, Time arrived);
   template <class Request>
   Task<Response> run(Request request, kafka::RequestHeader header, Allowance allowance);
 
