@@ -141,25 +141,27 @@ strandlog_library(broker
     view/peer_health.cc
     listeners.cc
     shard.cc
+  COLD "^(balance|catalog|cluster|controller|coordinator|repair|security)/|^common/.*settings|^kafka/(a|c|g|login|m|o|q|r|t|u)"
   DEPS raft store wire kafka_codec security base
   PRIVATE_DEPS PkgConfig::RE2)
 
 # A unity batch has sources of one folder, because they share their headers. The files that connect
 # the handlers have a batch of their own, so a handler's header reaches few others.
 set(wiring "^(shard|listeners|api/(append_queue|coordinators|dispatcher|partition_services|peer_listener|transaction_gate))")
-get_target_property(sources broker SOURCES)
-foreach(source ${sources})
-  get_filename_component(batch ${source} DIRECTORY)
-  if(source MATCHES ${wiring})
-    set(batch wiring)
-  elseif(source MATCHES "^kafka/[a-f]")
-    set(batch kafka_first)
-  elseif(batch MATCHES "^(balance|space|view|repair)$")
-    set(batch small)
-  endif()
-  set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})
+foreach(target broker broker_cold)
+  get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.cc$")
+  foreach(source ${sources})
+    get_filename_component(batch ${source} DIRECTORY)
+    if(source MATCHES ${wiring} OR (target STREQUAL broker AND batch STREQUAL kafka))
+      set(batch wiring)
+    elseif(batch MATCHES "^(balance|catalog|common|repair|security|space|view)$")
+      set(batch small)
+    endif()
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})
+  endforeach()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
 endforeach()
-set_target_properties(broker PROPERTIES UNITY_BUILD_MODE GROUP)
 
 add_subdirectory(http)
 
@@ -176,3 +178,4 @@ add_executable(strandlogd
   daemon/settings.cc
   daemon/worker_thread.cc)
 target_link_libraries(strandlogd PRIVATE broker http stream_server)
+target_compile_options(strandlogd PRIVATE ${STRANDLOG_COLD})

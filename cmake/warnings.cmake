@@ -8,6 +8,8 @@ if(STRANDLOG_WERROR)
   target_compile_options(strandlog_flags INTERFACE -Werror)
 endif()
 target_compile_definitions(strandlog_flags INTERFACE _GLIBCXX_ASSERTIONS)
+# GCC spends a fifth of its time collecting garbage. This lets its heap grow to 768 MiB first.
+target_compile_options(strandlog_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 # A CHECK names its file from here, wherever this is; compiler caches see it from the build directory.
 file(RELATIVE_PATH up ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 target_compile_options(strandlog_flags INTERFACE
@@ -26,9 +28,22 @@ endif()
 # What libstrandlog.so is made of: it shows nothing but what its headers export.
 set(STRANDLOG_SHAREABLE POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
-# strandlog_library(name [SHAREABLE] SOURCES... DEPS...): one static library per folder.
+# For code that no record passes through. It compiles a quarter faster.
+set(STRANDLOG_COLD $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+
+# strandlog_library(name [SHAREABLE] SOURCES... [COLD regex] DEPS...): one static library per folder.
+# The sources that match COLD are compiled with STRANDLOG_COLD, in the target name_cold.
 function(strandlog_library name)
-  cmake_parse_arguments(A "SHAREABLE" "" "SOURCES;DEPS;PRIVATE_DEPS" ${ARGN})
+  cmake_parse_arguments(A "SHAREABLE" "COLD" "SOURCES;DEPS;PRIVATE_DEPS" ${ARGN})
+  if(A_COLD)
+    set(cold ${A_SOURCES})
+    list(FILTER cold INCLUDE REGEX ${A_COLD})
+    list(FILTER A_SOURCES EXCLUDE REGEX ${A_COLD})
+    add_library(${name}_cold OBJECT ${cold})
+    target_compile_options(${name}_cold PRIVATE ${STRANDLOG_COLD})
+    target_link_libraries(${name}_cold PRIVATE strandlog_flags ${A_DEPS} ${A_PRIVATE_DEPS})
+    list(APPEND A_SOURCES $<TARGET_OBJECTS:${name}_cold>)
+  endif()
   add_library(${name} STATIC ${A_SOURCES})
   if(A_SHAREABLE)
     set_target_properties(${name} PROPERTIES ${STRANDLOG_SHAREABLE})
@@ -42,6 +57,9 @@ function(strandlog_test name)
   add_executable(${name} ${A_SOURCES})
   target_link_libraries(${name} PRIVATE strandlog_flags ${A_DEPS} GTest::gmock GTest::gtest_main)
   target_compile_options(${name} PRIVATE -O1)  # the tests' own code: a quarter less to wait for
+  if(NOT STRANDLOG_SANITIZE)
+    target_compile_options(${name} PRIVATE -g0)
+  endif()
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 2400)  # under a sanitizer
 endfunction()

@@ -51,6 +51,7 @@ strandlog_library(strandlog_tools
     cli/security/security.cc
     cli/security/security_directory.cc
     cli/security/user.cc
+  COLD "^cli/(admin/|dev/|security/|completion|explain|help)"
   DEPS client store security base)
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)

@@ -44,3 +44,5 @@ strandlog_test(store_test
   DEPS fake_disk store base)
 target_compile_definitions(store_test PRIVATE
   STRANDLOG_STORE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
+# In a larger batch, the names of two files collide.
+set_target_properties(store_test PROPERTIES UNITY_BUILD_BATCH_SIZE 12)

@@ -1,6 +1,7 @@
 add_library(wire_samples STATIC samples.cc)
 target_include_directories(wire_samples PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(wire_samples PUBLIC wire)
+target_compile_options(wire_samples PRIVATE -O0)  # one long initializer
 
 strandlog_test(wire_test
   SOURCES
