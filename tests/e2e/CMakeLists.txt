@@ -29,15 +29,20 @@ foreach(row ${rows})
   add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
   set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77
     ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR};E2E_PORTS=${port}-${next}")
+  if(NOT row STREQUAL "embedded")  # which mostly compiles
+    # tools/test allows two of these at once. They start before the tests that fill the gaps.
+    set_tests_properties(e2e_${row} PROPERTIES RESOURCE_GROUPS clusters:1 COST 2000)
+  endif()
   set(port ${next})
 endforeach()
 
 if(NOT STRANDLOG_SANITIZE)
   # The longest tests start first, so that none of them runs alone at the end.
-  set_tests_properties(e2e_disk_faults e2e_embedded e2e_hostile e2e_security_flow e2e_three_brokers
-    e2e_recovery e2e_command PROPERTIES COST 100)
+  set_tests_properties(e2e_disk_faults e2e_hostile e2e_security_flow e2e_three_brokers e2e_recovery
+    e2e_command e2e_retention e2e_security PROPERTIES COST 3000)
+  set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 1800)
   # It measures a round trip with the broker and two clients busy, which takes both cores.
-  set_tests_properties(e2e_request_costs PROPERTIES PROCESSORS 2)
+  set_tests_properties(e2e_request_costs PROPERTIES RUN_SERIAL ON COST 4000)
 endif()
 
 add_test(NAME rows_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)

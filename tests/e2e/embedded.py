@@ -38,7 +38,8 @@ def fetch_content_gives_the_client_alone():
         shutil.copy(os.path.join(c.ROOT, "examples/01_produce.cc"), source + "/produce.cc")
         run("cmake", "-G", "Ninja", "-S", source, "-B", build,
             "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON")
-        subprocess.run(["cmake", "--build", build, "-j2"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["nice", "cmake", "--build", build, "-j2"], check=True,
+                       stdout=subprocess.DEVNULL)
         built = {os.path.basename(path) for path in glob.glob(build + "/**/lib*.a", recursive=True)}
         c.require(built == {"libbase.a", "libwire.a", "libwire_schema.a", "libsecurity.a", "libclient.a"},
                   built)

@@ -99,7 +99,7 @@ strandlog_test(sim_test
     voters_test.cc
     watch_test.cc
   DEPS sim)
-set_tests_properties(sim_test PROPERTIES LABELS sim)
+set_tests_properties(sim_test PROPERTIES LABELS sim COST 800)
 # A hundred seeds from the number in seed_base, which stays as it is, so that a seed that fails is
 # fixed and not left behind. Sanitizers are about thirty times slower.
 file(STRINGS seed_base first)
@@ -111,10 +111,12 @@ else()
   target_compile_definitions(sim_test PRIVATE SIM_SEEDS=4)
   math(EXPR last "${first} + 99")
 endif()
-add_test(NAME sim_seeds COMMAND strandlog-sim run --seeds ${first}..${last} --jobs 2)
+# Simulated time does not depend on the CPU, so tests with real clocks get it first.
+add_test(NAME sim_seeds
+  COMMAND nice $<TARGET_FILE:strandlog-sim> run --seeds ${first}..${last} --jobs 2)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_usage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/usage_test.py
   $<TARGET_FILE:strandlog-sim>)
 set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 1200)
-set_tests_properties(sim_seeds PROPERTIES LABELS sim PROCESSORS 2)
+set_tests_properties(sim_seeds PROPERTIES LABELS sim COST 900)
 set_tests_properties(sim_usage PROPERTIES LABELS sim)
