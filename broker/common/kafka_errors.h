@@ -26,7 +26,7 @@ constexpr KafkaErrors kafka_errors_of(Code code) {
               kInvalidRequest,  kInvalidGroupId,      kInvalidRequest};
     case Code::kNotFound:
       return {kUnknownTopicOrPartition, kUnknownTopicOrPartition, kUnknownTopicOrPartition,
-              kRequestTimedOut,         kGroupIdNotFound,         kGroupIdNotFound};
+              kResourceNotFound,        kGroupIdNotFound,         kGroupIdNotFound};
     case Code::kOutOfRange:
       return {kNotLeaderOrFollower, kOffsetOutOfRange,        kRequestTimedOut,
               kRequestTimedOut,     kCoordinatorNotAvailable, kInvalidTransactionTimeout};
@@ -41,13 +41,13 @@ constexpr KafkaErrors kafka_errors_of(Code code) {
               kRequestTimedOut, kCoordinatorNotAvailable, kCoordinatorNotAvailable};
     case Code::kTooLarge:
       return {kMessageTooLarge, kNotLeaderOrFollower,     kPolicyViolation,
-              kRequestTimedOut, kInvalidCommitOffsetSize, kInvalidRequest};
+              kPolicyViolation, kInvalidCommitOffsetSize, kInvalidRequest};
     case Code::kUnsupported:
-      return {kInvalidRecord,   kNotLeaderOrFollower,     kRequestTimedOut,
-              kRequestTimedOut, kCoordinatorNotAvailable, kUnsupportedVersion};
+      return {kInvalidRecord,    kNotLeaderOrFollower,     kRequestTimedOut,
+              kSecurityDisabled, kCoordinatorNotAvailable, kUnsupportedVersion};
     case Code::kConflict:
       return {kNotLeaderOrFollower, kNotLeaderOrFollower, kInvalidRequest,
-              kRequestTimedOut,     kNonEmptyGroup,       kInvalidTxnState};
+              kPolicyViolation,     kNonEmptyGroup,       kInvalidTxnState};
     case Code::kDiskFull:
       return {kKafkaStorageError, kNotLeaderOrFollower,     kKafkaStorageError,
               kRequestTimedOut,   kCoordinatorNotAvailable, kCoordinatorNotAvailable};
@@ -55,8 +55,12 @@ constexpr KafkaErrors kafka_errors_of(Code code) {
       return {kRequestTimedOut, kNotLeaderOrFollower, kRequestTimedOut,
               kRequestTimedOut, kNotCoordinator,      kNotCoordinator};
     case Code::kDenied:
-      return {kInvalidTopic,    kNotLeaderOrFollower,     kTopicAuthorizationFailed,
-              kRequestTimedOut, kCoordinatorNotAvailable, kTransactionalIdAuthorizationFailed};
+      return {kInvalidTopic,
+              kNotLeaderOrFollower,
+              kTopicAuthorizationFailed,
+              kClusterAuthorizationFailed,
+              kCoordinatorNotAvailable,
+              kTransactionalIdAuthorizationFailed};
     case Code::kInterrupted:
       return {kNotLeaderOrFollower, kNotLeaderOrFollower, kRequestTimedOut,
               kRequestTimedOut,     kRebalanceInProgress, kRebalanceInProgress};

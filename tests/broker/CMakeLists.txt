@@ -14,6 +14,7 @@ strandlog_test(broker_test
     common/cluster_clock_test.cc
     common/events_test.cc
     common/internal_client_test.cc
+    common/kafka_errors_test.cc
     common/memory_budget_test.cc
     common/sweep_test.cc
     common/topic_settings_test.cc
