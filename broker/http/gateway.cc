@@ -96,13 +96,17 @@ std::vector<Gateway::Reply> Gateway::call(const broker::Principal& principal,
   std::unique_lock lock(mutex_);
   for (size_t i = 0; i < calls.size(); ++i) {
     enqueue(slots.get(), [&, i](const Loop& loop) {
-      loop.client.send({calls[i].broker, std::move(calls[i].request), principal,
-                        static_cast<uint32_t>(timeout.count())},
-                       [this, slots, i](Reply reply) {
-                         const std::lock_guard held(mutex_);
-                         (*slots)[i] = std::move(reply);
-                         changed_.notify_all();
-                       });
+      // The handler must run inside the task, so that serve() charges its CPU time.
+      auto immediate = loop.client.send_now({calls[i].broker, std::move(calls[i].request),
+                                             principal, static_cast<uint32_t>(timeout.count())},
+                                            [this, slots, i](Reply reply) {
+                                              const std::lock_guard held(mutex_);
+                                              (*slots)[i] = std::move(reply);
+                                              changed_.notify_all();
+                                            });
+      if (!immediate) return;
+      (*slots)[i] = std::move(immediate);  // serve() holds the mutex
+      changed_.notify_all();
     });
   }
   wait(lock, slots.get(), timeout, [&] {
