@@ -254,8 +254,9 @@ Result<void> KafkaConnection::check_timeouts() {
   if (stream_.buffer_bytes() > 0 && now >= stream_.reading_since().plus_ms(kReceiveRequestMs)) {
     return Error{Code::kTimeout, "the client did not finish a request within 60 s"};
   }
+  const bool is_silent = !has_input() && stream_.buffer_bytes() == 0;
   const int64_t max_idle_ms =
-      may_be_stuck_ ? kSilenceAfterAddOffsetsMs : backend_.config().kafka.max_idle_ms;
+      may_be_stuck_ && is_silent ? kSilenceAfterAddOffsetsMs : backend_.config().kafka.max_idle_ms;
   if (now >= stream_.active_at().plus_ms(max_idle_ms))
     return Error{Code::kClosed, "the connection was idle"};
   return {};
