@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "broker/api/coordinators.h"
 #include "broker/api/partition_services.h"
+#include "broker/common/counters.h"
 #include "broker/controller/cluster_services.h"
 #include "broker/listeners.h"
 #include "broker/repair/repair_services.h"
@@ -151,7 +152,7 @@ void Shard::finish_disk() {
   store_.poll(store_events_);
   for (const store::StoreEvent& event : store_events_) {
     if (const auto* durable = std::get_if<store::RoundDurable>(&event)) {
-      metrics_.histograms["journal_write_us"].add(static_cast<uint64_t>(
+      metrics_.histograms[kJournalWriteHistogram].add(static_cast<uint64_t>(
           turn_.now.us - cluster_->machine.writing_since().value_or(turn_.now).us));
       if (!durable->touched.empty()) worth_telling_ = durable->round;
       replicas_.on_durable(*durable);

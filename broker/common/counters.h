@@ -154,4 +154,9 @@ consteval const char* counter_name(const char* name) {
   return counter_is_in_neither_table();
 }
 
+/// StatusAnswer::histograms.
+constexpr const char* kProduceHistogram = "produce_us";
+constexpr const char* kFetchHistogram = "fetch_us";
+constexpr const char* kJournalWriteHistogram = "journal_write_us";
+
 }  // namespace strandlog::broker

@@ -52,7 +52,7 @@ void add_durations(MetricWriter& out, Metrics& metrics) {
             requests.failures, labels);
   }
   out.add("flush_duration_seconds", "Time to write and flush one group commit.",
-          metrics.histograms["journal_write_us"]);
+          metrics.histograms[broker::kJournalWriteHistogram]);
 }
 
 void add_cluster(MetricWriter& out, const BrokerSurvey& survey, std::atomic<bool>& was_ready) {

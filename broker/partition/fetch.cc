@@ -510,7 +510,8 @@ void Fetch::finish(uint64_t id) {
     }
     answer.items.push_back(std::move(out));
   }
-  metrics_.histograms["fetch_us"].add(static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
+  metrics_.histograms[kFetchHistogram].add(
+      static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
   pending.to.answer(std::move(answer), std::move(frames));
 }
 

@@ -411,7 +411,8 @@ void Produce::decide(Pending& pending, size_t item, std::optional<wire::WireErro
   if (pending.open > 0) --pending.open;
   if (pending.open > 0) return;
   pending.answered = true;
-  metrics_.histograms["produce_us"].add(static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
+  metrics_.histograms[kProduceHistogram].add(
+      static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
   pending.to.answer(std::move(pending.answer));
 }
 
