@@ -186,11 +186,12 @@ def wait_until_the_journal_has_let_go(k):
     """A segment counts only once a checkpoint names it: until then the journal has its entries."""
     checkpoints = lambda: [k.counters(broker)["checkpoints_total"] for broker in (1, 2, 3)]
     before = checkpoints()
-    k.on_cluster("topic", "create", "filler", "-r", "3")
+    k.on_cluster("topic", "create", "filler", "-p", "8", "-r", "3")
     flow.lines_of_a_kibibyte(k.path("filler"), 8, 2)
 
     def has_two_more():  # the first may have begun earlier
-        k.produced(k.start_produce("filler", k.path("filler"), "-z", "none"))
+        # Faster appends would bypass the journal, and checkpoints would come only once a minute.
+        k.produced(k.start_produce("filler", k.path("filler"), "-z", "none", "--rate", "8000/s"))
         return all(now >= then + 2 for now, then in zip(checkpoints(), before))
 
     c.wait_for("checkpoints name those segments", has_two_more)
