@@ -47,6 +47,7 @@ include(cmake/warnings.cmake)
 if(STRANDLOG_CLIENT_ONLY)
   if(NOT DEFINED CMAKE_UNITY_BUILD)  # as in the presets; it compiles much faster
     set(CMAKE_UNITY_BUILD ON)
+    set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)
   endif()
   foreach(folder base wire client)
     add_subdirectory(${folder})

@@ -42,12 +42,14 @@ strandlog_library(client SHAREABLE
     runtime/key_source.cc
     runtime/runtime.cc
     runtime/thread_runtime.cc
+  COLD "^(admin|lookup/|named_settings|rpc/settings)"
   DEPS wire base)
 set_source_files_properties(runtime/thread_runtime.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # as wire/zmq_transport.cc
 target_include_directories(client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
+target_include_directories(client_cold PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
 # What programs outside use: strandlog::client, here as well as installed.
-add_library(strandlog_client SHARED $<TARGET_OBJECTS:client>)
+add_library(strandlog_client SHARED $<TARGET_OBJECTS:client> $<TARGET_OBJECTS:client_cold>)
 add_library(strandlog::client ALIAS strandlog_client)
 target_link_libraries(strandlog_client PRIVATE wire base)
 target_link_options(strandlog_client PRIVATE -Wl,--as-needed,--no-undefined,--exclude-libs,ALL)
