@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/health.h"
+#include "broker/api/admin.h"
 
 namespace strandlog::broker {
 

@@ -6,9 +6,14 @@
 #include <vector>
 
 #include "base/metrics.h"
-#include "broker/api/admin.h"
+#include "broker/catalog/catalog.h"
+#include "broker/common/broker_state.h"
+#include "broker/view/partition_locator.h"
+#include "broker/view/peer_health.h"
 
 namespace strandlog::broker {
+
+class Admin;
 
 /// This broker's view of all partitions.
 struct PartitionSurvey {

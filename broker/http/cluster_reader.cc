@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/health.h"
+#include "broker/api/inspector.h"
 
 namespace strandlog::http {
 namespace {

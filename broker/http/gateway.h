@@ -9,9 +9,14 @@
 #include <mutex>
 #include <vector>
 
-#include "broker/api/inspector.h"
+#include "base/metrics.h"
+#include "broker/catalog/catalog.h"
 #include "broker/common/internal_client.h"
 #include "broker/security/security.h"
+
+namespace strandlog::broker {
+class Inspector;
+}
 
 namespace strandlog::http {
 

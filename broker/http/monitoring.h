@@ -4,6 +4,7 @@
 #include <atomic>
 #include <string>
 
+#include "broker/api/inspector.h"
 #include "broker/http/gateway.h"
 
 namespace strandlog::http {
