@@ -1,4 +1,4 @@
-# Real processes. Much of their time is waiting, so two run at once, each with ports of its own.
+# Real processes. Much of their time is waiting, so several run at once, each with ports of its own.
 # Sanitizers watch one run of everything; their builds are too slow for rows about amounts.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(STRANDLOG_SANITIZE)
@@ -29,8 +29,9 @@ foreach(row ${rows})
   add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
   set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77
     ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR};E2E_PORTS=${port}-${next}")
-  if(NOT row STREQUAL "embedded")  # which mostly compiles
-    # tools/test allows two of these at once. They start before the tests that fill the gaps.
+  # One of these compiles, and the others mostly sleep.
+  if(NOT row MATCHES "^(embedded|retention|security_flow)$")
+    # tools/test allows three of these at once. They start before the tests that fill the gaps.
     set_tests_properties(e2e_${row} PROPERTIES RESOURCE_GROUPS clusters:1 COST 2000)
   endif()
   set(port ${next})

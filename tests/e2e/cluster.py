@@ -69,7 +69,7 @@ def wait_for(what, condition, deadline=DEADLINE, limit=None, began=None, quietly
                 report(what, end - began, "s", limit)
             return value
         require(end - now < deadline, f"{what}: not within {deadline:.0f} s")
-        time.sleep(0.05)
+        time.sleep(min(max(0.05, (end - now) / 20), 0.25))  # most conditions start a process
 
 
 def free_port_base(brokers):
