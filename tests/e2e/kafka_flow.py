@@ -59,10 +59,11 @@ def consume(servers, seen, stop):
     )
     consumer.subscribe(["t"])
     while not stop.is_set():
-        for message in consumer.consume(10_000, 0.1):
-            if message.error():
-                fail_if_fatal(message.error())
-                continue
+        # In Debian's librdkafka, consume() can skip the records of its batch in a rebalance.
+        message = consumer.poll(0.1)
+        if message is not None and message.error():
+            fail_if_fatal(message.error())
+        elif message is not None:
             number = int(message.value())
             c.require(number == message.offset() * PARTITIONS + message.partition(), f"{number} is misplaced")
             seen[number] = 1
