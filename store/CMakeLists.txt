@@ -52,3 +52,5 @@ strandlog_library(store
     verify_run.cc
   DEPS base
   PRIVATE_DEPS RocksDB::rocksdb-shared)
+# Compiled alone, so that the `strandlog` command does not load RocksDB.
+set_source_files_properties(state/rocks_state_store.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
