@@ -109,14 +109,15 @@ class TopicConfig:
     name: str
     values: str | tuple[int, int]  # a text, or the least and the most
     default: str | None  # None: the broker setting of that name
-    is_stored: bool
+    has_effect: bool
 
 
 def integer(expression: str, declarations: str) -> int:
-    """Evaluates a literal, INT64_MAX, a left shift, or a constant of `declarations`."""
+    """Evaluates a literal, a limit like INT64_MAX, a left shift, or a constant of `declarations`."""
     expression = re.sub(r"int64_t\{(\d+)\}", r"\1", expression.strip()).replace("'", "")
-    if expression == "INT64_MAX":
-        return 2**63 - 1
+    if limit := re.fullmatch(r"INT(32|64)_(MIN|MAX)", expression):
+        size = 1 << int(limit[1]) - 1
+        return size - 1 if limit[2] == "MAX" else -size
     if number := re.fullmatch(r"(-?\d+)u?(?: << (\d+))?", expression):
         return int(number[1]) << int(number[2] or 0)
     value = find(rf"\b{re.escape(expression)} = ([^;]+);", declarations, f"the value of {expression}")
@@ -129,17 +130,12 @@ def topic_configs() -> list[TopicConfig]:
     found = []
     for match in find(r'(\{)\.name = "([\w.]+)"', text, "the topic configs"):
         fields = dict(re.findall(r'\.(\w+) =\s*("[^"]*"|[^,]+)', bracketed(text, match.start(1))))
-        is_stored = "effect" not in fields
-        values: str | tuple[int, int] = "any"
-        if "values" in fields:
-            values = joined(fields["values"])
-        elif is_stored:
-            values = (integer(fields.get("min", "0"), declarations),
-                      integer(fields.get("max", "INT64_MAX"), declarations))
-        elif match[2] == "min.insync.replicas":
-            values = ""
+        values: str | tuple[int, int] = (
+            joined(fields["values"]) if "values" in fields
+            else (integer(fields.get("min", "0"), declarations),
+                  integer(fields.get("max", "INT64_MAX"), declarations)))
         default = None if "broker_fallback" in fields else joined(fields.get("fallback", '""'))
-        found.append(TopicConfig(match[2], values, default, is_stored))
+        found.append(TopicConfig(match[2], values, default, "has_effect" not in fields))
     return found
 
 

@@ -13,6 +13,8 @@ namespace strandlog::broker {
 namespace {
 
 constexpr const char* kMaxMessageBytes = "max.message.bytes";
+constexpr int64_t kMaxRetention = int64_t{1} << 60;
+constexpr size_t kMaxReplicaListBytes = 32'767;  // the longest string of Kafka's protocol
 
 std::optional<int64_t> number_of(const std::string& text) {
   if (text.size() > 20) return std::nullopt;  // more digits than a number has
@@ -29,19 +31,26 @@ std::optional<double> ratio_of(const std::string& text) {
 bool is_cleanup_policy(std::string text) {
   if (text.size() > 32) return false;
   if (const size_t space = text.find(", "); space != std::string::npos) text.erase(space + 1, 1);
-  return text == "delete" || text == "compact" || text == "compact,delete" ||
+  return text.empty() || text == "delete" || text == "compact" || text == "compact,delete" ||
          text == "delete,compact";
 }
 
-Result<const TopicConfig*> stored_config(const std::string& name) {
-  const TopicConfig* known = find_topic_config(name);
-  if (known && known->effect == TopicConfig::Effect::kStored) return known;
+bool is_replica_list(const std::string& text) {
+  const auto is_replica = [](const std::string& item) {
+    return std::ranges::count(item, ':') == 1 && item.front() != ':' && item.back() != ':' &&
+           item.find_first_not_of("0123456789:") == std::string::npos;
+  };
+  return text == "*" ||
+         (text.size() <= kMaxReplicaListBytes && std::ranges::all_of(split_list(text), is_replica));
+}
+
+Result<const TopicConfig*> known_config(const std::string& name) {
+  if (const TopicConfig* known = find_topic_config(name)) return known;
   std::vector<std::string> names;
   std::string all;
   for (const TopicConfig& row : topic_config_table::kRows) {
-    if (row.effect != TopicConfig::Effect::kStored) continue;
     names.emplace_back(row.name);
-    all.append(all.empty() ? "" : ", ").append(row.name);
+    if (row.has_effect) all.append(all.empty() ? "" : ", ").append(row.name);
   }
   const std::string shown = name.substr(0, 40);
   return Error{Code::kInvalidArgument, "unknown topic setting \"" + shown + "\"; valid settings: " +
@@ -62,6 +71,7 @@ bool is_valid(const TopicConfig& config, const std::string& value) {
   switch (config.type) {
     case TopicConfig::Type::kInt:
     case TopicConfig::Type::kLong: {
+      if (!config.values.empty()) return is_one_of(value, config.values);
       const auto number = number_of(value);
       return number && *number >= config.min && *number <= config.max;
     }
@@ -72,12 +82,14 @@ bool is_valid(const TopicConfig& config, const std::string& value) {
       return is_one_of(value, config.values);
     case TopicConfig::Type::kPolicies:
       return is_cleanup_policy(value);
+    case TopicConfig::Type::kReplicas:
+      return is_replica_list(value);
   }
   return false;
 }
 
 Result<void> check_one(const std::string& name, const std::string& value) {
-  ASSIGN(const TopicConfig* config, stored_config(name));
+  ASSIGN(const TopicConfig* config, known_config(name));
   if (is_valid(*config, value)) return {};
   const std::string range =
       "a number from " + std::to_string(config->min) + " to " + std::to_string(config->max);
@@ -97,7 +109,7 @@ Result<void> check_setting_changes(const SettingMap& set, const std::vector<std:
   TRY(check_topic_settings(set));
   std::set<std::string> seen;
   for (const std::string& name : unset) {
-    TRY(stored_config(name));
+    TRY(known_config(name));
     if (!set.contains(name) && seen.insert(name).second) continue;
     return Error{Code::kInvalidArgument, name + " is changed twice in one request"};
   }
@@ -109,15 +121,21 @@ std::optional<int64_t> setting_of(const SettingMap& settings, const std::string&
   return found == settings.end() ? std::nullopt : number_of(found->second);
 }
 
+std::optional<int64_t> retention_of(const SettingMap& settings, const std::string& name) {
+  const auto number = setting_of(settings, name);
+  return number ? std::optional(std::clamp<int64_t>(*number, -1, kMaxRetention)) : std::nullopt;
+}
+
 bool is_compacted(const SettingMap& settings) {
   const auto found = settings.find(kCleanupPolicy);
-  return found != settings.end() && found->second != "delete";
+  return found != settings.end() && found->second.find("compact") != std::string::npos;
 }
 
 CleanupPolicy cleanup_policy_of(const SettingMap& settings) {
   CleanupPolicy policy;
   policy.compacts = is_compacted(settings);
-  policy.deletes = !policy.compacts || settings.at(kCleanupPolicy) != "compact";
+  const auto own = settings.find(kCleanupPolicy);
+  policy.deletes = own == settings.end() || own->second.find("delete") != std::string::npos;
   const auto take = [&](const char* name, int64_t& value) {
     value = setting_of(settings, name).value_or(value);
   };
@@ -138,6 +156,16 @@ std::pair<uint32_t, std::string> highest_level_of(const SettingMap& settings) {
   if (max_message_bytes_of(settings) > kMostMessageBytes)
     needs(kLevelKafka, "max.message.bytes above 3 MiB");
   if (is_compacted(settings)) needs(kLevelCompaction, "cleanup.policy=compact");
+  if (const CleanupPolicy policy = cleanup_policy_of(settings); !policy.compacts && !policy.deletes)
+    needs(kLevelKafkaDefaults, "an empty cleanup.policy");
+  const auto had_range = [&](const std::string& name, int64_t min, int64_t max) {
+    if (const auto number = setting_of(settings, name); number && (*number < min || *number > max))
+      needs(kLevelKafkaDefaults, name + "=" + std::to_string(*number));
+  };
+  had_range(kMaxMessageBytes, 1024, kMaxBatchBytes);
+  had_range(kRetentionBytes, -1, kMaxRetention);
+  had_range(kRetentionMs, -1, kMaxRetention);
+  had_range("segment.bytes", 0, 1 << 30);
   for (const auto& [name, value] : settings) {
     if (const TopicConfig* config = find_topic_config(name)) needs(config->level, name);
   }
@@ -151,8 +179,8 @@ bool uses_log_append_time(const SettingMap& settings) {
 
 std::optional<uint32_t> max_message_bytes_of(const SettingMap& settings) {
   auto number = setting_of(settings, kMaxMessageBytes);
-  if (!number || *number < 0 || *number > kMaxBatchBytes) return std::nullopt;
-  return static_cast<uint32_t>(*number);
+  if (!number || *number < 0) return std::nullopt;
+  return static_cast<uint32_t>(std::min<int64_t>(*number, kMaxBatchBytes));
 }
 
 }  // namespace strandlog::broker

@@ -15,8 +15,8 @@ namespace strandlog::broker {
 
 using SettingMap = std::map<std::string, std::string>;
 
-/// The largest max.message.bytes, from feature level 3. Only a Kafka client can send a batch above
-/// kMostMessageBytes, and version 0.1.0 can neither replicate nor read one.
+/// The largest batch, whatever max.message.bytes says, from feature level 3. Only a Kafka client
+/// can send a batch above kMostMessageBytes, and version 0.1.0 can neither replicate nor read one.
 constexpr uint32_t kMaxBatchBytes = 12u << 20;
 
 constexpr const char* kRetentionBytes = "retention.bytes";
@@ -28,6 +28,7 @@ constexpr const char* kMinCompactionLagMs = "min.compaction.lag.ms";
 constexpr const char* kMaxCompactionLagMs = "max.compaction.lag.ms";
 constexpr const char* kMinDirtyRatio = "min.cleanable.dirty.ratio";
 constexpr const char* kSegmentMs = "segment.ms";
+constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 
 /// A topic's settings about compaction, with Kafka's defaults.
 struct CleanupPolicy {
@@ -55,6 +56,9 @@ Result<void> check_setting_changes(const SettingMap& set, const std::vector<std:
 
 /// The topic's own, none when it has none. Of checked settings.
 std::optional<int64_t> setting_of(const SettingMap& settings, const std::string& name);
+/// retention.ms or retention.bytes, small enough to calculate with. -1: no limit.
+std::optional<int64_t> retention_of(const SettingMap& settings, const std::string& name);
+/// At most kMaxBatchBytes.
 std::optional<uint32_t> max_message_bytes_of(const SettingMap& settings);
 /// The broker replaces the records' timestamps by the append time.
 bool uses_log_append_time(const SettingMap& settings);

@@ -25,9 +25,9 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
       static_cast<uint64_t>(setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX)));
   rule.deleted_below = replica->deleted_below;
   if (!rule.policy.deletes) return rule;
-  rule.retention_ms = setting_of(topic->settings, kRetentionMs).value_or(config.retention_ms);
+  rule.retention_ms = retention_of(topic->settings, kRetentionMs).value_or(config.retention_ms);
   rule.retention_bytes =
-      setting_of(topic->settings, kRetentionBytes).value_or(config.retention_bytes);
+      retention_of(topic->settings, kRetentionBytes).value_or(config.retention_bytes);
   if (rule.retention_bytes >= 0) {
     rule.segment_bytes =
         std::min(rule.segment_bytes,

@@ -1,6 +1,8 @@
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
 #include "base/option_types.h"
+#include "broker/catalog/feature_level.h"
 #include "broker/common/kafka_names.h"
+#include "broker/common/topic_config_table.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topic_configs.h"
 #include "broker/kafka/topics.h"
@@ -12,6 +14,7 @@ using kafka::ErrorCode;
 
 constexpr int8_t kTopicResource = 2;
 constexpr int8_t kBrokerResource = 4;
+constexpr size_t kResourcesPerTurn = 500;
 
 size_t copies_of(const wire::MetadataAnswer::Topic& topic) {
   const auto& first = topic.partitions.at(0);
@@ -44,7 +47,7 @@ Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
                           const wire::MetadataAnswer::Topic& topic,
                           wire::AlterTopicRequest& native) {
   for (const auto& [name, value] : asked.configs) {
-    if (value) TRY(add_topic_config(name, *value, copies_of(topic), native.set));
+    if (value) TRY(add_topic_config(name, *value, native.set));
   }
   for (const auto& [name, value] : topic.settings) {
     if (!native.set.contains(name)) native.unset.push_back(name);
@@ -52,45 +55,74 @@ Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
   return {};
 }
 
-/// The topic's cleanup.policy with these items, or without them.
-std::string edited_policy(const SettingMap& settings, const std::string& items, bool appends) {
-  const auto current = settings.find(kCleanupPolicy);
-  auto policies = split_list(current == settings.end() ? "delete" : current->second);
-  for (const std::string& item : split_list(items)) {
-    std::erase(policies, item);
-    if (appends) policies.push_back(item);
-    if (policies.size() > 2) break;  // it is invalid already
-  }
-  std::ranges::sort(policies);
+/// The topic's value of a list config with these items, or without them.
+std::string edited_list(const TopicConfig& config, const SettingMap& settings,
+                        const std::string& items, bool appends) {
+  const auto current = settings.find(std::string(config.name));
+  const std::vector<std::string> named = split_list(items);
+  const std::set<std::string> removed(named.begin(), appends ? named.begin() : named.end());
   std::string text;
-  for (const std::string& policy : policies) text += (text.empty() ? "" : ",") + policy;
-  return text;
+  for (const std::string& item :
+       split_list(current == settings.end() ? config.fallback : current->second)) {
+    if (!removed.contains(item)) text += (text.empty() ? "" : ",") + item;
+  }
+  return appends && !named.empty() ? text + (text.empty() ? "" : ",") + items : text;
 }
 
 Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource& asked,
                           const wire::MetadataAnswer::Topic& topic,
                           wire::AlterTopicRequest& native) {
   for (const auto& [name, operation, value] : asked.configs) {
-    if (operation == kSet) {
-      TRY(add_topic_config(name, value.value_or(""), copies_of(topic), native.set));
-    } else if (name == kCleanupPolicy && (operation == kAppend || operation == kSubtract)) {
-      native.set[name] = edited_policy(topic.settings, value.value_or(""), operation == kAppend);
-    } else if (operation != kDelete) {
+    const TopicConfig* config = find_topic_config(name);
+    if (operation == kDelete) {
+      if (config) native.unset.push_back(name);
+    } else if (!value) {
+      return Error{Code::kInvalidArgument, "a topic config cannot be null"};
+    } else if (operation == kSet) {
+      TRY(add_topic_config(name, *value, native.set));
+    } else if (config && config->is_list() && (operation == kAppend || operation == kSubtract)) {
+      TRY(add_topic_config(name, edited_list(*config, topic.settings, *value, operation == kAppend),
+                           native.set));
+    } else {
       return Error{Code::kInvalidArgument,
-                   "a config other than cleanup.policy can only be set or deleted"};
-    } else if (!is_unstored_config(name)) {
-      native.unset.push_back(name);
+                   "a config that is not a list can only be set or deleted"};
     }
   }
-  return check_setting_changes(native.set, native.unset);
+  return {};
+}
+
+bool has_repeats(const auto& configs) {
+  std::set<std::string_view> names;
+  return !std::ranges::all_of(configs,
+                              [&](const auto& one) { return names.insert(one.name).second; });
+}
+
+/// Checks the settings that the topic would have, and what the cluster can store of them.
+Result<void> complete_changes(const Catalog& catalog, const wire::MetadataAnswer::Topic& topic,
+                              wire::AlterTopicRequest& native) {
+  SettingMap all = native.set;
+  all.insert(topic.settings.begin(), topic.settings.end());
+  for (const std::string& name : native.unset) all.erase(name);
+  if (native.set.contains(kMinCompactionLagMs) || native.set.contains(kMaxCompactionLagMs))
+    TRY(check_combination(all));
+  drop_unstorable(catalog.feature_level(), copies_of(topic), native.set);
+  std::erase_if(native.unset, [&](const std::string& name) {
+    return find_topic_config(name)->level > catalog.feature_level();
+  });
+  const auto [level, setting] = highest_level_of(native.set);
+  return require_feature_level(catalog, level, setting);
 }
 
 template <class Resource>
 Task<KafkaError> alter_one(const KafkaCall& call, const Resource& asked, bool validates_only,
                            Time deadline) {
-  if (only_deletes_throttles(asked)) co_return KafkaError{};
-  for (const auto& config : asked.configs) {
-    if (is_throttle(config.name)) co_return KafkaError{ErrorCode::kInvalidConfig, kNoThrottles};
+  if (has_repeats(asked.configs))
+    co_return KafkaError{ErrorCode::kInvalidRequest, "a config is named twice"};
+  if (asked.type == kBrokerResource) {
+    if (only_deletes_throttles(asked)) co_return KafkaError{};
+    for (const auto& config : asked.configs) {
+      if (is_throttle(config.name)) co_return KafkaError{ErrorCode::kInvalidConfig, kNoThrottles};
+    }
   }
   if (asked.type != kTopicResource) {
     co_return KafkaError{
@@ -102,8 +134,9 @@ Task<KafkaError> alter_one(const KafkaCall& call, const Resource& asked, bool va
     co_return controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
   wire::AlterTopicRequest native;
   native.name = asked.name;
-  if (const auto planned = plan_changes(asked, topic, native); !planned.ok())
-    co_return KafkaError{ErrorCode::kInvalidConfig, planned.error().text};
+  Result<void> planned = plan_changes(asked, topic, native);
+  if (planned.ok()) planned = complete_changes(call.backend.catalog(), topic, native);
+  if (!planned.ok()) co_return KafkaError{ErrorCode::kInvalidConfig, planned.error().text};
   if (validates_only) co_return KafkaError{};
   auto task = call.backend.call_controller<wire::DoneAnswer>(std::move(native), deadline);
   const auto outcome = co_await task;
@@ -138,6 +171,8 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
     answered.type = asked.type;
     answered.name = asked.name;
     std::vector<KafkaConfigValue> configs;
+    if (response.resources.size() % kResourcesPerTurn == 0)
+      co_await call.backend.pause(call.backend.deadline_after(0));
     if (asked.type == kTopicResource) {
       const auto topic = co_await describe_topic(call.broker, translate_topic_name(asked.name));
       if (topic.error) {
@@ -148,7 +183,7 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
       }
     } else if (asked.type == kBrokerResource &&
                asked.name == std::to_string(call.backend.config().id.value)) {
-      configs = broker_configs(call.backend.config());
+      configs = broker_configs(call.backend.config(), default_replication(call.backend.catalog()));
     } else if (asked.type != kBrokerResource ||
                !asked.name.empty()) {  // empty: cluster-wide defaults
       KafkaError{ErrorCode::kInvalidRequest, "a broker describes only topics and itself"}.copy_to(
@@ -163,8 +198,9 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
                                   .read_only = asked.type == kBrokerResource,
                                   .source = source,
                                   .type = static_cast<int8_t>(config.type)});
-      if (request.include_synonyms)
-        answered.configs.back().synonyms.push_back({config.name, config.value, source});
+      if (!request.include_synonyms) continue;
+      for (const auto& [name, value, origin] : config.synonyms)
+        answered.configs.back().synonyms.push_back({name, value, static_cast<int8_t>(origin)});
     }
   }
   co_return response;

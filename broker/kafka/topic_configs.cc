@@ -1,14 +1,17 @@
 #include "broker/kafka/topic_configs.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
+#include <set>
 
 #include "base/decimal.h"
+#include "base/option_types.h"
 #include "broker/common/broker_settings.h"
 #include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
 namespace {
-constexpr const char* kMinInSync = "min.insync.replicas";
 
 ConfigType kafka_type_of(TopicConfig::Type type) {
   switch (type) {
@@ -21,75 +24,173 @@ ConfigType kafka_type_of(TopicConfig::Type type) {
     case TopicConfig::Type::kBoolean:
       return ConfigType::kBoolean;
     case TopicConfig::Type::kPolicies:
+    case TopicConfig::Type::kReplicas:
       return ConfigType::kList;
     case TopicConfig::Type::kChoice:
       break;
   }
   return ConfigType::kString;
 }
+
+std::string without_blanks(const std::string& text) {
+  const size_t first = text.find_first_not_of(" \t\r\n");
+  if (first == std::string::npos) return "";
+  return text.substr(first, text.find_last_not_of(" \t\r\n") + 1 - first);
+}
+
+/// As Java's Double.toString(), for a number from 0 to 1.
+std::string java_text(double ratio) {
+  const bool is_tiny = ratio > 0 && ratio < 0.001;
+  std::array<char, 40> buffer{};
+  std::to_chars(buffer.begin(), buffer.end() - 1, ratio,
+                is_tiny ? std::chars_format::scientific : std::chars_format::fixed);
+  const std::string text = buffer.data();
+  const size_t exponent = text.find('e');
+  std::string digits = text.substr(0, exponent);
+  if (digits.find('.') == std::string::npos) digits += ".0";
+  return is_tiny ? digits + "E" + std::to_string(std::stoi(text.substr(exponent + 1))) : digits;
+}
+
+std::string ratio_spelling(const std::string& text) {
+  const bool has_suffix =
+      !text.empty() && std::string_view("dDfF").find(text.back()) != std::string_view::npos;
+  const char* end = text.data() + text.size() - (has_suffix ? 1 : 0);
+  double ratio = -1;
+  const bool is_number = std::from_chars(text.data(), end, ratio).ptr == end;
+  return is_number && ratio >= 0 && ratio <= 1 ? java_text(ratio) : text;
+}
+
+// An empty item stays, so that the check refuses the list.
+std::string list_spelling(const std::string& text) {
+  const std::vector<std::string> items = split_list(text);
+  if (std::ranges::count(text, ',') + 1 != std::ssize(items)) return text;
+  std::set<std::string> seen;
+  std::string joined;
+  for (const std::string& item : items) {
+    if (seen.insert(item).second) joined += (joined.empty() ? "" : ",") + item;
+  }
+  return joined;
+}
+
+/// An invalid value stays invalid.
+std::string usual_spelling(TopicConfig::Type type, const std::string& value) {
+  std::string text = without_blanks(value);
+  const bool has_plus = text.starts_with('+') && !text.starts_with("+-");
+  switch (type) {
+    case TopicConfig::Type::kInt:
+    case TopicConfig::Type::kLong: {
+      const auto number = parse_decimal<int64_t>(text.substr(has_plus ? 1 : 0));
+      return number ? std::to_string(*number) : text;
+    }
+    case TopicConfig::Type::kRatio:
+      return ratio_spelling(text.substr(has_plus ? 1 : 0));
+    case TopicConfig::Type::kBoolean:
+      return lowercase(text);
+    case TopicConfig::Type::kPolicies:
+    case TopicConfig::Type::kReplicas:
+      return list_spelling(text);
+    case TopicConfig::Type::kChoice:
+      break;
+  }
+  return text;
+}
+
+/// For a topic that does not set it. Its synonyms are the broker's.
+KafkaConfigValue default_of(const TopicConfig& row, const BrokerConfig& config, size_t replicas) {
+  static const BrokerConfig kShipped;
+  KafkaConfigValue one{std::string(row.name), std::string(row.fallback), kafka_type_of(row.type)};
+  if (row.name == kMinInSyncReplicas) one.value = std::to_string(replicas / 2 + 1);
+  if (row.broker_fallback) one.value = std::to_string(row.broker_fallback(kShipped));
+  if (row.synonym.empty()) return one;
+  one.synonyms.push_back({std::string(row.synonym), one.value, ConfigSource::kDefault});
+  if (row.broker_fallback && row.broker_fallback(config) != row.broker_fallback(kShipped)) {
+    one.value = std::to_string(row.broker_fallback(config));
+    one.source = ConfigSource::kBrokerFile;
+    one.synonyms.insert(one.synonyms.begin(), {std::string(row.synonym), one.value, one.source});
+  }
+  return one;
+}
+
 }  // namespace
 
 std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config, const SettingMap& settings,
                                             size_t replicas) {
   std::vector<KafkaConfigValue> configs;
   for (const TopicConfig& row : topic_config_table::kRows) {
-    if (row.effect == TopicConfig::Effect::kIgnored) continue;
-    KafkaConfigValue one{std::string(row.name), std::string(row.fallback), kafka_type_of(row.type)};
-    if (row.broker_fallback) one.value = std::to_string(row.broker_fallback(config));
-    if (row.name == kMinInSync) one.value = std::to_string(replicas / 2 + 1);
+    KafkaConfigValue one = default_of(row, config, replicas);
     if (const auto own = settings.find(one.name); own != settings.end()) {
       one.value = own->second;
       one.source = ConfigSource::kTopic;
+      one.synonyms.insert(one.synonyms.begin(), {one.name, one.value, one.source});
     }
-    configs.push_back(std::move(one));
+    if (!one.value.empty() || row.is_list()) configs.push_back(std::move(one));
   }
   return configs;
 }
 
-std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config) {
+std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config, size_t replicas) {
+  using enum ConfigType;
+  using std::to_string;
+  constexpr int64_t kMinuteMs = 60'000, kHourMs = 60 * kMinuteMs;
+  const auto as_int = [](int64_t value) { return to_string(std::min<int64_t>(value, INT32_MAX)); };
+  const std::string protocol = config.security.admits_anonymous() ? "PLAINTEXT://" : "SASL_SSL://";
   std::vector<KafkaConfigValue> configs = {
-      {"advertised.listeners",
-       (config.security.admits_anonymous() ? "PLAINTEXT://" : "SASL_SSL://") +
-           config.kafka.advertise},
-      {"broker.id", std::to_string(config.id.value), ConfigType::kInt},
-      {"log.cleanup.policy", "delete", ConfigType::kList},
+      {"advertised.listeners", protocol + config.kafka.advertise},
+      {"broker.id", to_string(config.id.value), kInt},
+      {"broker.rack", config.rack},
+      {"default.replication.factor", to_string(replicas), kInt},
+      {"delete.topic.enable", "true", kBoolean},
+      {"group.max.session.timeout.ms", as_int(config.kafka.max_session_ms), kInt},
+      {"listeners", protocol + config.kafka.listen},
       {"log.dirs", config.data_dir},
+      {"log.retention.hours", as_int(config.retention_ms < 0 ? -1 : config.retention_ms / kHourMs),
+       kInt},
+      {"node.id", to_string(config.id.value), kInt},
+      {"offsets.retention.minutes", as_int(config.offsets_retention_ms / kMinuteMs), kInt},
+      {"offsets.topic.replication.factor", to_string(replicas), kInt},
+      {"transaction.state.log.replication.factor", to_string(replicas), kInt},
+      {"transactional.id.expiration.ms", as_int(config.transactions.id_expiration_ms), kInt},
   };
   for (const auto& [option, use, in_kafka] : broker_settings()) {
     if (in_kafka.name.empty()) continue;
     const int64_t value = use.get(config);
     const char* flag = value != 0 ? "true" : "false";
     configs.push_back({std::string(in_kafka.name),
-                       in_kafka.type == ConfigType::kBoolean ? flag : std::to_string(value),
-                       in_kafka.type});
+                       in_kafka.type == kBoolean ? flag : to_string(value), in_kafka.type});
   }
-  std::ranges::sort(configs, {}, &KafkaConfigValue::name);
   for (KafkaConfigValue& one : configs) one.source = ConfigSource::kBrokerFile;
+  for (const TopicConfig& row : topic_config_table::kRows) {
+    if (row.synonym.empty() || row.broker_fallback) continue;
+    configs.push_back({std::string(row.synonym), default_of(row, config, replicas).value,
+                       kafka_type_of(row.type)});
+  }
+  for (KafkaConfigValue& one : configs) one.synonyms = {{one.name, one.value, one.source}};
+  std::ranges::sort(configs, {}, &KafkaConfigValue::name);
   return configs;
 }
 
-bool is_unstored_config(const std::string& name) {
-  const TopicConfig* known = find_topic_config(name);
-  return known && known->effect != TopicConfig::Effect::kStored;
+Result<void> add_topic_config(const std::string& name, const std::string& value,
+                              SettingMap& settings) {
+  const TopicConfig* row = find_topic_config(name);
+  const std::string spelled = row ? usual_spelling(row->type, value) : value;
+  TRY(check_topic_settings({{name, spelled}}));
+  settings[name] = spelled;
+  return {};
 }
 
-Result<void> add_topic_config(const std::string& name, const std::string& value, size_t replicas,
-                              SettingMap& settings) {
-  if (name == kMinInSync) {
-    const auto count = parse_decimal<int64_t>(value);
-    const auto majority = static_cast<int64_t>(replicas / 2 + 1);
-    if (count && *count >= 1 && *count <= majority) return {};
-    return Error{Code::kInvalidArgument, name + " must be 1 to " + std::to_string(majority) +
-                                             ": acks=all waits for a majority of the replicas"};
-  }
-  if (is_unstored_config(name)) {
-    const std::string only(find_topic_config(name)->values);
-    if (only.empty() || only == value) return {};
-    return Error{Code::kInvalidArgument, name + " supports only " + only};
-  }
-  TRY(check_topic_settings({{name, value}}));
-  settings[name] = value;
-  return {};
+Result<void> check_combination(const SettingMap& settings) {
+  const CleanupPolicy policy = cleanup_policy_of(settings);
+  if (policy.min_lag_ms <= policy.max_lag_ms) return {};
+  return Error{Code::kInvalidArgument,
+               "min.compaction.lag.ms cannot be greater than max.compaction.lag.ms"};
+}
+
+void drop_unstorable(uint32_t feature_level, size_t replicas, SettingMap& settings) {
+  if (feature_level >= kLevelKafkaDefaults) return;
+  if (setting_of(settings, kMinInSyncReplicas) <= static_cast<int64_t>(replicas / 2 + 1))
+    settings.erase(kMinInSyncReplicas);
+  std::erase_if(settings,
+                [](const auto& one) { return !find_topic_config(one.first)->has_effect; });
 }
 
 }  // namespace strandlog::broker

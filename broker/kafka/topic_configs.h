@@ -14,23 +14,31 @@ namespace strandlog::broker {
 enum class ConfigSource : int8_t { kTopic = 1, kBrokerFile = 4, kDefault = 5 };
 
 struct KafkaConfigValue {
+  struct Synonym {
+    std::string name;
+    std::string value;
+    ConfigSource source;
+  };
   std::string name;
   std::string value;
   ConfigType type = ConfigType::kString;
   ConfigSource source = ConfigSource::kDefault;
+  std::vector<Synonym> synonyms = {};  ///< the one that is in effect comes first
 };
 
 /// Every config of a topic that has `replicas` replicas, with the value that is in effect.
 std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config, const SettingMap& settings,
                                             size_t replicas);
-std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config);
+/// `replicas` is the default replication factor.
+std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config, size_t replicas);
 
-/// Checks one config, and adds it to `settings` if Strandlog has such a setting. A config that only
-/// states what always holds here, or that could have no effect, is accepted and not stored.
+/// Takes every spelling that Kafka takes, and adds the config as Kafka would print it.
 /// kInvalidArgument otherwise.
-Result<void> add_topic_config(const std::string& name, const std::string& value, size_t replicas,
+Result<void> add_topic_config(const std::string& name, const std::string& value,
                               SettingMap& settings);
-/// True for the configs that add_topic_config() accepts and does not store.
-bool is_unstored_config(const std::string& name);
+/// Kafka's rules between the configs of one topic.
+Result<void> check_combination(const SettingMap& settings);
+/// Below kLevelKafkaDefaults, a config that changes nothing is accepted and not stored.
+void drop_unstorable(uint32_t feature_level, size_t replicas, SettingMap& settings);
 
 }  // namespace strandlog::broker

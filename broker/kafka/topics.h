@@ -1,6 +1,7 @@
 // What the adapters share about topics and brokers: lookup, creation, and Kafka's view of them.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -60,6 +61,11 @@ std::map<int32_t, KafkaNode> recent_kafka_nodes(const wire::MetadataAnswer& meta
 /// The voters in the order of the last reassignment. The first is Kafka's preferred leader.
 std::vector<wire::MetadataAnswer::Replica> ordered_replicas(
     const wire::MetadataAnswer::Partition& partition);
+
+/// Of a topic that is created without one.
+inline size_t default_replication(const Catalog& catalog) {
+  return std::min<size_t>(3, catalog.brokers().size());
+}
 
 inline int32_t node_id(BrokerId broker) { return static_cast<int32_t>(broker.value); }
 

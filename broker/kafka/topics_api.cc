@@ -1,4 +1,5 @@
 // CreateTopics, DeleteTopics and CreatePartitions.
+#include "broker/catalog/feature_level.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topic_configs.h"
 #include "broker/kafka/topics.h"
@@ -14,9 +15,7 @@ KafkaError no_assignments() {
 }
 
 size_t replica_count(const Catalog& catalog, const wire::CreateTopicRequest& request) {
-  constexpr size_t kDefaultReplicas = 3;
-  return request.replication != 0 ? request.replication
-                                  : std::min(kDefaultReplicas, catalog.brokers().size());
+  return request.replication != 0 ? request.replication : default_replication(catalog);
 }
 
 /// Fills `native`, and checks what needs no controller. -1 means the default count.
@@ -42,10 +41,17 @@ KafkaError plan_topic(const Backend& backend, const kafka::CreateTopicsRequest::
   }
   native.replication = static_cast<uint32_t>(std::max<int16_t>(asked.replication_factor, 0));
   for (const auto& [name, value] : asked.configs) {
-    const auto added = add_topic_config(name, value.value_or(""),
-                                        replica_count(backend.catalog(), native), native.settings);
+    if (!value) return {ErrorCode::kInvalidConfig, "a topic config cannot be null"};
+    const auto added = add_topic_config(name, *value, native.settings);
     if (!added.ok()) return {ErrorCode::kInvalidConfig, added.error().text};
   }
+  if (const auto fit = check_combination(native.settings); !fit.ok())
+    return {ErrorCode::kInvalidConfig, fit.error().text};
+  drop_unstorable(backend.catalog().feature_level(), replica_count(backend.catalog(), native),
+                  native.settings);
+  const auto [level, setting] = highest_level_of(native.settings);
+  if (const auto allowed = require_feature_level(backend.catalog(), level, setting); !allowed.ok())
+    return {ErrorCode::kInvalidConfig, allowed.error().text};
   return {};
 }
 

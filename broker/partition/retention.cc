@@ -230,8 +230,8 @@ RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
   const auto& settings = catalog_.topic(spec.topic)->settings;
   if (!cleanup_policy_of(settings).deletes) return {};
   RetentionRule rule{config_.retention_ms, config_.retention_bytes};
-  rule.ms = setting_of(settings, kRetentionMs).value_or(rule.ms);
-  rule.bytes = setting_of(settings, kRetentionBytes).value_or(rule.bytes);
+  rule.ms = retention_of(settings, kRetentionMs).value_or(rule.ms);
+  rule.bytes = retention_of(settings, kRetentionBytes).value_or(rule.bytes);
   return rule;
 }
 

@@ -119,8 +119,8 @@ def any_broker_administers_topics():
             "topic", "t0", {"retention.ms": "7200000", "min.insync.replicas": "2"}
         )
         same(admin.alter_configs([resource]).resources[0][0], 0)
-        same(k.json("topic", "describe", "t0")["settings"], {"retention.ms": "7200000"})
-        for refused in ({"cleanup.policy": "keep"}, {"min.insync.replicas": "3"}):
+        same(k.json("topic", "describe", "t0")["settings"], resource.configs)
+        for refused in ({"cleanup.policy": "keep"}, {"min.insync.replicas": "0"}):
             same(
                 admin.alter_configs([kafka.admin.ConfigResource("topic", "t0", refused)]).resources[0][0], 40
             )

@@ -39,9 +39,9 @@ TEST(TopicSettings, RefusesValuesThatAreNoNumberOrOutOfRange) {
   for (const char* value : {"", "x", "12x", "-2", "99999999999999999999", "1e3"}) {
     EXPECT_FALSE(check_topic_settings({{"retention.ms", value}}).ok()) << value;
   }
-  EXPECT_FALSE(check_topic_settings({{"max.message.bytes", "13000000"}}).ok());
+  EXPECT_FALSE(check_topic_settings({{"max.message.bytes", "2147483648"}}).ok());
   EXPECT_TRUE(check_topic_settings({{"cleanup.policy", "compact,delete"}}).ok());
-  for (const char* policy : {"", "compact,", "keep"})
+  for (const char* policy : {",", "compact,", "keep"})
     EXPECT_FALSE(check_topic_settings({{"cleanup.policy", policy}}).ok()) << policy;
   for (const char* ratio : {"", "-0.1", "1.1", "nan", "0.5x"})
     EXPECT_FALSE(check_topic_settings({{"min.cleanable.dirty.ratio", ratio}}).ok()) << ratio;
@@ -55,11 +55,44 @@ TEST(TopicSettings, AMessageLimitOfItsOwnIsOptional) {
 TEST(TopicConfigTable, EveryDefaultIsValidAndIsWhatTheBrokerApplies) {
   SettingMap defaults;
   for (const KafkaConfigValue& one : topic_configs(BrokerConfig(), {}, 3))
-    EXPECT_TRUE(add_topic_config(one.name, one.value, 3, defaults).ok()) << one.name;
+    EXPECT_TRUE(add_topic_config(one.name, one.value, defaults).ok()) << one.name;
 
   EXPECT_EQ(cleanup_policy_of(defaults), cleanup_policy_of({}));
   EXPECT_EQ(uses_log_append_time(defaults), uses_log_append_time({}));
   EXPECT_TRUE(defaults.contains(kSegmentMs));
+}
+
+std::string stored(const std::string& name, const std::string& value) {
+  SettingMap settings;
+  return add_topic_config(name, value, settings).ok() ? settings.at(name) : "refused";
+}
+
+TEST(TopicConfigTable, TakesKafkasSpellingsAndStoresWhatKafkaPrints) {
+  EXPECT_EQ(stored(kRetentionMs, " +0070 "), "70");
+  EXPECT_EQ(stored(kRetentionMs, "+-1"), "refused");
+  EXPECT_EQ(stored("preallocate", "TRUE"), "true");
+  EXPECT_EQ(stored(kCleanupPolicy, " delete , compact,delete"), "delete,compact");
+  EXPECT_EQ(stored(kCleanupPolicy, "delete,,compact"), "refused");
+  EXPECT_EQ(stored(kMinDirtyRatio, "1"), "1.0");
+  EXPECT_EQ(stored(kMinDirtyRatio, ".250d"), "0.25");
+  EXPECT_EQ(stored(kMinDirtyRatio, "0.0001"), "1.0E-4");
+  EXPECT_EQ(stored("compression.gzip.level", "0"), "refused");
+  EXPECT_EQ(stored("compression.type", "LZ4"), "refused");
+  EXPECT_EQ(stored("leader.replication.throttled.replicas", "0:1, 0:2"), "0:1,0:2");
+  EXPECT_EQ(stored("leader.replication.throttled.replicas", "0"), "refused");
+}
+
+TEST(TopicSettings, ValuesThatOlderBrokersMisreadWaitForTheFeatureLevel) {
+  const SettingMap forever = {{kRetentionMs, "9223372036854775807"}},
+                   neither = {{kCleanupPolicy, ""}};
+  EXPECT_EQ(highest_level_of(forever).first, kLevelKafkaDefaults);
+  EXPECT_EQ(retention_of(forever, kRetentionMs), int64_t{1} << 60);
+  EXPECT_EQ(highest_level_of(neither).first, kLevelKafkaDefaults);
+  EXPECT_FALSE(cleanup_policy_of(neither).compacts || cleanup_policy_of(neither).deletes);
+
+  SettingMap settings = {{kMinInSyncReplicas, "2"}, {"flush.ms", "1"}, {kRetentionMs, "1"}};
+  drop_unstorable(kLevelCompaction, 3, settings);
+  EXPECT_EQ(settings, (SettingMap{{kRetentionMs, "1"}}));
 }
 
 TEST(TopicConfigTable, TakesOnlyWholeChoices) {
@@ -78,9 +111,9 @@ TEST(TopicConfigTable, NamesTheSettingThatNeedsTheHighestFeatureLevel) {
 TEST(BrokerConfigs, AdvertiseTheProtocolThatClientsMustUse) {
   BrokerConfig config;
   config.kafka.advertise = "log1:9092";
-  EXPECT_EQ(broker_configs(config).front().value, "PLAINTEXT://log1:9092");
+  EXPECT_EQ(broker_configs(config, 3).front().value, "PLAINTEXT://log1:9092");
   config.security.mode = SecurityMode::kRequired;
-  EXPECT_EQ(broker_configs(config).front().value, "SASL_SSL://log1:9092");
+  EXPECT_EQ(broker_configs(config, 3).front().value, "SASL_SSL://log1:9092");
 }
 
 }  // namespace

@@ -1,0 +1,72 @@
+#!/usr/bin/python3
+"""Topics as Kafka applications define them: configs, names and placement."""
+
+import cluster as c
+import kafka_table as table
+import kafka_wire as wire
+from kafka_clients import same
+
+TOPIC, BROKER = 2, 4
+OWN, STATIC, DEFAULT = 1, 4, 5
+SET, DELETE, APPEND, SUBTRACT = range(4)
+
+
+def create(connection, name, configs=None, **fields):
+    """The error code."""
+    topic = {"name": name, "partitions": 1, "replication_factor": -1} | fields
+    topic["configs"] = [{"name": key, "value": value} for key, value in (configs or {}).items()]
+    return table.call(connection, "CreateTopics", topics=[topic], timeout_ms=20_000)["topics"][0]["error"]
+
+
+def described(connection, name, kind=TOPIC):
+    resources = [{"type": kind, "name": name}]
+    response = table.call(connection, "DescribeConfigs", resources=resources, include_synonyms=True)
+    return {one["name"].decode(): one for one in response["resources"][0]["configs"]}
+
+
+def alter(connection, name, operation, key, value=None):
+    configs = [{"name": key, "operation": operation, "value": value}]
+    resources = [{"type": TOPIC, "name": name, "configs": configs}]
+    return table.call(connection, "IncrementalAlterConfigs", resources=resources)["resources"][0]["error"]
+
+
+def configs_read_back_with_their_source():
+    with c.Cluster(1, {"retention.ms": "1d"}) as k, wire.Connection(k, 1) as connection:
+        same(create(connection, "plain"), 0)
+        defaults = {key: one["value"].decode() for key, one in described(connection, "plain").items()}
+        wanted = defaults | {"compression.type": "lz4", "retention.ms": str(2**63 - 1)}
+        same(create(connection, "t", wanted), 0)
+        read = described(connection, "t")
+        same({key: one["value"].decode() for key, one in read.items() if one["source"] == OWN}, wanted)
+        same(
+            [(one["name"], one["source"]) for one in read["retention.ms"]["synonyms"]],
+            [(b"retention.ms", OWN), (b"log.retention.ms", STATIC), (b"log.retention.ms", DEFAULT)],
+        )
+        same(alter(connection, "t", APPEND, "cleanup.policy", "compact"), 0)
+        same(alter(connection, "t", SUBTRACT, "cleanup.policy", "delete"), 0)
+        same(alter(connection, "t", DELETE, "compression.type"), 0)
+        read = described(connection, "t")
+        same((read["cleanup.policy"]["value"], read["compression.type"]["source"]), (b"compact", DEFAULT))
+        same(alter(connection, "t", APPEND, "retention.ms", "1"), 40)
+        same(create(connection, "u", {"min.compaction.lag.ms": "2", "max.compaction.lag.ms": "1"}), 40)
+        broker = described(connection, "1", BROKER)
+        same(
+            (broker["default.replication.factor"]["value"], broker["log.retention.hours"]["value"]),
+            (b"1", b"24"),
+        )
+
+
+def a_capped_cluster_takes_what_it_took_before():
+    with c.Cluster(1, {"feature.level.max": "7"}) as k, wire.Connection(k, 1) as connection:
+        same(create(connection, "t", {"min.insync.replicas": "1", "flush.ms": "5"}), 0)
+        same(k.json("topic", "describe", "t")["settings"], {})
+        same(create(connection, "u", {"cleanup.policy": ""}), 40)
+
+
+if __name__ == "__main__":
+    c.main(
+        {
+            row.__name__: row
+            for row in (configs_read_back_with_their_source, a_capped_cluster_takes_what_it_took_before)
+        }
+    )
