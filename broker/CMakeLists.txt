@@ -113,6 +113,7 @@ strandlog_library(broker
     partition/fetch.cc
     partition/list_offsets.cc
     partition/produce.cc
+    partition/produce_in_sync.cc
     partition/produce_transactions.cc
     partition/retention.cc
     partition/time_index.cc

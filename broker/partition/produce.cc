@@ -215,6 +215,7 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
       return Error{Code::kBusy,
                    "this broker is comparing its clock with the other brokers': retry"};
     }
+    if (accepted.waits_for_more) TRY(check_in_service(replica));
     TRY(store_.room_for(bytes));
     TRY(health_.majority_has_room(replica));
     TRY(replicas_.room_for_more(replica));
@@ -268,8 +269,8 @@ Sender Produce::sender_of(const wire::ProduceRequest& request,
 // unless it is a single batch's own fault: its producer goes on without it. Of one that is too long
 // the halves come yet.
 std::variant<Produce::Accepted, wire::WireError> Produce::accept(
-    const wire::ProduceRequest::Item& item, const Sender& sender, const std::vector<Bytes>& frames,
-    size_t first) {
+    const wire::ProduceRequest::Item& item, const Sender& sender, bool waits_for_all,
+    const std::vector<Bytes>& frames, size_t first) {
   if (!fence_.admits(item.where, sender, turn_.now)) {
     std::string text =
         "attempt " + std::to_string(sender.attempt) +
@@ -287,6 +288,7 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
   Accepted accepted;
   accepted.replica = located.replica;
   accepted.sender = sender;
+  accepted.waits_for_more = waits_for_all && needed_replicas(*located.replica) > 0;
   auto batches = batches_of(*located.replica, item, frames, first);
   auto appended =
       batches.ok() ? append_item(item, *batches, accepted) : Result<void>(batches.error());
@@ -324,7 +326,8 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
       continue;
     }
     frame += item.frames;
-    auto outcome = accept(item, sender_of(request, item, frames, first), frames, first);
+    auto outcome =
+        accept(item, sender_of(request, item, frames, first), request.acks > 1, frames, first);
     if (auto* error = std::get_if<wire::WireError>(&outcome)) {
       refuse(pending, index, std::move(*error));
       continue;
@@ -338,6 +341,11 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
     waiters.term = accepted.replica->group->term();
     if (request.acks == 1)
       waiters.uncommitted.push_back({accepted.last, item.where, accepted.sender});
+    if (accepted.waits_for_more) {
+      wait_for(waiters.replicated, {accepted.last, pending, index, accepted.sender, item.where});
+      replicating_.insert(accepted.replica->spec.uid);
+      continue;
+    }
     auto& queue = request.acks == 1 ? waiters.durable : waiters.committed;
     wait_for(queue, {accepted.last, pending, index, accepted.sender, item.where});
     // A new leader's high watermark may lag its commit index, and readers must get a duplicate too.
@@ -476,6 +484,7 @@ void Produce::lost_leadership(Uid uid) {
                         {},
                         {}};
   fail_all(found->second.committed, error);
+  fail_all(found->second.replicated, error);
   fail_all(found->second.durable, error);
   for (const Uncommitted& one : found->second.uncommitted)
     fence_.close(one.where, one.sender, turn_.now);
@@ -483,6 +492,7 @@ void Produce::lost_leadership(Uid uid) {
 }
 
 void Produce::expire() {
+  release_replicated();
   is_yielding_ = std::exchange(unpacked_in_turn_, 0) >= kUnpackedBytesPerTurn;
   while (!by_deadline_.empty()) {
     auto first = by_deadline_.begin();

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <variant>
 #include <vector>
 
@@ -94,6 +95,7 @@ class Produce {
   struct Waiters {
     Term term;  ///< they were appended in
     std::deque<Waiter> committed, durable;
+    std::deque<Waiter> replicated;  ///< for min.insync.replicas above a majority
     std::deque<Uncommitted> uncommitted;
   };
 
@@ -103,6 +105,7 @@ class Produce {
     int64_t append_time_ms = 0;
     std::vector<Offset> offsets;  ///< of the first records of its batches
     bool are_adjacent = true;
+    bool waits_for_more = false;  ///< than a majority
     Sender sender;
   };
   struct Batch {
@@ -129,7 +132,7 @@ class Produce {
                           const wire::ProduceRequest::Item& item, const std::vector<Bytes>& frames,
                           size_t first);
   std::variant<Accepted, wire::WireError> accept(const wire::ProduceRequest::Item& item,
-                                                 const Sender& sender,
+                                                 const Sender& sender, bool waits_for_all,
                                                  const std::vector<Bytes>& frames, size_t first);
   Result<void> split(const Replica& replica, ByteView frame, const BatchRule& rule,
                      std::vector<Batch>& out);
@@ -149,6 +152,14 @@ class Produce {
                                  const std::vector<Batch>& batches) const;
   /// The index whose commit ends the transaction there.
   Result<Index> append_marker(Replica& replica, const wire::WriteMarkersRequest& request);
+  // produce_in_sync.cc
+  /// min.insync.replicas, up to the number of replicas; 0 if a majority satisfies it.
+  size_t needed_replicas(const Replica& leader) const;
+  Result<void> check_in_service(const Replica& leader) const;
+  /// The last index that enough replicas have flushed.
+  Index replicated_index(const Replica& leader) const;
+  void release_replicated();
+
   void wait_for(std::deque<Waiter>& waiters, Waiter waiter);
   void refuse(const std::shared_ptr<Pending>& pending, size_t item, wire::WireError error);
   void decide(Pending& pending, size_t item, std::optional<wire::WireError> error);
@@ -166,6 +177,7 @@ class Produce {
   Metrics& metrics_;
   Fence fence_;
   std::map<Uid, Waiters> waiters_;
+  std::set<Uid> replicating_;            ///< those that may have `replicated` waiters
   std::map<uint64_t, Doubted> doubted_;  ///< by the token of a read that confirms the leadership
   uint64_t next_token_ = 0;
   /// Bytes unpacked for the request being handled, and for its items before the present one.

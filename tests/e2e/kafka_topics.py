@@ -5,6 +5,7 @@ import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 from kafka_clients import same
+from kafka_limits import batch
 
 TOPIC, BROKER = 2, 4
 OWN, STATIC, DEFAULT = 1, 4, 5
@@ -28,6 +29,14 @@ def alter(connection, name, operation, key, value=None):
     configs = [{"name": key, "operation": operation, "value": value}]
     resources = [{"type": TOPIC, "name": name, "configs": configs}]
     return table.call(connection, "IncrementalAlterConfigs", resources=resources)["resources"][0]["error"]
+
+
+def produce(k, topic, records, acks=-1):
+    """The partition's response."""
+    topics = [{"name": topic, "partitions": [{"records": records}]}]
+    with wire.Connection(k, k.leader(topic)) as connection:
+        response = table.call(connection, "Produce", acks=acks, timeout_ms=1000, topics=topics)
+    return response["topics"][0]["partitions"][0]
 
 
 def configs_read_back_with_their_source():
@@ -63,10 +72,26 @@ def a_capped_cluster_takes_what_it_took_before():
         same(create(connection, "u", {"cleanup.policy": ""}), 40)
 
 
+def min_insync_replicas_above_a_majority():
+    with c.Cluster(3, {"balance.enable": "false"}) as k:
+        k.on_cluster("topic", "create", "t", "-r", "3", "--config=min.insync.replicas=3")
+        c.wait_for("all three acknowledge", lambda: produce(k, "t", batch(b"a"))["error"] == 0)
+        follower = k.leader("t") % 3 + 1
+        k.dev("kill", follower)
+        c.wait_for("the leader refuses", lambda: produce(k, "t", batch(b"b"))["error"] == 19)
+        same(produce(k, "t", batch(b"c"), acks=1)["error"], 0)
+        k.dev("start", follower)
+        c.wait_for("it accepts again", lambda: produce(k, "t", batch(b"d"))["error"] == 0)
+
+
 if __name__ == "__main__":
     c.main(
         {
             row.__name__: row
-            for row in (configs_read_back_with_their_source, a_capped_cluster_takes_what_it_took_before)
+            for row in (
+                configs_read_back_with_their_source,
+                a_capped_cluster_takes_what_it_took_before,
+                min_insync_replicas_above_a_majority,
+            )
         }
     )

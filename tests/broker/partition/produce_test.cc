@@ -102,6 +102,52 @@ class ProduceTest : public BrokerOne {
                    catalog_, locator_,      health_, metrics_};
 };
 
+class MinInSyncTest : public ProduceTest {
+ protected:
+  MinInSyncTest() {
+    CatalogState state = catalog_with({spec_.group});
+    state.topics.at(spec_.topic).settings = {{"min.insync.replicas", "5"}};
+    catalog_ = *Catalog::from(std::move(state));
+    follow();
+    act();
+  }
+  /// Replicas 1 and 2 get the batch.
+  void send_to_majority(uint32_t attempt) {
+    produce_.handle(client(attempt), {2, {{partition(0), 1, attempt}}}, Time{1'000'000'000},
+                    {numbered(0)});
+    follow();
+    act();
+    produce_.expire();
+  }
+  void acknowledge_by_third() {
+    wire::RaftMessage answer;
+    answer.kind = wire::RaftMessage::Kind::kAppendAnswer;
+    answer.term = replica().group->term();
+    answer.accepted = true;
+    answer.match = replica().stored->last;
+    receive(answer, 3);
+    settle();
+    produce_.expire();
+  }
+};
+
+TEST_F(MinInSyncTest, WaitsForAllReplicasAtMost) {
+  send_to_majority(1);
+  EXPECT_EQ(outcome(), "0 answers");
+  acknowledge_by_third();
+  EXPECT_EQ(outcome(), "0");
+}
+
+TEST_F(MinInSyncTest, ACommittedBatchStillWaitsAfterALeaderChange) {
+  send_to_majority(1);
+  lose_and_regain();
+  EXPECT_EQ(refusal(), Code::kStale);
+  send_to_majority(2);
+  EXPECT_EQ(outcome(), "0 answers");
+  acknowledge_by_third();
+  EXPECT_EQ(outcome(), "0");
+}
+
 TEST_F(ProduceTest, AMarkerWithoutASerialAbortsTheOpenTransaction) {
   BatchBuilder builder;
   ASSERT_TRUE(builder.add({}).ok());
