@@ -175,7 +175,8 @@ bool read_record(Cursor& records, const BatchHeader& header, RecordView& record,
 
 // Without `records` it only checks them. Returns their highest timestamp.
 Result<int64_t> walk_records(const BatchHeader& header, ByteView unpacked,
-                             std::vector<RecordView>* records, bool needs_keys = false) {
+                             std::vector<RecordView>* records, const RecordRule& rule = {},
+                             RecordFindings* findings = nullptr) {
   if (header.record_count < 0 ||
       static_cast<size_t>(header.record_count) > unpacked.size() / kMinRecordBytes) {
     return corrupt("count " + std::to_string(header.record_count) + ", but the records take " +
@@ -201,9 +202,11 @@ Result<int64_t> walk_records(const BatchHeader& header, ByteView unpacked,
                      " after " + std::to_string(previous) + ", the last is " +
                      std::to_string(header.last_offset_delta));
     }
-    if (needs_keys && !record.key) {
-      return corrupt("record " + std::to_string(i) + " has no key, which a compacted topic needs");
-    }
+    const bool is_untimely = record.timestamp_ms != -1 && (record.timestamp_ms < rule.earliest_ms ||
+                                                           record.timestamp_ms > rule.latest_ms);
+    if ((is_untimely || (rule.needs_keys && !record.key)) && findings != nullptr &&
+        findings->bad.size() < findings->max_bad)
+      findings->bad.push_back({static_cast<int32_t>(i), is_untimely});
     previous = delta;
     max_timestamp_ms = std::max(max_timestamp_ms, record.timestamp_ms);
   }
@@ -312,8 +315,8 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes) {
 }
 
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
-                                size_t max_unpacked_bytes, bool needs_keys,
-                                int64_t* max_timestamp_ms) {
+                                size_t max_unpacked_bytes, const RecordRule& rule,
+                                RecordFindings* findings) {
   ASSIGN(Codec codec, header.codec());
   ByteView records = batch.subspan(kBatchHeaderBytes);
   std::vector<uint8_t> unpacked;
@@ -321,9 +324,15 @@ Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
     ASSIGN(unpacked, decompress(codec, records, max_unpacked_bytes));
     records = unpacked;
   }
-  ASSIGN(const int64_t highest_ms, walk_records(header, records, nullptr, needs_keys));
-  if (max_timestamp_ms != nullptr) *max_timestamp_ms = highest_ms;
-  return records.size();
+  RecordFindings own;
+  RecordFindings& found = findings != nullptr ? *findings : own;
+  ASSIGN(found.max_timestamp_ms, walk_records(header, records, nullptr, rule, &found));
+  if (found.bad.empty()) return records.size();
+  return corrupt("record " + std::to_string(found.bad.front().index) +
+                 (found.bad.front().has_bad_timestamp
+                      ? " has a timestamp outside message.timestamp.before.max.ms and "
+                        "message.timestamp.after.max.ms"
+                      : " has no key, which a compacted topic needs"));
 }
 
 void stamp_batch(MutableByteView batch, Offset base, Term leader_epoch) {

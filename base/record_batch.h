@@ -60,13 +60,32 @@ Result<BatchHeader> decode_batch_header(ByteView batch);
 /// can hold (else kCorruptBatch). Does not look at the records: validate_records() does.
 Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes);
 
+/// What a topic requires of each record.
+struct RecordRule {
+  bool needs_keys = false;
+  int64_t earliest_ms = INT64_MIN;  ///< these two do not apply to the timestamp -1, which is none
+  int64_t latest_ms = INT64_MAX;
+};
+
+/// A record that breaks a RecordRule.
+struct BadRecord {
+  int32_t index = 0;
+  bool has_bad_timestamp = false;  ///< otherwise it has no key
+  bool operator==(const BadRecord&) const = default;
+};
+
+struct RecordFindings {
+  size_t max_bad = 1;  ///< limits `bad`
+  std::vector<BadRecord> bad = {};
+  int64_t max_timestamp_ms = INT64_MIN;
+};
+
 /// Checks that a reader can read every record of a batch that passed validate_batch(), with offset
-/// deltas 0, 1, 2, …. Returns the size of the uncompressed records. kCorruptBatch, or kTooLarge
-/// when they unpack to more than `max_unpacked_bytes`. Sets `max_timestamp_ms`, if it is given, to
-/// the highest timestamp of the records.
+/// deltas 0, 1, 2, …, and that each follows the rule. Returns the size of the uncompressed records.
+/// kCorruptBatch, or kTooLarge when they unpack to more than `max_unpacked_bytes`.
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
-                                size_t max_unpacked_bytes, bool needs_keys = false,
-                                int64_t* max_timestamp_ms = nullptr);
+                                size_t max_unpacked_bytes, const RecordRule& rule = {},
+                                RecordFindings* findings = nullptr);
 
 /// Writes base offset and leader epoch, which the batch's CRC does not cover. Needs a whole header.
 /// A term beyond the field's 31 bits is stored as 2^31 - 1.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/record_batch.h"
 #include "base/result.h"
 #include "wire/common_messages.h"
 #include "wire/group_messages.h"
@@ -359,6 +360,8 @@ struct ProduceAnswer {
     int64_t append_time_ms = 0;
     /// Of the first records of its batches, when these are not adjacent: some were there before.
     std::vector<Offset> offsets = {};
+    /// Never encoded. With kCorruptBatch: the first of the records that the topic refuses.
+    std::vector<BadRecord> bad_records = {};
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -177,6 +177,21 @@ bool uses_log_append_time(const SettingMap& settings) {
   return found != settings.end() && found->second == "LogAppendTime";
 }
 
+RecordRule record_rule_of(const SettingMap& settings, int64_t now_ms, bool is_kafka) {
+  static const std::string kBefore = "message.timestamp.before.max.ms";
+  static const std::string kAfter = "message.timestamp.after.max.ms";
+  static const auto kDefaultAfterMs = number_of(std::string(find_topic_config(kAfter)->fallback));
+  RecordRule rule{.needs_keys = is_compacted(settings)};
+  if (uses_log_append_time(settings)) return rule;
+  now_ms = std::max<int64_t>(now_ms, 0);
+  if (const auto before = setting_of(settings, kBefore); before && *before != INT64_MAX)
+    rule.earliest_ms = now_ms - *before;
+  auto after = setting_of(settings, kAfter);
+  if (!after && is_kafka) after = kDefaultAfterMs;
+  if (after) rule.latest_ms = now_ms + std::min(*after, INT64_MAX - now_ms);
+  return rule;
+}
+
 std::optional<uint32_t> max_message_bytes_of(const SettingMap& settings) {
   auto number = setting_of(settings, kMaxMessageBytes);
   if (!number || *number < 0) return std::nullopt;

@@ -60,6 +60,9 @@ std::optional<int64_t> setting_of(const SettingMap& settings, const std::string&
 std::optional<int64_t> retention_of(const SettingMap& settings, const std::string& name);
 /// At most kMaxBatchBytes.
 std::optional<uint32_t> max_message_bytes_of(const SettingMap& settings);
+/// At the time `now_ms`. Only Kafka clients get Kafka's default bound on future timestamps, because
+/// native clients have always been allowed any.
+RecordRule record_rule_of(const SettingMap& settings, int64_t now_ms, bool is_kafka);
 /// The broker replaces the records' timestamps by the append time.
 bool uses_log_append_time(const SettingMap& settings);
 

@@ -105,6 +105,16 @@ void set_produce_error(RefusedBatches& refused, const ProduceTarget& target,
   }
 }
 
+// As in Kafka, one bad timestamp decides the error of the whole batch.
+void set_record_errors(const ProduceTarget& target, const std::vector<BadRecord>& records) {
+  for (const auto& [index, has_bad_timestamp] : records) {
+    if (has_bad_timestamp) target.answered->error = ErrorCode::kInvalidTimestamp;
+    target.answered->record_errors.push_back(
+        {index, has_bad_timestamp ? "the timestamp is outside the topic's bounds"
+                                  : "a record of a compacted topic needs a key"});
+  }
+}
+
 // After UNKNOWN_PRODUCER_ID, Java's producer starts a new epoch only if it gets a log start offset.
 // A lower bound serves for that.
 void set_log_start(const Catalog& catalog, const ProduceTarget& target) {
@@ -166,6 +176,7 @@ Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest 
       const ProduceTarget& target = chunks[c][i];
       if (const wire::WireError* error = error_at(outcome, i)) {
         set_produce_error(call.refused, target, *error);
+        if (!outcome.error) set_record_errors(target, outcome.answer.items[i].bad_records);
         set_log_start(call.backend.catalog(), target);
       } else {
         set_appended(call, target, outcome.answer.items[i]);

@@ -37,29 +37,31 @@ bool is_out_of_step(Code code) {
 }  // namespace
 
 // Unpacking runs on the event loop, so one request may ask for only so much of it.
-Result<int64_t> Produce::check_records(const BatchHeader& header, ByteView batch, bool needs_keys) {
+Result<int64_t> Produce::check_records(const BatchHeader& header, ByteView batch,
+                                       const RecordRule& rule) {
   const uint64_t batch_limit = max_unpacked_request_bytes(config_);
-  int64_t max_timestamp_ms = header.max_timestamp_ms;
   const Codec codec = header.codec().value();
   if (codec == Codec::kNone) {
-    TRY(validate_records(header, batch, batch_limit, needs_keys, &max_timestamp_ms));
-    return max_timestamp_ms;
+    TRY(validate_records(header, batch, batch_limit, rule, &findings_));
+    return findings_.max_timestamp_ms;
   }
   TRY(check_kafka_framing(codec, batch.subspan(kBatchHeaderBytes)));
   // Some Kafka clients leave the highest timestamp at -1.
-  if (!config_.validates_compressed && !needs_keys && max_timestamp_ms >= header.base_timestamp_ms)
-    return max_timestamp_ms;
+  if (!config_.validates_compressed && !rule.needs_keys && rule.earliest_ms == INT64_MIN &&
+      header.max_timestamp_ms >= header.base_timestamp_ms &&
+      header.max_timestamp_ms <= rule.latest_ms)
+    return header.max_timestamp_ms;
   // The setting applies to each batch. The share of a small memory.budget applies to them all.
   const uint64_t limit =
       batch_limit -
       (batch_limit < config_.max_unpacked_bytes ? std::min(unpacked_, batch_limit) : 0);
   const bool is_spent = unpacked_ >= batch_limit;
   if (!is_spent) {
-    const auto size = validate_records(header, batch, limit, needs_keys, &max_timestamp_ms);
+    const auto size = validate_records(header, batch, limit, rule, &findings_);
     const uint64_t cost = size.ok() ? *size : limit;
     unpacked_ += cost;
     unpacked_in_turn_ += cost;
-    if (size.ok()) return max_timestamp_ms;
+    if (size.ok()) return findings_.max_timestamp_ms;
     if (size.error().code != Code::kTooLarge) return size.error();
   }
   if (is_spent || limit < batch_limit) {
@@ -126,7 +128,7 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
   BatchRule rule{.max_bytes = config_.max_message_bytes, .compares_crcs = !item.may_encode_again};
   if (const CatalogTopic* topic = catalog_.topic(replica.spec.topic)) {
     rule.max_bytes = max_message_bytes_of(topic->settings).value_or(config_.max_message_bytes);
-    rule.needs_keys = is_compacted(topic->settings);
+    rule.records = record_rule_of(topic->settings, turn_.wall_ms, item.may_encode_again);
     rule.uses_append_time = uses_log_append_time(topic->settings);
   }
   if (catalog_.feature_level() < kLevelKafka)
@@ -143,7 +145,7 @@ Result<void> Produce::prepare(const Replica& replica, const BatchHeader& header,
                               const BatchRule& rule, Batch& batch) {
   if (!rule.uses_append_time && (header.attributes & BatchHeader::kLogAppendTime) != 0)
     return Error{Code::kCorruptBatch, "only the broker can mark a batch as LogAppendTime"};
-  ASSIGN(int64_t timestamp_ms, check_records(header, batch.bytes, rule.needs_keys));
+  ASSIGN(int64_t timestamp_ms, check_records(header, batch.bytes, rule.records));
   if (rule.uses_append_time) {
     timestamp_ms = std::max(turn_.wall_ms, replica.stored->last_append_time_ms);
   } else if (timestamp_ms == header.max_timestamp_ms) {
@@ -313,6 +315,7 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
   // With a frame missing or added, batches would be taken for those of a neighbouring item.
   const bool is_consistent = frames_add_up(request, frames.size());
   unpacked_ = 0;
+  findings_ = {.max_bad = kMaxBadRecords};
   size_t frame = 0;
   for (const auto& item : request.items) {
     size_t index = pending->answer.items.size();
@@ -329,6 +332,8 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
     auto outcome =
         accept(item, sender_of(request, item, frames, first), request.acks > 1, frames, first);
     if (auto* error = std::get_if<wire::WireError>(&outcome)) {
+      findings_.max_bad = std::max<size_t>(findings_.max_bad - findings_.bad.size(), 1);
+      pending->answer.items[index].bad_records = std::exchange(findings_.bad, {});
       refuse(pending, index, std::move(*error));
       continue;
     }

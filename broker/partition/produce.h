@@ -69,6 +69,8 @@ class Produce {
 
  private:
   static constexpr uint64_t kUnpackedBytesPerTurn = 8u << 20;
+  /// In one response. Each further item names one.
+  static constexpr size_t kMaxBadRecords = 1000;
 
   struct Pending {
     ReplyTo to;
@@ -117,7 +119,7 @@ class Produce {
   };
   struct BatchRule {
     size_t max_bytes = 0;
-    bool needs_keys = false;
+    RecordRule records = {};
     bool uses_append_time = false;
     bool compares_crcs = true;
   };
@@ -137,7 +139,7 @@ class Produce {
   Result<void> split(const Replica& replica, ByteView frame, const BatchRule& rule,
                      std::vector<Batch>& out);
   /// Returns the highest timestamp of the records.
-  Result<int64_t> check_records(const BatchHeader& header, ByteView batch, bool needs_keys);
+  Result<int64_t> check_records(const BatchHeader& header, ByteView batch, const RecordRule& rule);
   Result<std::vector<Batch>> batches_of(const Replica& replica,
                                         const wire::ProduceRequest::Item& item,
                                         const std::vector<Bytes>& frames, size_t first);
@@ -182,6 +184,7 @@ class Produce {
   uint64_t next_token_ = 0;
   /// Bytes unpacked for the request being handled, and for its items before the present one.
   uint64_t unpacked_ = 0, unpacked_before_item_ = 0;
+  RecordFindings findings_;  ///< of the item being handled
   uint64_t unpacked_in_turn_ = 0;
   bool is_yielding_ = false;  ///< the last turn reached kUnpackedBytesPerTurn
   std::multimap<Time, std::weak_ptr<Pending>> by_deadline_;

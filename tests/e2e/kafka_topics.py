@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """Topics as Kafka applications define them: configs, names and placement."""
 
+import time
+
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
+from kafka.record.default_records import DefaultRecordBatchBuilder
 from kafka_clients import same
 from kafka_limits import batch
 
@@ -84,6 +87,28 @@ def min_insync_replicas_above_a_majority():
         c.wait_for("it accepts again", lambda: produce(k, "t", batch(b"d"))["error"] == 0)
 
 
+def a_refusal_names_the_bad_records():
+    def outcome(topic, *records, codec=0):
+        builder = DefaultRecordBatchBuilder(2, codec, 0, -1, -1, -1, 1 << 20)
+        for index, (key, minutes) in enumerate(records):
+            builder.append(index, int(time.time() + minutes * 60) * 1000, key, b"v" * 100, [])
+        response = produce(k, topic, bytes(builder.build()))
+        return response["error"], [one["batch_index"] for one in response["record_errors"]]
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        create(connection, "plain")
+        create(
+            connection, "strict", {"cleanup.policy": "compact", "message.timestamp.before.max.ms": "600000"}
+        )
+        create(connection, "stamped", {"message.timestamp.type": "LogAppendTime"})
+        same(outcome("plain", (None, -99_999), (None, 50)), (0, []))
+        same(outcome("plain", (None, 0), (None, 70), codec=1), (32, [1]))
+        same(outcome("stamped", (None, 70)), (0, []))
+        same(outcome("strict", (None, 0), (b"k", 0), (None, 0)), (87, [0, 2]))
+        same(outcome("strict", (b"k", -5), (b"k", -15)), (32, [1]))
+        same(k.partitions("strict")[0]["end"], 0)
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -92,6 +117,7 @@ if __name__ == "__main__":
                 configs_read_back_with_their_source,
                 a_capped_cluster_takes_what_it_took_before,
                 min_insync_replicas_above_a_majority,
+                a_refusal_names_the_bad_records,
             )
         }
     )
