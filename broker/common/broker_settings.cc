@@ -203,7 +203,7 @@ const std::vector<BrokerSetting>& broker_settings() {
                     "free disk space to reserve; the broker rejects producers' writes that would "
                     "use it, but replication can use most of it"),
        at_startup<&BrokerConfig::store, &StoreOptions::reserve_bytes>()},
-      {bytes_option("max.message.bytes", "1MiB", 1024, kMaxBatchBytes,
+      {bytes_option("max.message.bytes", "1048588", 1024, kMaxBatchBytes,
                     "maximum size of a record batch; a topic can override it"),
        reloadable<&BrokerConfig::max_message_bytes>(),
        {"message.max.bytes", kInt}},

@@ -46,6 +46,7 @@ def configs_read_back_with_their_source():
     with c.Cluster(1, {"retention.ms": "1d"}) as k, wire.Connection(k, 1) as connection:
         same(create(connection, "plain"), 0)
         defaults = {key: one["value"].decode() for key, one in described(connection, "plain").items()}
+        same(defaults["max.message.bytes"], "1048588")
         wanted = defaults | {"compression.type": "lz4", "retention.ms": str(2**63 - 1)}
         same(create(connection, "t", wanted), 0)
         read = described(connection, "t")
