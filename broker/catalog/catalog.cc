@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "broker/common/kafka_names.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -513,11 +515,13 @@ Result<void> check_topic_name(const std::string& name) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
            c == '_' || c == '-';
   });
-  if (!legal || name == "." || name == ".." || name.starts_with("__")) {
+  if (!legal || name == "." || name == "..") {
     return Error{Code::kInvalidArgument,
                  "a topic name can contain only letters, digits, '.', '_' and '-'; it cannot be "
-                 "'.' or '..', or begin with '__'"};
+                 "'.' or '..'"};
   }
+  if (is_internal_topic(name) || name == kConsumerOffsetsTopic)
+    return Error{Code::kInvalidArgument, "\"" + name + "\" is the name of an internal topic"};
   return {};
 }
 

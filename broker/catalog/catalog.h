@@ -252,9 +252,14 @@ class Catalog {
 std::string name_of(BrokerId broker);
 std::string name_of(const Catalog& catalog, const wire::TopicPartition& where);
 
+inline bool is_internal_topic(const std::string& name) {
+  return name == kCatalogName || name == wire::kGroupsTopic;
+}
+
 constexpr size_t kMaxTopicName = 249;
 
-/// Letters, digits, '.', '_' and '-', 1 to 249 of them, not "." or ".." and not "__…".
+/// Letters, digits, '.', '_' and '-', 1 to 249 of them; not ".", ".." or the name of an internal
+/// topic.
 Result<void> check_topic_name(const std::string& name);
 
 }  // namespace strandlog::broker

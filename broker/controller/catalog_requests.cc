@@ -124,6 +124,8 @@ void TopicRequests::next_topic_change() {
 
 Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicRequest& request) {
   TRY(check_level_of(request.settings, catalog_));
+  if (request.name.starts_with("__") && !is_internal_topic(request.name))
+    TRY(require_feature_level(catalog_, kLevelKafkaDefaults, "a topic name that begins with __"));
   if (catalog_.topic_named(request.name)) {
     return Error{Code::kConflict, "topic \"" + request.name + "\" already exists"};
   }

@@ -30,7 +30,7 @@ Json topic_summary(const Metadata& metadata, const Metadata::Topic& topic,
   const Metadata::Partition& first = topic.partitions.front();
   return {{"topic", topic.name},
           {"id", topic.id.text()},
-          {"internal", topic.name.starts_with("__")},
+          {"internal", broker::is_internal_topic(topic.name)},
           {"partition_count", topic.partitions.size()},
           {"replication", first.copies > 0 ? first.copies : first.replicas.size()},
           {"leaderless", leaderless},

@@ -5,6 +5,7 @@
 
 #include "base/endian.h"
 #include "base/record_batch.h"
+#include "broker/catalog/catalog.h"
 
 namespace strandlog::broker {
 namespace {
@@ -37,7 +38,7 @@ void TimeIndex::load() {
 void TimeIndex::tick() {
   for (const Uid uid : std::exchange(grown_, {})) {
     const Replica* replica = replicas_.find(uid);
-    if (replica && replica->group && !replica->spec.topic_name.starts_with("__")) follow(*replica);
+    if (replica && replica->group && !is_internal_topic(replica->spec.topic_name)) follow(*replica);
   }
   std::vector<GroupId> groups;
   pruning_.start(turn_.now, kSaveTimesMs);

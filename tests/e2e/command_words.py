@@ -96,7 +96,7 @@ def topic_defaults_and_conflicts():
     run("topic", "create", "set", "-r", "1", "--config", "retention.ms=1000")
     holds(b"retention.ms = 1000", run("topic", "describe", "set").out)
     run("topic", "create", "set2", "--config", "no.such=1", code=2)
-    for bad in ("", "a b", "a/b", "..", "__x", "x" * 250, "a\nb", "\u00e4"):
+    for bad in ("", "a b", "a/b", "..", "__catalog", "x" * 250, "a\nb", "\u00e4"):
         run("topic", "create", bad, code=2)
     run("topic", "delete", "plain")
     run("topic", "describe", "plain", code=3)

@@ -24,7 +24,7 @@ def wrong_commands():
             expect(k, 3, "not-found", *verb, "nope")
         for verb in ("produce", "consume"):
             expect(k, 3, "not-found", verb, "t", "-p", "99")
-        for name in ("../x", "", "x" * 300, "a\nb\x1b[31m", "__x", ".", "..", "a/b", "ü"):
+        for name in ("../x", "", "x" * 300, "a\nb\x1b[31m", "__consumer_offsets", ".", "..", "a/b", "ü"):
             expect(k, 2, "invalid-argument", "topic", "create", name)
             expect(k, 2, "invalid-argument", "produce", "--create", name)
         expect(k, 6, "conflict", "topic", "create", "t")

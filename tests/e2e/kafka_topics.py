@@ -110,6 +110,18 @@ def a_refusal_names_the_bad_records():
         same(k.partitions("strict")[0]["end"], 0)
 
 
+def only_internal_names_are_reserved():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        name = "__debezium-heartbeat.shop"
+        same(create(connection, name), 0)
+        same(produce(k, name, batch(b"beat"))["error"], 0)
+        topics = [{"name": name, "partitions": [{"timestamp": 1}]}]
+        same(table.call(connection, "ListOffsets", topics=topics)["topics"][0]["partitions"][0]["offset"], 0)
+        c.require(name.encode() in k.on_cluster("topic", "list").stdout, "the topic is hidden")
+        k.on_cluster("topic", "delete", name)
+        same([create(connection, one) for one in ("__groups", "__catalog", "__consumer_offsets")], [17] * 3)
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -119,6 +131,7 @@ if __name__ == "__main__":
                 a_capped_cluster_takes_what_it_took_before,
                 min_insync_replicas_above_a_majority,
                 a_refusal_names_the_bad_records,
+                only_internal_names_are_reserved,
             )
         }
     )

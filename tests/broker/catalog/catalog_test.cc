@@ -237,7 +237,8 @@ TEST_F(CatalogTest, AnEarlierBootOfTheSameStoreDoesNotMoveItsAddressBack) {
 }
 
 TEST(TopicName, RefusesWhatCouldEscapeOrConfuse) {
-  for (const char* bad : {"", ".", "..", "../x", "a/b", "a b", "tab\t", "__groups", "é"}) {
+  for (const char* bad : {"", ".", "..", "../x", "a/b", "a b", "tab\t", "__groups", "__catalog",
+                          "__consumer_offsets", "é"}) {
     EXPECT_FALSE(check_topic_name(bad).ok()) << bad;
   }
   EXPECT_FALSE(check_topic_name(std::string(300, 'x')).ok());
