@@ -125,11 +125,15 @@ struct SetLogStartRequest {
   bool operator==(const SetLogStartRequest&) const = default;
 };
 
+/// The brokers of each new partition, in order. Empty: the controller chooses them.
+using ReplicaAssignments = std::vector<std::vector<BrokerId>>;
+
 struct CreateTopicRequest {
   std::string name;
   uint32_t partitions = 1;
   uint32_t replication = 0;  ///< 0: min(3, brokers), with fewer at first while some are down
   std::map<std::string, std::string> settings;
+  ReplicaAssignments assignments = {};
   bool operator==(const CreateTopicRequest&) const = default;
 };
 
@@ -143,6 +147,7 @@ struct AlterTopicRequest {
   std::map<std::string, std::string> set;  ///< settings
   std::vector<std::string> unset;          ///< these are the broker's again
   uint32_t partitions = 0;                 ///< so many in all from now on; 0: as many as there are
+  ReplicaAssignments assignments = {};
   bool operator==(const AlterTopicRequest&) const = default;
 };
 

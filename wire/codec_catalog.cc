@@ -30,6 +30,7 @@ static void put(const catalog::CreateTopic::Partition& partition,
   builder.setCreation(partition.creation);
   put_all(partition.replicas, builder.initReplicas(count_of(partition.replicas)));
   builder.setCopies(partition.copies);
+  builder.setPinned(partition.is_pinned);
 }
 
 static void put(const std::vector<catalog::CreateTopic::Partition>& partitions,
@@ -139,7 +140,7 @@ struct PutCatalogCommand {
 static catalog::CreateTopic::Partition get(schema::CreateTopic::Partition::Reader reader,
                                            Reading& reading) {
   return {get_uuid<GroupId>(reader.getGroup()), reader.getCreation(),
-          reading.all(reader.getReplicas()), reader.getCopies()};
+          reading.all(reader.getReplicas()), reader.getCopies(), reader.getPinned()};
 }
 
 static catalog::CreateTopic get(schema::CreateTopic::Reader reader, Reading& reading) {

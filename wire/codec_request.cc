@@ -74,18 +74,29 @@ struct PutRequest {
   void operator()(const ListOffsetsRequest& request) {
     put_all(request.items, body.initListOffsets(count_of(request.items)));
   }
+  template <class Builder>
+  static void put_assignments(const ReplicaAssignments& assignments, Builder builder) {
+    if (assignments.empty()) return;
+    auto list = builder.initAssignments(count_of(assignments));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      auto brokers = list[i].initBrokers(count_of(assignments[i]));
+      for (unsigned j = 0; j < brokers.size(); ++j) brokers.set(j, assignments[i][j].value);
+    }
+  }
   void operator()(const CreateTopicRequest& request) {
     auto builder = body.initCreateTopic();
     builder.setName(text_ptr(request.name));
     builder.setPartitions(request.partitions);
     builder.setReplication(request.replication);
     put(request.settings, builder.initSettings(count_of(request.settings)));
+    put_assignments(request.assignments, builder);
   }
   void operator()(const AlterTopicRequest& request) {
     auto builder = body.initAlterTopic();
     builder.setName(text_ptr(request.name));
     put(request.set, builder.initSet(count_of(request.set)));
     put(request.unset, builder.initUnset(count_of(request.unset)));
+    put_assignments(request.assignments, builder);
     builder.setPartitions(request.partitions);
   }
   void operator()(const TrimRequest& request) {
@@ -224,12 +235,25 @@ static FetchRequest get(schema::FetchRequest::Reader reader, Reading& reading) {
           reader.getReadsCompacted(), reader.getReadsCommitted()};
 }
 
+static ReplicaAssignments get_assignments(capnp::List<schema::ReplicaAssignment>::Reader list,
+                                          Reading& reading) {
+  ReplicaAssignments assignments;
+  if (!reading.admit(list.size())) return assignments;
+  for (const auto one : list) {
+    if (!reading.admit(one.getBrokers().size())) break;
+    std::vector<BrokerId>& brokers = assignments.emplace_back();
+    for (const uint64_t broker : one.getBrokers()) brokers.push_back({broker});
+  }
+  return assignments;
+}
+
 static CreateTopicRequest get(schema::CreateTopicRequest::Reader reader, Reading& reading) {
   CreateTopicRequest request;
   request.name = reading.text(reader.getName());
   request.partitions = reader.getPartitions();
   request.replication = reader.getReplication();
   request.settings = get(reader.getSettings(), reading);
+  request.assignments = get_assignments(reader.getAssignments(), reading);
   return request;
 }
 
@@ -238,6 +262,7 @@ static AlterTopicRequest get(schema::AlterTopicRequest::Reader reader, Reading& 
   request.name = reading.text(reader.getName());
   request.set = get(reader.getSet(), reading);
   request.unset = reading.all(reader.getUnset());
+  request.assignments = get_assignments(reader.getAssignments(), reading);
   request.partitions = reader.getPartitions();
   return request;
 }

@@ -15,6 +15,10 @@ CatalogPartition begun(const wire::catalog::CreateTopic::Partition& planned) {
   partition.replicas = planned.replicas;
   const auto begins_with = static_cast<uint32_t>(planned.replicas.size());
   partition.copies = planned.copies == 0 ? begins_with : planned.copies;
+  if (planned.is_pinned) {
+    for (const auto& replica : planned.replicas) partition.assigned.push_back(replica.broker);
+    partition.held_until_ms = CatalogPartition::kPinned;
+  }
   return partition;
 }
 
@@ -206,7 +210,11 @@ void Catalog::apply_one(const wire::catalog::RestartCreation& command) {
   if (partition.created || partition.creation != command.creation) return;
   if (!has_fresh_numbers(command.next)) return;
   unindex({command.topic, command.partition}, partition);
-  partition = begun(command.next);
+  const CatalogPartition before = std::exchange(partition, begun(command.next));
+  if (before.is_pinned()) {  // it moves there once those brokers are back
+    partition.assigned = before.assigned;
+    partition.held_until_ms = CatalogPartition::kPinned;
+  }
   index({command.topic, command.partition}, partition);
   take_numbers(command.next);
   changes_.partitions.insert({command.topic, command.partition});
@@ -261,13 +269,13 @@ void Catalog::apply_one(const wire::catalog::MoveReplica& command) {
   if (!goes) return;
   partition->move = {command.to, command.from};
   if (comes) next_uid_ = command.to.uid.plus(1);
-  partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
   const bool is_rebuild = partition->on(command.to.broker) != nullptr;
   const bool is_manual = command.held_until_ms != 0;
   if (comes && !is_rebuild &&
       (is_manual || std::ranges::count(partition->assigned, command.to.broker) == 0)) {
-    partition->assigned.clear();
+    partition->clear_assignment();
   }
+  partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
   note_move(command.where, *partition);
 }
 

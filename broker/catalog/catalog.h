@@ -44,6 +44,11 @@ struct CatalogPartition {
   int64_t held_until_ms = 0;  ///< the balancer leaves the partition alone until then
   bool operator==(const CatalogPartition&) const = default;
 
+  /// As `held_until_ms`: it was created on the `assigned` brokers, and is held while it has those.
+  static constexpr int64_t kPinned = INT64_MAX;
+  bool is_pinned() const { return held_until_ms == kPinned; }
+  void clear_assignment();
+
   /// Every copy there is: `replicas`, and one on its way that may vote already.
   std::vector<wire::CatalogReplica> copies_made() const;
 

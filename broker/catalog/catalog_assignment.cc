@@ -16,6 +16,11 @@ bool CatalogPartition::is_reassigning() const {
          std::ranges::any_of(assigned, [this](BrokerId broker) { return on(broker) == nullptr; });
 }
 
+void CatalogPartition::clear_assignment() {
+  assigned.clear();
+  if (is_pinned()) held_until_ms = 0;
+}
+
 void CatalogPartition::adopt_assigned_factor() {
   if (!assigned.empty() && !is_reassigning()) copies = static_cast<uint32_t>(assigned.size());
 }
@@ -34,8 +39,8 @@ void Catalog::apply_one(const wire::catalog::Reassign& command) {
   for (const wire::Reassignment& item : command.items) {
     CatalogPartition* partition = item.where == kCatalogPartition ? nullptr : find(item.where);
     if (!partition) continue;
-    partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
     reassign(item, *partition);
+    partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
     changes_.partitions.insert(item.where);
   }
 }
@@ -45,7 +50,7 @@ void Catalog::reassign(const wire::Reassignment& item, CatalogPartition& partiti
   const auto is_known = [this](BrokerId broker) { return brokers_.contains(broker); };
   if (item.action == Action::kSetCopies && item.copies > 0) {
     partition.copies = item.copies;
-    partition.assigned.clear();
+    partition.clear_assignment();
     return;
   }
   if (item.action == Action::kAssign && !item.brokers.empty() &&
@@ -53,7 +58,7 @@ void Catalog::reassign(const wire::Reassignment& item, CatalogPartition& partiti
     partition.assigned = item.brokers;
     partition.adopt_assigned_factor();
   } else if (item.action == Action::kCancel && partition.is_reassigning()) {
-    partition.assigned.clear();
+    partition.clear_assignment();
   } else if (item.action != Action::kCancel) {
     return;
   }
@@ -66,9 +71,9 @@ void Catalog::reassign(const wire::Reassignment& item, CatalogPartition& partiti
 void Catalog::drop_assignments_to(BrokerId broker) {
   for (auto& [id, topic] : topics_) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-      std::vector<BrokerId>& assigned = topic.partitions[number].assigned;
+      const std::vector<BrokerId>& assigned = topic.partitions[number].assigned;
       if (std::ranges::count(assigned, broker) == 0) continue;
-      assigned.clear();
+      topic.partitions[number].clear_assignment();
       changes_.partitions.insert({id, number});
     }
   }

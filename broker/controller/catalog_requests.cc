@@ -6,6 +6,7 @@
 #include "broker/catalog/feature_level.h"
 #include "broker/common/topic_settings.h"
 #include "broker/controller/placement.h"
+#include "broker/controller/reassignment.h"
 
 namespace strandlog::broker {
 namespace {
@@ -34,6 +35,13 @@ Result<void> check_level_of(const SettingMap& settings, const Catalog& catalog) 
   return setting.empty() ? Result<void>() : require_feature_level(catalog, level, setting);
 }
 
+Result<void> check_to_keep(const Catalog& catalog, const wire::ReplicaAssignments& assignments,
+                           uint32_t partitions) {
+  if (assignments.empty()) return {};
+  return check_new_assignments(catalog, assignments,
+                               std::min<size_t>(assignments.size(), partitions), 0);
+}
+
 /// A request that waits keeps what it carries: 1000 may, with what a topic can have each, not a
 /// stranger's megabytes.
 Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint32_t most) {
@@ -50,7 +58,8 @@ Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint3
 void TopicRequests::handle(const ReplyTo& to, const wire::CreateTopicRequest& request,
                            uint32_t deadline_ms) {
   if (request.name == wire::kGroupsTopic) return create_groups_topic(to, deadline_ms);
-  for (auto check : {check_topic_name(request.name), check_topic_settings(request.settings)}) {
+  for (auto check : {check_topic_name(request.name), check_topic_settings(request.settings),
+                     check_to_keep(catalog_, request.assignments, request.partitions)}) {
     if (!check.ok()) {
       to.fail(check.error().code, check.error().text);
       return;
@@ -85,6 +94,7 @@ void TopicRequests::create_groups_topic(const ReplyTo& to, uint32_t deadline_ms)
 void TopicRequests::handle(const ReplyTo& to, const wire::AlterTopicRequest& request,
                            uint32_t deadline_ms) {
   auto fits = check_before_it_waits(request, config_.max_partitions);
+  if (fits.ok()) fits = check_to_keep(catalog_, request.assignments, request.partitions);
   if (!fits.ok()) return to.fail(fits.error().code, fits.error().text);
   // What is known here under this name may be gone, and another topic have it.
   TopicChange change{to, request, turn_.now.plus_ms(deadline_ms), {}};
@@ -143,7 +153,13 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   command.name = request.name;
   command.settings = request.settings;
   command.created_ms = turn_.wall_ms;
-  ASSIGN(command.partitions, planner_.plan_partitions(request.partitions, copies, at_first));
+  if (request.assignments.empty()) {
+    ASSIGN(command.partitions, planner_.plan_partitions(request.partitions, copies, at_first));
+  } else {
+    TRY(check_new_assignments(catalog_, request.assignments, request.partitions,
+                              request.replication));
+    ASSIGN(command.partitions, planner_.plan_assigned(request.assignments));
+  }
   return wire::catalog::Command(std::move(command));
 }
 
@@ -160,7 +176,11 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::AlterTopicRequest
                                       std::to_string(request.partitions) +
                                       ": the partition count can only increase"};
   }
-  if (request.partitions > present) {
+  if (request.partitions > present && !request.assignments.empty()) {
+    TRY(check_new_assignments(catalog_, request.assignments, request.partitions - present,
+                              topic->partitions.front().copies));
+    ASSIGN(command.partitions, planner_.plan_assigned(request.assignments));
+  } else if (request.partitions > present) {
     const uint32_t copies = topic->partitions.front().copies;
     const uint32_t at_first = replicas_at_first(copies, planner_.live_brokers().size());
     ASSIGN(command.partitions,

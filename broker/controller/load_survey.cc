@@ -54,7 +54,7 @@ bool LoadSurvey::is_settled(BrokerId broker) const {
 // A hold that ends much later than any could now was made with a wrong clock.
 bool LoadSurvey::is_held(const CatalogPartition& partition) const {
   const int64_t left_ms = partition.held_until_ms - turn_.wall_ms;
-  return left_ms > 0 && left_ms <= 2 * config_.balance.hold_ms;
+  return partition.is_pinned() || (left_ms > 0 && left_ms <= 2 * config_.balance.hold_ms);
 }
 
 bool LoadSurvey::is_free_to_change(const CatalogPartition& partition) const {

@@ -48,9 +48,7 @@ wire::catalog::CreateTopic::Partition PartitionPlanner::numbered(
   return partition;
 }
 
-// Where there is most room, under the catalog's next numbers.
-Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::plan_partitions(
-    uint32_t count, uint32_t copies, uint32_t at_first) {
+Result<void> PartitionPlanner::check_partition_limit(size_t count) const {
   const size_t existing = catalog_.partition_count();
   if (existing + count > config_.max_cluster_partitions) {
     return Error{Code::kBusy,
@@ -63,6 +61,13 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::pla
     TRY(require_feature_level(catalog_, kLevelDirectWrites,
                               "a cluster with over 10000 partitions"));
   }
+  return {};
+}
+
+// Where there is most room, under the catalog's next numbers.
+Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::plan_partitions(
+    uint32_t count, uint32_t copies, uint32_t at_first) {
+  TRY(check_partition_limit(count));
   const std::map<BrokerId, uint64_t> live = live_brokers();
   const auto& brokers = catalog_.brokers();
   const auto active = std::count_if(brokers.begin(), brokers.end(), [](const auto& broker) {
@@ -75,6 +80,19 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::pla
                                   std::to_string(active) + ": retry when the others are back"};
   }
   ASSIGN(auto places, place(live, count, at_first, racks()));
+  return number_all(places, copies);
+}
+
+Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::plan_assigned(
+    const wire::ReplicaAssignments& assignments) {
+  TRY(check_partition_limit(assignments.size()));
+  auto partitions = number_all(assignments, static_cast<uint32_t>(assignments.front().size()));
+  for (auto& partition : partitions) partition.is_pinned = true;
+  return partitions;
+}
+
+std::vector<wire::catalog::CreateTopic::Partition> PartitionPlanner::number_all(
+    const wire::ReplicaAssignments& places, uint32_t copies) {
   std::vector<wire::catalog::CreateTopic::Partition> partitions;
   Uid uid = catalog_.next_uid();
   uint64_t creation = catalog_.next_creation();

@@ -30,8 +30,15 @@ class PartitionPlanner {
   Result<std::vector<wire::catalog::CreateTopic::Partition>> plan_partitions(uint32_t count,
                                                                              uint32_t copies,
                                                                              uint32_t at_first);
+  /// Partitions on exactly these brokers, which check_new_assignments() has accepted.
+  Result<std::vector<wire::catalog::CreateTopic::Partition>> plan_assigned(
+      const wire::ReplicaAssignments& assignments);
 
  private:
+  Result<void> check_partition_limit(size_t count) const;
+  std::vector<wire::catalog::CreateTopic::Partition> number_all(
+      const wire::ReplicaAssignments& places, uint32_t copies);
+
   const BrokerConfig& config_;
   Random& random_;
   const Catalog& catalog_;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/quantity_text.h"
+#include "broker/catalog/feature_level.h"
 
 namespace strandlog::broker {
 namespace {
@@ -53,6 +54,21 @@ Result<void> check_reassignments(const Catalog& catalog,
                    "the replication factor must be 1 to " + std::to_string(staying) +
                        ", because the cluster has " + counted(staying, "broker")};
     }
+  }
+  return {};
+}
+
+Result<void> check_new_assignments(const Catalog& catalog,
+                                   const wire::ReplicaAssignments& assignments, size_t count,
+                                   size_t copies) {
+  TRY(require_feature_level(catalog, kLevelKafkaDefaults, "a replica assignment"));
+  if (assignments.size() != count)
+    return Error{Code::kInvalidArgument, "the request adds " + counted(count, "partition") +
+                                             ", but assigns " + std::to_string(assignments.size())};
+  for (const std::vector<BrokerId>& brokers : assignments) {
+    TRY(check_assignment(catalog, CatalogPartition(), brokers));
+    if (brokers.size() != (copies != 0 ? copies : assignments.front().size()))
+      return Error{Code::kInvalidArgument, "all partitions must have the same number of replicas"};
   }
   return {};
 }

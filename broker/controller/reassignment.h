@@ -14,4 +14,10 @@ constexpr size_t kMaxReassignments = 10'000;  ///< in one request
 Result<void> check_reassignments(const Catalog& catalog,
                                  const std::vector<wire::Reassignment>& items);
 
+/// For the `count` new partitions of a topic. kInvalidArgument unless each has the same number of
+/// different brokers that accept replicas. `copies` is that number; 0: any.
+Result<void> check_new_assignments(const Catalog& catalog,
+                                   const wire::ReplicaAssignments& assignments, size_t count,
+                                   size_t copies);
+
 }  // namespace strandlog::broker

@@ -1,5 +1,6 @@
 // CreateTopics, DeleteTopics and CreatePartitions.
 #include "broker/catalog/feature_level.h"
+#include "broker/controller/reassignment.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topic_configs.h"
 #include "broker/kafka/topics.h"
@@ -9,9 +10,34 @@ namespace {
 
 using kafka::ErrorCode;
 
-KafkaError no_assignments() {
-  return {ErrorCode::kInvalidReplicaAssignment,
-          "the controller places replicas; to move one afterwards, use `strandlog partition move`"};
+std::vector<BrokerId> broker_ids(const std::vector<int32_t>& nodes) {
+  std::vector<BrokerId> brokers;
+  brokers.reserve(nodes.size());
+  for (const int32_t node : nodes) brokers.push_back({static_cast<uint64_t>(std::max(node, 0))});
+  return brokers;
+}
+
+KafkaError assignment_error(const Result<void>& checked) {
+  if (checked.ok()) return {};
+  return {ErrorCode::kInvalidReplicaAssignment, checked.error().text};
+}
+
+KafkaError plan_assignments(const Catalog& catalog, const kafka::CreateTopicsRequest::Topic& asked,
+                            wire::CreateTopicRequest& native) {
+  if (asked.partitions != -1 || asked.replication_factor != -1)
+    return {ErrorCode::kInvalidRequest,
+            "with a replica assignment, the partition count and the replication factor must be -1"};
+  native.assignments.resize(asked.assignments.size());
+  for (const auto& [index, brokers] : asked.assignments) {
+    const auto number = static_cast<size_t>(index);
+    if (number >= native.assignments.size() || !native.assignments[number].empty())
+      return {ErrorCode::kInvalidReplicaAssignment,
+              "the partitions must be numbered from 0, without gaps"};
+    native.assignments[number] = broker_ids(brokers);
+  }
+  native.partitions = static_cast<uint32_t>(native.assignments.size());
+  native.replication = static_cast<uint32_t>(native.assignments.front().size());
+  return assignment_error(check_new_assignments(catalog, native.assignments, native.partitions, 0));
 }
 
 size_t replica_count(const Catalog& catalog, const wire::CreateTopicRequest& request) {
@@ -24,10 +50,14 @@ KafkaError plan_topic(const Backend& backend, const kafka::CreateTopicsRequest::
   const BrokerConfig& config = backend.config();
   if (const auto valid = check_topic_name(asked.name); !valid.ok())
     return {ErrorCode::kInvalidTopic, valid.error().text};
-  if (!asked.assignments.empty()) return no_assignments();
   native.name = asked.name;
   native.partitions = asked.partitions == -1 ? config.kafka.default_partitions
                                              : static_cast<uint32_t>(asked.partitions);
+  native.replication = static_cast<uint32_t>(std::max<int16_t>(asked.replication_factor, 0));
+  if (!asked.assignments.empty()) {
+    if (KafkaError error = plan_assignments(backend.catalog(), asked, native); error.is_error())
+      return error;
+  }
   if (native.partitions == 0 || native.partitions > config.max_partitions) {
     return {ErrorCode::kInvalidPartitions,
             "a topic must have 1 to " + std::to_string(config.max_partitions) + " partitions"};
@@ -39,7 +69,6 @@ KafkaError plan_topic(const Backend& backend, const kafka::CreateTopicsRequest::
                                                       std::to_string(brokers) +
                                                       ", the number of brokers"};
   }
-  native.replication = static_cast<uint32_t>(std::max<int16_t>(asked.replication_factor, 0));
   for (const auto& [name, value] : asked.configs) {
     if (!value) return {ErrorCode::kInvalidConfig, "a topic config cannot be null"};
     const auto added = add_topic_config(name, *value, native.settings);
@@ -146,19 +175,23 @@ Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     const auto topic = co_await current_topic(call.broker, asked.name, deadline);
+    wire::AlterTopicRequest native{asked.name, {}, {}, static_cast<uint32_t>(asked.count)};
     KafkaError error;
     if (topic.error) {
       error = controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
-    } else if (asked.assignments && !asked.assignments->empty()) {
-      error = no_assignments();
     } else if (asked.count <= std::ssize(topic.partitions)) {
       error = {ErrorCode::kInvalidPartitions, "the topic already has " +
                                                   std::to_string(topic.partitions.size()) +
                                                   " partitions; the count can only increase"};
-    } else if (!request.validate_only) {
-      auto task = call.backend.call_controller<wire::DoneAnswer>(
-          wire::AlterTopicRequest{asked.name, {}, {}, static_cast<uint32_t>(asked.count)},
-          deadline);
+    } else if (asked.assignments && !asked.assignments->empty()) {
+      for (const auto& one : *asked.assignments)
+        native.assignments.push_back(broker_ids(one.brokers));
+      error = assignment_error(check_new_assignments(call.backend.catalog(), native.assignments,
+                                                     native.partitions - topic.partitions.size(),
+                                                     topic.partitions.front().copies));
+    }
+    if (!error.is_error() && !request.validate_only) {
+      auto task = call.backend.call_controller<wire::DoneAnswer>(std::move(native), deadline);
       const auto outcome = co_await task;
       if (outcome.error)
         error = controller_error(*outcome.error, ErrorCode::kInvalidPartitions,

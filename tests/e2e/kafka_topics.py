@@ -122,6 +122,26 @@ def only_internal_names_are_reserved():
         same([create(connection, one) for one in ("__groups", "__catalog", "__consumer_offsets")], [17] * 3)
 
 
+def assigned_partitions_stay_where_they_are():
+    def assigned(name, *lists):
+        assignments = [{"index": index, "brokers": brokers} for index, brokers in enumerate(lists)]
+        return create(connection, name, partitions=-1, assignments=assignments)
+
+    def grow(count, brokers):
+        topics = [{"name": "t", "count": count, "assignments": [{"brokers": brokers}]}]
+        return table.call(connection, "CreatePartitions", topics=topics, timeout_ms=20_000)["topics"][0][
+            "error"
+        ]
+
+    with c.Cluster(3) as k, wire.Connection(k, 3) as connection:
+        same([assigned("bad", *lists) for lists in ([[1, 1]], [[9]], [[1], [1, 2]], [[]])], [39] * 4)
+        same(assigned("t", *[[2, 1]] * 8), 0)
+        same([grow(10, [1, 2]), grow(9, [1]), grow(9, [1, 2])], [39, 39, 0])
+        partitions = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"][0]["partitions"]
+        same([one["replicas"] for one in partitions], [[2, 1]] * 8 + [[1, 2]])
+        c.wait_for("the balancer holds them", lambda: k.json("cluster", "balance")["held_partitions"] == 9)
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -132,6 +152,7 @@ if __name__ == "__main__":
                 min_insync_replicas_above_a_majority,
                 a_refusal_names_the_bad_records,
                 only_internal_names_are_reserved,
+                assigned_partitions_stay_where_they_are,
             )
         }
     )

@@ -207,7 +207,8 @@ std::vector<Request> sample_requests() {
       DeleteTopicRequest{},
       DeleteTopicRequest{"orders"},
       AlterTopicRequest{},
-      AlterTopicRequest{"orders", settings(), {"", "retention.ms"}, 7},
+      AlterTopicRequest{
+          "orders", settings(), {"", "retention.ms"}, 7, {{BrokerId{2}, BrokerId{1}}, {}}},
       TrimRequest{},
       TrimRequest{{{where(0), {kBig}}, {where(9), {0}}}, true},
       DescribePartitionsRequest{},

@@ -160,5 +160,30 @@ TEST_F(TopicChangesTest, AnAlterationExpires) {
   EXPECT_EQ(failure(), Code::kTimeout);
 }
 
+TEST_F(TopicChangesTest, AnAssignedPartitionIsPinnedUntilAUserChangesItsReplicas) {
+  Catalog catalog = catalog_;
+  const auto apply = [&](const wire::catalog::Command& command) {
+    catalog.apply(catalog.applied().plus(1), command);
+  };
+  const auto on_broker = [&](uint64_t broker, bool is_pinned) {
+    return wire::catalog::CreateTopic::Partition{
+        GroupId{{99}},
+        catalog.next_creation(),
+        {{catalog.next_uid(), BrokerId{broker}, store_of(broker)}},
+        1,
+        is_pinned};
+  };
+  const wire::TopicPartition where{TopicId{{77}}, 0};
+  apply(wire::catalog::CreateTopic{where.topic, "pinned", {}, {on_broker(2, true)}});
+  apply(wire::catalog::RestartCreation{where.topic, 0, catalog.partition(where)->creation,
+                                       on_broker(3, false)});
+  EXPECT_TRUE(catalog.partition(where)->is_pinned());
+  EXPECT_EQ(catalog.partition(where)->assigned, std::vector{BrokerId{2}});
+
+  apply(wire::catalog::Reassign{
+      {{.where = where, .action = wire::Reassignment::Action::kSetCopies, .copies = 2}}, 5000});
+  EXPECT_EQ(catalog.partition(where)->held_until_ms, 5000);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
