@@ -84,47 +84,106 @@ KafkaError plan_topic(const Backend& backend, const kafka::CreateTopicsRequest::
   return {};
 }
 
+/// Returns the catalog index of the creation; 0 if there was none.
+Task<uint64_t> create_one(const KafkaCall& call, const kafka::CreateTopicsRequest::Topic& asked,
+                          bool validates_only, Time deadline,
+                          kafka::CreateTopicsResponse::Topic& answered) {
+  wire::CreateTopicRequest native;
+  KafkaError error = plan_topic(call.backend, asked, native);
+  size_t replicas = replica_count(call.backend.catalog(), native);
+  uint64_t catalog_index = 0;
+  if (!error.is_error() && validates_only) {
+    const auto existing = co_await current_topic(call.broker, asked.name, deadline);
+    if (!existing.error) {
+      error = {ErrorCode::kTopicAlreadyExists, "topic \"" + asked.name + "\" already exists"};
+    } else if (existing.error->code != Code::kNotFound) {
+      error = {ErrorCode::kRequestTimedOut, existing.error->text};
+    }
+  } else if (!error.is_error()) {
+    auto task = call.backend.call_controller<wire::CreateTopicAnswer>(native, deadline);
+    const auto outcome = co_await task;
+    if (outcome.error) {
+      error = controller_error(*outcome.error, ErrorCode::kInvalidReplicationFactor,
+                               ErrorCode::kTopicAlreadyExists);
+    } else {
+      answered.id = outcome.answer.topic.bytes;
+      replicas = outcome.answer.replication;
+      catalog_index = outcome.answer.catalog_index;
+    }
+  }
+  error.copy_to(answered);
+  if (error.is_error()) co_return 0;
+  answered.partitions = static_cast<int32_t>(native.partitions);
+  answered.replication_factor = static_cast<int16_t>(replicas);
+  for (const auto& config : topic_configs(call.backend.config(), native.settings, replicas))
+    answered.configs.push_back(
+        {config.name, config.value, false, static_cast<int8_t>(config.source)});
+  co_return catalog_index;
+}
+
+/// Returns the catalog index of the deletion; 0 if there was none.
+Task<uint64_t> delete_one(const KafkaCall& call, Time deadline,
+                          kafka::DeleteTopicsResponse::Topic& topic) {
+  wire::DeleteTopicRequest native{topic.name.value_or("")};
+  if (!topic.name) {
+    // This broker's catalog may lag. The name must still belong to that ID on the controller.
+    const CatalogTopic* known = call.backend.catalog().topic(TopicId{topic.id});
+    if (known) native.name = known->name;
+    const auto current = co_await current_topic(call.broker, native.name, deadline);
+    if (current.id != TopicId{topic.id} || current.error) {
+      topic.error = current.error && is_retriable(current.error->code) ? ErrorCode::kRequestTimedOut
+                                                                       : ErrorCode::kUnknownTopicId;
+      co_return 0;
+    }
+    topic.name = native.name;
+  }
+  auto task = call.backend.call_controller<wire::DeleteTopicAnswer>(std::move(native), deadline);
+  const auto outcome = co_await task;
+  if (outcome.error)
+    controller_error(*outcome.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest)
+        .copy_to(topic);
+  co_return outcome.answer.catalog_index;
+}
+
+/// Starts the changes 0 to count - 1, a hundred at a time, because the controller's queues are
+/// shared with other clients. Returns the highest catalog index.
+Task<uint64_t> run_together(Backend& backend, size_t count,
+                            const std::function<Task<uint64_t>(size_t)>& start) {
+  constexpr size_t kChangesAtOnce = 100;
+  uint64_t highest = 0;
+  for (size_t next = 0; next < count;) {
+    if (next > 0) co_await backend.pause(backend.deadline_after(0));
+    std::vector<Task<uint64_t>> running;
+    while (next < count && running.size() < kChangesAtOnce) running.push_back(start(next++));
+    for (Task<uint64_t>& task : running) {
+      const uint64_t index = co_await task;
+      highest = std::max(highest, index);
+    }
+  }
+  co_return highest;
+}
+
+constexpr const char* kNamedTwice = "the request names this topic twice";
+
 }  // namespace
 
 Task<kafka::CreateTopicsResponse> serve(const KafkaCall& call, kafka::CreateTopicsRequest request) {
   const Time deadline = call.backend.deadline_after(request.timeout_ms);
+  std::map<std::string, size_t> mentions;
+  for (const auto& asked : request.topics) ++mentions[asked.name];
+  std::erase_if(request.topics, [&](const auto& asked) { return mentions[asked.name] > 1; });
   kafka::CreateTopicsResponse response;
+  for (const auto& asked : request.topics) response.topics.push_back({asked.name});
+  const std::function<Task<uint64_t>(size_t)> start = [&](size_t i) {
+    return create_one(call, request.topics[i], request.validate_only, deadline, response.topics[i]);
+  };
+  const uint64_t catalog_index = co_await run_together(call.backend, request.topics.size(), start);
   std::vector<std::string> created;
-  uint64_t catalog_index = 0;
-  for (const auto& asked : request.topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = asked.name;
-    wire::CreateTopicRequest native;
-    KafkaError error = plan_topic(call.backend, asked, native);
-    size_t replicas = replica_count(call.backend.catalog(), native);
-    if (!error.is_error() && request.validate_only) {
-      const auto existing = co_await current_topic(call.broker, asked.name, deadline);
-      if (!existing.error) {
-        error = {ErrorCode::kTopicAlreadyExists, "topic \"" + asked.name + "\" already exists"};
-      } else if (existing.error->code != Code::kNotFound) {
-        error = {ErrorCode::kRequestTimedOut, existing.error->text};
-      }
-    } else if (!error.is_error()) {
-      auto task = call.backend.call_controller<wire::CreateTopicAnswer>(native, deadline);
-      const auto outcome = co_await task;
-      if (outcome.error) {
-        error = controller_error(*outcome.error, ErrorCode::kInvalidReplicationFactor,
-                                 ErrorCode::kTopicAlreadyExists);
-      } else {
-        answered.id = outcome.answer.topic.bytes;
-        replicas = outcome.answer.replication;
-        catalog_index = outcome.answer.catalog_index;
-        created.push_back(asked.name);
-      }
-    }
-    error.copy_to(answered);
-    if (error.is_error()) continue;
-    answered.partitions = static_cast<int32_t>(native.partitions);
-    answered.replication_factor = static_cast<int16_t>(replicas);
-    for (const auto& config : topic_configs(call.backend.config(), native.settings, replicas)) {
-      answered.configs.push_back(
-          {config.name, config.value, false, static_cast<int8_t>(config.source)});
-    }
+  for (const auto& topic : response.topics) {
+    if (topic.id != kafka::Uuid{}) created.push_back(topic.name);
+  }
+  for (const auto& [name, count] : mentions) {
+    if (count > 1) response.topics.push_back({name, {}, ErrorCode::kInvalidRequest, kNamedTwice});
   }
   if (request.timeout_ms > 0)
     co_await wait_for_leaders(call.broker, created, catalog_index, deadline);
@@ -134,32 +193,20 @@ Task<kafka::CreateTopicsResponse> serve(const KafkaCall& call, kafka::CreateTopi
 Task<kafka::DeleteTopicsResponse> serve(const KafkaCall& call, kafka::DeleteTopicsRequest request) {
   const Time deadline = call.backend.deadline_after(request.timeout_ms);
   for (std::string& name : request.names) request.topics.push_back({std::move(name)});
+  std::map<std::pair<std::optional<std::string>, kafka::Uuid>, size_t> mentions;
+  for (const auto& asked : request.topics) ++mentions[{asked.name, asked.id}];
   kafka::DeleteTopicsResponse response;
-  uint64_t catalog_index = 0;
   for (const auto& asked : request.topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = asked.name;
-    answered.id = asked.id;
-    wire::DeleteTopicRequest native{asked.name.value_or("")};
-    if (!asked.name) {
-      // This broker's catalog may lag. The name must still belong to that ID on the controller.
-      const CatalogTopic* known = call.backend.catalog().topic(TopicId{asked.id});
-      if (known) native.name = known->name;
-      const auto current = co_await current_topic(call.broker, native.name, deadline);
-      if (current.id != TopicId{asked.id} || current.error) {
-        answered.error = current.error && is_retriable(current.error->code)
-                             ? ErrorCode::kRequestTimedOut
-                             : ErrorCode::kUnknownTopicId;
-        continue;
-      }
-      answered.name = native.name;
-    }
-    auto task = call.backend.call_controller<wire::DeleteTopicAnswer>(std::move(native), deadline);
-    const auto outcome = co_await task;
-    if (outcome.error)
-      controller_error(*outcome.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest)
-          .copy_to(answered);
-    catalog_index = std::max(catalog_index, outcome.answer.catalog_index);
+    if (mentions[{asked.name, asked.id}] == 1) response.topics.push_back({asked.name, asked.id});
+  }
+  const std::function<Task<uint64_t>(size_t)> start = [&](size_t i) {
+    return delete_one(call, deadline, response.topics[i]);
+  };
+  const uint64_t catalog_index = co_await run_together(call.backend, response.topics.size(), start);
+  for (const auto& [topic, count] : mentions) {
+    if (count > 1)
+      response.topics.push_back(
+          {topic.first, topic.second, ErrorCode::kInvalidRequest, kNamedTwice});
   }
   co_await call.backend.wait_for_catalog(catalog_index, deadline);
   co_return response;

@@ -142,6 +142,22 @@ def assigned_partitions_stay_where_they_are():
         c.wait_for("the balancer holds them", lambda: k.json("cluster", "balance")["held_partitions"] == 9)
 
 
+def the_topics_of_a_request_change_together():
+    def errors(api, topics):
+        response = table.call(connection, api, topics=topics, timeout_ms=50_000)
+        return {one["name"].decode(): one["error"] for one in response["topics"]}
+
+    with c.Cluster(3) as k, wire.Connection(k, 2) as connection:
+        names = [f"t{number}" for number in range(120)]
+        wanted = dict.fromkeys(names, 0) | {"twice": 42}
+        topics = [
+            {"name": name, "partitions": 1, "replication_factor": 1} for name in [*names, "twice", "twice"]
+        ]
+        same(errors("CreateTopics", topics), wanted)
+        same(errors("DeleteTopics", topics), wanted)
+        same(table.call(connection, "Metadata")["topics"], [])
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -153,6 +169,7 @@ if __name__ == "__main__":
                 a_refusal_names_the_bad_records,
                 only_internal_names_are_reserved,
                 assigned_partitions_stay_where_they_are,
+                the_topics_of_a_request_change_together,
             )
         }
     )
