@@ -98,7 +98,7 @@ Task<FoundGroup> read_offsets(
 template <class Request>
 ErrorCode why_refused(const wire::GroupState& group, const Request& request) {
   if (std::ranges::count(group.members, request.member_id, &wire::GroupMember::id) > 0)
-    return ErrorCode::kStaleMemberEpoch;
+    return group.classic ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
   const std::string instance = request.instance_id.value_or("");
   if (!instance.empty() &&
       std::ranges::count(group.members, instance, &wire::GroupMember::instance) > 0)
@@ -121,7 +121,8 @@ Task<bool> commit_all(Backend& backend, const kafka::OffsetCommitRequest& reques
   for (const auto& chunk : in_chunks(targets, kOffsetsPerCommit)) {
     wire::groups::Commit commit;
     commit.group = request.group;
-    commit.member = request.member_id;
+    // After assign(), a KIP-848 consumer has a member ID without having joined.
+    if (request.generation >= 0) commit.member = request.member_id;
     commit.generation = static_cast<uint64_t>(std::max(request.generation, 0));
     commit.removes = removes;
     for (const auto& target : chunk) {
@@ -158,7 +159,7 @@ Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetComm
       (target.asked->offset < 0 ? removed : stored).push_back(target);
     }
   }
-  if (!removed.empty() && request.member_id.empty()) {
+  if (!removed.empty() && (request.member_id.empty() || request.generation < 0)) {
     const FoundGroup group = co_await find_group(call.backend, request.group);
     const bool has_members = group.state && !group.state->members.empty();
     const ErrorCode error = has_members ? ErrorCode::kUnknownMemberId : group.error;
@@ -181,6 +182,11 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
                          sender_of(call, request.group, request.producer_id, request.producer_epoch,
                                    kafka::TxnOffsetCommitRequest::kApi.key),
                          call.connection);
+  if (request.generation < 0 && !request.member_id.empty()) {  // a KIP-848 consumer after assign()
+    const FoundGroup group = co_await find_group(call.broker, request.group);
+    if (group.error == ErrorCode::kNone && (!group.state || group.state->members.empty()))
+      request.member_id.clear();
+  }
   kafka::TxnOffsetCommitResponse response;
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
   std::erase_if(targets, [&](const auto& target) {

@@ -1,0 +1,45 @@
+#!/usr/bin/python3
+"""Consumer groups in the requests that current Kafka clients send, and Debian's do not."""
+
+import cluster as c
+import kafka_table as table
+import kafka_wire as wire
+from kafka_clients import same
+
+
+def prepare(k, connection):
+    """Creates the topic "t", and waits for the coordinator of the group "g"."""
+    k.on_cluster("topic", "create", "t")
+    table.call(connection, "FindCoordinator", keys=["g"])
+    c.wait_for("the coordinator", lambda: fetch_offsets(connection)["error"] == 0, quietly=True)
+
+
+def fetch_offsets(connection):
+    return table.call(connection, "OffsetFetch", groups=[{"group": "g"}])["groups"][0]
+
+
+def commit(connection, member, **offset):
+    topics = [{"name": "t", "partitions": [offset]}]
+    response = table.call(connection, "OffsetCommit", group="g", member_id=member, topics=topics)
+    return response["topics"][0]["partitions"][0]["error"]
+
+
+def heartbeat(connection, member, epoch=0, **fields):
+    if epoch == 0:
+        fields |= {"topic_names": ["t"], "rebalance_timeout_ms": 60_000, "owned": []}
+    return table.call(
+        connection, "ConsumerGroupHeartbeat", group="g", member_id=member, member_epoch=epoch, **fields
+    )
+
+
+def a_consumer_that_has_not_joined_commits_to_an_empty_group():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        prepare(k, connection)
+        same(commit(connection, "assigned", offset=5), 0)
+        same(heartbeat(connection, "member")["error"], 0)
+        same([commit(connection, "assigned", offset=6), commit(connection, "assigned", offset=-1)], [25, 25])
+        same(fetch_offsets(connection)["topics"][0]["partitions"][0]["offset"], 5)
+
+
+if __name__ == "__main__":
+    c.main({row.__name__: row for row in (a_consumer_that_has_not_joined_commits_to_an_empty_group,)})
