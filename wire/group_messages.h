@@ -199,6 +199,9 @@ struct GroupHeartbeatRequest {
   bool keeps_topics = false;
   bool keeps_pattern = false;
   bool keeps_owned = false;
+  // Only inside a broker, never encoded.
+  bool releases_instance = false;  ///< a static member stops, and lets a successor take its place
+  uint32_t rebalance_ms = 0;       ///< how long it may take to revoke a partition; 0: unchanged
   bool operator==(const GroupHeartbeatRequest&) const = default;
 };
 struct GroupHeartbeatAnswer {

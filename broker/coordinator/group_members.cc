@@ -58,11 +58,18 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
     return to.fail(why_out(group, request.member));
   }
   if (!is_member && live.sessions.size() >= kMostMembers) {
-    return to.fail(Code::kBusy, "the consumer group has reached its limit of 1000 members");
+    return to.fail(request.is_incremental ? Code::kOutOfRange : Code::kBusy,
+                   "the consumer group has reached its limit of 1000 members");
+  }
+  if (!is_member && request.is_incremental) {
+    if (const auto is_free = check_instance_is_free(group, live, request.member); !is_free.ok())
+      return to.fail(is_free.error().code, is_free.error().text);
   }
   if (!is_member) drop_predecessors(live, request.member);
   Session& session = live.sessions[id];
   session.heard = turn_.now;
+  session.has_released_instance = request.releases_instance;
+  if (request.rebalance_ms != 0) session.rebalance_ms = request.rebalance_ms;
   session.has_joined |= is_member;  // put out meanwhile, it is told
   if (request.generation == 0 || !request.is_incremental) session.told.reset();
   bool holds_the_same = true;
@@ -76,13 +83,33 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
   if (session.waiting) {  // its member has more to say, and waits for this one
     session.waiting->to.fail(Code::kStale, "a later heartbeat superseded this one");
   }
-  session.waiting = Waiting{to, deadline};
+  session.waiting = Waiting{to, deadline, request.is_incremental};
   session.wants = request.member;
   const bool concerns_nobody_else = is_member && *group->member(id) == request.member &&
                                     (live.settled == settled_by(*group) ||
                                      (live.planned == settled_by(*group) && holds_the_same));
   if (concerns_nobody_else) return answer_waiting(group, live, id, session);
   look(*led.replica, partition, request.group);
+}
+
+// A release is not logged. So a new coordinator first gives the member time to show that it runs.
+Result<void> Groups::check_instance_is_free(const ConsumerGroup* group, Live& live,
+                                            const wire::GroupMember& member) const {
+  constexpr int64_t kShowUpMs = 5000;
+  if (!group || member.instance.empty()) return {};
+  for (const auto& [id, other] : group->members) {
+    if (other.instance != member.instance) continue;
+    const Session& session =
+        live.sessions.try_emplace(id, Session{turn_.now, {}, {}, {}}).first->second;
+    if (session.wants && !session.has_released_instance)
+      return Error{Code::kConflict,
+                   "a running member has group.instance.id \"" + member.instance + "\""};
+    if (!session.wants && turn_.now < session.heard.plus_ms(kShowUpMs))
+      return Error{
+          Code::kBusy,
+          "the coordinator is waiting for the previous member with this group.instance.id: retry"};
+  }
+  return {};
 }
 
 // An earlier start of the same instance that has not joined yet must not do so after this one.
@@ -183,7 +210,14 @@ void Groups::answer_waiting(const ConsumerGroup* group, Live& live, const std::s
     live.owned = group->owned();
   Assigned assigned = live.owned[id];
   std::erase_if(assigned, [&](const auto& where) { return live.leaving.contains(where); });
-  if (assigned == session.holds && !is_late) return;
+  const bool is_due = is_late || (session.waiting->is_prompt && live.proposed == Index{});
+  if (assigned == session.holds && !is_due) return;
+  const bool must_revoke =
+      session.holds && std::ranges::any_of(*session.holds, [&](const auto& where) {
+        return live.leaving.contains(where) && live.owned[id].contains(where);
+      });
+  if (!must_revoke || !session.revoking_since)
+    session.revoking_since = must_revoke ? std::optional(turn_.now) : std::nullopt;
   session.waiting->to.answer(wire::GroupHeartbeatAnswer{
       group->generation, {assigned.begin(), assigned.end()}, session.told == assigned});
   session.waiting.reset();
@@ -224,12 +258,15 @@ void Groups::expire_sessions(Replica& replica, Partition& partition) {
       const wire::GroupMember* member = group ? group->member(session->first) : nullptr;
       const auto& wants = session->second.wants;
       const uint32_t patience = member ? member->session_ms : wants ? wants->session_ms : 0;
-      if (session->second.heard.plus_ms(patience) > turn_.now) continue;
+      const auto& since = session->second.revoking_since;
+      const bool is_stuck = since && session->second.rebalance_ms != 0 &&
+                            since->plus_ms(session->second.rebalance_ms) <= session->second.heard;
+      if (session->second.heard.plus_ms(patience) > turn_.now && !is_stuck) continue;
       if (member) {
         auto proposed = propose(replica, wire::groups::Leave{name, session->first});
         if (!proposed.ok()) continue;
         LOG(kInfo, "removing a consumer group member: its session timed out", kv("group", name),
-            kv("member", session->first));
+            kv("member", session->first), kv("timeout", is_stuck ? "rebalance" : "session"));
         live.proposed = *proposed;
       }
       if (session->second.waiting)

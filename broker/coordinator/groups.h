@@ -65,6 +65,7 @@ class Groups : private CoordinatorLogs::Observer {
   struct Waiting {
     ReplyTo to;
     Time deadline;
+    bool is_prompt = false;  ///< it does not wait for an assignment that differs
   };
   struct Session {
     Time heard;
@@ -74,6 +75,9 @@ class Groups : private CoordinatorLogs::Observer {
     std::optional<wire::GroupMember> wants;  ///< as it last said
     bool has_joined = false;
     std::optional<std::set<wire::TopicPartition>> told = {};  ///< in the last response
+    bool has_released_instance = false;
+    uint32_t rebalance_ms = 0;  ///< 0: no limit
+    std::optional<Time> revoking_since = {};
   };
   struct Live {
     std::map<std::string, Session> sessions;
@@ -129,6 +133,9 @@ class Groups : private CoordinatorLogs::Observer {
   }
   void heartbeat(const ReplyTo& to, const Led& led, const wire::GroupHeartbeatRequest& request,
                  Time deadline);
+  /// An error if another member may still be using the new member's instance ID.
+  Result<void> check_instance_is_free(const ConsumerGroup* group, Live& live,
+                                      const wire::GroupMember& member) const;
   void drop_predecessors(Live& live, const wire::GroupMember& member);
   void look(Replica& replica, Partition& partition, const std::string& name);
   /// Makes members of those who want to be, and lets go of those who are none any more.

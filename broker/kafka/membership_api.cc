@@ -55,6 +55,8 @@ wire::GroupHeartbeatRequest native_heartbeat(const kafka::ConsumerGroupHeartbeat
   native.wait_ms = joins ? kJoinWaitMs : 0;
   native.leaves = request.member_epoch == kLeaveEpoch;
   native.is_incremental = true;
+  native.releases_instance = request.member_epoch == kStaticLeaveEpoch;
+  native.rebalance_ms = static_cast<uint32_t>(std::max(request.rebalance_timeout_ms, 0));
   native.keeps_topics = !joins && (!request.topic_names || request.member_epoch < 0);
   native.keeps_pattern = !joins && (!request.topic_regex || request.member_epoch < 0);
   native.keeps_owned = !request.owned;
@@ -66,8 +68,10 @@ wire::GroupHeartbeatRequest native_heartbeat(const kafka::ConsumerGroupHeartbeat
   return native;
 }
 
-ErrorCode heartbeat_error(const wire::WireError& error) {
-  if (error.code == Code::kConflict) return ErrorCode::kFencedInstanceId;
+ErrorCode heartbeat_error(const wire::WireError& error, bool joins) {
+  if (error.code == Code::kConflict)
+    return joins ? ErrorCode::kUnreleasedInstanceId : ErrorCode::kFencedInstanceId;
+  if (error.code == Code::kOutOfRange) return ErrorCode::kGroupMaxSizeReached;
   if (error.code == Code::kDenied) return ErrorCode::kGroupIdNotFound;
   if (error.code == Code::kInvalidArgument)
     return ErrorCode::kInvalidRegularExpression;  // the rest is checked
@@ -108,7 +112,8 @@ Task<kafka::ConsumerGroupHeartbeatResponse> serve(const KafkaCall& call,
       native_heartbeat(request, call.client), call.backend.now().plus_ms(kHeartbeatDeadlineMs));
   const auto outcome = co_await task;
   if (outcome.error) {
-    KafkaError{heartbeat_error(*outcome.error), outcome.error->text}.copy_to(response);
+    KafkaError{heartbeat_error(*outcome.error, request.member_epoch == 0), outcome.error->text}
+        .copy_to(response);
     co_return response;
   }
   response.member_id = request.member_id;

@@ -41,5 +41,23 @@ def a_consumer_that_has_not_joined_commits_to_an_empty_group():
         same(fetch_offsets(connection)["topics"][0]["partitions"][0]["offset"], 5)
 
 
+def an_instance_id_is_free_after_its_member_has_left():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        prepare(k, connection)
+        first = heartbeat(connection, "first", instance_id="one")
+        same(heartbeat(connection, "second", instance_id="one")["error"], 111)
+        same(heartbeat(connection, "first", first["member_epoch"])["error"], 0)
+        same(heartbeat(connection, "first", -2, instance_id="one")["error"], 0)
+        same(heartbeat(connection, "second", instance_id="one")["assignment"], first["assignment"])
+
+
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (a_consumer_that_has_not_joined_commits_to_an_empty_group,)})
+    c.main(
+        {
+            row.__name__: row
+            for row in (
+                a_consumer_that_has_not_joined_commits_to_an_empty_group,
+                an_instance_id_is_free_after_its_member_has_left,
+            )
+        }
+    )

@@ -93,6 +93,7 @@ enum class ErrorCode : int16_t {
   kUnacceptableCredential = 93,
   kUnknownTopicId = 100,
   kTransactionalIdNotFound = 105,
+  kUnreleasedInstanceId = 111,
   kUnsupportedAssignor = 112,
   kStaleMemberEpoch = 113,
   kInvalidRegularExpression = 128,

@@ -18,7 +18,7 @@ class ConsumerProtocolTest : public GroupsTester {
     wire::GroupHeartbeatRequest request;
     request.group = "g";
     request.member = {.id = member.id,
-                      .instance = "",
+                      .instance = member.instance,
                       .client = "",
                       .topics = {},
                       .session_ms = 10'000,
@@ -26,6 +26,8 @@ class ConsumerProtocolTest : public GroupsTester {
                       .pattern = pattern.value_or("")};
     request.generation = member.generation;
     request.is_incremental = true;
+    request.wait_ms = pattern ? wait_ms_ : 0;
+    request.rebalance_ms = 3000;
     request.keeps_topics = request.keeps_pattern = !pattern;
     request.keeps_owned = !reports;
     if (reports) request.owned = member.reads;
@@ -35,6 +37,8 @@ class ConsumerProtocolTest : public GroupsTester {
     return heard(member);
   }
   std::string keep(Member& member, bool reports) { return send(member, std::nullopt, reports); }
+
+  uint32_t wait_ms_ = 0;
 };
 
 TEST_F(ConsumerProtocolTest, APartitionMovesOnlyAfterItsOwnerReportsItRevoked) {
@@ -75,6 +79,52 @@ TEST_F(ConsumerProtocolTest, WaitsForTheFeatureLevel) {
   have_partitions(4);  // a catalog at the first level
   Member a{"a"};
   EXPECT_EQ(send(a, "t", true), "unsupported");
+}
+
+TEST_F(ConsumerProtocolTest, AJoinThatGetsNoPartitionDoesNotWait) {
+  wait_ms_ = 1000;
+  Member owner{"a"}, spare{"b"};
+  EXPECT_EQ(send(owner, "t", true), "0 1 2 3");
+  EXPECT_EQ(send(spare, "t", true), "");
+}
+
+TEST_F(ConsumerProtocolTest, AMemberThatDoesNotRevokeInTimeIsRemoved) {
+  wait_ms_ = 1000;
+  Member stuck{"a"}, other{"b"};
+  ASSERT_EQ(send(stuck, "t", true), "0 1 2 3");
+  send(other, "t", true);
+  keep(stuck, false);
+  pass_ms(2000);
+  EXPECT_EQ(keep(stuck, false).size(), 3u) << "two partitions";
+  pass_ms(1000);
+  keep(stuck, false);
+  pass_ms(100);
+  EXPECT_EQ(keep(stuck, false), "fenced");
+  EXPECT_EQ(keep(other, true), "0 1 2 3");
+}
+
+TEST_F(ConsumerProtocolTest, AMemberThatRevokesInTimeStays) {
+  wait_ms_ = 1000;
+  Member first{"a"}, second{"b"};
+  send(first, "t", true);
+  send(second, "t", true);
+  keep(first, false);
+  const std::string kept = keep(first, true);
+  pass_ms(4000);
+  keep(first, false);
+  pass_ms(100);
+  EXPECT_EQ(keep(first, false), kept);
+}
+
+TEST_F(ConsumerProtocolTest, ANewCoordinatorWaitsForAStaticMemberBeforeItReplacesIt) {
+  wait_ms_ = 1000;
+  Member first{"a", "one"}, second{"b", "one"};
+  send(first, "t", true);
+  EXPECT_EQ(send(second, "t", true), "conflict");
+  logs_.lost_leadership(kAlone);
+  EXPECT_EQ(send(second, "t", true), "busy");
+  pass_ms(5000);
+  EXPECT_EQ(send(second, "t", true), "0 1 2 3");
 }
 
 }  // namespace
