@@ -55,6 +55,7 @@ void put(const CommittedOffset& committed, schema::CommittedOffset::Builder buil
   builder.setOffset(committed.offset.value);
   builder.setMetadata(text_ptr(committed.metadata));
   builder.setTimeMs(committed.time_ms);
+  builder.setLeaderEpoch(committed.leader_epoch);
 }
 
 void put(const GroupState& group, schema::GroupState::Builder builder) {
@@ -169,7 +170,8 @@ CommittedOffset get(schema::CommittedOffset::Reader reader, Reading& reading) {
   return {get(reader.getWhere(), reading),
           {reader.getOffset()},
           reading.text(reader.getMetadata()),
-          reader.getTimeMs()};
+          reader.getTimeMs(),
+          reader.getLeaderEpoch()};
 }
 
 GroupState get(schema::GroupState::Reader reader, Reading& reading) {

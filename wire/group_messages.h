@@ -48,6 +48,8 @@ struct CommittedOffset {
   Offset offset;  ///< of the next record to read
   std::string metadata = {};
   int64_t time_ms = 0;  ///< by the log's own time
+  int32_t leader_epoch =
+      -1;  ///< from feature level 8: of the last record that a Kafka consumer read
   bool operator==(const CommittedOffset&) const = default;
 };
 

@@ -10,6 +10,8 @@
 namespace strandlog::broker {
 namespace {
 constexpr ptrdiff_t kOffsetValueBytes = 16;  // before the metadata
+// In the commit time: a leader epoch comes before the metadata.
+constexpr uint64_t kHasLeaderEpoch = uint64_t{1} << 63;
 
 // The length keeps one name from being the prefix of another. A name has at most 255 bytes.
 std::string sized_name(const std::string& name) { return static_cast<char>(name.size()) + name; }
@@ -76,10 +78,13 @@ std::string offset_key(const std::string& group, const wire::TopicPartition& whe
 }
 
 Bytes encode_offset(const wire::CommittedOffset& offset) {
-  std::vector<uint8_t> value(kOffsetValueBytes + offset.metadata.size());
+  const bool has_epoch = offset.leader_epoch >= 0;
+  std::vector<uint8_t> value(kOffsetValueBytes + (has_epoch ? sizeof(int32_t) : 0));
   store_le(value.data(), offset.offset.value);
-  store_le(value.data() + 8, offset.time_ms);
-  std::ranges::copy(offset.metadata, value.begin() + kOffsetValueBytes);
+  store_le(value.data() + 8, static_cast<uint64_t>(std::max<int64_t>(offset.time_ms, 0)) |
+                                 (has_epoch ? kHasLeaderEpoch : 0));
+  if (has_epoch) store_le(value.data() + kOffsetValueBytes, offset.leader_epoch);
+  value.insert(value.end(), offset.metadata.begin(), offset.metadata.end());
   return Bytes::take(std::move(value));
 }
 
@@ -88,9 +93,15 @@ wire::CommittedOffset decode_offset(const std::string& key, ByteView value) {
   const ByteView where = view_of(key).last(offset.where.topic.bytes.size() + sizeof(uint32_t));
   std::ranges::copy(where.first(offset.where.topic.bytes.size()), offset.where.topic.bytes.begin());
   offset.where.partition = load_be<uint32_t>(where.last(sizeof(uint32_t)).data());
-  offset.metadata = text_of(value.subspan(kOffsetValueBytes));
   offset.offset = {load_le<uint64_t>(value.data())};
-  offset.time_ms = load_le<int64_t>(value.data() + 8);
+  const auto time = load_le<uint64_t>(value.data() + 8);
+  offset.time_ms = static_cast<int64_t>(time & ~kHasLeaderEpoch);
+  value = value.subspan(kOffsetValueBytes);
+  if ((time & kHasLeaderEpoch) != 0 && value.size() >= sizeof(int32_t)) {
+    offset.leader_epoch = load_le<int32_t>(value.data());
+    value = value.subspan(sizeof(int32_t));
+  }
+  offset.metadata = text_of(value);
   return offset;
 }
 

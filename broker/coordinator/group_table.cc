@@ -101,8 +101,9 @@ struct GroupTable::Apply {
                  item.offset == wire::kOffsetForgotten) {  // the latter: old logs
         table.rows_.erase(offset_key(command.group, item.where));
       } else {
-        table.rows_.put(offset_key(command.group, item.where),
-                        encode_offset({item.where, item.offset, item.metadata, now_ms}));
+        table.rows_.put(
+            offset_key(command.group, item.where),
+            encode_offset({item.where, item.offset, item.metadata, now_ms, item.leader_epoch}));
         has_stored = true;
       }
     }

@@ -141,6 +141,10 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   const Led led = locate(to, request.commit.group);
   if (!led.partition) return;
   wire::groups::Commit commit = request.commit;
+  for (wire::CommittedOffset& item : commit.items) {
+    if (item.leader_epoch < 0 || catalog_.feature_level() < kLevelKafkaDefaults)
+      item.leader_epoch = -1;
+  }
   const bool is_deletion = commit.removes && commit.member.empty();  // by an administrator
   const bool is_transactional = !commit.transactional_id.empty();
   const bool needs_no_member = is_deletion || (is_transactional && commit.member.empty());

@@ -70,7 +70,7 @@ bool TransactionRows::add_offsets(const wire::groups::Commit& commit, int64_t no
   for (const wire::CommittedOffset& offset : pending.offsets) merged[offset.where] = offset;
   for (const wire::CommittedOffset& offset : commit.items)
     merged[offset.where] = {offset.where, offset.offset, offset.metadata,
-                            std::max(now_ms, latest + 1)};
+                            std::max(now_ms, latest + 1), offset.leader_epoch};
   size_t bytes = 0;
   for (const auto& [where, offset] : merged) bytes += kPendingOffsetBytes + offset.metadata.size();
   if (bytes > kMaxPendingBytes) return false;

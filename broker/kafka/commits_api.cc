@@ -30,8 +30,8 @@ std::vector<kafka::OffsetFetchResponse::Topic> committed_offsets(
     for (const wire::CommittedOffset& one : group.state->offsets) {
       const auto index = static_cast<int32_t>(one.where.partition);
       if (const CatalogTopic* topic = catalog.topic(one.where.topic))
-        stored[translate_topic_name(topic->name)][index] = {index, kafka_offset(one.offset), -1,
-                                                            one.metadata};
+        stored[translate_topic_name(topic->name)][index] = {index, kafka_offset(one.offset),
+                                                            one.leader_epoch, one.metadata};
     }
     for (const wire::TopicPartition& where : group.state->unstable) {
       const auto index = static_cast<int32_t>(where.partition);
@@ -127,7 +127,8 @@ Task<bool> commit_all(Backend& backend, const kafka::OffsetCommitRequest& reques
     commit.removes = removes;
     for (const auto& target : chunk) {
       const Offset offset{removes ? 0 : static_cast<uint64_t>(target.asked->offset)};
-      commit.items.push_back({target.where, offset, target.asked->metadata.value_or("")});
+      commit.items.push_back({target.where, offset, target.asked->metadata.value_or(""), 0,
+                              target.asked->leader_epoch});
     }
     auto task = start_commit(backend, std::move(commit));
     const auto outcome = co_await task;
@@ -206,7 +207,7 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
     commit.epoch = request.producer_epoch;
     for (const auto& target : chunk)
       commit.items.push_back({target.where, Offset{static_cast<uint64_t>(target.asked->offset)},
-                              target.asked->metadata.value_or("")});
+                              target.asked->metadata.value_or(""), 0, target.asked->leader_epoch});
     auto task = start_commit(call.backend, std::move(commit), adds_group);
     const auto outcome = co_await task;
     if (!outcome.error && outcome.answer.refused.empty()) continue;

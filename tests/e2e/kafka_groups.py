@@ -51,6 +51,22 @@ def an_instance_id_is_free_after_its_member_has_left():
         same(heartbeat(connection, "second", instance_id="one")["assignment"], first["assignment"])
 
 
+def a_commit_keeps_its_leader_epoch():
+    def stored():
+        group = fetch_offsets(connection)
+        return group["error"] == 0 and group["topics"][0]["partitions"][0]
+
+    with c.Cluster(1) as k:
+        with wire.Connection(k, 1) as connection:
+            prepare(k, connection)
+            same(commit(connection, "", offset=5, leader_epoch=3, metadata="note"), 0)
+        k.dev("stop", 1)
+        k.dev("start", 1)
+        with wire.Connection(k, 1) as connection:
+            offset = c.wait_for("the group is loaded", stored, quietly=True)
+            same((offset["offset"], offset["leader_epoch"], offset["metadata"]), (5, 3, b"note"))
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -58,6 +74,7 @@ if __name__ == "__main__":
             for row in (
                 a_consumer_that_has_not_joined_commits_to_an_empty_group,
                 an_instance_id_is_free_after_its_member_has_left,
+                a_commit_keeps_its_leader_epoch,
             )
         }
     )
