@@ -420,6 +420,17 @@ const std::vector<BrokerSetting>& broker_settings() {
         .takes_units_of = OptionType::kDuration},
        reloadable<&BrokerConfig::kafka, &KafkaConfig::min_session_ms>(),
        {"group.min.session.timeout.ms", kInt}},
+      {{.name = "group.initial.rebalance.delay.ms",
+        .type = OptionType::kInteger,
+        .unit = "MS",
+        .fallback = "3000",
+        .min = 0,
+        .max = 1'800'000,
+        .help = "how long an empty classic Kafka group waits for further members; 0 by default "
+                "with --dev and in dev clusters",
+        .takes_units_of = OptionType::kDuration},
+       reloadable<&BrokerConfig::kafka, &KafkaConfig::initial_rebalance_delay_ms>(),
+       {"group.initial.rebalance.delay.ms", kInt}},
       {bytes_option("socket.request.max.bytes", "100MiB", 1024, kGiB,
                     "maximum size of a Kafka request; a larger one closes its connection; at most "
                     "an eighth of memory.budget"),

@@ -22,6 +22,7 @@ struct KafkaConfig {
   uint32_t default_partitions = 1;
   int64_t min_session_ms = 6000;  ///< of classic group members
   int64_t max_session_ms = 1'800'000;
+  int64_t initial_rebalance_delay_ms = 0;  ///< the setting's default is 3000
   uint64_t max_request_bytes = 100u << 20;
   uint64_t max_connections = 10'000;
   int64_t max_idle_ms = 600'000;

@@ -174,7 +174,8 @@ ErrorCode ClassicGroup::check_join(const kafka::JoinGroupRequest& request,
 }
 
 void ClassicGroup::join(const kafka::JoinGroupRequest& request, const KafkaClient& client,
-                        const std::string& new_id, KafkaReply<kafka::JoinGroupRequest> reply) {
+                        const std::string& new_id, KafkaReply<kafka::JoinGroupRequest> reply,
+                        int64_t initial_delay_ms) {
   const bool has_id = !request.member_id.empty();
   const bool is_known = members_.contains(request.member_id);
   const Member* previous =
@@ -194,6 +195,8 @@ void ClassicGroup::join(const kafka::JoinGroupRequest& request, const KafkaClien
   const bool is_restart = previous && !is_known;
   invited_.erase(id);
   if (is_restart) replace_static(previous->logged.id, id);
+  if (!previous && (members_.empty() || gathers_until_))
+    gathers_until_ = turn_.now.plus_ms(initial_delay_ms);
   Member& member = members_[id];
   const bool is_same = is_known && are_same_protocols(member.protocols, request.protocols);
   const int32_t rebalance_ms =
@@ -242,7 +245,9 @@ void ClassicGroup::finish_joining_if_due() {
   if (phase_ != GroupPhase::kRebalancing) return;
   const auto has_joined = [](const auto& entry) { return static_cast<bool>(entry.second.join); };
   const bool have_all_joined = invited_.empty() && std::ranges::all_of(members_, has_joined);
-  if (!have_all_joined && turn_.now < phase_ends_) return;
+  const bool gathers = !members_.empty() && gathers_until_ > turn_.now;
+  if ((!have_all_joined || gathers) && turn_.now < phase_ends_) return;
+  gathers_until_.reset();
   // A static member stays until its session ends.
   std::erase_if(members_, [](const auto& entry) {
     return !entry.second.join && entry.second.logged.instance.empty();

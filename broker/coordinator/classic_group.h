@@ -32,9 +32,11 @@ class ClassicGroup {
 
   ClassicGroup(const Turn& turn, Log log, const wire::ClassicGeneration& last);
 
-  /// `new_id` is used if the request has no member ID.
+  /// `new_id` is used if the request has no member ID. An empty group waits until no new member has
+  /// come for `initial_delay_ms`, and at most for the rebalance timeout.
   void join(const kafka::JoinGroupRequest& request, const KafkaClient& client,
-            const std::string& new_id, KafkaReply<kafka::JoinGroupRequest> reply);
+            const std::string& new_id, KafkaReply<kafka::JoinGroupRequest> reply,
+            int64_t initial_delay_ms = 0);
   void sync(const kafka::SyncGroupRequest& request, KafkaReply<kafka::SyncGroupRequest> reply);
   kafka::ErrorCode heartbeat(const kafka::HeartbeatRequest& request);
   /// A static member may be named by its instance alone.
@@ -92,10 +94,11 @@ class ClassicGroup {
   std::string leader_;
   std::map<std::string, Member> members_;
   std::map<std::string, Time>
-      invited_;                   ///< IDs given out with MEMBER_ID_REQUIRED, and their expiry
-  Time phase_ends_;               ///< members must have joined, or synced, by then
-  std::optional<Index> logging_;  ///< the entry that the waiting requests wait for
-  bool needs_logging_ = false;    ///< the group is empty, and the log refused to say so
+      invited_;                        ///< IDs given out with MEMBER_ID_REQUIRED, and their expiry
+  Time phase_ends_;                    ///< members must have joined, or synced, by then
+  std::optional<Time> gathers_until_;  ///< during the first rebalance of an empty group
+  std::optional<Index> logging_;       ///< the entry that the waiting requests wait for
+  bool needs_logging_ = false;         ///< the group is empty, and the log refused to say so
 };
 
 }  // namespace strandlog::broker

@@ -85,7 +85,7 @@ void Groups::handle(const kafka::JoinGroupRequest& request, const KafkaClient& c
   // Clients write the ID back as a string, so it must stay valid UTF-8.
   const std::string id = (prefix.size() <= kMaxMemberIdPrefix ? prefix : "member") + "-" +
                          random_.uuid<GroupId>().text();
-  group->join(request, client, id, std::move(reply));
+  group->join(request, client, id, std::move(reply), config_.kafka.initial_rebalance_delay_ms);
 }
 
 void Groups::handle(const kafka::SyncGroupRequest& request, const KafkaClient&,

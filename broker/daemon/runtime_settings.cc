@@ -58,6 +58,8 @@ void apply_runtime_settings(const OptionValues& values, BrokerConfig& config) {
   config.security.super_users = super_users_in(values);
   if (values.flag("dev") && values.origin("auto.create.topics.enable") == Origin::kDefault)
     config.kafka.auto_creates_topics = true;
+  if (values.flag("dev") && values.origin("group.initial.rebalance.delay.ms") == Origin::kDefault)
+    config.kafka.initial_rebalance_delay_ms = 0;
 }
 
 void apply_log_settings(const OptionValues& values) {

@@ -102,7 +102,8 @@ TEST(DevCluster, WritesOneConfigurationPerBroker) {
                        "\nlisten = 127.0.0.1:61010\nlisten.peer = 127.0.0.1:61110\n"
                        "seeds = 127.0.0.1:61100,127.0.0.1:61110\n"
                        "listen.kafka = 127.0.0.1:61011\nlisten.http = "
-                       "127.0.0.1:61012\nauto.create.topics.enable = true\n");
+                       "127.0.0.1:61012\nauto.create.topics.enable = "
+                       "true\ngroup.initial.rebalance.delay.ms = 0\n");
 }
 
 TEST(DevCluster, RefusesADirectoryWithoutOneOrWithDamage) {

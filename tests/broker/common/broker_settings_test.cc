@@ -20,7 +20,8 @@ TEST(BrokerSettings, DefaultsEqualThoseOfBrokerConfig) {
     if (value && use.get && use.get({}) != value->number) different.insert(option.name);
   }
   // Tests turn these on when they need them.
-  EXPECT_EQ(different, (std::set<std::string>{"balance.enable", "delete.grace"}));
+  EXPECT_EQ(different, (std::set<std::string>{"balance.enable", "delete.grace",
+                                              "group.initial.rebalance.delay.ms"}));
 }
 
 TEST(BrokerSettings, EachRowHasAFieldOfItsOwnThatHoldsItsRange) {

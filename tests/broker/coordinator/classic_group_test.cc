@@ -15,15 +15,16 @@ class ClassicGroupTest : public testing::Test {
   void join(const std::string& id, bool is_new, const std::optional<std::string>& instance = {},
             const std::string& protocol = "range") {
     joined_.erase(id);
-    group_->join({"g",
-                  kSessionMs,
-                  kRebalanceMs,
-                  is_new ? "" : id,
-                  instance,
-                  "consumer",
-                  {{protocol, "meta"}}},
-                 {"client", "host", 3}, id,
-                 [this, id](auto response) { joined_[id] = std::move(response); });
+    group_->join(
+        {"g",
+         kSessionMs,
+         kRebalanceMs,
+         is_new ? "" : id,
+         instance,
+         "consumer",
+         {{protocol, "meta"}}},
+        {"client", "host", 3}, id, [this, id](auto response) { joined_[id] = std::move(response); },
+        initial_delay_ms_);
   }
   /// A leader gives each member its own ID as the assignment.
   void sync(const std::string& id) {
@@ -61,6 +62,7 @@ class ClassicGroupTest : public testing::Test {
 
   Turn turn_{0};
   bool is_log_busy_ = false;
+  int64_t initial_delay_ms_ = 0;
   std::vector<wire::ClassicGeneration> log_;
   std::optional<ClassicGroup> group_{std::in_place, turn_, log(), wire::ClassicGeneration{}};
   std::map<std::string, kafka::JoinGroupResponse> joined_;
@@ -148,6 +150,23 @@ TEST_F(ClassicGroupTest, RetriesToLogThatItIsEmpty) {
   apply_log();
   EXPECT_TRUE(log_.back().members.empty());
   EXPECT_TRUE(group_->is_idle());
+}
+
+TEST_F(ClassicGroupTest, OnlyAnEmptyGroupWaitsForFurtherMembers) {
+  initial_delay_ms_ = 3000;
+  join("a", true);
+  pass_ms(2000);
+  join("b", true);
+  pass_ms(2999);
+  EXPECT_TRUE(joined_.empty());
+  pass_ms(1);
+  EXPECT_EQ(joined_.at("a").members.size(), 2u);
+  EXPECT_EQ(joined_.at("b").generation, 1);
+
+  join("c", true);
+  join("a", false);
+  join("b", false);
+  EXPECT_EQ(joined_.at("c").generation, 2);
 }
 
 }  // namespace

@@ -263,9 +263,10 @@ Result<int> DevCluster::number_of(const std::string& text) const {
 std::string DevCluster::config_text(int broker, const std::string& data, int clone) const {
   std::string seeds;
   for (int other = 1; other <= size(); ++other) seeds += (other == 1 ? "" : ",") + peer(other);
-  const std::string listeners = "listen.kafka = " + endpoint(broker, kKafkaPortOffset) +
-                                "\nlisten.http = " + endpoint(broker, kHttpPortOffset) +
-                                "\nauto.create.topics.enable = true\n";
+  const std::string listeners =
+      "listen.kafka = " + endpoint(broker, kKafkaPortOffset) +
+      "\nlisten.http = " + endpoint(broker, kHttpPortOffset) +
+      "\nauto.create.topics.enable = true\ngroup.initial.rebalance.delay.ms = 0\n";
   return "broker.id = " + std::to_string(broker) + "\ndata.dir = " + data +
          "\nlisten = " + endpoint(broker, clone) + "\nlisten.peer = " + peer(broker, clone) +
          "\nseeds = " + seeds + "\n" + (clone == 0 ? listeners : "") +
