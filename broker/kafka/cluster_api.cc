@@ -1,5 +1,6 @@
 // ApiVersions, Metadata, FindCoordinator and the requests that describe the cluster.
 #include "broker/kafka/apis.h"
+#include "broker/kafka/authorized_operations.h"
 #include "broker/kafka/partitions.h"
 #include "broker/kafka/topics.h"
 
@@ -161,6 +162,7 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
   const auto nodes = kafka_nodes(metadata);
   describe_brokers(metadata, recent_kafka_nodes(metadata, backend.health()), backend.config().id,
                    response);
+  if (request.include_cluster_operations) response.cluster_operations = cluster_operations(backend);
   std::set<BrokerId> alive;
   for (const auto& broker : metadata.brokers) {
     if (broker.alive) alive.insert(broker.address.broker);
@@ -171,6 +173,8 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     described.id = topic.id.bytes;
     described.is_internal = topic.name == wire::kGroupsTopic;
     if (topic.error) described.error = topic_error(topic.error->code);
+    if (request.include_topic_operations)
+      described.operations = topic_operations(backend, topic.name);
     for (const auto& partition : topic.partitions)
       described.partitions.push_back(kafka_partition(partition, nodes, alive));
   }
@@ -213,10 +217,12 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
                                            only.host, only.port};
 }
 
-Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call, kafka::DescribeClusterRequest) {
+Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call,
+                                           kafka::DescribeClusterRequest request) {
   auto task = describe_topics(call.backend, std::set<std::string>());
   const wire::MetadataAnswer metadata = co_await task;
   kafka::DescribeClusterResponse response;
+  if (request.include_operations) response.operations = cluster_operations(call.backend);
   describe_brokers(metadata, kafka_nodes(metadata), call.backend.config().id, response);
   co_return response;
 }

@@ -4,6 +4,7 @@
 #include "base/option_types.h"
 #include "broker/common/kafka_names.h"
 #include "broker/kafka/apis.h"
+#include "broker/kafka/authorized_operations.h"
 #include "broker/kafka/group_lookup.h"
 #include "wire/kafka/codec.h"
 
@@ -137,6 +138,7 @@ Task<kafka::DescribeGroupsResponse> serve(const KafkaCall& call,
     auto& described = response.groups.emplace_back();
     described.group = name;
     described.error = found.error;
+    if (request.include_operations) described.operations = group_operations(call.backend, name);
     described.state = found.state ? state_name(*found.state) : "Dead";
     if (!found.state) continue;
     described.protocol_type = protocol_type_of(*found.state);
@@ -158,6 +160,7 @@ Task<kafka::ConsumerGroupDescribeResponse> serve(const KafkaCall& call,
     auto& described = response.groups.emplace_back();
     described.group = name;
     described.error = found.error;
+    if (request.include_operations) described.operations = group_operations(call.backend, name);
     if (found.error != ErrorCode::kNone) continue;
     if (!found.state || !uses_consumer_protocol(*found.state)) {
       described.error = ErrorCode::kGroupIdNotFound;

@@ -380,6 +380,21 @@ TEST_F(Matrix, APatternMatchesOnlyTopicsWithAnAcl) {
   EXPECT_EQ(topics, 1u);
 }
 
+TEST_F(Matrix, AuthorizedOperationsFollowTheAcls) {
+  const security::KeyFile keys = create_user("reader");
+  const Right read{client::AclOperation::kRead, client::AclResource::kTopic, kSecretTopic};
+  ASSERT_TRUE(admin_.create_acls(acls_for("reader", {read}, false)).ok());
+  Session session("reader", keys);
+  const auto metadata =
+      session.kafka.front().call(kafka::MetadataRequest{.include_topic_operations = true});
+  ASSERT_TRUE(metadata);
+  ASSERT_EQ(metadata->topics.size(), 1u);
+  EXPECT_EQ(metadata->topics.front().operations, 1 << 3 | 1 << 8) << "read and describe";
+  const auto cluster = session.kafka.front().call(kafka::DescribeClusterRequest{true});
+  ASSERT_TRUE(cluster);
+  EXPECT_EQ(cluster->operations, 0);
+}
+
 TEST_F(Matrix, ARevocationEndsLiveConnections) {
   const security::KeyFile keys = create_user("revoked");
   allow_everything("revoked");
