@@ -107,6 +107,7 @@ strandlog_library(broker
     kafka/topic_configs.cc
     kafka/topics.cc
     kafka/topics_api.cc
+    kafka/transaction_admin_api.cc
     kafka/transactions_api.cc
     kafka/users_api.cc
     partition/fence.cc

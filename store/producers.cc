@@ -68,6 +68,17 @@ ProducerTable::Judgement ProducerTable::judge(const ProducerBatch& batch) const 
   return {Verdict::kWritten, Batch{oldest.index, kForgotten, batch.first, batch.records}};
 }
 
+std::map<int64_t, ProducerTable::Summary> ProducerTable::summaries() const {
+  std::map<int64_t, Summary> all;
+  for (const auto& [id, producer] : producers_) {
+    Summary& summary = all[id] = {producer.epoch, -1, producer.written_ms};
+    if (producer.batches.empty()) continue;
+    const Batch& last = producer.batches.back();
+    summary.last_sequence = ProducerBatch{id, producer.epoch, last.first, last.records - 1}.next();
+  }
+  return all;
+}
+
 // One more than the window: when all that was on its way is cut off again, what was acknowledged
 // before it still tells where the sequence goes on.
 void ProducerTable::add(const EntryHeader& header, ByteView body) {

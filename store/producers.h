@@ -83,6 +83,14 @@ class ProducerTable {
   /// As it was when that entry was the last, as far as it matters to who goes on from there.
   ProducerTable up_to(Index last) const;
 
+  struct Summary {
+    int16_t epoch = 0;
+    int32_t last_sequence = -1;
+    int64_t written_ms = -1;
+  };
+  /// By producer ID.
+  std::map<int64_t, Summary> summaries() const;
+
   const TransactionTable& transactions() const { return transactions_; }
   /// The entries up to `last` are gone.
   void trim(Index last) { transactions_.trim(last); }

@@ -155,6 +155,7 @@ struct AlterTopicRequest {
 /// broker's own replica has, if there is one: then it is the only one in `replicas`.
 struct DescribePartitionsRequest {
   std::vector<TopicPartition> items;
+  bool lists_producers = false;  ///< only inside a broker, never encoded
   bool operator==(const DescribePartitionsRequest&) const = default;
 };
 
@@ -451,6 +452,14 @@ enum class ReplicaCondition : uint8_t {
 };
 
 struct DescribePartitionsAnswer {
+  struct Producer {
+    int64_t id = -1;
+    int16_t epoch = 0;
+    int32_t last_sequence = -1;
+    int64_t written_ms = -1;
+    std::optional<Offset> transaction_start = {};
+    bool operator==(const Producer&) const = default;
+  };
   struct Replica {
     BrokerId broker;
     Uid uid;
@@ -468,6 +477,7 @@ struct DescribePartitionsAnswer {
     uint64_t bytes = 0;
     Offset compacted_to = {};  ///< the end of the compacted prefix; 0: there is none
     std::vector<TransactionRange> open_transactions = {};  ///< the oldest 16
+    std::vector<Producer> producers = {};  ///< with `lists_producers`; never encoded
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -335,8 +335,10 @@ Result<void> AccessRules::check(wire::DescribePartitionsRequest& request) {
     if (!answer) return;
     for (auto& item : answer->items) {
       const CatalogTopic* topic = catalog.topic(item.where.topic);
-      if (!topic || !authorizer.allows(principal, Access::topic(Operation::kRead, topic->name)))
+      if (!topic || !authorizer.allows(principal, Access::topic(Operation::kRead, topic->name))) {
         item.open_transactions.clear();
+        item.producers.clear();
+      }
     }
   });
   return on_items<wire::DescribePartitionsAnswer>(Operation::kDescribe, request.items);

@@ -73,6 +73,20 @@ uint64_t bytes_up_to(Index match, Index start, const std::vector<store::LogPiece
   return bytes;
 }
 
+// The table may have forgotten the producer of a transaction that is still open.
+std::vector<wire::DescribePartitionsAnswer::Producer> producers_of(
+    const store::ProducerTable& table) {
+  auto summaries = table.summaries();
+  const auto& open = table.transactions().open();
+  for (const auto& [id, transaction] : open) summaries[id].epoch = transaction.epoch;
+  std::vector<wire::DescribePartitionsAnswer::Producer> producers;
+  for (const auto& [id, summary] : summaries) {
+    producers.push_back({id, summary.epoch, summary.last_sequence, summary.written_ms});
+    if (open.contains(id)) producers.back().transaction_start = open.at(id).first_offset;
+  }
+  return producers;
+}
+
 }  // namespace
 
 // Only the catalog's leader, and only with a majority's word, says that a topic does not exist, or
@@ -217,7 +231,11 @@ void Admin::handle(const ReplyTo& to, const wire::DescribePartitionsRequest& req
                        " partitions; this one names " + std::to_string(request.items.size()));
   }
   wire::DescribePartitionsAnswer answer;
-  for (const auto& where : request.items) answer.items.push_back(describe(where));
+  for (const auto& where : request.items) {
+    answer.items.push_back(describe(where));
+    const Replica* leader = request.lists_producers ? locator_.leading(where).replica : nullptr;
+    if (leader) answer.items.back().producers = producers_of(leader->stored->producers);
+  }
   to.answer(std::move(answer));
 }
 

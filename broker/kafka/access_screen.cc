@@ -182,6 +182,21 @@ class KafkaRules {
       return in_all_partitions(request, request.topics, ErrorCode::kGroupAuthorizationFailed);
     return on_partitions(request, Operation::kRead);
   }
+  Screened<kafka::DescribeProducersRequest> rule(kafka::DescribeProducersRequest& request) const {
+    return on_partitions(request, Operation::kRead);
+  }
+  Screened<kafka::WriteTxnMarkersRequest> rule(kafka::WriteTxnMarkersRequest& request) const {
+    if (backend_.authorize(Access::cluster(Operation::kAlter)).ok()) return {};
+    kafka::WriteTxnMarkersResponse response;
+    for (const auto& marker : request.markers) {
+      response.markers.push_back({marker.producer_id});
+      for (const auto& topic : marker.topics)
+        response.markers.back().topics.push_back(
+            with_partition_errors<kafka::WriteTxnMarkersResponse::Topic>(
+                topic, ErrorCode::kClusterAuthorizationFailed));
+    }
+    return {response};
+  }
   // The Dispatcher checks each ID, and filters the listing.
   Screened<kafka::DescribeTransactionsRequest> rule(kafka::DescribeTransactionsRequest&) const {
     return {};

@@ -121,6 +121,12 @@ Task<kafka::ConsumerGroupDescribeResponse> serve(const KafkaCall& call,
                                                  kafka::ConsumerGroupDescribeRequest request);
 Task<kafka::DeleteGroupsResponse> serve(const KafkaCall& call, kafka::DeleteGroupsRequest request);
 
+// transaction_admin_api.cc
+Task<kafka::DescribeProducersResponse> serve(const KafkaCall& call,
+                                             kafka::DescribeProducersRequest request);
+Task<kafka::WriteTxnMarkersResponse> serve(const KafkaCall& call,
+                                           kafka::WriteTxnMarkersRequest request);
+
 // acls_api.cc
 Task<kafka::DescribeAclsResponse> serve(const KafkaCall& call, kafka::DescribeAclsRequest request);
 Task<kafka::CreateAclsResponse> serve(const KafkaCall& call, kafka::CreateAclsRequest request);

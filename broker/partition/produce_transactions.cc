@@ -66,6 +66,8 @@ Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersR
     if (open == transactions.open().end())
       return Error{Code::kConflict, "producer " + std::to_string(request.producer) +
                                         " has no open transaction in this partition"};
+    if (request.checks_epoch && request.epoch < open->second.epoch)
+      return Error{Code::kFenced, "the open transaction has a later epoch"};
     marker = {request.producer, open->second.epoch, ended ? ended->serial : 0, false};
   } else if (ended != nullptr && ended->serial >= request.serial) {
     // A repeated marker would end the producer's next transaction.

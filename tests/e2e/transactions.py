@@ -266,6 +266,26 @@ def a_replaced_connection_cannot_end_a_transaction():
         expect_offset(k, 2)
 
 
+def an_operator_finds_and_aborts_a_transaction():
+    def described():
+        response = table.call(connection, "DescribeProducers", topics=topics)
+        (one,) = response["topics"][0]["partitions"][0]["producers"]
+        return one["id"], one["last_sequence"], one["transaction_start"]
+
+    def end(**fields):
+        response = table.call(
+            connection, "WriteTxnMarkers", markers=[producer.ids | {"topics": topics} | fields]
+        )
+        return response["markers"][0]["topics"][0]["partitions"][0]["error"]
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        producer, topics = BareProducer(k, connection), [{"name": "t", "partitions": [0]}]
+        c.wait_for("the record is stored", lambda: producer.produce(connection, 12, b"a") == 0, quietly=True)
+        c.require((end(commits=True), end(producer_epoch=-1)) == (42, 47), "a wrong marker was accepted")
+        c.require(described() == (producer.ids["producer_id"], 0, 0), described())
+        c.require(end() == 0 and described()[2] == -1, "the transaction is still open")
+
+
 def silence_after_add_offsets_closes_only_that_connection():
     with c.Cluster(1) as k, wire.Connection(k, 1) as stuck, wire.Connection(k, 1) as newer:
         producer = BareProducer(k, stuck)
@@ -333,6 +353,7 @@ if __name__ == "__main__":
         a_late_batch_opens_no_transaction,
         version_2_gives_each_transaction_an_epoch,
         a_replaced_connection_cannot_end_a_transaction,
+        an_operator_finds_and_aborts_a_transaction,
         silence_after_add_offsets_closes_only_that_connection,
         metadata_lists_a_broker_that_has_just_died,
         a_killed_replay_repeats_nothing,

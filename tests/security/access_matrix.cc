@@ -70,6 +70,7 @@ void collect_errors(const Message& message, std::set<int>& errors) {
   if constexpr (requires { message.results; }) in_all(message.results);
   if constexpr (requires { message.coordinators; }) in_all(message.coordinators);
   if constexpr (requires { message.transactions; }) in_all(message.transactions);
+  if constexpr (requires { message.markers; }) in_all(message.markers);
   if constexpr (requires { message.users; }) in_all(message.users);
   if constexpr (requires { message.entries.begin(); }) in_all(message.entries);
 }

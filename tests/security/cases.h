@@ -373,6 +373,12 @@ class Cases {
       Type<kafka::ListPartitionReassignmentsRequest>) const {
     return {{{}, {cluster(kDescribe)}}};
   }
+  List<kafka::DescribeProducersRequest> of(Type<kafka::DescribeProducersRequest>) const {
+    return {{{{{kSecretTopic, {0}}}}, {topic(kRead)}}};
+  }
+  List<kafka::WriteTxnMarkersRequest> of(Type<kafka::WriteTxnMarkersRequest>) const {
+    return {{{{{1, 0, false, {{kSecretTopic, {0}}}}}}, {cluster(kAlter)}}};
+  }
   List<kafka::DescribeAclsRequest> of(Type<kafka::DescribeAclsRequest>) const {
     return {{{1, {}, 1, {}, {}, 1, 1}, {cluster(kDescribe)}}};
   }

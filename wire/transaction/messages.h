@@ -100,6 +100,9 @@ struct WriteMarkersRequest {
   bool commits = false;
   std::vector<TopicPartition> partitions = {};
   std::string group = {};
+  /// Only inside a broker, never encoded. An operator's abort spares a transaction of a later
+  /// epoch.
+  bool checks_epoch = false;
   bool operator==(const WriteMarkersRequest&) const = default;
 };
 
