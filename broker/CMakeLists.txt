@@ -102,6 +102,7 @@ strandlog_library(broker
     kafka/membership_api.cc
     kafka/offsets_api.cc
     kafka/produce_api.cc
+    kafka/quorum_api.cc
     kafka/quotas_api.cc
     kafka/reassignment_api.cc
     kafka/topic_configs.cc

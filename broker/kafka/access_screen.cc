@@ -206,6 +206,12 @@ class KafkaRules {
   }
 
   // ---- the cluster
+  Screened<kafka::DescribeQuorumRequest> rule(kafka::DescribeQuorumRequest& request) const {
+    return on_cluster(request, Operation::kDescribe);
+  }
+  Screened<kafka::UpdateFeaturesRequest> rule(kafka::UpdateFeaturesRequest& request) const {
+    return on_cluster(request, Operation::kAlter);
+  }
   Screened<kafka::DescribeLogDirsRequest> rule(kafka::DescribeLogDirsRequest& request) const {
     return on_cluster(request, Operation::kDescribe);
   }

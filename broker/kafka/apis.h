@@ -127,6 +127,12 @@ Task<kafka::DescribeProducersResponse> serve(const KafkaCall& call,
 Task<kafka::WriteTxnMarkersResponse> serve(const KafkaCall& call,
                                            kafka::WriteTxnMarkersRequest request);
 
+// quorum_api.cc
+Task<kafka::DescribeQuorumResponse> serve(const KafkaCall& call,
+                                          kafka::DescribeQuorumRequest request);
+Task<kafka::UpdateFeaturesResponse> serve(const KafkaCall& call,
+                                          kafka::UpdateFeaturesRequest request);
+
 // acls_api.cc
 Task<kafka::DescribeAclsResponse> serve(const KafkaCall& call, kafka::DescribeAclsRequest request);
 Task<kafka::CreateAclsResponse> serve(const KafkaCall& call, kafka::CreateAclsRequest request);

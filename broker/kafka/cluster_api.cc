@@ -1,6 +1,7 @@
 // ApiVersions, Metadata, FindCoordinator and the requests that describe the cluster.
 #include "broker/kafka/apis.h"
 #include "broker/kafka/authorized_operations.h"
+#include "broker/kafka/features.h"
 #include "broker/kafka/partitions.h"
 #include "broker/kafka/topics.h"
 
@@ -137,12 +138,10 @@ Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersions
     constexpr kafka::Api api = decltype(type)::type::kApi;
     response.apis.push_back({api.key, api.min_version, api.max_version});
   });
-  // A producer uses transaction version 2 with all brokers as soon as one has named it.
-  if (const uint32_t level = call.backend.catalog().feature_level();
-      level >= kLevelTransactionEpochs) {
-    response.supported_features.push_back({"transaction.version", 1, 2});
-    response.features_epoch = level;
-    response.features.push_back({"transaction.version", 2, 2});
+  response.features_epoch = call.backend.catalog().feature_level();
+  for (const auto& [name, level, max_level] : kafka_features(call.backend.catalog())) {
+    response.supported_features.push_back({name, 1, max_level});
+    response.features.push_back({name, level, level});
   }
   co_return response;
 }

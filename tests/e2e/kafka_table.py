@@ -10,7 +10,16 @@ GENERATOR = runpy.run_path(os.path.join(c.ROOT, "wire/kafka/generate.py"))
 _apis, _messages = GENERATOR["parse"](GENERATOR["TABLE"].read_text())
 APIS = {api.name: api for api in _apis}
 STRUCTS = {message.name: message.structs for message in _messages}
-NUMBERS = {"bool": "?", "int8": "b", "int16": "h", "error": "h", "int32": "i", "int64": "q", "float64": "d"}
+NUMBERS = {
+    "bool": "?",
+    "int8": "b",
+    "int16": "h",
+    "uint16": "H",
+    "error": "h",
+    "int32": "i",
+    "int64": "q",
+    "float64": "d",
+}
 
 
 class Encoded(bytes):

@@ -379,6 +379,12 @@ class Cases {
   List<kafka::WriteTxnMarkersRequest> of(Type<kafka::WriteTxnMarkersRequest>) const {
     return {{{{{1, 0, false, {{kSecretTopic, {0}}}}}}, {cluster(kAlter)}}};
   }
+  List<kafka::DescribeQuorumRequest> of(Type<kafka::DescribeQuorumRequest>) const {
+    return {{{{{"__cluster_metadata", {{0}}}}}, {cluster(kDescribe)}}};
+  }
+  List<kafka::UpdateFeaturesRequest> of(Type<kafka::UpdateFeaturesRequest>) const {
+    return {{{1000, {{"group.version", 1}}}, {cluster(kAlter)}}};
+  }
   List<kafka::DescribeAclsRequest> of(Type<kafka::DescribeAclsRequest>) const {
     return {{{1, {}, 1, {}, {}, 1, 1}, {cluster(kDescribe)}}};
   }

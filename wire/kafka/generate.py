@@ -15,6 +15,7 @@ PRIMITIVES = {
     "bool": "bool",
     "int8": "int8_t",
     "int16": "int16_t",
+    "uint16": "uint16_t",
     "int32": "int32_t",
     "int64": "int64_t",
     "float64": "double",

@@ -91,6 +91,7 @@ enum class ErrorCode : int16_t {
   kResourceNotFound = 91,
   kDuplicateResource = 92,
   kUnacceptableCredential = 93,
+  kInvalidUpdateVersion = 95,
   kUnknownTopicId = 100,
   kTransactionalIdNotFound = 105,
   kUnreleasedInstanceId = 111,
