@@ -93,6 +93,17 @@ class KafkaRules {
 
   // ---- topics and configs
   Screened<kafka::MetadataRequest> rule(kafka::MetadataRequest& request) const;
+  Screened<kafka::DescribeTopicPartitionsRequest> rule(
+      kafka::DescribeTopicPartitionsRequest& request) const {
+    auto screened = on_topics(request, Operation::kDescribe);
+    if (screened.amend && request.topics.empty())
+      screened.refusal.emplace();  // none would mean all
+    return screened;
+  }
+  Screened<kafka::ListConfigResourcesRequest> rule(
+      kafka::ListConfigResourcesRequest& request) const {
+    return on_cluster(request, Operation::kDescribeConfigs);
+  }
   Screened<kafka::CreateTopicsRequest> rule(kafka::CreateTopicsRequest& request) const {
     if (authorizer().allows(backend_.principal(), Access::cluster(Operation::kCreate))) return {};
     return on_topics(request, Operation::kCreate);
@@ -334,11 +345,14 @@ class KafkaRules {
   }
   template <class Request, class Entry = typename Request::Response::Topic>
   Screened<Request> on_topics(Request& request, Operation operation) const {
-    return remove_denied<Request>(
-        request.topics, &Request::Response::topics, [&](const auto& topic) -> std::optional<Entry> {
-          if (may(operation, topic.name)) return std::nullopt;
-          return Entry{.name = topic.name, .error = ErrorCode::kTopicAuthorizationFailed};
-        });
+    return remove_denied<Request>(request.topics, &Request::Response::topics,
+                                  [&](const auto& topic) -> std::optional<Entry> {
+                                    if (may(operation, topic.name)) return std::nullopt;
+                                    Entry entry;
+                                    entry.name = topic.name;
+                                    entry.error = ErrorCode::kTopicAuthorizationFailed;
+                                    return entry;
+                                  });
   }
   template <class Request, class Entry = typename Request::Response::Group>
   Screened<Request> on_groups(Request& request, Operation operation) const {

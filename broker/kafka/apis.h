@@ -67,6 +67,8 @@ Task<kafka::DeleteRecordsResponse> serve(const KafkaCall& call,
                                          kafka::DeleteRecordsRequest request);
 
 // cluster_api.cc
+Task<kafka::DescribeTopicPartitionsResponse> serve(const KafkaCall& call,
+                                                   kafka::DescribeTopicPartitionsRequest request);
 Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersionsRequest request);
 Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataRequest request);
 Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
@@ -92,6 +94,8 @@ Task<kafka::ListPartitionReassignmentsResponse> serve(
     const KafkaCall& call, kafka::ListPartitionReassignmentsRequest request);
 
 // configs_api.cc
+Task<kafka::ListConfigResourcesResponse> serve(const KafkaCall& call,
+                                               kafka::ListConfigResourcesRequest request);
 Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
                                            kafka::DescribeConfigsRequest request);
 Task<kafka::AlterConfigsResponse> serve(const KafkaCall& call, kafka::AlterConfigsRequest request);

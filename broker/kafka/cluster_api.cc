@@ -108,6 +108,38 @@ kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::P
   return described;
 }
 
+std::set<BrokerId> alive_brokers(const wire::MetadataAnswer& metadata) {
+  std::set<BrokerId> alive;
+  for (const auto& broker : metadata.brokers) {
+    if (broker.alive) alive.insert(broker.address.broker);
+  }
+  return alive;
+}
+
+/// Kafka's names of the topics from the cursor on, and of one more than `limit` partitions need.
+std::set<std::string> page_of_topics(const Backend& backend,
+                                     const kafka::DescribeTopicPartitionsRequest& request,
+                                     size_t limit) {
+  std::set<std::string> names;
+  for (const auto& topic : request.topics) names.insert(topic.name);
+  if (names.empty()) {
+    for (const auto& [name, id] : backend.catalog().topic_names()) {
+      if (backend.security().authorizer.allows(backend.principal(),
+                                               Access::topic(security::Operation::kDescribe, name)))
+        names.insert(translate_topic_name(name));
+    }
+  }
+  if (request.cursor) names.erase(names.begin(), names.lower_bound(request.cursor->topic));
+  auto next = names.begin();
+  for (size_t partitions = 0; next != names.end() && partitions <= limit; ++next) {
+    const CatalogTopic* topic = backend.catalog().topic_named(translate_topic_name(*next));
+    if (!request.cursor || *next != request.cursor->topic)
+      partitions += topic ? topic->partitions.size() : 1;
+  }
+  names.erase(next, names.end());
+  return names;
+}
+
 std::vector<wire::TopicPartition> local_partitions(const Backend& backend,
                                                    const kafka::DescribeLogDirsRequest& request) {
   std::map<std::string, std::set<int32_t>> wanted;
@@ -162,10 +194,7 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
   describe_brokers(metadata, recent_kafka_nodes(metadata, backend.health()), backend.config().id,
                    response);
   if (request.include_cluster_operations) response.cluster_operations = cluster_operations(backend);
-  std::set<BrokerId> alive;
-  for (const auto& broker : metadata.brokers) {
-    if (broker.alive) alive.insert(broker.address.broker);
-  }
+  const std::set<BrokerId> alive = alive_brokers(metadata);
   for (const auto& topic : metadata.topics) {
     auto& described = response.topics.emplace_back();
     described.name = translate_topic_name(topic.name);
@@ -176,6 +205,55 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
       described.operations = topic_operations(backend, topic.name);
     for (const auto& partition : topic.partitions)
       described.partitions.push_back(kafka_partition(partition, nodes, alive));
+  }
+  co_return response;
+}
+
+// A topic with an error counts as one partition, so that a page always ends.
+Task<kafka::DescribeTopicPartitionsResponse> serve(const KafkaCall& call,
+                                                   kafka::DescribeTopicPartitionsRequest request) {
+  constexpr int32_t kMaxPartitionsPerPage = 2000;
+  auto left = static_cast<size_t>(std::clamp(request.partition_limit, 1, kMaxPartitionsPerPage));
+  std::set<std::string> names;
+  for (const std::string& name : page_of_topics(call.backend, request, left))
+    names.insert(translate_topic_name(name));
+  wire::MetadataAnswer metadata = co_await describe_topics(call.backend, names);
+  std::ranges::sort(metadata.topics, {},
+                    [](const auto& topic) { return translate_topic_name(topic.name); });
+  const auto nodes = kafka_nodes(metadata);
+  const std::set<BrokerId> alive = alive_brokers(metadata);
+  kafka::DescribeTopicPartitionsResponse response;
+  for (const auto& topic : metadata.topics) {
+    const std::string name = translate_topic_name(topic.name);
+    const bool continues = request.cursor && request.cursor->topic == name;
+    size_t next = continues ? static_cast<size_t>(std::max(request.cursor->partition, 0)) : 0;
+    if (left == 0) {
+      response.next = kafka::DescribeTopicPartitionsResponse::Cursor{name, 0};
+      break;
+    }
+    response.topics.push_back({topic.error ? topic_error(topic.error->code) : ErrorCode::kNone,
+                               name,
+                               topic.id.bytes,
+                               topic.name == wire::kGroupsTopic,
+                               {},
+                               topic_operations(call.backend, topic.name)});
+    if (topic.partitions.empty()) --left;
+    for (; next < topic.partitions.size() && left > 0; ++next, --left) {
+      auto one = kafka_partition(topic.partitions[next], nodes, alive);
+      response.topics.back().partitions.push_back({ErrorCode::kNone,
+                                                   one.index,
+                                                   one.leader,
+                                                   one.leader_epoch,
+                                                   std::move(one.replicas),
+                                                   std::move(one.isr),
+                                                   {},
+                                                   {},
+                                                   std::move(one.offline)});
+    }
+    if (next >= topic.partitions.size()) continue;
+    response.next =
+        kafka::DescribeTopicPartitionsResponse::Cursor{name, static_cast<int32_t>(next)};
+    break;
   }
   co_return response;
 }

@@ -206,6 +206,27 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
   co_return response;
 }
 
+// Version 0 lists subscriptions to client metrics, of which there are none.
+Task<kafka::ListConfigResourcesResponse> serve(const KafkaCall& call,
+                                               kafka::ListConfigResourcesRequest request) {
+  constexpr int8_t kLoggerResource = 8, kMetricsResource = 16, kGroupResource = 32;
+  kafka::ListConfigResourcesResponse response;
+  std::set<int8_t> types(request.types.begin(), request.types.end());
+  if (types.empty() && call.client.version > 0) types = {kTopicResource, kBrokerResource};
+  for (const int8_t type : types) {
+    if (type == kTopicResource) {
+      for (const auto& [name, id] : call.backend.catalog().topic_names())
+        response.resources.push_back({translate_topic_name(name), type});
+    } else if (type == kBrokerResource) {
+      for (const auto& [id, broker] : call.backend.catalog().brokers())
+        response.resources.push_back({std::to_string(id.value), type});
+    } else if (type != kLoggerResource && type != kMetricsResource && type != kGroupResource) {
+      co_return kafka::ListConfigResourcesResponse{0, ErrorCode::kUnsupportedVersion};
+    }
+  }
+  co_return response;
+}
+
 Task<kafka::AlterConfigsResponse> serve(const KafkaCall& call, kafka::AlterConfigsRequest request) {
   return alter_all(call, std::move(request));
 }

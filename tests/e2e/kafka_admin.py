@@ -27,5 +27,30 @@ def the_quorum_and_the_features_are_described():
         c.require(b"feature.level.max" in update(0)["message"], "the refusal names no other way")
 
 
+def pages_hold_every_partition_once():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        sizes = {"A": 3, "a": 7, "b": 2, "c": 1}
+        for name, count in sizes.items():
+            k.on_cluster("topic", "create", name, "-p", str(count))
+        wanted = [(name.encode(), index) for name, count in sizes.items() for index in range(count)]
+        for limit in (1, 3, 5, 2000):
+            listed, cursor = [], None
+            while not listed or cursor:
+                page = table.call(connection, "DescribeTopicPartitions", partition_limit=limit, cursor=cursor)
+                items = [
+                    (topic["name"], one["index"]) for topic in page["topics"] for one in topic["partitions"]
+                ]
+                c.require(0 < len(items) <= limit, page)
+                listed, cursor = listed + items, page["next"]
+            same(listed, wanted)
+        resources = table.call(connection, "ListConfigResources")["resources"]
+        same([one["name"].decode() for one in resources], [*sizes, "1"])
+
+
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (the_quorum_and_the_features_are_described,)})
+    c.main(
+        {
+            row.__name__: row
+            for row in (the_quorum_and_the_features_are_described, pages_hold_every_partition_once)
+        }
+    )

@@ -60,6 +60,8 @@ class Codec:
         if one.type == "uuid":
             return value or bytes(16)
         if one.type not in ("string", "bytes", "records"):
+            if one.is_nullable and not one.is_array:
+                return b"\xff" if value is None else b"\1" + self.structure(one.type, value)
             return self.structure(one.type, value or {})
         form = "h" if one.type == "string" else "i"
         if value is None and one.is_nullable and not one.is_array:

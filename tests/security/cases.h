@@ -385,6 +385,14 @@ class Cases {
   List<kafka::UpdateFeaturesRequest> of(Type<kafka::UpdateFeaturesRequest>) const {
     return {{{1000, {{"group.version", 1}}}, {cluster(kAlter)}}};
   }
+  List<kafka::DescribeTopicPartitionsRequest> of(
+      Type<kafka::DescribeTopicPartitionsRequest>) const {
+    return {{{{{kSecretTopic}}}, {topic(kDescribe)}},
+            {{}, {topic(kDescribe, "*")}, Without::kFiltered}};
+  }
+  List<kafka::ListConfigResourcesRequest> of(Type<kafka::ListConfigResourcesRequest>) const {
+    return {{{}, {cluster(kDescribeConfigs)}}};
+  }
   List<kafka::DescribeAclsRequest> of(Type<kafka::DescribeAclsRequest>) const {
     return {{{1, {}, 1, {}, {}, 1, 1}, {cluster(kDescribe)}}};
   }
