@@ -13,6 +13,7 @@ using wire::GroupPhase;
 using OfferedProtocol = kafka::JoinGroupRequest::Protocol;
 
 constexpr int16_t kFirstVersionThatNeedsAnId = 4;
+constexpr int16_t kFirstVersionThatSkipsAssignment = 9;
 
 const OfferedProtocol* find_protocol(const std::vector<OfferedProtocol>& protocols,
                                      const std::string& name) {
@@ -210,6 +211,7 @@ void ClassicGroup::join(const kafka::JoinGroupRequest& request, const KafkaClien
                    {},
                    member.logged.assignment};
   member.protocols = request.protocols;
+  member.can_skip_assignment = client.version >= kFirstVersionThatSkipsAssignment;
   if (member.join)
     member.join({.error = ErrorCode::kRebalanceInProgress});  // from an older connection
   member.join = std::move(reply);
@@ -289,13 +291,16 @@ std::string ClassicGroup::elect_protocol() const {
   return winner == votes.end() ? "" : winner->first;
 }
 
-// A restarted static leader must not assign, because the other members would not hear of it.
-void ClassicGroup::respond_to_join(Member& member, bool may_lead) {
+// A restarted static leader must not assign, because the other members would not hear of it. A
+// client that cannot be told so (KIP-814) is told that another member leads.
+void ClassicGroup::respond_to_join(Member& member, bool may_assign) {
   const bool leads = member.logged.id == leader_;
+  const bool may_lead = may_assign || member.can_skip_assignment;
   kafka::JoinGroupResponse response{.generation = generation_,
                                     .protocol_type = protocol_type_,
                                     .protocol = protocol_,
                                     .leader = leads && !may_lead ? "replaced-" + leader_ : leader_,
+                                    .skips_assignment = leads && may_lead && !may_assign,
                                     .member_id = member.logged.id};
   if (leads && may_lead) {
     for (wire::ClassicMember& other : current().members) {

@@ -68,6 +68,7 @@ class ClassicGroup {
     KafkaReply<kafka::JoinGroupRequest> join;  ///< set while the request waits
     KafkaReply<kafka::SyncGroupRequest> sync;  ///< set while the request waits
     bool has_synced = true;                    ///< in this generation
+    bool can_skip_assignment = false;          ///< by the version of its last join
   };
 
   kafka::ErrorCode check_join(const kafka::JoinGroupRequest& request, const Member* replaced) const;
@@ -81,7 +82,7 @@ class ClassicGroup {
   Time rebalance_deadline() const;
   void finish_joining_if_due();
   std::string elect_protocol() const;
-  void respond_to_join(Member& member, bool may_lead);
+  void respond_to_join(Member& member, bool may_assign);
   void respond_to_sync(Member& member, kafka::ErrorCode error);
   void log_generation();
 

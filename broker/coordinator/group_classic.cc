@@ -116,7 +116,7 @@ void Groups::handle(const kafka::LeaveGroupRequest& request, const KafkaClient& 
   if (client.version < kFirstVersionWithMembers) {
     response.error = group ? group->leave(request.member_id, {}) : error;
   } else if (group || error == ErrorCode::kUnknownMemberId) {
-    for (const auto& [id, instance] : request.members) {
+    for (const auto& [id, instance, reason] : request.members) {
       response.members.push_back({id, instance, group ? group->leave(id, instance) : error});
     }
   } else {

@@ -1,4 +1,5 @@
 // ApiVersions, Metadata, FindCoordinator and the requests that describe the cluster.
+#include "broker/common/counters.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/authorized_operations.h"
 #include "broker/kafka/features.h"
@@ -108,6 +109,16 @@ kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::P
   return described;
 }
 
+// KIP-1242: a client whose metadata has led it to another broker or cluster must bootstrap again.
+ErrorCode check_destination(const Backend& backend, const kafka::ApiVersionsRequest& request) {
+  if (request.cluster_id.has_value() != (request.node_id != -1)) return ErrorCode::kInvalidRequest;
+  const auto& founding = backend.catalog().founding();
+  if (!request.cluster_id || !founding) return ErrorCode::kNone;
+  const bool is_meant = *request.cluster_id == founding->cluster.text() &&
+                        request.node_id == node_id(backend.config().id);
+  return is_meant ? ErrorCode::kNone : ErrorCode::kRebootstrapRequired;
+}
+
 std::set<BrokerId> alive_brokers(const wire::MetadataAnswer& metadata) {
   std::set<BrokerId> alive;
   for (const auto& broker : metadata.brokers) {
@@ -164,8 +175,10 @@ std::vector<wire::TopicPartition> local_partitions(const Backend& backend,
 
 }  // namespace
 
-Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersionsRequest) {
+Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersionsRequest request) {
   kafka::ApiVersionsResponse response;
+  response.error = check_destination(call.backend, request);
+  if (response.error != ErrorCode::kNone) co_return response;
   kafka::AllRequests::for_each([&](auto type) {
     constexpr kafka::Api api = decltype(type)::type::kApi;
     response.apis.push_back({api.key, api.min_version, api.max_version});
@@ -296,11 +309,22 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
 
 Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call,
                                            kafka::DescribeClusterRequest request) {
+  constexpr int8_t kBrokerEndpoint = 1, kControllerEndpoint = 2;
   auto task = describe_topics(call.backend, std::set<std::string>());
   const wire::MetadataAnswer metadata = co_await task;
   kafka::DescribeClusterResponse response;
   if (request.include_operations) response.operations = cluster_operations(call.backend);
-  describe_brokers(metadata, kafka_nodes(metadata), call.backend.config().id, response);
+  if (request.endpoint_type != kBrokerEndpoint) {
+    response.error = request.endpoint_type == kControllerEndpoint
+                         ? ErrorCode::kMismatchedEndpointType
+                         : ErrorCode::kUnsupportedEndpointType;
+    response.message = "the controller has no listener of its own: use --bootstrap-server";
+    co_return response;
+  }
+  const auto reachable = kafka_nodes(metadata);
+  describe_brokers(metadata, request.include_fenced ? all_kafka_nodes(metadata) : reachable,
+                   call.backend.config().id, response);
+  for (auto& broker : response.brokers) broker.is_fenced = !reachable.contains(broker.id);
   co_return response;
 }
 
@@ -321,8 +345,17 @@ Task<kafka::DescribeLogDirsResponse> serve(const KafkaCall& call,
             {static_cast<int32_t>(item.where.partition), static_cast<int64_t>(item.bytes)});
     }
   }
+  auto asking =
+      call.broker.call<wire::StatusAnswer>(wire::StatusRequest{}, call.backend.deadline_after(0));
+  auto status = co_await asking;
+  const uint64_t capacity = status.answer.counters[counter_name("disk_capacity_bytes")];
+  const uint64_t used = std::min(capacity, status.answer.counters[counter_name("disk_logs_bytes")]);
   kafka::DescribeLogDirsResponse response;
   auto& directory = response.directories.emplace_back();
+  directory.total_bytes = static_cast<int64_t>(capacity);
+  directory.usable_bytes = static_cast<int64_t>(capacity - used);
+  directory.is_cordoned =
+      call.backend.catalog().wanted(call.backend.config().id) != wire::Wanted::kActive;
   directory.path = call.backend.config().data_dir;
   for (auto& [name, partitions] : topics) directory.topics.push_back({name, std::move(partitions)});
   co_return response;

@@ -132,6 +132,7 @@ Task<kafka::ListGroupsResponse> serve(const KafkaCall& call, kafka::ListGroupsRe
 // API.
 Task<kafka::DescribeGroupsResponse> serve(const KafkaCall& call,
                                           kafka::DescribeGroupsRequest request) {
+  constexpr int16_t kFirstVersionWithNotFound = 6;
   kafka::DescribeGroupsResponse response;
   for (const std::string& name : without_repeats(request.groups)) {
     const FoundGroup found = co_await find_group(call.backend, name);
@@ -140,6 +141,11 @@ Task<kafka::DescribeGroupsResponse> serve(const KafkaCall& call,
     described.error = found.error;
     if (request.include_operations) described.operations = group_operations(call.backend, name);
     described.state = found.state ? state_name(*found.state) : "Dead";
+    if (!found.state && found.error == ErrorCode::kNone &&
+        call.client.version >= kFirstVersionWithNotFound) {
+      described.error = ErrorCode::kGroupIdNotFound;
+      described.message = "there is no such group";
+    }
     if (!found.state) continue;
     described.protocol_type = protocol_type_of(*found.state);
     if (found.state->classic) {
@@ -197,6 +203,7 @@ Task<kafka::DeleteGroupsResponse> serve(const KafkaCall& call, kafka::DeleteGrou
     const auto outcome = co_await task;
     response.groups.push_back(
         {name, outcome.error ? coordinator_error(*outcome.error) : ErrorCode::kNone});
+    if (outcome.error) response.groups.back().message = outcome.error->text;
   }
   co_return response;
 }

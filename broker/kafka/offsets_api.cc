@@ -10,9 +10,18 @@ using kafka::ErrorCode;
 
 constexpr int64_t kLatestTimestamp = -1;
 constexpr int64_t kEarliestTimestamp = -2;
+constexpr int64_t kEarliestLocalTimestamp = -4;
+constexpr int64_t kEarliestPendingUploadTimestamp = -6;
 constexpr size_t kPartitionsPerLookup = 4096;
 constexpr int64_t kConfirmEndsMs = 5000;
 constexpr int64_t kTimeLookupMs = 20'000;  // clients give up after 30 s
+
+/// Versions 8, 9 and 11 each add one timestamp about tiered storage.
+bool is_tier_timestamp(int64_t timestamp, int16_t version) {
+  const int64_t lowest =
+      version >= 11 ? kEarliestPendingUploadTimestamp : std::max(4 - version, -5);
+  return timestamp <= kEarliestLocalTimestamp && timestamp >= lowest;
+}
 
 /// Asks for quorum-confirmed ends. Sets the error of each target that has none, and removes that
 /// target. Returns the ends of the others.
@@ -58,6 +67,9 @@ Task<kafka::ListOffsetsResponse> serve(const KafkaCall& call, kafka::ListOffsets
           kafka_offset(timestamp == kLatestTimestamp ? end : ends[i].start);
     } else if (timestamp >= 0 || timestamp == wire::kMaxTimestamp) {
       by_time.push_back(targets[i]);
+    } else if (is_tier_timestamp(timestamp, call.client.version)) {  // every record is local
+      if (timestamp == kEarliestLocalTimestamp)
+        targets[i].answered->offset = kafka_offset(ends[i].start);
     } else {
       targets[i].answered->error = ErrorCode::kUnsupportedVersion;
     }

@@ -127,6 +127,10 @@ std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata) {
   return nodes_if(metadata, [](BrokerId) { return false; });
 }
 
+std::map<int32_t, KafkaNode> all_kafka_nodes(const wire::MetadataAnswer& metadata) {
+  return nodes_if(metadata, [](BrokerId) { return true; });
+}
+
 // librdkafka discards a broker that Metadata omits, and may then wait for it forever as the
 // coordinator of a group. Kafka lists a broker until its session has expired.
 std::map<int32_t, KafkaNode> recent_kafka_nodes(const wire::MetadataAnswer& metadata,

@@ -57,6 +57,8 @@ std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata);
 /// The same, and those that became unreachable a short while ago.
 std::map<int32_t, KafkaNode> recent_kafka_nodes(const wire::MetadataAnswer& metadata,
                                                 const PeerHealth& health);
+/// Reachable or not.
+std::map<int32_t, KafkaNode> all_kafka_nodes(const wire::MetadataAnswer& metadata);
 
 /// The voters in the order of the last reassignment. The first is Kafka's preferred leader.
 std::vector<wire::MetadataAnswer::Replica> ordered_replicas(

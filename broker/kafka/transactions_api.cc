@@ -1,4 +1,6 @@
 // The requests for a transaction coordinator.
+#include <re2/re2.h>
+
 #include <algorithm>
 
 #include "broker/common/kafka_names.h"
@@ -189,6 +191,17 @@ Task<kafka::ListTransactionsResponse> serve(const KafkaCall& call,
   for (const std::string& state : request.states) {
     if (!states.contains(state)) response.unknown_states.push_back(state);
   }
+  constexpr int kMaxPatternInstructions = 1000;
+  constexpr size_t kMatchingPerTurn = 1'000'000;  // instructions times bytes
+  constexpr int64_t kPatternMemory = 256 << 10;
+  RE2::Options options(RE2::Quiet);
+  options.set_max_mem(kPatternMemory);
+  const std::string text = request.id_pattern.value_or("");
+  const RE2 pattern(text.substr(0, kMaxPatternInstructions), options);
+  if (text.size() > kMaxPatternInstructions || !pattern.ok() ||
+      pattern.ProgramSize() > kMaxPatternInstructions)
+    co_return kafka::ListTransactionsResponse{.error = ErrorCode::kInvalidRegularExpression};
+  size_t work = 0;
   std::ranges::sort(request.states);
   std::ranges::sort(request.producer_ids);
   const CatalogTopic* topic = call.backend.catalog().topic_named(wire::kGroupsTopic);
@@ -199,7 +212,11 @@ Task<kafka::ListTransactionsResponse> serve(const KafkaCall& call,
     if (outcome.error && coordinator_error(*outcome.error) != ErrorCode::kNotCoordinator)
       co_return kafka::ListTransactionsResponse{.error = ErrorCode::kCoordinatorLoadInProgress};
     for (const wire::TransactionState& state : outcome.answer.transactions) {
-      if (is_listed(request, state, call.backend.wall_ms()))
+      work += text.empty() ? 0 : static_cast<size_t>(pattern.ProgramSize()) * state.id.size();
+      if (work > kMatchingPerTurn) co_await call.backend.pause(call.backend.deadline_after(0));
+      work %= kMatchingPerTurn;
+      if (is_listed(request, state, call.backend.wall_ms()) &&
+          (text.empty() || RE2::FullMatch(state.id, pattern)))
         response.transactions.push_back({state.id, state.producer, name_of(state.phase)});
     }
     page = outcome.answer.has_more ? page + 1 : 0;

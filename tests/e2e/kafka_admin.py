@@ -47,10 +47,48 @@ def pages_hold_every_partition_once():
         same([one["name"].decode() for one in resources], [*sizes, "1"])
 
 
+def the_newest_versions_report_more():
+    def offset(timestamp, version=None):
+        topics = [{"name": "t", "partitions": [{"timestamp": timestamp}]}]
+        one = table.call(connection, "ListOffsets", version, topics=topics)["topics"][0]["partitions"][0]
+        return one["error"], one["offset"]
+
+    def transactions(pattern):
+        response = table.call(connection, "ListTransactions", id_pattern=pattern)
+        return response["error"] or [one["id"] for one in response["transactions"]]
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t")
+        c.wait_for("a leader", lambda: offset(-2) == (0, 0), quietly=True)
+        same([offset(-4), offset(-5), offset(-6), offset(-4, 7)], [(0, 0), (0, -1), (0, -1), (35, -1)])
+        cluster = table.call(connection, "DescribeCluster", include_fenced=True)
+        same([one["is_fenced"] for one in cluster["brokers"]], [False])
+        versions = [
+            table.call(connection, "ApiVersions", cluster_id=cluster["cluster_id"], node_id=n) for n in (1, 2)
+        ]
+        same([one["error"] for one in versions], [0, 129])
+        directory = table.call(connection, "DescribeLogDirs")["directories"][0]
+        c.require(0 < directory["usable_bytes"] <= directory["total_bytes"], directory)
+        table.call(connection, "FindCoordinator", keys=["g"])
+        init = {"transactional_id": "sink-1", "transaction_timeout_ms": 1000}
+        c.wait_for(
+            "a producer", lambda: table.call(connection, "InitProducerId", **init)["error"] == 0, quietly=True
+        )
+        same([transactions(one) for one in ("sink-.*", "sink", "(")], [[b"sink-1"], [], 128])
+        same(
+            [table.call(connection, "DescribeGroups", v, groups=["g"])["groups"][0]["error"] for v in (5, 6)],
+            [0, 69],
+        )
+
+
 if __name__ == "__main__":
     c.main(
         {
             row.__name__: row
-            for row in (the_quorum_and_the_features_are_described, pages_hold_every_partition_once)
+            for row in (
+                the_quorum_and_the_features_are_described,
+                pages_hold_every_partition_once,
+                the_newest_versions_report_more,
+            )
         }
     )

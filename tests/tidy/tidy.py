@@ -95,7 +95,7 @@ LIBRARIES = [
     ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",
      ["base/compression.cc"]),
-    ("RE2", r"re2/.*", ["broker/coordinator/subscriptions.cc"]),
+    ("RE2", r"re2/.*", ["broker/coordinator/subscriptions.cc", "broker/kafka/transactions_api.cc"]),
     ("fmt or spdlog", r"fmt/.*|spdlog/.*", ["base/log.cc"]),
     ("Boost.Program_options", r"boost/program_options.*", ["base/options.cc"]),
     ("nlohmann-json", r"nlohmann/.*", ["tools/*", "broker/http/*"]),

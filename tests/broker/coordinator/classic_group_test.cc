@@ -23,8 +23,8 @@ class ClassicGroupTest : public testing::Test {
          instance,
          "consumer",
          {{protocol, "meta"}}},
-        {"client", "host", 3}, id, [this, id](auto response) { joined_[id] = std::move(response); },
-        initial_delay_ms_);
+        {"client", "host", version_}, id,
+        [this, id](auto response) { joined_[id] = std::move(response); }, initial_delay_ms_);
   }
   /// A leader gives each member its own ID as the assignment.
   void sync(const std::string& id) {
@@ -63,6 +63,7 @@ class ClassicGroupTest : public testing::Test {
   Turn turn_{0};
   bool is_log_busy_ = false;
   int64_t initial_delay_ms_ = 0;
+  int16_t version_ = 3;
   std::vector<wire::ClassicGeneration> log_;
   std::optional<ClassicGroup> group_{std::in_place, turn_, log(), wire::ClassicGeneration{}};
   std::map<std::string, kafka::JoinGroupResponse> joined_;
@@ -167,6 +168,16 @@ TEST_F(ClassicGroupTest, OnlyAnEmptyGroupWaitsForFurtherMembers) {
   join("a", false);
   join("b", false);
   EXPECT_EQ(joined_.at("c").generation, 2);
+}
+
+TEST_F(ClassicGroupTest, ARestartedStaticLeaderSkipsTheAssignment) {
+  form_pair("one");
+  version_ = 9;
+  join("a2", true, "one");
+  apply_log();
+  EXPECT_EQ(joined_.at("a2").leader, "a2");
+  EXPECT_EQ(joined_.at("a2").members.size(), 2u);
+  EXPECT_TRUE(joined_.at("a2").skips_assignment);
 }
 
 }  // namespace
