@@ -106,6 +106,7 @@ strandlog_library(broker
     kafka/quotas_api.cc
     kafka/reassignment_api.cc
     kafka/topic_configs.cc
+    kafka/topic_ids.cc
     kafka/topics.cc
     kafka/topics_api.cc
     kafka/transaction_admin_api.cc

@@ -3,30 +3,13 @@
 #include <algorithm>
 
 #include "broker/common/kafka_names.h"
+#include "broker/kafka/partitions.h"
 
 namespace strandlog::broker {
 namespace {
 
 using kafka::ErrorCode;
 using security::Operation;
-
-int32_t index_of(int32_t partition) { return partition; }
-template <class Partition>
-int32_t index_of(const Partition& partition) {
-  return partition.index;
-}
-
-/// The response's entry for a topic, with `error` in every partition.
-template <class Answered, class Asked>
-Answered with_partition_errors(const Asked& asked, ErrorCode error) {
-  Answered answered;
-  answered.name = asked.name;
-  for (const auto& partition : asked.partitions) {
-    answered.partitions.emplace_back().index = index_of(partition);
-    answered.partitions.back().error = error;
-  }
-  return answered;
-}
 
 /// Removes the items for which `refusal_of` returns an entry, and adds those to the response's
 /// list.

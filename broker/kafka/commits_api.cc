@@ -183,13 +183,13 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
                          sender_of(call, request.group, request.producer_id, request.producer_epoch,
                                    kafka::TxnOffsetCommitRequest::kApi.key),
                          call.connection);
+  kafka::TxnOffsetCommitResponse response;
+  auto targets = resolve_partitions(call.backend.catalog(), request, response);
   if (request.generation < 0 && !request.member_id.empty()) {  // a KIP-848 consumer after assign()
     const FoundGroup group = co_await find_group(call.broker, request.group);
     if (group.error == ErrorCode::kNone && (!group.state || group.state->members.empty()))
       request.member_id.clear();
   }
-  kafka::TxnOffsetCommitResponse response;
-  auto targets = resolve_partitions(call.backend.catalog(), request, response);
   std::erase_if(targets, [&](const auto& target) {
     if (may_be_late) target.answered->error = ErrorCode::kCoordinatorLoadInProgress;
     if (target.asked->metadata && target.asked->metadata->size() > kMaxOffsetMetadata)

@@ -2,6 +2,7 @@
 
 #include "base/endian.h"
 #include "broker/kafka/access_screen.h"
+#include "broker/kafka/topic_ids.h"
 
 namespace strandlog::broker {
 namespace {
@@ -85,6 +86,12 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) wants_response = request.acks != 0;
   const KafkaCall call = call_for(header, allowance);
   const Time arrived = backend_.now();
+  constexpr bool may_have_ids = Request::kApi.first_version_with_ids <= Request::kApi.max_version;
+  [[maybe_unused]] std::conditional_t<may_have_ids, RestoreIds<Request>, bool> restore_ids{};
+  if constexpr (may_have_ids) {
+    if (header.version >= Request::kApi.first_version_with_ids)
+      restore_ids = use_names(backend_.catalog(), request);
+  }
   Screened<Request> screened = AccessScreen::apply(backend_, request, header.version);
   std::optional<typename Request::Response> served = std::move(screened.refusal);
   if (!served) {
@@ -95,6 +102,9 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   if (!served) co_return std::vector<Bytes>();
   auto& response = *served;
   if (screened.amend) screened.amend(response);
+  if constexpr (may_have_ids) {
+    if (restore_ids) restore_ids(response);
+  }
   if constexpr (constexpr auto traffic = traffic_of(Request::kApi.key); traffic.has_value())
     response.throttle_ms = static_cast<int32_t>(
         backend_.security().quotas.throttle_ms(backend_.principal(), *traffic));

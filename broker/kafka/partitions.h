@@ -53,6 +53,24 @@ auto resolve_partitions(const Catalog& catalog, Request& request, Response& resp
   return targets;
 }
 
+inline int32_t index_of(int32_t partition) { return partition; }
+template <class Partition>
+int32_t index_of(const Partition& partition) {
+  return partition.index;
+}
+
+/// The response's entry for a topic, with `error` in every partition.
+template <class Answered, class Asked>
+Answered with_partition_errors(const Asked& asked, kafka::ErrorCode error) {
+  Answered answered;
+  answered.name = asked.name;
+  for (const auto& partition : asked.partitions) {
+    answered.partitions.emplace_back().index = index_of(partition);
+    answered.partitions.back().error = error;
+  }
+  return answered;
+}
+
 /// Leaves each topic once, at its first place, and each of its partitions once.
 template <class Topic>
 void merge_repeats(std::vector<Topic>& topics) {

@@ -69,11 +69,42 @@ def a_response_in_a_hole_has_the_next_record():
         c.require(keys[-1] == b"next", f"the response has only {keys}")
 
 
+def a_topic_id_does_not_reach_a_recreated_topic():
+    def outcomes(topic_id):
+        def first(api, version, fields, **more):
+            topics = [{"name": topic_id, "partitions": [fields]}]
+            topic = table.call(connection, api, version, topics=topics, **more)["topics"][0]
+            c.require(topic["name"] == topic_id, topic)
+            return topic["partitions"][0]
+
+        produced = first("Produce", 13, {"records": batch(b"by ID")}, acks=-1, timeout_ms=10_000)
+        fetched = first(
+            "Fetch", 18, {"max_bytes": 9999}, max_bytes=9999, min_bytes=1, max_wait_ms=LONG_WAIT_MS
+        )
+        committed = first("OffsetCommit", 10, {"offset": 1}, group="g")
+        return produced["error"], fetched["error"], committed["error"], b"by ID" in fetched["records"]
+
+    def create():
+        k.on_cluster("topic", "create", "t")
+        return table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"][0]["id"]
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        table.call(connection, "FindCoordinator", keys=["g"])
+        old = create()
+        k.on_cluster("topic", "delete", "t")
+        new = create()
+        c.wait_for("the new ID works", lambda: outcomes(new) == (0, 0, 0, True), quietly=True)
+        c.require(outcomes(old) == (100, 100, 100, False), "the old ID still works")
+        group = table.call(connection, "OffsetFetch", 10, groups=[{"group": "g"}])["groups"][0]
+        c.require([one["name"] for one in group["topics"]] == [new], group)
+
+
 if __name__ == "__main__":
     rows = (
         a_full_response_does_not_wait_for_min_bytes,
         any_partition_wakes_a_wide_fetch,
         a_small_limit_reads_one_large_batch,
         a_response_in_a_hole_has_the_next_record,
+        a_topic_id_does_not_reach_a_recreated_topic,
     )
     c.main({row.__name__: row for row in rows})

@@ -37,9 +37,12 @@ def varint(number):
 
 
 class Codec:
-    def __init__(self, name, version=None):
+    """By default, the newest version with topic names. Later ones take IDs, or names in `ids`."""
+
+    def __init__(self, name, version=None, ids=None):
+        self.ids = ids or {}
         self.api = APIS[name]
-        self.version = self.api.last if version is None else version
+        self.version = min(self.api.last, self.api.first_id - 1) if version is None else version
         self.is_flexible = self.version >= self.api.flexible
         self.data, self.at = b"", 0
 
@@ -59,6 +62,8 @@ class Codec:
             return struct.pack(">" + NUMBERS[one.type], int(default) if value is None else value)
         if one.type == "uuid":
             return value or bytes(16)
+        if self.version >= one.first_id:
+            return self.ids.get(value, value.encode().ljust(16)[:16]) if isinstance(value, str) else value
         if one.type not in ("string", "bytes", "records"):
             if one.is_nullable and not one.is_array:
                 return b"\xff" if value is None else b"\1" + self.structure(one.type, value)
@@ -104,7 +109,7 @@ class Codec:
     def read_element(self, one):
         if one.type in NUMBERS:
             return self.number(NUMBERS[one.type])
-        if one.type == "uuid":
+        if one.type == "uuid" or self.version >= one.first_id:
             return self.take(16)
         if one.type in ("string", "bytes", "records"):
             return self.take(max(self.read_length("h" if one.type == "string" else "i"), 0))

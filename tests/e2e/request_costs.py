@@ -173,9 +173,14 @@ def largest(codec, path, shape, dice):
     return codec.frame(request)
 
 
-def kafka_requests(dice):
-    for name, api in table.APIS.items():
-        codec = table.Codec(name, dice.randint(api.first, api.last) if SEED > 1 else api.last)
+def kafka_requests(dice, ids):
+    versions = [
+        (name, dice.randint(api.first, api.last) if SEED > 1 else api.last)
+        for name, api in table.APIS.items()
+    ]
+    versions += [(name, api.first_id - 1) for name, api in table.APIS.items() if api.first_id <= api.last]
+    for api, version in versions:
+        codec, name = table.Codec(api, version, ids), f"{api} {version}"
         yield f"{name}/long", codec.frame(values_of(codec, "", "x" * 32_000))
         for path in array_paths(codec):
             for shape in ("repeated", "distinct", "long"):
@@ -216,7 +221,9 @@ def send_to_kafka(k, frame):
 def every_kafka_request_is_cheap():
     dice = random.Random(SEED)
     with filled_broker() as (k, meter):
-        for source in (kafka_requests(dice), batches_that_unpack()):
+        with wire.Connection(k, 1) as connection:
+            ids = {"t": table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"][0]["id"]}
+        for source in (kafka_requests(dice, ids), batches_that_unpack()):
             for name, frame in source:
                 meter.measure(name, lambda frame=frame: send_to_kafka(k, frame))
 

@@ -111,7 +111,17 @@ struct KafkaCase : Rules {
 };
 
 template <class Request>
-Outcome send_kafka(const Request& request, KafkaConnection& connection, int16_t version) {
+Outcome send_kafka(Request request, const TopicId& topic, KafkaConnection& connection,
+                   int16_t version) {
+  if constexpr (Request::kApi.first_version_with_ids <= Request::kApi.max_version) {
+    if (version >= Request::kApi.first_version_with_ids) {
+      if constexpr (std::is_same_v<Request, kafka::OffsetFetchRequest>) {
+        request.groups.at(0).topics.value().at(0).name = text_of(topic.bytes);
+      } else {
+        request.topics.at(0).name = text_of(topic.bytes);
+      }
+    }
+  }
   const auto encoded = kafka::encode_request(request, version, 1, "matrix");
   const auto frame = connection.exchange(encoded);
   if (!frame) return {};
@@ -137,6 +147,7 @@ class Matrix : public testing::Test {
     const auto metadata = ask_as_admin<wire::MetadataAnswer>(
         1, wire::MetadataRequest{{wire::kGroupsTopic, kSecretTopic}});
     const auto& topic = metadata.topics.at(1);
+    topic_ = topic.id;
     const auto count = static_cast<uint32_t>(metadata.topics.at(0).partitions.size());
     const Cases cases{{topic.id, 0},
                       topic.partitions.at(0).leader,
@@ -161,13 +172,14 @@ class Matrix : public testing::Test {
     constexpr kafka::Api api = Request::kApi;
     for (const auto& one : cases) {
       const std::string name = std::string(api.name) + " " + std::to_string(&one - cases.data());
-      kafka_.push_back({{name, one.rights, one.without, one.expected_error},
-                        api.key,
-                        api.min_version,
-                        api.max_version,
-                        [request = one.request](KafkaConnection& connection, int16_t version) {
-                          return send_kafka(request, connection, version);
-                        }});
+      kafka_.push_back(
+          {{name, one.rights, one.without, one.expected_error},
+           api.key,
+           api.min_version,
+           api.max_version,
+           [request = one.request, topic = topic_](KafkaConnection& connection, int16_t version) {
+             return send_kafka(request, topic, connection, version);
+           }});
     }
   }
 
@@ -265,6 +277,7 @@ class Matrix : public testing::Test {
       security::KeyFile::read(setting("MATRIX_KEYS") + "/admin.key").value();
   client::Client client_ = connect_as_admin();
   client::Admin admin_ = client_.admin();
+  TopicId topic_;  ///< of kSecretTopic
   std::vector<NativeCase> native_;
   std::vector<KafkaCase> kafka_;
 };

@@ -43,10 +43,11 @@ class KafkaLink {
   /// Later requests go to this address.
   void point_at(const std::string& address);
   void close();
-  /// In the newest version. Nothing if no response came.
+  /// In the newest version with topic names. Nothing if no response came.
   template <class Request>
   Task<std::optional<typename Request::Response>> call(Request request, int64_t timeout_ms = 5000) {
-    constexpr int16_t version = Request::kApi.max_version;
+    constexpr int16_t version =
+        std::min<int16_t>(Request::kApi.max_version, Request::kApi.first_version_with_ids - 1);
     const int32_t id = ++last_id_;
     broker::Scheduler::Pending<Bytes> response(coroutines_.scheduler(),
                                                coroutines_.now().plus_ms(timeout_ms));

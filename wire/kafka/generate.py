@@ -25,7 +25,9 @@ PRIMITIVES = {
     "bytes": "std::string",
     "records": "Records",
 }
-FIELD = re.compile(r"( +)(\w+) (\w+)(\[\])?(\?)?(?: (\d+)(?:\+|-(\d+)))?(?: tag (\d+))?(?: = (\S+))?")
+FIELD = re.compile(
+    r"( +)(\w+) (\w+)(\[\])?(\?)?(?: (\d+)(?:\+|-(\d+)))?(?: id (\d+)\+)?(?: tag (\d+))?(?: = (\S+))?"
+)
 API = re.compile(r"api (\w+) (\d+) (\d+)-(\d+) flexible (\w+) elements (\d+)")
 
 
@@ -39,6 +41,7 @@ class Field:
     last: int
     tag: int | None
     default: str
+    first_id: int  # the first version with a topic ID instead of this name
 
 
 @dataclass
@@ -66,6 +69,7 @@ class Api:
     last: int
     flexible: int
     elements: int
+    first_id: int = NEVER
 
 
 def parse(text: str) -> tuple[list[Api], list[Message]]:
@@ -83,7 +87,9 @@ def parse(text: str) -> tuple[list[Api], list[Message]]:
         elif line.startswith("message "):
             messages.append(Message(line.split()[1]))
         elif match := FIELD.fullmatch(line):
-            indent, name, kind, array, nullable, first, last, tag, default = match.groups()
+            indent, name, kind, array, nullable, first, last, first_id, tag, default = match.groups()
+            if first_id:
+                apis[-1].first_id = int(first_id)
             del enclosing[len(indent) // 2 :]
             structs = messages[-1].structs
             structs[enclosing[-1]].append(
@@ -96,6 +102,7 @@ def parse(text: str) -> tuple[list[Api], list[Message]]:
                     int(last or NEVER),
                     int(tag) if tag else None,
                     default or "",
+                    int(first_id or NEVER),
                 )
             )
             if kind not in PRIMITIVES:
@@ -120,7 +127,7 @@ def declaration(message: Message, apis: list[Api]) -> list[str]:
             lines += [
                 f"  using Response = {api.name}Response;",
                 f'  static constexpr Api kApi{{"{api.name}", {api.key}, {api.first}, {api.last}, '
-                f"{api.flexible}, {api.elements}}};",
+                f"{api.flexible}, {api.elements}, {api.first_id}}};",
             ]
     for name in message.in_dependency_order()[:-1]:
         lines += [f"  struct {name} {{", *(f"    {member(one)}" for one in message.structs[name]), "  };"]
@@ -137,6 +144,8 @@ def transfer(one: Field) -> str:
     bounds = [f"io.version() >= {one.first}"] if one.first > 0 else []
     bounds += [f"io.version() <= {one.last}"] if one.last < NEVER else []
     call = f"io.{'bytes' if one.type == 'bytes' else 'field'}(value.{one.name});"
+    if one.first_id < NEVER:
+        call = f"{{ if (io.version() >= {one.first_id}) io.topic_id(value.{one.name}); else {call} }}"
     return f"  if ({' && '.join(bounds)}) {call}" if bounds else f"  {call}"
 
 

@@ -43,6 +43,7 @@ class Reader {
   void field(std::optional<std::string>& value);
   void field(Records& value);
   void bytes(std::string& value);
+  void topic_id(std::string& value) { value = text_of(take(sizeof(Uuid))); }
   template <class Element>
   void field(std::vector<Element>& value) {
     elements(length(sizeof(int32_t)).value_or(0), value);

@@ -110,6 +110,8 @@ struct Api {
   int16_t max_version;
   int16_t first_flexible_version;
   uint32_t max_elements;  ///< in all arrays of one request
+  /// From this version, the `name` of a topic holds the 16 bytes of its ID. INT16_MAX: never.
+  int16_t first_version_with_ids;
 
   constexpr bool serves(int16_t version) const {
     return version >= min_version && version <= max_version;

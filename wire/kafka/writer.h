@@ -34,6 +34,10 @@ class Writer {
   void field(const std::optional<std::string>& value);
   void field(const Records& value);
   void bytes(const std::string& value);
+  void topic_id(std::string value) {
+    value.resize(sizeof(Uuid));
+    append(view_of(value));
+  }
   template <class Element>
   void field(const std::vector<Element>& value) {
     length(std::ssize(value), sizeof(int32_t));
