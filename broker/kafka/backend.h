@@ -16,6 +16,7 @@
 #include "broker/common/internal_client.h"
 #include "broker/common/kafka_errors.h"
 #include "broker/common/turn.h"
+#include "broker/kafka/fetch_session.h"
 #include "broker/kafka/late_requests.h"
 #include "broker/kafka/scheduler.h"
 #include "broker/kafka/task.h"
@@ -53,6 +54,7 @@ class Backend {
   const Catalog& catalog() const { return catalog_; }
   const PeerHealth& health() const { return health_; }
   LateRequests& late_requests() { return calls_->late_requests; }
+  FetchSession::Pool& fetch_sessions() { return calls_->fetch_sessions; }
   Metrics& metrics() { return metrics_; }
   Scheduler& scheduler() { return calls_->scheduler; }
   Time now() const { return turn_.now; }
@@ -107,6 +109,7 @@ class Backend {
   struct Calls {
     Scheduler scheduler;
     LateRequests late_requests;
+    FetchSession::Pool fetch_sessions;
     Time counted_turn;
     size_t immediate_calls = 0;  ///< in that turn
   };

@@ -86,6 +86,14 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) wants_response = request.acks != 0;
   const KafkaCall call = call_for(header, allowance);
   const Time arrived = backend_.now();
+  if constexpr (std::is_same_v<Request, kafka::FetchRequest>) {
+    if (const auto error = session_.expand(request, header.version);
+        error != kafka::ErrorCode::kNone) {
+      on_served(Request::kApi.name, arrived);
+      co_return kafka::encode_response<Request>({.error = error}, header.version,
+                                                header.correlation_id);
+    }
+  }
   constexpr bool may_have_ids = Request::kApi.first_version_with_ids <= Request::kApi.max_version;
   [[maybe_unused]] std::conditional_t<may_have_ids, RestoreIds<Request>, bool> restore_ids{};
   if constexpr (may_have_ids) {
@@ -105,6 +113,7 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   if constexpr (may_have_ids) {
     if (restore_ids) restore_ids(response);
   }
+  if constexpr (std::is_same_v<Request, kafka::FetchRequest>) session_.shrink(response);
   if constexpr (constexpr auto traffic = traffic_of(Request::kApi.key); traffic.has_value())
     response.throttle_ms = static_cast<int32_t>(
         backend_.security().quotas.throttle_ms(backend_.principal(), *traffic));
@@ -233,6 +242,7 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   if (!is_produce && raw.rest.size() >= kLargeToDecode)
     decoded_bytes_ = bytes + elements * kDecodedBytesPerElement;
   has_fetched_last_ = raw.header.key == kafka::FetchRequest::kApi.key;
+  if (has_fetched_last_) elements = std::max(elements, session_.size());
   may_be_stuck_ = is_add_offsets_of_librdkafka(raw.header);
   in_flight_.push_back({bytes, is_produce, std::move(response)});
   in_flight_bytes_ += bytes;

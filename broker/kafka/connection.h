@@ -80,6 +80,8 @@ class KafkaConnection {
 
  private:
   using Response = Result<std::vector<Bytes>>;
+  /// A partition takes at most 512 bytes, and sessions get a quarter of the budget.
+  static constexpr size_t kBudgetPerSessionPartition = 2048;
   struct InFlight {
     size_t bytes;
     bool is_produce;
@@ -107,6 +109,8 @@ class KafkaConnection {
   uint64_t number_;
   std::function<void()> wake_;
   RefusedBatches refused_;
+  FetchSession session_{backend_.fetch_sessions(),
+                        backend_.config().kafka.max_in_flight_bytes / kBudgetPerSessionPartition};
   bool is_held_back_ = false;
   std::optional<kafka::RawRequest> next_;  ///< read, and waiting for its turn
   std::optional<Time> next_starts_at_;     ///< while it waits for the quota

@@ -115,13 +115,9 @@ Task<bool> append_next_batch(Backend& backend, wire::FetchRequest native, FetchT
 
 }  // namespace
 
-// The broker keeps no fetch sessions. It responds with session 0, so every request is complete.
+// The connection's FetchSession has completed the request.
 Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest request) {
   kafka::FetchResponse response;
-  if (request.session_id != 0 && request.session_epoch > 0) {
-    response.error = ErrorCode::kFetchSessionIdNotFound;
-    co_return response;
-  }
   request.forgotten = decltype(request.forgotten)();
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
   size_t asked = 0;

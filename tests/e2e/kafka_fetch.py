@@ -99,6 +99,19 @@ def a_topic_id_does_not_reach_a_recreated_topic():
         c.require([one["name"] for one in group["topics"]] == [new], group)
 
 
+def a_session_returns_only_what_has_changed():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t", "-p", "3")
+        produce(connection, range(3), batch(b"old"))
+        session = table.call(connection, "Fetch", **request(range(3), offset=1, session_epoch=0))[
+            "session_id"
+        ]
+        produce(connection, [2], batch(b"new"))
+        changed = table.call(connection, "Fetch", **request([], session_id=session, session_epoch=1))
+        (partition,) = changed["topics"][0]["partitions"]
+        c.require(partition["index"] == 2 and b"new" in partition["records"], partition)
+
+
 if __name__ == "__main__":
     rows = (
         a_full_response_does_not_wait_for_min_bytes,
@@ -106,5 +119,6 @@ if __name__ == "__main__":
         a_small_limit_reads_one_large_batch,
         a_response_in_a_hole_has_the_next_record,
         a_topic_id_does_not_reach_a_recreated_topic,
+        a_session_returns_only_what_has_changed,
     )
     c.main({row.__name__: row for row in rows})
