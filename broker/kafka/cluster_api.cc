@@ -1,10 +1,10 @@
 // ApiVersions, Metadata, FindCoordinator and the requests that describe the cluster.
+#include "broker/catalog/kafka_features.h"
 #include "broker/common/counters.h"
 #include "broker/kafka/apis.h"
-#include "broker/kafka/authorized_operations.h"
-#include "broker/kafka/features.h"
 #include "broker/kafka/partitions.h"
 #include "broker/kafka/topics.h"
+#include "broker/security/authorized_operations.h"
 
 namespace strandlog::broker {
 namespace {
@@ -206,7 +206,9 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
   const auto nodes = kafka_nodes(metadata);
   describe_brokers(metadata, recent_kafka_nodes(metadata, backend.health()), backend.config().id,
                    response);
-  if (request.include_cluster_operations) response.cluster_operations = cluster_operations(backend);
+  if (request.include_cluster_operations)
+    response.cluster_operations =
+        cluster_operations(backend.security().authorizer, backend.principal());
   const std::set<BrokerId> alive = alive_brokers(metadata);
   for (const auto& topic : metadata.topics) {
     auto& described = response.topics.emplace_back();
@@ -215,7 +217,8 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     described.is_internal = topic.name == wire::kGroupsTopic;
     if (topic.error) described.error = topic_error(topic.error->code);
     if (request.include_topic_operations)
-      described.operations = topic_operations(backend, topic.name);
+      described.operations =
+          topic_operations(backend.security().authorizer, backend.principal(), topic.name);
     for (const auto& partition : topic.partitions)
       described.partitions.push_back(kafka_partition(partition, nodes, alive));
   }
@@ -249,7 +252,8 @@ Task<kafka::DescribeTopicPartitionsResponse> serve(const KafkaCall& call,
                                topic.id.bytes,
                                topic.name == wire::kGroupsTopic,
                                {},
-                               topic_operations(call.backend, topic.name)});
+                               topic_operations(call.backend.security().authorizer,
+                                                call.backend.principal(), topic.name)});
     if (topic.partitions.empty()) --left;
     for (; next < topic.partitions.size() && left > 0; ++next, --left) {
       auto one = kafka_partition(topic.partitions[next], nodes, alive);
@@ -313,7 +317,9 @@ Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call,
   auto task = describe_topics(call.backend, std::set<std::string>());
   const wire::MetadataAnswer metadata = co_await task;
   kafka::DescribeClusterResponse response;
-  if (request.include_operations) response.operations = cluster_operations(call.backend);
+  if (request.include_operations)
+    response.operations =
+        cluster_operations(call.backend.security().authorizer, call.backend.principal());
   if (request.endpoint_type != kBrokerEndpoint) {
     response.error = request.endpoint_type == kControllerEndpoint
                          ? ErrorCode::kMismatchedEndpointType

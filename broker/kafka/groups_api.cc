@@ -4,8 +4,8 @@
 #include "base/option_types.h"
 #include "broker/common/kafka_names.h"
 #include "broker/kafka/apis.h"
-#include "broker/kafka/authorized_operations.h"
 #include "broker/kafka/group_lookup.h"
+#include "broker/security/authorized_operations.h"
 #include "wire/kafka/codec.h"
 
 namespace strandlog::broker {
@@ -139,7 +139,9 @@ Task<kafka::DescribeGroupsResponse> serve(const KafkaCall& call,
     auto& described = response.groups.emplace_back();
     described.group = name;
     described.error = found.error;
-    if (request.include_operations) described.operations = group_operations(call.backend, name);
+    if (request.include_operations)
+      described.operations =
+          group_operations(call.backend.security().authorizer, call.backend.principal(), name);
     described.state = found.state ? state_name(*found.state) : "Dead";
     if (!found.state && found.error == ErrorCode::kNone &&
         call.client.version >= kFirstVersionWithNotFound) {
@@ -166,7 +168,9 @@ Task<kafka::ConsumerGroupDescribeResponse> serve(const KafkaCall& call,
     auto& described = response.groups.emplace_back();
     described.group = name;
     described.error = found.error;
-    if (request.include_operations) described.operations = group_operations(call.backend, name);
+    if (request.include_operations)
+      described.operations =
+          group_operations(call.backend.security().authorizer, call.backend.principal(), name);
     if (found.error != ErrorCode::kNone) continue;
     if (!found.state || !uses_consumer_protocol(*found.state)) {
       described.error = ErrorCode::kGroupIdNotFound;

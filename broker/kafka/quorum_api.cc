@@ -1,6 +1,6 @@
 // DescribeQuorum and UpdateFeatures: the catalog's Raft group, and the cluster's feature level.
+#include "broker/catalog/kafka_features.h"
 #include "broker/kafka/apis.h"
-#include "broker/kafka/features.h"
 #include "broker/kafka/partitions.h"
 #include "broker/kafka/topics.h"
 #include "wire/host_address.h"
