@@ -9,6 +9,7 @@ namespace strandlog::sim {
 namespace {
 
 constexpr int64_t kGoOnMs = 30'000;
+constexpr int64_t kResendProbeMs = 10'000;
 constexpr int64_t kCommittedMs = 60'000;
 
 std::string name_of(const Place& where) {
@@ -50,7 +51,8 @@ void SimCluster::await_readers(const std::vector<Place>& places) {
 }
 
 // Every client's reader has heard who leads, so that a record without an acknowledgement goes
-// there; it is written when the reader is given it.
+// there; it is written when the reader is given it. A leader that is busy drops a record with
+// acks=0, so such a probe is sent again after 10 s.
 void SimCluster::await_probes(const std::vector<Place>& places) {
   struct Probe {
     SimClient* client;
@@ -59,15 +61,17 @@ void SimCluster::await_probes(const std::vector<Place>& places) {
     size_t seen_before;
   };
   std::vector<Probe> probes;
+  const auto send = [&](SimClient& client, const Place& where) -> std::optional<Probe> {
+    const size_t before = client.run_of(where).seen.size();
+    if (client.produce(where, topics_.at(where.topic).partitions, kProbeBytes))
+      return Probe{&client, where, &history_.sent.back(), before};
+    violated("I24: " + client.host() + " takes no record to " + name_of(where) +
+             " after everything was healed");
+    return std::nullopt;
+  };
   for (const auto& client : clients_) {
     for (const Place& where : places) {
-      size_t before = client->run_of(where).seen.size();
-      if (!client->produce(where, topics_.at(where.topic).partitions, kProbeBytes)) {
-        violated("I24: " + client->host() + " takes no record to " + name_of(where) +
-                 " after everything was healed");
-        continue;
-      }
-      probes.push_back({client.get(), where, &history_.sent.back(), before});
+      if (const auto probe = send(*client, where)) probes.push_back(*probe);
     }
   }
   auto is_read = [](const Probe& probe) {
@@ -83,7 +87,13 @@ void SimCluster::await_probes(const std::vector<Place>& places) {
   auto is_done = [&](const Probe& probe) {
     return probe.sent->outcome == Sent::Outcome::kAcked && is_read(probe);
   };
-  if (wait_for(kGoOnMs, [&] { return std::all_of(probes.begin(), probes.end(), is_done); })) return;
+  const auto are_done = [&] { return std::all_of(probes.begin(), probes.end(), is_done); };
+  if (wait_for(kResendProbeMs, are_done)) return;
+  for (Probe& probe : probes) {
+    if (probe.sent->acks == client::Acks::kNone && !is_done(probe))
+      probe = send(*probe.client, probe.where).value_or(probe);
+  }
+  if (wait_for(kGoOnMs - kResendProbeMs, are_done)) return;
   for (const Probe& probe : probes) {
     if (is_done(probe)) continue;
     bool acked = probe.sent->outcome == Sent::Outcome::kAcked;
