@@ -35,8 +35,8 @@ constexpr uint32_t kLevelCompactionSteps = 8;
 constexpr uint32_t kLevelTransactionEpochs = 8;
 /// All of Kafka's topic configs and values, topic names that begin with "__", explicit replica
 /// assignments, and the leader epochs of commits.
-constexpr uint32_t kLevelKafkaDefaults = 8;
-constexpr uint32_t kSupportedFeatureLevel = 8;
+constexpr uint32_t kLevelKafkaDefaults = 9;
+constexpr uint32_t kSupportedFeatureLevel = 9;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -35,7 +35,7 @@ struct CreateTopic {
     uint64_t creation = 0;
     std::vector<CatalogReplica> replicas;
     uint32_t copies = 0;     ///< so many replicas it should have; 0: these
-    bool is_pinned = false;  ///< from feature level 8: a user has chosen these brokers
+    bool is_pinned = false;  ///< from feature level 9: a user has chosen these brokers
     bool operator==(const Partition&) const = default;
   };
   std::vector<Partition> partitions;

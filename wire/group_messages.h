@@ -49,7 +49,7 @@ struct CommittedOffset {
   std::string metadata = {};
   int64_t time_ms = 0;  ///< by the log's own time
   int32_t leader_epoch =
-      -1;  ///< from feature level 8: of the last record that a Kafka consumer read
+      -1;  ///< from feature level 9: of the last record that a Kafka consumer read
   bool operator==(const CommittedOffset&) const = default;
 };
 

@@ -70,7 +70,7 @@ def configs_read_back_with_their_source():
 
 
 def a_capped_cluster_takes_what_it_took_before():
-    with c.Cluster(1, {"feature.level.max": "7"}) as k, wire.Connection(k, 1) as connection:
+    with c.Cluster(1, {"feature.level.max": "8"}) as k, wire.Connection(k, 1) as connection:
         same(create(connection, "t", {"min.insync.replicas": "1", "flush.ms": "5"}), 0)
         same(k.json("topic", "describe", "t")["settings"], {})
         same(create(connection, "u", {"cleanup.policy": ""}), 40)
