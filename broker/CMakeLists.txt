@@ -87,11 +87,18 @@ strandlog_library(broker
     coordinator/transaction_rows.cc
     coordinator/transaction_rules.cc
     kafka/access_screen.cc
-    kafka/acls_api.cc
+    kafka/admin/acls_api.cc
+    kafka/admin/configs_api.cc
+    kafka/admin/quorum_api.cc
+    kafka/admin/quotas_api.cc
+    kafka/admin/reassignment_api.cc
+    kafka/admin/topic_configs.cc
+    kafka/admin/topics_api.cc
+    kafka/admin/transaction_admin_api.cc
+    kafka/admin/users_api.cc
     kafka/backend.cc
     kafka/cluster_api.cc
     kafka/commits_api.cc
-    kafka/configs_api.cc
     kafka/connection.cc
     kafka/fetch_api.cc
     kafka/fetch_session.cc
@@ -103,16 +110,9 @@ strandlog_library(broker
     kafka/membership_api.cc
     kafka/offsets_api.cc
     kafka/produce_api.cc
-    kafka/quorum_api.cc
-    kafka/quotas_api.cc
-    kafka/reassignment_api.cc
-    kafka/topic_configs.cc
     kafka/topic_ids.cc
     kafka/topics.cc
-    kafka/topics_api.cc
-    kafka/transaction_admin_api.cc
     kafka/transactions_api.cc
-    kafka/users_api.cc
     partition/fence.cc
     partition/fetch.cc
     partition/list_offsets.cc

@@ -56,6 +56,7 @@ INNER_ARROWS = {
     "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller",
                    "broker/security", "broker/compaction"],
     "broker/kafka": ["broker/api"],
+    "broker/kafka/admin": ["broker/kafka"],
     "broker/http": ["broker/api"],
     "broker": ["broker/kafka"],
     "broker/daemon": ["broker", "broker/http"],

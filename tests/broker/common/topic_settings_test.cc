@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/common/topic_config_table.h"
-#include "broker/kafka/topic_configs.h"
+#include "broker/kafka/admin/topic_configs.h"
 
 namespace strandlog::broker {
 namespace {

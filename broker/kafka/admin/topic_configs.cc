@@ -1,4 +1,4 @@
-#include "broker/kafka/topic_configs.h"
+#include "broker/kafka/admin/topic_configs.h"
 
 #include <algorithm>
 #include <array>

@@ -1,8 +1,8 @@
 // CreateTopics, DeleteTopics and CreatePartitions.
 #include "broker/catalog/feature_level.h"
 #include "broker/controller/reassignment.h"
+#include "broker/kafka/admin/topic_configs.h"
 #include "broker/kafka/apis.h"
-#include "broker/kafka/topic_configs.h"
 #include "broker/kafka/topics.h"
 
 namespace strandlog::broker {

@@ -1,6 +1,6 @@
 // DescribeAcls, CreateAcls and DeleteAcls.
 #include "broker/common/kafka_names.h"
-#include "broker/kafka/access_errors.h"
+#include "broker/kafka/admin/access_errors.h"
 #include "broker/kafka/apis.h"
 
 namespace strandlog::broker {

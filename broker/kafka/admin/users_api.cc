@@ -1,5 +1,5 @@
 // SaslHandshake, SaslAuthenticate, and the requests about SCRAM credentials.
-#include "broker/kafka/access_errors.h"
+#include "broker/kafka/admin/access_errors.h"
 #include "broker/kafka/apis.h"
 
 namespace strandlog::broker {

@@ -1,7 +1,7 @@
 // DescribeClientQuotas and AlterClientQuotas, for the entity type "user".
 #include <array>
 
-#include "broker/kafka/access_errors.h"
+#include "broker/kafka/admin/access_errors.h"
 #include "broker/kafka/apis.h"
 
 namespace strandlog::broker {

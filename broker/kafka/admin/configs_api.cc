@@ -3,8 +3,8 @@
 #include "broker/catalog/feature_level.h"
 #include "broker/common/kafka_names.h"
 #include "broker/common/topic_config_table.h"
+#include "broker/kafka/admin/topic_configs.h"
 #include "broker/kafka/apis.h"
-#include "broker/kafka/topic_configs.h"
 #include "broker/kafka/topics.h"
 
 namespace strandlog::broker {
