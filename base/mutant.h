@@ -53,6 +53,7 @@ enum class Mutant {
   kCopiesIgnoreBudget,
   kTrimmedSegmentsStay,
   kNextLeaderSkipsKeys,
+  kConfigDeletionNotSaved,
 };
 
 #ifdef STRANDLOG_MUTANTS

@@ -21,6 +21,7 @@ strandlog_library(broker
     catalog/catalog.cc
     catalog/catalog_assignment.cc
     catalog/catalog_tables.cc
+    catalog/dynamic_configs.cc
     catalog/feature_level.cc
     cluster/catalog_follower.cc
     cluster/catalog_news.cc
@@ -58,6 +59,7 @@ strandlog_library(broker
     controller/catalog_requests.cc
     controller/catalog_writer.cc
     controller/cluster_services.cc
+    controller/config_changes.cc
     controller/confirmed_reads.cc
     controller/control_plane.cc
     controller/controller.cc

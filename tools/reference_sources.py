@@ -192,19 +192,20 @@ def checks_in(body: str, text: str) -> Checks:
 
 def rules_in(path: str, signature: str) -> dict[str, Checks]:
     text = source(path)
+    signature += r"(?:Request)?&[\w ]*\)(?: const)? \{"
     return {match[1]: checks_in(bracketed(text, match.end() - 1), text)
-            for match in find(signature + r"Request&[\w ]*\)(?: const)? \{", text, f"the rules of {path}")}
+            for match in find(signature, text, f"the rules of {path}")}
 
 
 def kafka_rules() -> dict[str, Checks]:
-    rules = rules_in("broker/kafka/access_screen.cc", r"\brule\(\s*kafka::(\w+)")
+    rules = rules_in("broker/kafka/access_screen.cc", r"\brule\(\s*kafka::(\w+?)")
     require_count(len(rules), len(kafka_apis()), "access rules of Kafka requests")
     return rules
 
 
 def native_rules() -> dict[str, Checks]:
     """By the request's name in the schema."""
-    rules = rules_in("broker/api/access_rules.cc", r"\bcheck\(\s*(?:const )?wire::(\w+)")
+    rules = rules_in("broker/api/access_rules.cc", r"\bcheck\(\s*(?:const )?wire::(\w+?)")
     schema = source("wire/schema/client.capnp")
     union = block_after(r"\nstruct Request \{.*?body :union \{", schema, "the native requests")
     require_count(len(rules), len(re.findall(r"\w+ @\d+", union)), "access rules of native requests")

@@ -148,7 +148,7 @@ using Command =
     std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
-                 PauseBalancing, ChangeAccess>;
+                 PauseBalancing, ChangeAccess, ChangeConfigs>;
 
 // The rows of the catalog as a StateStore keeps them. Each names what it is about, so that its key
 // follows from it.
@@ -210,9 +210,15 @@ struct TombstoneRow {
   CatalogReplica replica;
   bool operator==(const TombstoneRow&) const = default;
 };
+/// From feature level 9.
+struct ConfigRow {
+  ConfigEntity entity;
+  std::map<std::string, std::string> values;
+  bool operator==(const ConfigRow&) const = default;
+};
 
 using Row = std::variant<TableHead, BrokerRow, TopicRow, PartitionRow, TombstoneRow, security::User,
-                         security::Acl, security::Quota>;
+                         security::Acl, security::Quota, ConfigRow>;
 
 }  // namespace catalog
 

@@ -272,7 +272,7 @@ using RequestBody =
                  DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
                  SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
                  AlterAccessRequest, DescribeAccessRequest, CompactRequest, TransactionRequest,
-                 WriteMarkersRequest, DescribeTransactionsRequest>;
+                 WriteMarkersRequest, DescribeTransactionsRequest, ChangeConfigs>;
 
 struct Request {
   uint64_t id = 0;

@@ -110,6 +110,7 @@ struct PutCatalogCommand {
     builder.setHeldUntilMs(command.held_until_ms);
   }
   void operator()(const ChangeAccess& command) { put(command, body.initChangeAccess()); }
+  void operator()(const ChangeConfigs& command) { put(command, body.initChangeConfigs()); }
   void operator()(const catalog::PauseBalancing& command) {
     body.setPauseBalancing(command.is_paused);
   }
@@ -228,6 +229,8 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
                                body.getReassign().getHeldUntilMs()};
     case Which::CHANGE_ACCESS:
       return get(body.getChangeAccess(), reading);
+    case Which::CHANGE_CONFIGS:
+      return get(body.getChangeConfigs(), reading);
     case Which::PAUSE_BALANCING:
       return catalog::PauseBalancing{body.getPauseBalancing()};
     case Which::WRITE_OFF: {

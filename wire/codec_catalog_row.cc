@@ -52,6 +52,11 @@ struct PutRow {
   void operator()(const security::User& row) { put(row, body.initUser()); }
   void operator()(const security::Acl& row) { put(row, body.initAcl()); }
   void operator()(const security::Quota& row) { put(row, body.initQuota()); }
+  void operator()(const catalog::ConfigRow& row) {
+    auto builder = body.initConfig();
+    put(row.entity, builder.initEntity());
+    put(row.values, builder.initValues(count_of(row.values)));
+  }
   void operator()(const catalog::BrokerRow& row) {
     auto builder = body.initBroker();
     put(row.address, builder.initAddress());
@@ -172,6 +177,9 @@ catalog::Row get_body(schema::CatalogRow::Body::Reader body, Reading& reading) {
       return get(body.getAcl(), reading);
     case Which::QUOTA:
       return get(body.getQuota(), reading);
+    case Which::CONFIG:
+      return catalog::ConfigRow{get(body.getConfig().getEntity(), reading),
+                                get(body.getConfig().getValues(), reading)};
     case Which::NONE:
       break;
   }

@@ -179,4 +179,28 @@ Wanted get(schema::Wanted wanted, Reading& reading) {
   return reading.choice(wanted, Wanted::kActive, Wanted::kLeaving, "target state");
 }
 
+void put(const ConfigEntity& entity, schema::ConfigEntity::Builder builder) {
+  builder.setKind(static_cast<schema::ConfigEntity::Kind>(entity.kind));
+  builder.setName(text_ptr(entity.name));
+  builder.setUser(text_ptr(entity.user));
+}
+
+ConfigEntity get(schema::ConfigEntity::Reader reader, Reading& reading) {
+  using Kind = ConfigEntity::Kind;
+  return {reading.choice(reader.getKind(), Kind::kBroker, Kind::kUserClient, "entity kind"),
+          reading.text(reader.getName()), reading.text(reader.getUser())};
+}
+
+void put(const ChangeConfigs& change, schema::ChangeConfigs::Builder builder) {
+  put(change.entity, builder.initEntity());
+  put(change.set, builder.initSet(count_of(change.set)));
+  put(change.unset, builder.initUnset(count_of(change.unset)));
+  builder.setReplacesAll(change.replaces_all);
+}
+
+ChangeConfigs get(schema::ChangeConfigs::Reader reader, Reading& reading) {
+  return {get(reader.getEntity(), reading), get(reader.getSet(), reading),
+          reading.all(reader.getUnset()), reader.getReplacesAll()};
+}
+
 }  // namespace strandlog::wire

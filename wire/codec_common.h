@@ -71,6 +71,8 @@ void put(const FoundingDocument& document, schema::FoundingDocument::Builder bui
 void put(const CatalogReplica& replica, schema::CatalogReplica::Builder builder);
 void put(const GroupMembers& members, schema::GroupMembers::Builder builder);
 void put(const LogStartOffset& start, schema::LogStartOffset::Builder builder);
+void put(const ConfigEntity& entity, schema::ConfigEntity::Builder builder);
+void put(const ChangeConfigs& change, schema::ChangeConfigs::Builder builder);
 void put(const std::map<std::string, std::string>& settings,
          capnp::List<schema::Setting>::Builder builder);
 void put(const std::vector<std::string>& texts, capnp::List<capnp::Text>::Builder builder);
@@ -157,6 +159,8 @@ FoundingDocument get(schema::FoundingDocument::Reader reader, Reading& reading);
 CatalogReplica get(schema::CatalogReplica::Reader reader, Reading& reading);
 GroupMembers get(schema::GroupMembers::Reader reader, Reading& reading);
 LogStartOffset get(schema::LogStartOffset::Reader reader, Reading& reading);
+ConfigEntity get(schema::ConfigEntity::Reader reader, Reading& reading);
+ChangeConfigs get(schema::ChangeConfigs::Reader reader, Reading& reading);
 FoundingState get(schema::FoundingState state, Reading& reading);
 Wanted get(schema::Wanted wanted, Reading& reading);
 std::map<std::string, std::string> get(capnp::List<schema::Setting>::Reader settings,

@@ -128,6 +128,7 @@ struct PutRequest {
   void operator()(const BalanceRequest& request) {
     body.setBalance(static_cast<schema::BalanceAction>(request.action));
   }
+  void operator()(const ChangeConfigs& request) { put(request, body.initChangeConfigs()); }
   void operator()(const AlterAccessRequest& request) {
     put(request.change, body.initAlterAccess());
   }
@@ -322,6 +323,8 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return ReportSizesRequest{reading.all(body.getReportSizes())};
     case Which::ALTER_ACCESS:
       return AlterAccessRequest{get(body.getAlterAccess(), reading)};
+    case Which::CHANGE_CONFIGS:
+      return get(body.getChangeConfigs(), reading);
     case Which::DESCRIBE_ACCESS:
       return get(body.getDescribeAccess(), reading);
     case Which::COMPACT:

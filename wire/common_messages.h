@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -96,6 +97,25 @@ struct GroupMembers {
   std::vector<CatalogReplica> voters;
   Uid without = {};  ///< the newcomer of a cancelled move: it is no member, and will be none
   bool operator==(const GroupMembers&) const = default;
+};
+
+/// What a dynamic config or a quota belongs to. An empty name stands for the default: all brokers,
+/// any client ID, or any user.
+struct ConfigEntity {
+  enum class Kind : uint8_t { kBroker = 0, kGroup = 1, kClient = 2, kUserClient = 3 };
+  Kind kind = Kind::kBroker;
+  std::string name = {};  ///< a broker's ID, a group, or a client ID
+  std::string user = {};  ///< only with kUserClient
+  auto operator<=>(const ConfigEntity&) const = default;
+};
+
+/// A request for the controller, and a catalog command from feature level 9.
+struct ChangeConfigs {
+  ConfigEntity entity;
+  std::map<std::string, std::string> set = {};
+  std::vector<std::string> unset = {};
+  bool replaces_all = false;
+  bool operator==(const ChangeConfigs&) const = default;
 };
 
 }  // namespace strandlog::wire

@@ -127,6 +127,11 @@ class AccessRules {
                           ? Operation::kDescribe
                           : Operation::kAlter);
   }
+  Result<void> check(const wire::ChangeConfigs& request) {
+    return request.entity.kind == wire::ConfigEntity::Kind::kGroup
+               ? on_group(Operation::kAlterConfigs, request.entity.name)
+               : on_cluster(Operation::kAlterConfigs);
+  }
   Result<void> check(const wire::ReportSizesRequest&) {
     return Error{Code::kDenied, "only brokers can report sizes"};
   }

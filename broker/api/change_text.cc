@@ -3,6 +3,8 @@
 #include <array>
 
 #include "broker/api/request_traits.h"
+#include "broker/common/dynamic_config_table.h"
+#include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
 namespace {
@@ -126,6 +128,21 @@ struct ChangeTexts {
     using Action = wire::BalanceRequest::Action;
     if (request.action == Action::kDescribe) return {};
     return {request.action == Action::kPause ? "pause balancing" : "resume balancing"};
+  }
+  Texts operator()(const wire::ChangeConfigs& request) const {
+    constexpr std::array kKinds = {"broker ", "group ", "client ID ", "client ID "};
+    const auto named = [](const std::string& name) { return name.empty() ? "<default>" : name; };
+    const auto& [kind, entity, user] = request.entity;
+    std::string text = request.replaces_all ? "replace the configs of " : "alter the configs of ";
+    text += kKinds.at(static_cast<size_t>(kind)) + named(entity);
+    if (kind == wire::ConfigEntity::Kind::kUserClient) text += " of user " + named(user);
+    // A refused request may have a password of Kafka's among its values.
+    for (const auto& [name, value] : request.set) {
+      const bool is_known = find_dynamic_config(kind, name) || find_topic_config_by_synonym(name);
+      text.append(", set ").append(name).append(is_known ? "=" + value : "");
+    }
+    for (const std::string& name : request.unset) text += ", unset " + name;
+    return {text};
   }
   Texts operator()(const wire::AlterAccessRequest& request) const {
     Texts texts;

@@ -291,6 +291,10 @@ void Dispatcher::route(const Call& call, const wire::AlterAccessRequest& request
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
+void Dispatcher::route(const Call& call, const wire::ChangeConfigs& request) {
+  cluster_.control.operate(call.to, request, call.deadline_ms);
+}
+
 void Dispatcher::route(const Call& call, const wire::CompactRequest& request) {
   partitions_.compactor.handle(call.to, request);
 }

@@ -129,6 +129,9 @@ constexpr RequestTraits traits_of(const wire::WriteMarkersRequest*) {
 constexpr RequestTraits traits_of(const wire::DescribeTransactionsRequest*) {
   return {"DescribeTransactions", Needs::kCluster, Audit::kNone, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::ChangeConfigs*) {
+  return {"ChangeConfigs", Needs::kCluster, Audit::kChanges, kAnyClient};
+}
 
 }  // namespace request_table
 

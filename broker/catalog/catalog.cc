@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "broker/common/kafka_names.h"
 
 namespace strandlog::broker {
@@ -59,6 +60,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.is_balancing_paused_ = state.is_balancing_paused;
   catalog.access_ = std::move(state.access);
   catalog.access_version_ = state.applied;
+  catalog.configs_ = DynamicConfigs(std::move(state.configs));
   catalog.note_move(kCatalogPartition, catalog.own_);
   for (const auto& [id, topic] : catalog.topics_) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
@@ -79,6 +81,7 @@ void Catalog::apply(Index index, const wire::catalog::Command& command) {
 CatalogChanges Catalog::everything() const {
   CatalogChanges all;
   all.access = access_.everything();
+  for (const auto& [entity, values] : configs_.rows()) all.configs.insert(entity);
   for (const auto& [id, broker] : brokers_) all.brokers.insert(id);
   if (own_.created) all.partitions.insert(kCatalogPartition);
   for (const auto& [id, topic] : topics_) {
@@ -96,6 +99,17 @@ CatalogChanges Catalog::everything() const {
 void Catalog::apply_one(const wire::ChangeAccess& command) {
   access_.apply(command, changes_.access);
   access_version_ = applied_;
+}
+
+void Catalog::apply_one(const wire::ChangeConfigs& command) {
+  configs_.apply(command);
+  if (!command.set.empty() || !is_mutant(Mutant::kConfigDeletionNotSaved))
+    changes_.configs.insert(command.entity);
+}
+
+SettingMap Catalog::settings_of(const CatalogTopic& topic, BrokerId broker) const {
+  return is_internal_topic(topic.name) ? topic.settings
+                                       : configs_.with_defaults(topic.settings, broker);
 }
 
 void Catalog::lose(Index index) {

@@ -15,6 +15,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "broker/catalog/access_tables.h"
+#include "broker/catalog/dynamic_configs.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {
@@ -109,6 +110,7 @@ struct CatalogState {
   uint32_t feature_level = kFirstFeatureLevel;
   bool is_balancing_paused = false;
   AccessTables access;
+  DynamicConfigs::Rows configs;
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -119,6 +121,7 @@ struct CatalogChanges {
   std::set<wire::TopicPartition> partitions;
   std::set<std::pair<TopicId, wire::CatalogReplica>> tombstones;
   AccessChanges access;
+  std::set<wire::ConfigEntity> configs;
 };
 
 class Catalog {
@@ -153,6 +156,9 @@ class Catalog {
   const AccessTables& access() const { return access_; }
   /// Differs whenever access() may have changed. Brokers need not agree on it.
   Index access_version() const { return access_version_; }
+  const DynamicConfigs& configs() const { return configs_; }
+  /// What applies to the topic on this broker. Internal topics ignore the dynamic defaults.
+  SettingMap settings_of(const CatalogTopic& topic, BrokerId broker) const;
   const CatalogTopic* topic_named(const std::string& name) const;
   const CatalogTopic* topic(const TopicId& id) const;
   const CatalogPartition* partition(const wire::TopicPartition& where) const;
@@ -212,6 +218,7 @@ class Catalog {
   void apply_one(const wire::catalog::Reassign& command);
   void apply_one(const wire::catalog::PauseBalancing& command);
   void apply_one(const wire::ChangeAccess& command);
+  void apply_one(const wire::ChangeConfigs& command);
   void reassign(const wire::Reassignment& item, CatalogPartition& partition);
   void drop_assignments_to(BrokerId broker);
   CatalogPartition* find(const wire::TopicPartition& where);
@@ -250,6 +257,7 @@ class Catalog {
   bool is_balancing_paused_ = false;
   AccessTables access_;
   Index access_version_;
+  DynamicConfigs configs_;
   CatalogChanges changes_;
 };
 

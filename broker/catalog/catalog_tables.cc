@@ -48,6 +48,11 @@ std::string acl_key(const security::Acl& acl) {
   return "a" + kind + acl.user + " " + acl.host + " " + acl.name;
 }
 
+std::string config_key(const wire::ConfigEntity& entity) {
+  return "c" + big_endian(static_cast<uint64_t>(entity.kind), 1) +
+         big_endian(entity.user.size(), 2) + entity.user + entity.name;
+}
+
 struct KeyOf {
   using Row = std::string;
   Row operator()(const wire::catalog::TableHead&) const { return "h"; }
@@ -64,6 +69,7 @@ struct KeyOf {
   Row operator()(const security::User& row) const { return "u" + row.name; }
   Row operator()(const security::Acl& row) const { return acl_key(row); }
   Row operator()(const security::Quota& row) const { return "q" + row.user; }
+  Row operator()(const wire::catalog::ConfigRow& row) const { return config_key(row.entity); }
 };
 
 // ------------------------------------------------------------------------------------- reading
@@ -128,6 +134,9 @@ class Reader {
   void operator()(security::User row) { state_.access.add(std::move(row)); }
   void operator()(security::Acl row) { state_.access.add(std::move(row)); }
   void operator()(const security::Quota& row) { state_.access.add(row); }
+  void operator()(wire::catalog::ConfigRow row) {
+    state_.configs[row.entity] = std::move(row.values);
+  }
 
   std::optional<wire::catalog::TableHead> head;
   Result<Catalog> finish(Index applied) {
@@ -323,6 +332,13 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
     }
   }
   add_access_rows(catalog.access(), changes.access, batch);
+  for (const wire::ConfigEntity& entity : changes.configs) {
+    if (const SettingMap& values = catalog.configs().of(entity); !values.empty()) {
+      put(wire::catalog::ConfigRow{entity, values});
+    } else {
+      batch.erase(config_key(entity));
+    }
+  }
   return batch;
 }
 

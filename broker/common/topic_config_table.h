@@ -250,4 +250,12 @@ constexpr const TopicConfig* find_topic_config(std::string_view name) {
   return nullptr;
 }
 
+/// The topic config whose default is this broker config. Null if there is none.
+constexpr const TopicConfig* find_topic_config_by_synonym(std::string_view name) {
+  for (const TopicConfig& row : topic_config_table::kRows) {
+    if (!name.empty() && row.synonym == name) return &row;
+  }
+  return nullptr;
+}
+
 }  // namespace strandlog::broker

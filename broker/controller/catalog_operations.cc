@@ -6,6 +6,7 @@
 #include "broker/catalog/feature_level.h"
 #include "broker/controller/access_changes.h"
 #include "broker/controller/catalog_losses.h"
+#include "broker/controller/config_changes.h"
 #include "broker/controller/reassignment.h"
 #include "broker/controller/reconciler.h"
 
@@ -241,6 +242,13 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   TRY(check_access_change(catalog_.access(), *config_.security.keys, request.change));
   if (request.change == wire::ChangeAccess{}) return {std::nullopt};
   return {request.change};
+}
+
+// Below the feature level there is nothing to delete.
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::ChangeConfigs& request) const {
+  TRY(check_config_change(catalog_, request));
+  if (catalog_.feature_level() < kLevelKafkaDefaults) return {std::nullopt};
+  return {request};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveRequest& request) const {

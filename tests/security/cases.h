@@ -197,6 +197,12 @@ class Cases {
   List<wire::ReportSizesRequest> of(Type<wire::ReportSizesRequest>) const {
     return {reaching(wire::ReportSizesRequest{{{where, 1}}}, cluster(kAll), Code::kDenied)};
   }
+  List<wire::ChangeConfigs> of(Type<wire::ChangeConfigs>) const {
+    using enum wire::ConfigEntity::Kind;
+    return {
+        {{{kBroker}, {{"num.io.threads", "8"}}}, {cluster(kAlterConfigs)}},
+        {{{kGroup, kSecretGroup}, {}, {"consumer.session.timeout.ms"}}, {group(kAlterConfigs)}}};
+  }
   List<wire::AlterAccessRequest> of(Type<wire::AlterAccessRequest>) const {
     return {{{{.users = {{wire::UserChange::Action::kCreate, {"new-1", {}, {}, true}}}}},
              {cluster(kAlter)}},

@@ -18,6 +18,7 @@ add_library(sim STATIC
   cluster_looks.cc
   cluster_space.cc
   cluster_voters.cc
+  config_workload.cc
   disk.cc
   effects.cc
   group_history.cc
@@ -60,6 +61,7 @@ strandlog_test(sim_test
     broker_test.cc
     catalog_test.cc
     compaction_test.cc
+    config_test.cc
     coordinator_test.cc
     cpu_limit_test.cc
     damage_test.cc

@@ -207,6 +207,11 @@ const std::vector<MutantRow>& all_mutants() {
        "a new leader continues a pass without its keys",
        {"I35"},
        "Compaction.*"},
+      {Mutant::kConfigDeletionNotSaved,
+       "45",
+       "the stored catalog keeps a dynamic config that was deleted",
+       {"I39"},
+       "Configs.ADeletionOutlivesRestarts"},
   };
   return all;
 }

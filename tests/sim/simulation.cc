@@ -70,6 +70,7 @@ class Life {
     if (goes_on() && all_are_up()) cluster_.compare_replicas();
     if (goes_on() && all_are_up()) cluster_.compare_catalogs();
     if (is_well() && all_are_up()) workload_->access().check();
+    if (is_well() && all_are_up()) workload_->configs().check();
     if (is_well() && all_are_up()) cluster_.expect_explained_deletions();
     if (is_well() && all_are_up()) cluster_.expect_space_freed();
     cluster_.judge();

@@ -144,6 +144,7 @@ void Workload::run() {
   while (cluster_.violations().empty() && goes_on()) {
     cluster_.run_ms(dice_.between(100, 6'000));
     if (plan_.topics_come_and_go) administrate(dice_);
+    if (plan_.topics_come_and_go && dice_.percent(30)) configs_.change(dice_);
     if (plan_.config.security.is_on()) access_.change(dice_);
   }
   *active_ = false;

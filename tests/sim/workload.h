@@ -6,6 +6,7 @@
 
 #include "tests/sim/access_workload.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/config_workload.h"
 #include "tests/sim/plan.h"
 
 namespace strandlog::sim {
@@ -31,6 +32,7 @@ class Workload {
   /// Replicas, leaderships or brokers were sent about.
   bool has_operated() const { return has_operated_; }
   AccessWorkload& access() { return access_; }
+  ConfigWorkload& configs() { return configs_; }
 
  private:
   void schedule(size_t client);
@@ -52,6 +54,7 @@ class Workload {
 
   SimCluster& cluster_;
   AccessWorkload access_{cluster_};
+  ConfigWorkload configs_{cluster_};
   std::vector<SimMember*> members_;
   const Plan plan_;
   Dice dice_;

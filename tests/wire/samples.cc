@@ -197,6 +197,7 @@ std::vector<Request> sample_requests() {
       SetLogStartRequest{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
       ReassignRequest{{{{TopicId{{1}}, 2}, Reassignment::Action::kAssign, 3, {{1}, {kBig}}}, {}}},
       AlterAccessRequest{sample_access_change()},
+      ChangeConfigs{{ConfigEntity::Kind::kUserClient, "app", "alice"}, settings(), {"a"}, true},
       DescribeAccessRequest{DescribeAccessRequest::Part::kQuotas, "alice"},
       BalanceRequest{BalanceRequest::Action::kResume},
       ReportSizesRequest{{{{TopicId{{1}}, 2}, kBig}}},
@@ -404,6 +405,7 @@ std::vector<catalog::Command> sample_commands() {
           catalog::RegisterBroker{{}, {3}, {"9.1.0", 5, 4}},
           catalog::Reassign{{{{TopicId{{1}}, 2}, Reassignment::Action::kSetCopies, 5}}, -7},
           catalog::PauseBalancing{true},
+          ChangeConfigs{{ConfigEntity::Kind::kUserClient, "app", "alice"}, settings(), {"a"}, true},
           sample_access_change(),
           catalog::MoveReplica{{}, 1, {2}, {}, 99},
           catalog::RegisterBroker{{}, {3}, {"9.1.0", 5, 4, "host:9092", "east"}},
@@ -447,6 +449,7 @@ std::vector<catalog::Row> sample_catalog_rows() {
           sample_user(),
           sample_acl(),
           security::Quota{"alice", 1, std::nullopt, 3},
+          catalog::ConfigRow{{ConfigEntity::Kind::kGroup, "readers"}, settings()},
           catalog::TombstoneRow{},
           catalog::TombstoneRow{uuid<TopicId>(1), replicas(30).front()}};
 }

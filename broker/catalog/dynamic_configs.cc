@@ -1,0 +1,39 @@
+#include "broker/catalog/dynamic_configs.h"
+
+#include "broker/common/topic_config_table.h"
+
+namespace strandlog::broker {
+
+void DynamicConfigs::apply(const wire::ChangeConfigs& change) {
+  SettingMap& values = rows_[change.entity];
+  if (change.replaces_all) values.clear();
+  for (const std::string& name : change.unset) values.erase(name);
+  for (const auto& [name, value] : change.set) values[name] = value;
+  if (values.empty()) rows_.erase(change.entity);
+}
+
+const SettingMap& DynamicConfigs::of(const Entity& entity) const {
+  static const SettingMap kNone;
+  const auto found = rows_.find(entity);
+  return found == rows_.end() ? kNone : found->second;
+}
+
+std::optional<int64_t> DynamicConfigs::broker_number(BrokerId broker,
+                                                     const std::string& name) const {
+  if (rows_.empty()) return std::nullopt;
+  const auto own = setting_of(of(of_broker(broker)), name);
+  return own ? own : setting_of(of({}), name);
+}
+
+SettingMap DynamicConfigs::with_defaults(SettingMap settings, BrokerId broker) const {
+  if (rows_.empty()) return settings;
+  for (const Entity& entity : {of_broker(broker), Entity{}}) {
+    for (const auto& [name, value] : of(entity)) {
+      if (const TopicConfig* row = find_topic_config_by_synonym(name))
+        settings.try_emplace(std::string(row->name), value);
+    }
+  }
+  return settings;
+}
+
+}  // namespace strandlog::broker

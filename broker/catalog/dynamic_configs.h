@@ -1,0 +1,43 @@
+// DynamicConfigs: the catalog's configs of brokers and groups, and its quotas of client IDs.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/ids.h"
+#include "broker/common/topic_settings.h"
+#include "wire/common_messages.h"
+
+namespace strandlog::broker {
+
+/// Stores what the controller has checked with check_config_change(). No entity is without values.
+class DynamicConfigs {
+ public:
+  using Entity = wire::ConfigEntity;
+  using Rows = std::map<Entity, SettingMap>;
+
+  static Entity of_broker(BrokerId id) { return {Entity::Kind::kBroker, std::to_string(id.value)}; }
+
+  DynamicConfigs() = default;
+  explicit DynamicConfigs(Rows rows) : rows_(std::move(rows)) {}
+
+  void apply(const wire::ChangeConfigs& change);
+
+  const Rows& rows() const { return rows_; }
+  /// Empty if the entity has none.
+  const SettingMap& of(const Entity& entity) const;
+  /// The broker's own value, or else the cluster's.
+  std::optional<int64_t> broker_number(BrokerId broker, const std::string& name) const;
+  /// A topic's own settings, completed with the dynamic defaults of this broker and of the cluster.
+  SettingMap with_defaults(SettingMap settings, BrokerId broker) const;
+  bool has_client_quotas() const {
+    return !rows_.empty() && rows_.rbegin()->first.kind >= Entity::Kind::kClient;
+  }
+
+ private:
+  Rows rows_;
+};
+
+}  // namespace strandlog::broker

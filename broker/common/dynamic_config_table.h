@@ -1,0 +1,66 @@
+// The one table of dynamic configs, apart from the brokers' defaults for topic configs.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+#include "broker/common/config_type.h"
+#include "wire/common_messages.h"
+
+namespace strandlog::broker {
+
+constexpr const char* kGroupSessionMs = "consumer.session.timeout.ms";
+constexpr const char* kGroupHeartbeatMs = "consumer.heartbeat.interval.ms";
+constexpr const char* kLeaderThrottle = "leader.replication.throttled.rate";
+constexpr const char* kFollowerThrottle = "follower.replication.throttled.rate";
+constexpr const char* kProducerByteRate = "producer_byte_rate";
+constexpr const char* kConsumerByteRate = "consumer_byte_rate";
+
+struct DynamicConfig {
+  wire::ConfigEntity::Kind kind;  ///< kClient stands for kUserClient too
+  std::string_view name;
+  ConfigType type;  ///< kInt or kLong
+  int64_t min = 0;
+  int64_t max = INT32_MAX;
+  std::string_view fallback = {};
+};
+
+namespace dynamic_config_table {
+
+using enum wire::ConfigEntity::Kind;
+using enum ConfigType;
+
+/// The ranges are those of Kafka 4.4 with its default broker configs. Only the rows whose names
+/// have a constant above have an effect. The others tune parts of Kafka that do not exist here.
+inline constexpr auto kRows = std::to_array<DynamicConfig>({
+    {kBroker, "background.threads", kInt, 1},
+    {kBroker, kFollowerThrottle, kLong, 0, INT64_MAX},
+    {kBroker, kLeaderThrottle, kLong, 0, INT64_MAX},
+    {kBroker, "log.cleaner.io.buffer.size", kInt},
+    {kBroker, "log.cleaner.threads", kInt},
+    {kBroker, "num.io.threads", kInt, 1},
+    {kBroker, "num.network.threads", kInt, 1},
+    {kBroker, "num.recovery.threads.per.data.dir", kInt, 1},
+    {kBroker, "num.replica.fetchers", kInt, 1},
+    {kBroker, "replica.alter.log.dirs.io.max.bytes.per.second", kLong, 0, INT64_MAX},
+    {kGroup, "consumer.assignment.interval.ms", kInt, 0, 15'000, "1000"},
+    {kGroup, kGroupHeartbeatMs, kInt, 5000, 15'000, "1000"},
+    {kGroup, kGroupSessionMs, kInt, 45'000, 60'000, "45000"},
+    {kClient, kConsumerByteRate, kLong, 1, INT64_MAX},
+    {kClient, kProducerByteRate, kLong, 1, INT64_MAX},
+});
+
+}  // namespace dynamic_config_table
+
+/// Null if that kind of entity has no such config.
+constexpr const DynamicConfig* find_dynamic_config(wire::ConfigEntity::Kind kind,
+                                                   std::string_view name) {
+  if (kind == wire::ConfigEntity::Kind::kUserClient) kind = wire::ConfigEntity::Kind::kClient;
+  for (const DynamicConfig& row : dynamic_config_table::kRows) {
+    if (row.kind == kind && row.name == name) return &row;
+  }
+  return nullptr;
+}
+
+}  // namespace strandlog::broker

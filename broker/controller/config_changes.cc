@@ -1,0 +1,74 @@
+#include "broker/controller/config_changes.h"
+
+#include <algorithm>
+
+#include "base/decimal.h"
+#include "broker/catalog/feature_level.h"
+#include "broker/common/dynamic_config_table.h"
+#include "broker/common/topic_config_table.h"
+
+namespace strandlog::broker {
+namespace {
+
+using EntityKind = wire::ConfigEntity::Kind;
+
+constexpr size_t kMaxEntityName = 255;
+constexpr size_t kMaxChangedConfigs = 1000;
+
+// The configs of a broker that has left can still be deleted.
+Result<void> check_entity(const Catalog& catalog, const wire::ChangeConfigs& change) {
+  const auto& [kind, name, user] = change.entity;
+  if (name.size() > kMaxEntityName || (kind == EntityKind::kGroup && name.empty()))
+    return Error{Code::kInvalidArgument, "a group or client ID must have 1 to 255 bytes"};
+  if (!user.empty() && kind != EntityKind::kUserClient)
+    return Error{Code::kInvalidArgument, "only the quota of a client ID can name a user"};
+  if (!user.empty()) return security::check_user_name(user);
+  if (kind != EntityKind::kBroker || name.empty() || change.set.empty()) return {};
+  const bool exists = std::ranges::any_of(catalog.brokers(), [&](const auto& broker) {
+    return DynamicConfigs::of_broker(broker.first) == change.entity;
+  });
+  if (!exists) return Error{Code::kNotFound, "the cluster has no broker with this ID"};
+  return {};
+}
+
+Result<void> check_config(EntityKind kind, const std::string& name, const std::string& value) {
+  const TopicConfig* for_topics = find_topic_config_by_synonym(name);
+  if (kind == EntityKind::kBroker && for_topics)
+    return check_topic_settings({{std::string(for_topics->name), value}});
+  const DynamicConfig* row = find_dynamic_config(kind, name);
+  if (!row && kind == EntityKind::kBroker) {
+    return Error{Code::kUnsupported, name +
+                                         " is not dynamic: change the setting in each broker's "
+                                         "file, and send the broker SIGHUP or restart it"};
+  }
+  if (!row) return Error{Code::kInvalidArgument, name + " is not supported"};
+  const auto number = parse_decimal<int64_t>(value);
+  if (number && *number >= row->min && *number <= row->max) return {};
+  return Error{Code::kInvalidArgument,
+               name + " must be " + std::to_string(row->min) + " to " + std::to_string(row->max)};
+}
+
+}  // namespace
+
+Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfigs& change) {
+  const auto is_long = [](const std::string& name) { return name.size() > kMaxEntityName; };
+  if (change.set.size() + change.unset.size() > kMaxChangedConfigs ||
+      std::ranges::any_of(change.unset, is_long) ||
+      std::ranges::any_of(change.set, is_long, &SettingMap::value_type::first))
+    return Error{Code::kInvalidArgument, "a change has too many configs, or too long a name"};
+  TRY(check_entity(catalog, change));
+  for (const auto& [name, value] : change.set) {
+    if (is_long(value))
+      return Error{Code::kInvalidArgument, "the value of " + name + " is too long"};
+    TRY(check_config(change.entity.kind, name, value));
+  }
+  if (change.set.empty()) return {};
+  const DynamicConfigs::Rows& rows = catalog.configs().rows();
+  if (rows.size() >= kMaxConfigEntities && !rows.contains(change.entity)) {
+    return Error{Code::kTooLarge,
+                 "at most 10000 brokers, groups and client IDs can have configs or quotas"};
+  }
+  return require_feature_level(catalog, kLevelKafkaDefaults, "a dynamic config or a client quota");
+}
+
+}  // namespace strandlog::broker
