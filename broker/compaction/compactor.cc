@@ -18,16 +18,17 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
   if (replica == nullptr || replica->group == nullptr) return std::nullopt;
   const BrokerConfig& config = context_.config;
   const CatalogTopic* topic = context_.catalog.topic(replica->spec.topic);
-  if (topic == nullptr || !is_compacted(topic->settings)) return std::nullopt;
-  CompactionRule rule{cleanup_policy_of(topic->settings)};
+  if (topic == nullptr) return std::nullopt;
+  const SettingMap settings = context_.catalog.settings_of(*topic, config.id);
+  if (!is_compacted(settings)) return std::nullopt;
+  CompactionRule rule{cleanup_policy_of(settings)};
   rule.segment_bytes = std::min<uint64_t>(
       config.store.segment_bytes,
-      static_cast<uint64_t>(setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX)));
+      static_cast<uint64_t>(setting_of(settings, "segment.bytes").value_or(INT64_MAX)));
   rule.deleted_below = replica->deleted_below;
   if (!rule.policy.deletes) return rule;
-  rule.retention_ms = retention_of(topic->settings, kRetentionMs).value_or(config.retention_ms);
-  rule.retention_bytes =
-      retention_of(topic->settings, kRetentionBytes).value_or(config.retention_bytes);
+  rule.retention_ms = retention_of(settings, kRetentionMs).value_or(config.retention_ms);
+  rule.retention_bytes = retention_of(settings, kRetentionBytes).value_or(config.retention_bytes);
   if (rule.retention_bytes >= 0) {
     rule.segment_bytes =
         std::min(rule.segment_bytes,

@@ -352,19 +352,23 @@ class KafkaRules {
   }
   template <class Request, class Entry = typename Request::Response::Resource>
   Screened<Request> on_configs(Request& request, Operation operation) const {
-    return remove_denied<Request>(
-        request.resources, &Request::Response::resources,
-        [&](const auto& asked) -> std::optional<Entry> {
-          const bool is_topic = asked.type == static_cast<int8_t>(security::Resource::kTopic);
-          if (is_topic ? may(operation, asked.name)
-                       : backend_.authorize(Access::cluster(operation)).ok())
-            return std::nullopt;
-          return Entry{is_topic ? ErrorCode::kTopicAuthorizationFailed
-                                : ErrorCode::kClusterAuthorizationFailed,
-                       {},
-                       asked.type,
-                       asked.name};
-        });
+    return remove_denied<Request>(request.resources, &Request::Response::resources,
+                                  [&](const auto& asked) -> std::optional<Entry> {
+                                    const ErrorCode error =
+                                        config_denial(asked.type, asked.name, operation);
+                                    if (error == ErrorCode::kNone) return std::nullopt;
+                                    return Entry{error, {}, asked.type, asked.name};
+                                  });
+  }
+  ErrorCode config_denial(int8_t type, const std::string& name, Operation operation) const {
+    constexpr int8_t kTopicConfigs = 2, kGroupConfigs = 32;
+    if (type == kTopicConfigs)
+      return may(operation, name) ? ErrorCode::kNone : ErrorCode::kTopicAuthorizationFailed;
+    const bool is_group = type == kGroupConfigs;
+    if (backend_.authorize(is_group ? Access::group(operation, name) : Access::cluster(operation))
+            .ok())
+      return ErrorCode::kNone;
+    return is_group ? ErrorCode::kGroupAuthorizationFailed : ErrorCode::kClusterAuthorizationFailed;
   }
 
   const Backend& backend_;

@@ -77,12 +77,12 @@ Task<bool> Backend::wait_for_catalog(uint64_t index, Time deadline) {
   co_return true;
 }
 
-Task<std::optional<wire::WireError>> Backend::alter_access(wire::ChangeAccess change) {
-  constexpr int32_t kAlterAccessMs = 25'000;  // the requests have no timeout, and clients wait 30 s
+Task<std::optional<wire::WireError>> Backend::alter_everywhere(wire::RequestBody request) {
+  constexpr int32_t kAlterTimeoutMs =
+      25'000;  // the requests have no timeout, and clients wait 30 s
   constexpr int64_t kSpreadMs = 2000;
-  wire::RequestBody request = wire::AlterAccessRequest{std::move(change)};
   auto altering =
-      call_controller<wire::DoneAnswer>(std::move(request), deadline_after(kAlterAccessMs));
+      call_controller<wire::DoneAnswer>(std::move(request), deadline_after(kAlterTimeoutMs));
   const auto altered = co_await altering;
   const Time deadline = turn_.now.plus_ms(kSpreadMs);
   std::vector<BrokerId> brokers;

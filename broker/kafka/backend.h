@@ -52,6 +52,9 @@ class Backend {
 
   const BrokerConfig& config() const { return config_; }
   const Catalog& catalog() const { return catalog_; }
+  SettingMap settings_of(const CatalogTopic& topic) const {
+    return catalog_.settings_of(topic, config_.id);
+  }
   const PeerHealth& health() const { return health_; }
   LateRequests& late_requests() { return calls_->late_requests; }
   FetchSession::Pool& fetch_sessions() { return calls_->fetch_sessions; }
@@ -98,9 +101,12 @@ class Backend {
   Task<bool> pause(Time deadline);
   /// Waits until this broker's catalog has applied `index`. False at the deadline.
   Task<bool> wait_for_catalog(uint64_t index, Time deadline);
-  /// Sends a change of users, ACLs or quotas, and waits until the reachable brokers have applied
-  /// it.
-  Task<std::optional<wire::WireError>> alter_access(wire::ChangeAccess change);
+  /// Sends a change of users, ACLs, quotas or dynamic configs to the controller, and waits until
+  /// the reachable brokers have applied it.
+  Task<std::optional<wire::WireError>> alter_everywhere(wire::RequestBody request);
+  Task<std::optional<wire::WireError>> alter_access(wire::ChangeAccess change) {
+    return alter_everywhere(wire::AlterAccessRequest{std::move(change)});
+  }
 
  private:
   using Untyped = InternalClient::Response;

@@ -1,4 +1,6 @@
 // Group membership: the classic protocol, and the consumer protocol of KIP-848.
+#include "base/decimal.h"
+#include "broker/common/dynamic_config_table.h"
 #include "broker/common/kafka_names.h"
 #include "broker/coordinator/coordinator_errors.h"
 #include "broker/kafka/apis.h"
@@ -11,8 +13,6 @@ using kafka::ErrorCode;
 
 constexpr int32_t kLeaveEpoch = -1;
 constexpr int32_t kStaticLeaveEpoch = -2;  // the member keeps its partitions until its session ends
-constexpr uint32_t kConsumerSessionMs = 45'000;
-constexpr int32_t kConsumerHeartbeatMs = 1000;
 constexpr uint32_t kJoinWaitMs = 1000;
 constexpr int64_t kHeartbeatDeadlineMs = 5000;
 
@@ -35,8 +35,15 @@ KafkaError check_heartbeat(const kafka::ConsumerGroupHeartbeatRequest& request) 
   return {};
 }
 
+int32_t group_config(const Catalog& catalog, const std::string& group, const char* name) {
+  constexpr auto kGroup = wire::ConfigEntity::Kind::kGroup;
+  const auto own = setting_of(catalog.configs().of({kGroup, group}), name);
+  return static_cast<int32_t>(
+      own ? *own : *parse_decimal<int64_t>(find_dynamic_config(kGroup, name)->fallback));
+}
+
 wire::GroupHeartbeatRequest native_heartbeat(const kafka::ConsumerGroupHeartbeatRequest& request,
-                                             const KafkaClient& client) {
+                                             const KafkaClient& client, int32_t session_ms) {
   const bool joins = request.member_epoch == 0;
   wire::GroupHeartbeatRequest native;
   native.group = request.group;
@@ -44,7 +51,7 @@ wire::GroupHeartbeatRequest native_heartbeat(const kafka::ConsumerGroupHeartbeat
                    .instance = request.instance_id.value_or(""),
                    .client = client.id,
                    .topics = request.topic_names.value_or(std::vector<std::string>()),
-                   .session_ms = kConsumerSessionMs,
+                   .session_ms = static_cast<uint32_t>(session_ms),
                    .host = client.host,
                    .assignor = request.assignor.value_or(""),
                    .pattern = request.topic_regex.value_or("")};
@@ -108,8 +115,10 @@ Task<kafka::ConsumerGroupHeartbeatResponse> serve(const KafkaCall& call,
     error.copy_to(response);
     co_return response;
   }
+  const int32_t session_ms = group_config(call.backend.catalog(), request.group, kGroupSessionMs);
   auto task = call.backend.call<wire::GroupHeartbeatAnswer>(
-      native_heartbeat(request, call.client), call.backend.now().plus_ms(kHeartbeatDeadlineMs));
+      native_heartbeat(request, call.client, session_ms),
+      call.backend.now().plus_ms(kHeartbeatDeadlineMs));
   const auto outcome = co_await task;
   if (outcome.error) {
     KafkaError{heartbeat_error(*outcome.error, request.member_epoch == 0), outcome.error->text}
@@ -121,7 +130,8 @@ Task<kafka::ConsumerGroupHeartbeatResponse> serve(const KafkaCall& call,
   if (request.member_epoch < 0) co_return response;
   response.member_epoch =
       static_cast<int32_t>(std::min<uint64_t>(outcome.answer.generation, INT32_MAX));
-  response.heartbeat_interval_ms = kConsumerHeartbeatMs;
+  response.heartbeat_interval_ms =
+      group_config(call.backend.catalog(), request.group, kGroupHeartbeatMs);
   // A client sends every field again after an error, for example when it has missed a response.
   const bool is_full_request = request.rebalance_timeout_ms != -1;
   if (outcome.answer.is_unchanged && !is_full_request) co_return response;

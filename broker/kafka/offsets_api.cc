@@ -124,7 +124,7 @@ Task<kafka::DeleteRecordsResponse> serve(const KafkaCall& call,
     if (groups && targets[i].where.topic == groups->id) {
       targets[i].answered->error = ErrorCode::kInvalidTopic;
     } else if (const CatalogTopic* topic = call.backend.catalog().topic(targets[i].where.topic);
-               topic && !cleanup_policy_of(topic->settings).deletes) {
+               topic && !cleanup_policy_of(call.backend.settings_of(*topic)).deletes) {
       targets[i].answered->error = ErrorCode::kPolicyViolation;
     } else if (before > ends[i].end) {
       targets[i].answered->error = ErrorCode::kOffsetOutOfRange;

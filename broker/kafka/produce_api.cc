@@ -132,7 +132,7 @@ void set_appended(const KafkaCall& call, const ProduceTarget& target,
   }
   target.answered->base_offset = kafka_offset(item.base_offset);
   const CatalogTopic* topic = call.backend.catalog().topic(target.where.topic);
-  if (topic && uses_log_append_time(topic->settings) && item.append_time_ms != 0) {
+  if (topic && item.append_time_ms != 0 && uses_log_append_time(call.backend.settings_of(*topic))) {
     target.answered->log_append_time_ms = item.append_time_ms;
   }
 }

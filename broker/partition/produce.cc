@@ -127,9 +127,10 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
   unpacked_before_item_ = unpacked_;
   BatchRule rule{.max_bytes = config_.max_message_bytes, .compares_crcs = !item.may_encode_again};
   if (const CatalogTopic* topic = catalog_.topic(replica.spec.topic)) {
-    rule.max_bytes = max_message_bytes_of(topic->settings).value_or(config_.max_message_bytes);
-    rule.records = record_rule_of(topic->settings, turn_.wall_ms, item.may_encode_again);
-    rule.uses_append_time = uses_log_append_time(topic->settings);
+    const SettingMap settings = catalog_.settings_of(*topic, config_.id);
+    rule.max_bytes = max_message_bytes_of(settings).value_or(config_.max_message_bytes);
+    rule.records = record_rule_of(settings, turn_.wall_ms, item.may_encode_again);
+    rule.uses_append_time = uses_log_append_time(settings);
   }
   if (catalog_.feature_level() < kLevelKafka)
     rule.max_bytes = std::min<size_t>(rule.max_bytes, kMostMessageBytes);

@@ -8,7 +8,9 @@ namespace strandlog::broker {
 
 size_t Produce::needed_replicas(const Replica& leader) const {
   const CatalogTopic* topic = catalog_.topic(leader.spec.topic);
-  const auto wanted = topic ? setting_of(topic->settings, kMinInSyncReplicas) : std::nullopt;
+  const auto wanted = topic
+                          ? setting_of(catalog_.settings_of(*topic, config_.id), kMinInSyncReplicas)
+                          : std::nullopt;
   if (!wanted) return 0;
   const size_t voters = leader.group->membership().voters.size();
   const size_t needed = std::min(static_cast<size_t>(*wanted), voters);

@@ -158,7 +158,7 @@ std::optional<uint64_t> Retention::longest_for_voters(const Replica& replica) co
 
 bool Retention::is_compacted_topic(const Replica& replica) const {
   const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
-  return topic != nullptr && is_compacted(topic->settings);
+  return topic != nullptr && is_compacted(catalog_.settings_of(*topic, config_.id));
 }
 
 // Right after a start the catalog may not have its move yet; its own log knows.
@@ -174,11 +174,12 @@ void Retention::limit_segments(const Replica& replica) {
   constexpr int64_t kSmallestSegment = 256 << 10;
   const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
   if (topic == nullptr) return;
-  int64_t bytes = setting_of(topic->settings, "segment.bytes").value_or(INT64_MAX);
+  const SettingMap settings = catalog_.settings_of(*topic, config_.id);
+  int64_t bytes = setting_of(settings, "segment.bytes").value_or(INT64_MAX);
   const int64_t kept = rule_of(replica.spec).bytes;
   if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
   store_.limit_segments(replica.spec.uid, static_cast<uint64_t>(bytes));
-  store_.limit_segment_age(replica.spec.uid, setting_of(topic->settings, kSegmentMs));
+  store_.limit_segment_age(replica.spec.uid, setting_of(settings, kSegmentMs));
 }
 
 void Retention::tick() {
@@ -227,7 +228,7 @@ void Retention::enforce(const Replica& known) {
 }
 
 RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
-  const auto& settings = catalog_.topic(spec.topic)->settings;
+  const SettingMap settings = catalog_.settings_of(*catalog_.topic(spec.topic), config_.id);
   if (!cleanup_policy_of(settings).deletes) return {};
   RetentionRule rule{config_.retention_ms, config_.retention_bytes};
   rule.ms = retention_of(settings, kRetentionMs).value_or(rule.ms);
@@ -287,7 +288,7 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
             {}};
   }
   if (const CatalogTopic* topic = catalog_.topic(asked.where.topic);
-      topic && !cleanup_policy_of(topic->settings).deletes) {
+      topic && !cleanup_policy_of(catalog_.settings_of(*topic, config_.id)).deletes) {
     return {
         asked.where,
         wire::WireError{Code::kConflict,

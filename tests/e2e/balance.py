@@ -180,7 +180,7 @@ def kafka_tools_reassign_and_elect():
             c.wait_for("the preferred replica leads", lambda: k.leader("t") == wanted[0])
 
             # What kafka-reassign-partitions sends for --verify, --throttle and a rollback.
-            for operation, error in ((1, 0), (0, 40)):
+            for operation, error in ((0, 0), (1, 0)):
                 config = (
                     kafka_wire.string("leader.replication.throttled.rate")
                     + bytes([operation])

@@ -309,7 +309,10 @@ class Cases {
   }
   List<kafka::IncrementalAlterConfigsRequest> of(
       Type<kafka::IncrementalAlterConfigsRequest>) const {
-    return {{{{{2, kSecretTopic, {{"retention.ms", 0, "88888888"}}}}}, {topic(kAlterConfigs)}}};
+    return {{{{{2, kSecretTopic, {{"retention.ms", 0, "88888888"}}}}}, {topic(kAlterConfigs)}},
+            {{{{4, "", {{"num.io.threads", 0, "9"}}}}}, {cluster(kAlterConfigs)}},
+            {{{{32, kSecretGroup, {{"consumer.session.timeout.ms", 0, "50000"}}}}},
+             {group(kAlterConfigs)}}};
   }
   List<kafka::FindCoordinatorRequest> of(Type<kafka::FindCoordinatorRequest>) const {
     return {{{kSecretGroup, 0, {kSecretGroup}}, {group(kDescribe)}}};

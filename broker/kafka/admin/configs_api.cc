@@ -1,8 +1,10 @@
-// DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
+// DescribeConfigs, AlterConfigs, IncrementalAlterConfigs and ListConfigResources.
 #include "base/option_types.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/common/dynamic_config_table.h"
 #include "broker/common/kafka_names.h"
 #include "broker/common/topic_config_table.h"
+#include "broker/controller/config_changes.h"
 #include "broker/kafka/admin/topic_configs.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topics.h"
@@ -12,8 +14,8 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr int8_t kTopicResource = 2;
-constexpr int8_t kBrokerResource = 4;
+constexpr int8_t kTopicResource = 2, kBrokerResource = 4, kLoggerResource = 8;
+constexpr int8_t kMetricsResource = 16, kGroupResource = 32;
 constexpr size_t kResourcesPerTurn = 500;
 
 size_t copies_of(const wire::MetadataAnswer::Topic& topic) {
@@ -23,24 +25,9 @@ size_t copies_of(const wire::MetadataAnswer::Topic& topic) {
 
 constexpr int8_t kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3;
 
-// kafka-reassign-partitions deletes these after every reassignment, whether it has set them or not.
-bool is_throttle(const std::string& name) {
-  return name.starts_with("leader.replication.throttled.") ||
-         name.starts_with("follower.replication.throttled.") ||
-         name == "replica.alter.log.dirs.io.max.bytes.per.second";
-}
-
-constexpr const char* kNoThrottles =
-    "replication throttles are not supported: leave out --throttle, and set the brokers' "
-    "restore.max.bytes.per.second";
-
-bool only_deletes_throttles(const kafka::AlterConfigsRequest::Resource&) { return false; }
-
-bool only_deletes_throttles(const kafka::IncrementalAlterConfigsRequest::Resource& asked) {
-  return !asked.configs.empty() && std::ranges::all_of(asked.configs, [](const auto& config) {
-    return config.operation == kDelete && is_throttle(config.name);
-  });
-}
+constexpr const char* kOtherResources =
+    "only topics, brokers and groups have configs: a broker's log level is its setting log.level, "
+    "and clients cannot push metrics";
 
 /// The request replaces all of the topic's configs.
 Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
@@ -55,10 +42,10 @@ Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
   return {};
 }
 
-/// The topic's value of a list config with these items, or without them.
+/// The value of the list config `name` with these items, or without them.
 std::string edited_list(const TopicConfig& config, const SettingMap& settings,
-                        const std::string& items, bool appends) {
-  const auto current = settings.find(std::string(config.name));
+                        const std::string& name, const std::string& items, bool appends) {
+  const auto current = settings.find(name);
   const std::vector<std::string> named = split_list(items);
   const std::set<std::string> removed(named.begin(), appends ? named.begin() : named.end());
   std::string text;
@@ -76,12 +63,11 @@ Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource&
     const TopicConfig* config = find_topic_config(name);
     if (operation == kDelete) {
       if (config) native.unset.push_back(name);
-    } else if (!value) {
-      return Error{Code::kInvalidArgument, "a topic config cannot be null"};
     } else if (operation == kSet) {
       TRY(add_topic_config(name, *value, native.set));
-    } else if (config && config->is_list() && (operation == kAppend || operation == kSubtract)) {
-      TRY(add_topic_config(name, edited_list(*config, topic.settings, *value, operation == kAppend),
+    } else if (config && config->is_list()) {
+      TRY(add_topic_config(name,
+                           edited_list(*config, topic.settings, name, *value, operation == kAppend),
                            native.set));
     } else {
       return Error{Code::kInvalidArgument,
@@ -89,6 +75,43 @@ Result<void> plan_changes(const kafka::IncrementalAlterConfigsRequest::Resource&
     }
   }
   return {};
+}
+
+Result<void> plan_dynamic(const kafka::AlterConfigsRequest::Resource& asked, const SettingMap&,
+                          wire::ChangeConfigs& native) {
+  native.replaces_all = true;
+  for (const auto& [name, value] : asked.configs) {
+    if (value) native.set[name] = dynamic_spelling(name, *value);
+  }
+  return {};
+}
+
+Result<void> plan_dynamic(const kafka::IncrementalAlterConfigsRequest::Resource& asked,
+                          const SettingMap& current, wire::ChangeConfigs& native) {
+  for (const auto& [name, operation, value] : asked.configs) {
+    const TopicConfig* list = find_topic_config_by_synonym(name);
+    if (operation == kDelete) {
+      native.unset.push_back(name);
+    } else if (operation == kSet) {
+      native.set[name] = dynamic_spelling(name, *value);
+    } else if (list && list->is_list()) {
+      native.set[name] =
+          dynamic_spelling(name, edited_list(*list, current, name, *value, operation == kAppend));
+    } else {
+      return Error{Code::kInvalidArgument,
+                   "a config that is not a list can only be set or deleted"};
+    }
+  }
+  return {};
+}
+
+bool is_malformed(const kafka::AlterConfigsRequest::Resource&) { return false; }
+
+bool is_malformed(const kafka::IncrementalAlterConfigsRequest::Resource& asked) {
+  return std::ranges::any_of(asked.configs, [](const auto& config) {
+    return config.operation < kSet || config.operation > kSubtract ||
+           (config.operation != kDelete && !config.value);
+  });
 }
 
 bool has_repeats(const auto& configs) {
@@ -113,22 +136,46 @@ Result<void> complete_changes(const Catalog& catalog, const wire::MetadataAnswer
   return require_feature_level(catalog, level, setting);
 }
 
+wire::ConfigEntity entity_of(int8_t type, const std::string& name) {
+  using Kind = wire::ConfigEntity::Kind;
+  return {type == kGroupResource ? Kind::kGroup : Kind::kBroker, name};
+}
+
+Task<KafkaError> alter_dynamic(const KafkaCall& call, wire::ChangeConfigs native,
+                               bool validates_only) {
+  const bool is_group = native.entity.kind == wire::ConfigEntity::Kind::kGroup;
+  if (is_group && native.entity.name.empty())
+    co_return KafkaError{ErrorCode::kInvalidRequest, "groups have no default configs to alter"};
+  // kBusy: the feature level is about to rise.
+  if (const auto fit = check_config_change(call.backend.catalog(), native);
+      !fit.ok() && fit.error().code != Code::kBusy) {
+    co_return KafkaError{is_group ? ErrorCode::kInvalidConfig : ErrorCode::kInvalidRequest,
+                         fit.error().text};
+  }
+  if (validates_only) co_return KafkaError{};
+  auto task = call.backend.alter_everywhere(std::move(native));
+  const auto error = co_await task;
+  if (!error) co_return KafkaError{};
+  co_return controller_error(*error, ErrorCode::kInvalidRequest, ErrorCode::kInvalidRequest);
+}
+
 template <class Resource>
 Task<KafkaError> alter_one(const KafkaCall& call, const Resource& asked, bool validates_only,
                            Time deadline) {
   if (has_repeats(asked.configs))
     co_return KafkaError{ErrorCode::kInvalidRequest, "a config is named twice"};
-  if (asked.type == kBrokerResource) {
-    if (only_deletes_throttles(asked)) co_return KafkaError{};
-    for (const auto& config : asked.configs) {
-      if (is_throttle(config.name)) co_return KafkaError{ErrorCode::kInvalidConfig, kNoThrottles};
-    }
+  if (is_malformed(asked))
+    co_return KafkaError{ErrorCode::kInvalidRequest, "an operation is unknown or has no value"};
+  if (asked.type == kBrokerResource || asked.type == kGroupResource) {
+    wire::ChangeConfigs change{entity_of(asked.type, asked.name)};
+    const auto made =
+        plan_dynamic(asked, call.backend.catalog().configs().of(change.entity), change);
+    if (!made.ok()) co_return KafkaError{ErrorCode::kInvalidConfig, made.error().text};
+    auto altering = alter_dynamic(call, std::move(change), validates_only);
+    co_return co_await altering;
   }
-  if (asked.type != kTopicResource) {
-    co_return KafkaError{
-        ErrorCode::kInvalidRequest,
-        "only topic configs can be altered; change a broker's file, and send it SIGHUP"};
-  }
+  if (asked.type != kTopicResource)
+    co_return KafkaError{ErrorCode::kInvalidRequest, kOtherResources};
   const auto topic = co_await current_topic(call.broker, asked.name, deadline);
   if (topic.error)
     co_return controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
@@ -159,6 +206,25 @@ Task<typename Request::Response> alter_all(const KafkaCall& call, Request reques
   co_return response;
 }
 
+/// Of a broker or a group.
+Result<std::vector<KafkaConfigValue>> dynamic_configs(const Backend& backend, int8_t type,
+                                                      const std::string& name) {
+  const DynamicConfigs& dynamic = backend.catalog().configs();
+  if (type == kGroupResource && name.empty())
+    return Error{Code::kInvalidArgument, "the group has no name"};
+  if (type == kGroupResource) return group_configs(dynamic, name);
+  if (type != kBrokerResource) return Error{Code::kInvalidArgument, kOtherResources};
+  if (name.empty()) return cluster_configs(dynamic);
+  if (name != std::to_string(backend.config().id.value))
+    return Error{Code::kInvalidArgument, "a broker describes no other broker's configs"};
+  return broker_configs(backend.config(), dynamic, default_replication(backend.catalog()));
+}
+
+bool is_dynamic_broker_config(const std::string& name) {
+  return find_topic_config_by_synonym(name) ||
+         find_dynamic_config(wire::ConfigEntity::Kind::kBroker, name);
+}
+
 }  // namespace
 
 Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
@@ -179,25 +245,24 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
         controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest)
             .copy_to(answered);
       } else {
-        configs = topic_configs(call.backend.config(), topic.settings, copies_of(topic));
+        configs = topic_configs(call.backend.config(), call.backend.catalog().configs(),
+                                topic.settings, copies_of(topic));
       }
-    } else if (asked.type == kBrokerResource &&
-               asked.name == std::to_string(call.backend.config().id.value)) {
-      configs = broker_configs(call.backend.config(), default_replication(call.backend.catalog()));
-    } else if (asked.type != kBrokerResource ||
-               !asked.name.empty()) {  // empty: cluster-wide defaults
-      KafkaError{ErrorCode::kInvalidRequest, "a broker describes only topics and itself"}.copy_to(
-          answered);
+    } else if (auto found = dynamic_configs(call.backend, asked.type, asked.name); found.ok()) {
+      configs = std::move(*found);
+    } else {
+      KafkaError{ErrorCode::kInvalidRequest, found.error().text}.copy_to(answered);
     }
     for (const KafkaConfigValue& config : configs) {
       if (asked.keys && !asked.keys->empty() && std::ranges::count(*asked.keys, config.name) == 0)
         continue;
       const auto source = static_cast<int8_t>(config.source);
-      answered.configs.push_back({.name = config.name,
-                                  .value = config.value,
-                                  .read_only = asked.type == kBrokerResource,
-                                  .source = source,
-                                  .type = static_cast<int8_t>(config.type)});
+      answered.configs.push_back(
+          {.name = config.name,
+           .value = config.value,
+           .read_only = asked.type == kBrokerResource && !is_dynamic_broker_config(config.name),
+           .source = source,
+           .type = static_cast<int8_t>(config.type)});
       if (!request.include_synonyms) continue;
       for (const auto& [name, value, origin] : config.synonyms)
         answered.configs.back().synonyms.push_back({name, value, static_cast<int8_t>(origin)});
@@ -209,10 +274,10 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
 // Version 0 lists subscriptions to client metrics, of which there are none.
 Task<kafka::ListConfigResourcesResponse> serve(const KafkaCall& call,
                                                kafka::ListConfigResourcesRequest request) {
-  constexpr int8_t kLoggerResource = 8, kMetricsResource = 16, kGroupResource = 32;
   kafka::ListConfigResourcesResponse response;
   std::set<int8_t> types(request.types.begin(), request.types.end());
-  if (types.empty() && call.client.version > 0) types = {kTopicResource, kBrokerResource};
+  if (types.empty() && call.client.version > 0)
+    types = {kTopicResource, kBrokerResource, kGroupResource};
   for (const int8_t type : types) {
     if (type == kTopicResource) {
       for (const auto& [name, id] : call.backend.catalog().topic_names())
@@ -220,7 +285,12 @@ Task<kafka::ListConfigResourcesResponse> serve(const KafkaCall& call,
     } else if (type == kBrokerResource) {
       for (const auto& [id, broker] : call.backend.catalog().brokers())
         response.resources.push_back({std::to_string(id.value), type});
-    } else if (type != kLoggerResource && type != kMetricsResource && type != kGroupResource) {
+    } else if (type == kGroupResource) {
+      for (const auto& [entity, values] : call.backend.catalog().configs().rows()) {
+        if (entity.kind == wire::ConfigEntity::Kind::kGroup)
+          response.resources.push_back({entity.name, type});
+      }
+    } else if (type != kLoggerResource && type != kMetricsResource) {
       co_return kafka::ListConfigResourcesResponse{0, ErrorCode::kUnsupportedVersion};
     }
   }

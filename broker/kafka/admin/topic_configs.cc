@@ -8,6 +8,7 @@
 #include "base/decimal.h"
 #include "base/option_types.h"
 #include "broker/common/broker_settings.h"
+#include "broker/common/dynamic_config_table.h"
 #include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
@@ -104,31 +105,49 @@ KafkaConfigValue default_of(const TopicConfig& row, const BrokerConfig& config, 
   if (row.synonym.empty()) return one;
   one.synonyms.push_back({std::string(row.synonym), one.value, ConfigSource::kDefault});
   if (row.broker_fallback && row.broker_fallback(config) != row.broker_fallback(kShipped)) {
-    one.value = std::to_string(row.broker_fallback(config));
-    one.source = ConfigSource::kBrokerFile;
-    one.synonyms.insert(one.synonyms.begin(), {std::string(row.synonym), one.value, one.source});
+    one.override_with({std::string(row.synonym), std::to_string(row.broker_fallback(config)),
+                       ConfigSource::kBrokerFile});
   }
   return one;
 }
 
+/// `name` is that of the broker config.
+void add_dynamic_values(const DynamicConfigs& dynamic, BrokerId broker, const std::string& name,
+                        KafkaConfigValue& one) {
+  for (const auto& [entity, source] :
+       {std::pair(wire::ConfigEntity(), ConfigSource::kCluster),
+        std::pair(DynamicConfigs::of_broker(broker), ConfigSource::kBroker)}) {
+    const SettingMap& values = dynamic.of(entity);
+    if (const auto set = values.find(name); set != values.end())
+      one.override_with({name, set->second, source});
+  }
+}
+
+ConfigType dynamic_type_of(const std::string& broker_config) {
+  const DynamicConfig* row = find_dynamic_config(wire::ConfigEntity::Kind::kBroker, broker_config);
+  const TopicConfig* for_topics = find_topic_config_by_synonym(broker_config);
+  if (for_topics) return kafka_type_of(for_topics->type);
+  return row ? row->type : ConfigType::kString;
+}
+
 }  // namespace
 
-std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config, const SettingMap& settings,
-                                            size_t replicas) {
+std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config,
+                                            const DynamicConfigs& dynamic,
+                                            const SettingMap& settings, size_t replicas) {
   std::vector<KafkaConfigValue> configs;
   for (const TopicConfig& row : topic_config_table::kRows) {
     KafkaConfigValue one = default_of(row, config, replicas);
-    if (const auto own = settings.find(one.name); own != settings.end()) {
-      one.value = own->second;
-      one.source = ConfigSource::kTopic;
-      one.synonyms.insert(one.synonyms.begin(), {one.name, one.value, one.source});
-    }
+    add_dynamic_values(dynamic, config.id, std::string(row.synonym), one);
+    if (const auto own = settings.find(one.name); own != settings.end())
+      one.override_with({one.name, own->second, ConfigSource::kTopic});
     if (!one.value.empty() || row.is_list()) configs.push_back(std::move(one));
   }
   return configs;
 }
 
-std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config, size_t replicas) {
+std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config,
+                                             const DynamicConfigs& dynamic, size_t replicas) {
   using enum ConfigType;
   using std::to_string;
   constexpr int64_t kMinuteMs = 60'000, kHourMs = 60 * kMinuteMs;
@@ -165,8 +184,44 @@ std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config, size_t 
                        kafka_type_of(row.type)});
   }
   for (KafkaConfigValue& one : configs) one.synonyms = {{one.name, one.value, one.source}};
+  for (const auto& entity : {wire::ConfigEntity(), DynamicConfigs::of_broker(config.id)}) {
+    for (const auto& [name, value] : dynamic.of(entity)) {
+      if (std::ranges::count(configs, name, &KafkaConfigValue::name) == 0)
+        configs.push_back({name, {}, dynamic_type_of(name)});
+    }
+  }
+  for (KafkaConfigValue& one : configs) add_dynamic_values(dynamic, config.id, one.name, one);
   std::ranges::sort(configs, {}, &KafkaConfigValue::name);
   return configs;
+}
+
+std::vector<KafkaConfigValue> cluster_configs(const DynamicConfigs& dynamic) {
+  std::vector<KafkaConfigValue> configs;
+  for (const auto& [name, value] : dynamic.of({})) {
+    configs.push_back({name, {}, dynamic_type_of(name)});
+    configs.back().override_with({name, value, ConfigSource::kCluster});
+  }
+  return configs;
+}
+
+std::vector<KafkaConfigValue> group_configs(const DynamicConfigs& dynamic,
+                                            const std::string& group) {
+  const SettingMap& values = dynamic.of({wire::ConfigEntity::Kind::kGroup, group});
+  std::vector<KafkaConfigValue> configs;
+  for (const DynamicConfig& row : dynamic_config_table::kRows) {
+    if (row.kind != wire::ConfigEntity::Kind::kGroup) continue;
+    KafkaConfigValue one{std::string(row.name), {}, row.type};
+    one.override_with({"group." + one.name, std::string(row.fallback), ConfigSource::kDefault});
+    if (const auto own = values.find(one.name); own != values.end())
+      one.override_with({one.name, own->second, ConfigSource::kGroup});
+    configs.push_back(std::move(one));
+  }
+  return configs;
+}
+
+std::string dynamic_spelling(const std::string& name, const std::string& value) {
+  const TopicConfig* for_topics = find_topic_config_by_synonym(name);
+  return usual_spelling(for_topics ? for_topics->type : TopicConfig::Type::kLong, value);
 }
 
 Result<void> add_topic_config(const std::string& name, const std::string& value,

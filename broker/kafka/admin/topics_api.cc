@@ -115,7 +115,8 @@ Task<uint64_t> create_one(const KafkaCall& call, const kafka::CreateTopicsReques
   if (error.is_error()) co_return 0;
   answered.partitions = static_cast<int32_t>(native.partitions);
   answered.replication_factor = static_cast<int16_t>(replicas);
-  for (const auto& config : topic_configs(call.backend.config(), native.settings, replicas))
+  for (const auto& config : topic_configs(call.backend.config(), call.backend.catalog().configs(),
+                                          native.settings, replicas))
     answered.configs.push_back(
         {config.name, config.value, false, static_cast<int8_t>(config.source)});
   co_return catalog_index;

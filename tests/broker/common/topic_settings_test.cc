@@ -54,7 +54,7 @@ TEST(TopicSettings, AMessageLimitOfItsOwnIsOptional) {
 
 TEST(TopicConfigTable, EveryDefaultIsValidAndIsWhatTheBrokerApplies) {
   SettingMap defaults;
-  for (const KafkaConfigValue& one : topic_configs(BrokerConfig(), {}, 3))
+  for (const KafkaConfigValue& one : topic_configs(BrokerConfig(), {}, {}, 3))
     EXPECT_TRUE(add_topic_config(one.name, one.value, defaults).ok()) << one.name;
 
   EXPECT_EQ(cleanup_policy_of(defaults), cleanup_policy_of({}));
@@ -111,9 +111,9 @@ TEST(TopicConfigTable, NamesTheSettingThatNeedsTheHighestFeatureLevel) {
 TEST(BrokerConfigs, AdvertiseTheProtocolThatClientsMustUse) {
   BrokerConfig config;
   config.kafka.advertise = "log1:9092";
-  EXPECT_EQ(broker_configs(config, 3).front().value, "PLAINTEXT://log1:9092");
+  EXPECT_EQ(broker_configs(config, {}, 3).front().value, "PLAINTEXT://log1:9092");
   config.security.mode = SecurityMode::kRequired;
-  EXPECT_EQ(broker_configs(config, 3).front().value, "SASL_SSL://log1:9092");
+  EXPECT_EQ(broker_configs(config, {}, 3).front().value, "SASL_SSL://log1:9092");
 }
 
 }  // namespace

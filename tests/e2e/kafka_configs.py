@@ -1,0 +1,69 @@
+#!/usr/bin/python3
+"""Dynamic configs of brokers and groups, replication throttles, and quotas of client IDs."""
+
+import time
+
+import cluster as c
+import kafka_table as table
+import kafka_wire as wire
+from kafka_clients import kcat, same
+from kafka_groups import heartbeat, prepare
+from kafka_limits import batch
+from kafka_topics import BROKER, DEFAULT, DELETE, SET, TOPIC, create, described, produce
+
+GROUP = 32
+OF_BROKER, OF_CLUSTER, OF_GROUP = 2, 3, 8
+
+
+def alter(connection, kind, name, key, value=None):
+    """Without a value, it deletes the config. Returns the error code."""
+    configs = [{"name": key, "operation": DELETE if value is None else SET, "value": value}]
+    resources = [{"type": kind, "name": name, "configs": configs}]
+    return table.call(connection, "IncrementalAlterConfigs", resources=resources)["resources"][0]["error"]
+
+
+def broker_configs_are_defaults_for_topics():
+    def limit():
+        one = described(connection, "t")["max.message.bytes"]
+        return int(one["value"]), [synonym["source"] for synonym in one["synonyms"]]
+
+    with c.Cluster(1) as k:
+        with wire.Connection(k, 1) as connection:
+            same([create(connection, "t"), create(connection, "own", {"max.message.bytes": "9000"})], [0, 0])
+            same(alter(connection, BROKER, "", "message.max.bytes", " +1000"), 0)
+            same(limit(), (1000, [OF_CLUSTER, DEFAULT]))
+            same([produce(k, name, batch(b"x" * 2000))["error"] for name in ("t", "own")], [10, 0])
+            same(alter(connection, BROKER, "1", "message.max.bytes", "3000"), 0)
+            same(produce(k, "t", batch(b"x" * 2000))["error"], 0)
+            for name, key, value in (
+                ("", "message.max.bytes", "many"),
+                ("", "ssl.keystore.password", "secret"),
+                ("", "log.retention.hours", "1"),
+                ("7", "log.retention.ms", "1"),
+            ):
+                same(alter(connection, BROKER, name, key, value), 42)
+        k.dev("kill", 1)
+        k.dev("start", 1)
+        c.wait_for("t has a leader", lambda: k.all_led("t"), quietly=True)
+        with wire.Connection(k, 1) as connection:
+            same(limit(), (3000, [OF_BROKER, OF_CLUSTER, DEFAULT]))
+            same(list(described(connection, "", BROKER)), ["message.max.bytes"])
+            same([alter(connection, BROKER, name, "message.max.bytes") for name in ("", "1")], [0, 0])
+            same(limit(), (1048588, [DEFAULT]))
+        c.require("secret" not in str(k.events(1)), "the audit log has a refused value")
+
+
+def a_group_has_its_own_timeouts():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        prepare(k, connection)
+        same(alter(connection, GROUP, "g", "consumer.heartbeat.interval.ms", "7000"), 0)
+        same(alter(connection, GROUP, "g", "consumer.session.timeout.ms", "1000"), 40)
+        same(alter(connection, GROUP, "g", "no.such.config", "1"), 40)
+        same(heartbeat(connection, "member")["heartbeat_interval_ms"], 7000)
+        read = described(connection, "g", GROUP)
+        same(read["consumer.heartbeat.interval.ms"]["source"], OF_GROUP)
+        same(read["consumer.session.timeout.ms"]["value"], b"45000")
+
+
+if __name__ == "__main__":
+    c.main({f.__name__: f for f in (broker_configs_are_defaults_for_topics, a_group_has_its_own_timeouts)})
