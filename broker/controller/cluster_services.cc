@@ -1,6 +1,7 @@
 #include "broker/controller/cluster_services.h"
 
 #include "broker/common/counters.h"
+#include "broker/replication/throttle.h"
 
 namespace strandlog::broker {
 
@@ -16,7 +17,12 @@ ClusterServices::ClusterServices(const ShardContext& context)
                 context.locator, context.health),
       machine(context.config, context.self, context.turn, context.store, context.replicas,
               context.peers, context.health, context.metrics, context.reporter, policy),
-      context_(context) {}
+      context_(context) {
+  context.replicas.set_throttle([&context](const store::ReplicaSpec& spec, BrokerId follower) {
+    return replication_throttle(context.catalog, {spec.topic, spec.partition}, context.config.id,
+                                follower);
+  });
+}
 
 void ClusterServices::on_read(const store::ReadDone& event) {
   if (ticket_owner(event.ticket) == kCatalogTickets) control.on_read(event);

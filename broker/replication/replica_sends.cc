@@ -34,16 +34,28 @@ void Replicas::begin_send(Replica& replica, const raft::Send& send) {
   send_paced();
 }
 
+std::optional<TokenBucket::Rate> Replicas::throttle_of(const Replica& leader, Uid learner) const {
+  const auto broker = throttle_ ? broker_of(leader, learner) : std::nullopt;
+  const auto rate = broker ? throttle_(leader.spec, *broker) : std::nullopt;
+  if (!rate) return std::nullopt;
+  return TokenBucket::Rate{static_cast<double>(*rate), static_cast<double>(*rate)};
+}
+
 // Who lacks least comes first: partitions get their redundancy back one after the other, and one
 // into which much is written is not outrun. How long an append is shows once it is read.
 void Replicas::send_paced() {
   are_windows_full_ = false;
+  throttled_until_ = {};
   while (!paced_sends_.empty() && paced_read_ == 0 && pace_.next() <= now_) {
     const std::set<BrokerId> full = brokers_with_full_window();
     const auto rank = [&](const PendingSend& one) {
-      const Replica* leader = full.empty() ? nullptr : find(one.uid);
+      const Replica* leader = find(one.uid);
       const auto broker = leader != nullptr ? broker_of(*leader, one.send.to) : std::nullopt;
-      return std::pair(broker && full.contains(*broker), one.send.last.value - one.send.prev.value);
+      const auto rate = broker ? throttle_of(*leader, one.send.to) : std::nullopt;
+      const int64_t wait_ms = rate ? throttled_bytes_.wait_ms(now_, *rate) : 0;
+      if (wait_ms > 0) throttled_until_ = now_.plus_ms(wait_ms);
+      return std::pair(wait_ms > 0 || (broker && full.contains(*broker)),
+                       one.send.last.value - one.send.prev.value);
     };
     const auto least = std::ranges::min_element(paced_sends_, {}, rank);
     are_windows_full_ = rank(*least).first;
@@ -52,7 +64,7 @@ void Replicas::send_paced() {
     paced_sends_.erase(least);
     Replica* replica = find(next.uid);
     if (!replica || !replica->leads() || replica->group->term() != next.send.term) continue;
-    if (pace_.is_bounded(now_)) {
+    if (pace_.is_bounded(now_) || throttle_of(*replica, next.send.to)) {
       next.send.max_bytes = std::min(next.send.max_bytes, 2 * config_.settled_append_bytes);
     }
     rebuilding_.insert(next.uid);
@@ -84,8 +96,9 @@ std::set<BrokerId> Replicas::brokers_with_full_window() {
 }
 
 std::optional<Time> Replicas::next_send() const {
-  if (paced_sends_.empty() || paced_read_ != 0 || are_windows_full_) return std::nullopt;
-  return pace_.next();
+  if (paced_sends_.empty() || paced_read_ != 0) return std::nullopt;
+  if (!are_windows_full_) return pace_.next();
+  return throttled_until_ > now_ ? std::optional(throttled_until_) : std::nullopt;
 }
 
 void Replicas::read_to_send(Replica& replica, const raft::Send& send) {
@@ -102,7 +115,8 @@ void Replicas::read_to_send(Replica& replica, const raft::Send& send) {
     finish_send(replica, send, std::move(result));
   } else {
     pending_sends_[ticket] = {replica.spec.uid, send};
-    if (pace_.is_bounded(now_) && is_paced(replica, send)) paced_read_ = ticket;
+    if (is_paced(replica, send) && (pace_.is_bounded(now_) || throttle_of(replica, send.to)))
+      paced_read_ = ticket;
   }
 }
 
@@ -122,7 +136,11 @@ void Replicas::finish_send(Replica& replica, const raft::Send& send, store::Read
   flat.rotten = result.is_rotten;
   bool gone = peers_.append(*broker, flat, std::move(result.pieces));
   replica.group->sent(send.to, gone ? result.last : send.prev, gone ? result.bytes : 0);
-  if (gone && is_paced(replica, send)) pace_.sent(now_, result.bytes);
+  if (gone && is_paced(replica, send)) {
+    pace_.sent(now_, result.bytes);
+    if (const auto rate = throttle_of(replica, send.to))
+      throttled_bytes_.take(now_, *rate, static_cast<double>(result.bytes));
+  }
   if (gone && !replica.group->membership().is_voter(send.to)) copied_bytes_ += result.bytes;
 }
 

@@ -17,6 +17,7 @@
 #include "broker/common/config.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/restore_pace.h"
+#include "broker/security/token_bucket.h"
 #include "raft/host.h"
 #include "store/store.h"
 
@@ -98,6 +99,11 @@ struct ReplicaEvent {
 class Replicas {
  public:
   Replicas(const BrokerConfig& config, store::Store& store, Peers& peers, Random& random);
+
+  /// The bytes per second for a learner of this partition on that broker. Nothing: no limit.
+  using Throttle = std::function<std::optional<uint64_t>(const store::ReplicaSpec&, BrokerId)>;
+  /// All throttled learners share one allowance.
+  void set_throttle(Throttle throttle) { throttle_ = std::move(throttle); }
 
   /// Starts the raft group of a replica that the store holds. `active`: it may vote and ack.
   void open(Uid uid, bool active);
@@ -224,6 +230,7 @@ class Replicas {
   bool is_paced(const Replica& replica, const raft::Send& send) const;
   void begin_send(Replica& replica, const raft::Send& send);
   void send_paced();
+  std::optional<TokenBucket::Rate> throttle_of(const Replica& leader, Uid learner) const;
   /// The brokers whose rebuilds have `rebuild_window_bytes` being read or not yet acknowledged.
   std::set<BrokerId> brokers_with_full_window();
   void read_to_send(Replica& replica, const raft::Send& send);
@@ -279,6 +286,9 @@ class Replicas {
   } short_of_room_;
   Time now_;  ///< as settle() was told
   RestorePace pace_{config_};
+  Throttle throttle_;
+  TokenBucket throttled_bytes_;
+  Time throttled_until_;                  ///< while a throttle holds sends back: when to look again
   std::vector<PendingSend> paced_sends_;  ///< wait for pace_
   uint64_t paced_read_ = 0;               ///< its ticket, while one is read for them
   std::set<Uid> rebuilding_;              ///< leaders that have sent to a learner

@@ -65,5 +65,38 @@ def a_group_has_its_own_timeouts():
         same(read["consumer.session.timeout.ms"]["value"], b"45000")
 
 
+def a_throttle_slows_a_reassignment_until_it_is_removed():
+    def brokers():
+        topic = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"][0]
+        return topic["partitions"][0]["replicas"]
+
+    def is_moving():
+        return bool(table.call(connection, "ListPartitionReassignments", timeout_ms=5000)["topics"])
+
+    with c.Cluster(3) as k, wire.Connection(k, 1) as connection:
+        assignments = [{"index": 0, "brokers": [1]}]
+        same(create(connection, "t", partitions=-1, assignments=assignments), 0)
+        kcat(k, "-P", "-t", "t", "-X", "batch.size=20000", stdin=(b"x" * 999 + b"\n") * 20_000)
+        same(alter(connection, TOPIC, "t", "leader.replication.throttled.replicas", "0:1"), 0)
+        same(alter(connection, BROKER, "1", "leader.replication.throttled.rate", "100000"), 0)
+        topics = [{"name": "t", "partitions": [{"index": 0, "replicas": [2]}]}]
+        same(
+            table.call(connection, "AlterPartitionReassignments", timeout_ms=5000, topics=topics)["error"], 0
+        )
+        time.sleep(5)  # 200 s at this rate, and about one second without it
+        c.require(is_moving() and 1 in brokers(), "the throttle had no effect")
+        same(alter(connection, BROKER, "1", "leader.replication.throttled.rate"), 0)
+        c.wait_for("the replica has moved", lambda: brokers() == [2])
+
+
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (broker_configs_are_defaults_for_topics, a_group_has_its_own_timeouts)})
+    c.main(
+        {
+            f.__name__: f
+            for f in (
+                broker_configs_are_defaults_for_topics,
+                a_group_has_its_own_timeouts,
+                a_throttle_slows_a_reassignment_until_it_is_removed,
+            )
+        }
+    )
