@@ -48,10 +48,13 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
     const Call call{reply_to, std::min(request.deadline_ms, kMaxDeadlineMs), batches};
     std::visit([&](auto& typed) { route(call, typed); }, body);
   };
-  if (!security_.settings.is_on() || to.principal.kind == Principal::Kind::kBroker)
+  const bool has_rules =
+      security_.settings.is_on() && to.principal.kind != Principal::Kind::kBroker;
+  if (!has_rules && !(to.principal.client_id && catalog_.configs().has_client_quotas()))
     return serve(to, request.body, frames);
   PendingRequest pending{to, std::move(request.body), frames};
-  if (authorize(pending) && apply_quota(pending)) serve(pending.to, pending.body, pending.frames);
+  if ((!has_rules || authorize(pending)) && apply_quota(pending))
+    serve(pending.to, pending.body, pending.frames);
 }
 
 template <class Request>

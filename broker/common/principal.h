@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "base/security/user.h"
@@ -19,6 +20,7 @@ struct Principal {
   std::string host = {};  ///< the client's IP address, if known
   bool is_via_broker =
       false;  ///< a broker made the request, for itself or for a Kafka or HTTP client
+  std::optional<std::string> client_id = {};  ///< of a Kafka client; it selects a quota
 
   static Principal broker() { return {Kind::kBroker, "broker", {}, true}; }
   /// A user, or anonymous, for whom a broker makes requests.

@@ -45,6 +45,7 @@ class Backend {
 
   const Principal& principal() const { return principal_; }
   void set_principal(Principal principal) { principal_ = std::move(principal); }
+  void set_client_id(std::string id) { principal_.client_id = std::move(id); }
   Security& security() const { return security_; }
   Result<void> authorize(const Access& access) const {
     return dispatcher_.authorize(principal_, access);

@@ -176,6 +176,7 @@ bool KafkaConnection::is_throttled() {
   constexpr int64_t kRecheckQuotaMs = 1000;
   const auto traffic = traffic_of(next_->header.key);
   if (!traffic) return false;
+  backend_.set_client_id(next_->header.client_id.substr(0, kMaxClientId));
   const Time paid = backend_.security().quotas.paid_at(backend_.principal(), *traffic);
   next_starts_at_ = std::min(next_starts_at_.value_or(paid), paid);
   const int64_t wait_ms = (next_starts_at_->us - backend_.now().us + 999) / 1000;

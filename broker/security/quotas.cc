@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/common/counters.h"
+#include "broker/common/dynamic_config_table.h"
 
 namespace strandlog::broker {
 namespace {
@@ -23,11 +24,51 @@ std::optional<uint64_t> Quotas::limit_of(const Principal& principal,
                                                                              : std::nullopt;
 }
 
+std::optional<Quotas::Allowance> Quotas::allowance_of(const Principal& principal,
+                                                      Traffic traffic) const {
+  using Kind = wire::ConfigEntity::Kind;
+  const bool is_produce = traffic == Traffic::kProduce;
+  const auto field = is_produce ? &security::Quota::produce_bytes_per_second
+                                : &security::Quota::fetch_bytes_per_second;
+  const auto of_user = limit_of(principal, field);
+  if (!principal.client_id || !catalog_.configs().has_client_quotas())
+    return of_user ? std::optional(Allowance{*of_user}) : std::nullopt;
+  static const std::string kKafkasAnonymous = "ANONYMOUS";
+  const std::string& name =
+      principal.kind == Principal::Kind::kAnonymous ? kKafkasAnonymous : principal.name;
+  const auto of_client = [&](Kind kind, const std::string& user) -> std::optional<Allowance> {
+    for (const std::string& id : {*principal.client_id, std::string()}) {
+      const auto rate = setting_of(catalog_.configs().of({kind, id, user}),
+                                   is_produce ? kProducerByteRate : kConsumerByteRate);
+      if (!rate) continue;
+      wire::ConfigEntity client{kind, *principal.client_id,
+                                kind == Kind::kUserClient ? principal.name : ""};
+      if (clients_.size() >= kMaxClients && !clients_.contains(client)) client = {};
+      return Allowance{static_cast<uint64_t>(*rate), std::move(client)};
+    }
+    return std::nullopt;
+  };
+  if (auto found = of_client(Kind::kUserClient, name)) return found;
+  const security::Quota* own = catalog_.access().quota(principal.name);
+  if (of_user && own && own->*field) return Allowance{*of_user};
+  const bool is_admin = principal.kind == Principal::Kind::kUser &&
+                        config_.security.keys->admins.contains(principal.name);
+  if (auto found = of_client(Kind::kUserClient, ""); found && !is_admin) return found;
+  return of_user ? std::optional(Allowance{*of_user}) : of_client(Kind::kClient, "");
+}
+
 std::optional<uint64_t> Quotas::bytes_per_second(const Principal& principal,
                                                  Traffic traffic) const {
-  return limit_of(principal, traffic == Traffic::kProduce
-                                 ? &security::Quota::produce_bytes_per_second
-                                 : &security::Quota::fetch_bytes_per_second);
+  const auto allowance = allowance_of(principal, traffic);
+  return allowance ? std::optional(allowance->bytes_per_second) : std::nullopt;
+}
+
+void Quotas::forget_idle_clients() {
+  constexpr size_t kFewClients = 1000;
+  if (clients_.size() < forget_clients_at_ && turn_.now < next_forgetting_) return;
+  std::erase_if(clients_, [this](const auto& one) { return one.second.full_at <= turn_.now; });
+  forget_clients_at_ = 2 * clients_.size() + kFewClients;
+  next_forgetting_ = turn_.now.plus_ms(10'000);
 }
 
 Quotas::Usage& Quotas::usage_of(const Principal& principal) {
@@ -42,20 +83,30 @@ Quotas::Usage& Quotas::usage_of(const Principal& principal) {
 }
 
 void Quotas::charge(const Principal& principal, Traffic traffic, size_t bytes) {
-  const auto limit = bytes_per_second(principal, traffic);
-  if (!limit) return;
-  TokenBucket& bucket = usage_of(principal).buckets.at(static_cast<size_t>(traffic));
-  bucket.take(turn_.now, rate_of(*limit), static_cast<double>(bytes));
-  if (bucket.level(turn_.now, rate_of(*limit)) < 0)
-    ++metrics_.counters[counter_name("requests_throttled_total")];
+  const auto allowance = allowance_of(principal, traffic);
+  if (!allowance) return;
+  forget_idle_clients();
+  ClientUsage* client = allowance->client ? &clients_[*allowance->client] : nullptr;
+  TokenBucket& bucket =
+      (client ? client->buckets : usage_of(principal).buckets).at(static_cast<size_t>(traffic));
+  const TokenBucket::Rate rate = rate_of(allowance->bytes_per_second);
+  bucket.take(turn_.now, rate, static_cast<double>(bytes));
+  const int64_t wait_ms = bucket.wait_ms(turn_.now, rate);
+  if (client) client->full_at = std::max(client->full_at, turn_.now.plus_ms(wait_ms + 1000));
+  if (wait_ms > 0) ++metrics_.counters[counter_name("requests_throttled_total")];
 }
 
 Time Quotas::paid_at(const Principal& principal, Traffic traffic) const {
-  const auto limit = bytes_per_second(principal, traffic);
-  const auto usage = limit ? usage_.find(principal.name) : usage_.end();
-  if (usage == usage_.end()) return turn_.now;
-  const TokenBucket& bucket = usage->second.buckets.at(static_cast<size_t>(traffic));
-  return turn_.now.plus_ms(bucket.wait_ms(turn_.now, rate_of(*limit)));
+  const auto allowance = allowance_of(principal, traffic);
+  if (!allowance) return turn_.now;
+  const auto paid_in = [&](const auto& usages, const auto& key) {
+    const auto usage = usages.find(key);
+    if (usage == usages.end()) return turn_.now;
+    const TokenBucket& bucket = usage->second.buckets.at(static_cast<size_t>(traffic));
+    return turn_.now.plus_ms(bucket.wait_ms(turn_.now, rate_of(allowance->bytes_per_second)));
+  };
+  return allowance->client ? paid_in(clients_, *allowance->client)
+                           : paid_in(usage_, principal.name);
 }
 
 uint32_t Quotas::throttle_ms(const Principal& principal, Traffic traffic) const {

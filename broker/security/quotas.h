@@ -21,9 +21,13 @@ namespace strandlog::broker {
 enum class Traffic : uint8_t { kProduce, kFetch };
 
 /// A user may send a second's worth at once. A request is charged in full, and the next one waits
-/// until the debt is paid. The default quota does not apply to the key file's administrators.
+/// until the debt is paid. The default user's quotas do not apply to the key file's administrators.
+/// A Kafka client may have a quota by its client ID instead, in Kafka's order of precedence.
 class Quotas {
  public:
+  /// Clients beyond this number of IDs with a recent request share one allowance.
+  static constexpr size_t kMaxClients = 100'000;
+
   /// A Kafka connection counts while it holds one.
   using Slot = std::shared_ptr<const void>;
 
@@ -55,8 +59,21 @@ class Quotas {
     std::set<LinkId> links;  ///< only while the user has a connection limit
   };
 
+  struct Allowance {
+    uint64_t bytes_per_second;
+    /// The client ID, and the user if the quota names one. Nothing: all the user's clients share
+    /// it.
+    std::optional<wire::ConfigEntity> client = {};
+  };
+  struct ClientUsage {
+    std::array<TokenBucket, 2> buckets;
+    Time full_at;  ///< from then on, new buckets would be the same
+  };
+
+  std::optional<Allowance> allowance_of(const Principal& principal, Traffic traffic) const;
   std::optional<uint64_t> limit_of(const Principal& principal,
                                    std::optional<uint64_t> security::Quota::*limit) const;
+  void forget_idle_clients();
   Usage& usage_of(const Principal& principal);
   Result<void> check_room(const Principal& principal, Usage& usage);
 
@@ -66,6 +83,9 @@ class Quotas {
   Transport& transport_;
   Metrics& metrics_;
   std::map<std::string, Usage> usage_;  ///< by user
+  std::map<wire::ConfigEntity, ClientUsage> clients_;
+  size_t forget_clients_at_ = 0;  ///< when there are this many
+  Time next_forgetting_;          ///< or then
 };
 
 }  // namespace strandlog::broker

@@ -89,6 +89,39 @@ def a_throttle_slows_a_reassignment_until_it_is_removed():
         c.wait_for("the replica has moved", lambda: brokers() == [2])
 
 
+def a_client_id_has_its_quota():
+    def set_rate(entity, rate):
+        entity = [{"type": kind, "name": name} for kind, name in entity.items()]
+        changes = [{"key": "producer_byte_rate", "value": rate or 0, "removes": rate is None}]
+        entries = [{"entity": entity, "changes": changes}]
+        return table.call(connection, "AlterClientQuotas", entries=entries)["entries"][0]["error"]
+
+    def is_throttled(client):
+        def throttled():
+            return k.counters(1).get("requests_throttled_total", 0)
+
+        before = throttled()
+        kcat(k, "-P", "-t", "t", "-X", f"client.id={client}", stdin=b"x" * 150_000)
+        return throttled() > before
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        same(create(connection, "t"), 0)
+        same(set_rate({"client-id": "slow"}, 100_000), 0)
+        same([is_throttled("slow"), is_throttled("other")], [True, False])
+        same(set_rate({"client-id": None}, 100_000), 0)
+        same(set_rate({"user": "ANONYMOUS", "client-id": "slow"}, 10**9), 0)
+        same([is_throttled("slow"), is_throttled("other")], [False, True])
+        components = [{"type": "client-id", "match_type": 0, "name": "slow"}]
+        for is_strict, rates in ((False, [1e5, 1e9]), (True, [1e5])):
+            response = table.call(
+                connection, "DescribeClientQuotas", components=components, is_strict=is_strict
+            )
+            same([entry["values"][0]["value"] for entry in response["entries"]], rates)
+        same([set_rate({"client-id": "a"}, 0.5), set_rate({"ip": "127.0.0.1"}, 1)], [42, 42])
+        same(set_rate({"client-id": None}, None), 0)
+        same(is_throttled("other"), False)
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -97,6 +130,7 @@ if __name__ == "__main__":
                 broker_configs_are_defaults_for_topics,
                 a_group_has_its_own_timeouts,
                 a_throttle_slows_a_reassignment_until_it_is_removed,
+                a_client_id_has_its_quota,
             )
         }
     )
