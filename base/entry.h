@@ -36,8 +36,9 @@ struct EntryHeader {
   EntryKind kind = EntryKind::kNoop;
   uint16_t flags = 0;
   uint32_t body_bytes = 0;
-  uint32_t body_crc = 0;      ///< CRC32C of the body as stored
-  uint32_t record_count = 0;  ///< offsets it takes; 0 for all but kData, kLossMarker and kMarker
+  uint32_t body_crc = 0;  ///< CRC32C of the body as stored
+  uint32_t record_count =
+      0;  ///< offsets it takes; only kData, kLossMarker, kMarker and kGroups take any
   Index index;
   Term term;
   Offset base_offset;          ///< of its first record; of the next record when it has none

@@ -34,7 +34,8 @@ constexpr uint32_t kLevelCompactionSteps = 8;
 /// Kafka's transaction version 2, and the removal of a deleted group's pending offsets.
 constexpr uint32_t kLevelTransactionEpochs = 8;
 /// All of Kafka's topic configs and values, topic names that begin with "__", explicit replica
-/// assignments, the leader epochs of commits, and the command ChangeConfigs.
+/// assignments, the leader epochs of commits, the command ChangeConfigs, and entries of __groups
+/// that take offsets.
 constexpr uint32_t kLevelKafkaDefaults = 9;
 constexpr uint32_t kSupportedFeatureLevel = 9;
 

@@ -83,6 +83,7 @@ strandlog_library(broker
     coordinator/group_table.cc
     coordinator/groups.cc
     coordinator/marker_writer.cc
+    coordinator/offset_records.cc
     coordinator/staged_rows.cc
     coordinator/subscriptions.cc
     coordinator/transaction_coordinator.cc

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "broker/coordinator/offset_records.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -104,7 +105,9 @@ Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Com
   TRY(context_.health.majority_has_room(replica));
   TRY(context_.replicas.room_for_more(replica));
   ASSIGN(const EntryHeader header,
-         context_.replicas.propose(replica, EntryKind::kGroups, 0, body, context_.turn.wall_ms));
+         context_.replicas.propose(replica, EntryKind::kGroups,
+                                   offset_record_count(context_.catalog, command), body,
+                                   context_.turn.wall_ms));
   return header.index;
 }
 
@@ -160,7 +163,7 @@ void CoordinatorLogs::tick() {
   for (auto& [uid, partition] : partitions_) {
     partition.log->tick();
     partition.log->advance();
-    if (const auto one = led(uid)) partition.log->shorten(*one->replica);
+    if (const auto one = led(uid)) partition.log->shorten(*one->replica, context_.catalog);
   }
 }
 

@@ -5,6 +5,7 @@
 #include "base/endian.h"
 #include "base/log.h"
 #include "base/mark.h"
+#include "broker/coordinator/offset_records.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -104,14 +105,17 @@ void GroupLog::tick() {
   state_store_.start_flush();
 }
 
-void GroupLog::shorten(Replica& replica) {
+void GroupLog::shorten(Replica& replica, const Catalog& catalog) {
   shorten_log(
       store_, replicas_, replica, config_.catalog_entries, applied_,
       [this] { return table_.rows(); },
       [&](const wire::SnapshotPart& part) {
         if (table_.staged().error()) return false;  // the snapshot may lack offsets
-        const Bytes body = wire::encode(wire::groups::Command(part));
-        return replicas_.propose(replica, EntryKind::kGroups, 0, body, turn_.wall_ms).ok();
+        const wire::groups::Command command = part;
+        return replicas_
+            .propose(replica, EntryKind::kGroups, offset_record_count(catalog, command),
+                     wire::encode(command), turn_.wall_ms)
+            .ok();
       });
 }
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <vector>
 
+#include "broker/catalog/catalog.h"
 #include "broker/common/broker_state.h"
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
@@ -50,7 +51,7 @@ class GroupLog : private StateMachine {
   /// False: nothing of it could be applied; a later advance() tries again.
   bool on_read(const store::ReadDone& event) { return applier_.on_read(event); }
   /// On the leader: compacts the log with a snapshot when it has become long.
-  void shorten(Replica& replica);
+  void shorten(Replica& replica, const Catalog& catalog);
   /// Saves the table about once a second. Starts over in memory if the state store cannot be read.
   void tick();
   /// The replica is gone: deletes the saved table.

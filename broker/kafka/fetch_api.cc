@@ -1,6 +1,7 @@
 // Fetch: stored batches go out as slices, without the entry headers between them.
 #include "base/record_batch.h"
 #include "broker/common/counters.h"
+#include "broker/coordinator/offset_records.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
 
@@ -15,6 +16,8 @@ constexpr uint32_t kMaxFetchWaitMs = 120'000;
 constexpr uint32_t kConfirmEndMs = 2000;  // for a quorum to confirm that an offset is out of range
 constexpr uint32_t kMaxFetchWaitWhileShortMs = 500;
 constexpr uint32_t kFetchBytesWhileShort = 64u << 10;
+// These entries are converted on the event loop, and their records may be ten times as large.
+constexpr uint32_t kGroupEntriesBytes = 64u << 10;
 
 uint32_t at_least_zero(int32_t value) { return static_cast<uint32_t>(std::max(value, 0)); }
 
@@ -26,7 +29,7 @@ void skip_lost(Metrics& metrics, Offset from, Offset to, kafka::Records& records
   records.pieces.push_back(Bytes::take(empty_batch(from, count)));
 }
 
-bool append_batches(Metrics& metrics, const Bytes& run, const GroupId& group,
+bool append_batches(Backend& backend, const Bytes& run, const GroupId& group,
                     kafka::Records& records) {
   for (size_t at = 0; at < run.size();) {
     const auto header = decode_entry_header(run.view().subspan(at), group);
@@ -35,8 +38,11 @@ bool append_batches(Metrics& metrics, const Bytes& run, const GroupId& group,
     if (header->kind == EntryKind::kData || header->kind == EntryKind::kMarker ||
         header->kind == EntryKind::kCompacted) {
       records.pieces.push_back(run.slice(at, header->body_bytes));
+    } else if (header->record_count > 0 && header->kind == EntryKind::kGroups) {
+      records.pieces.push_back(Bytes::take(
+          offset_records(backend.catalog(), *header, run.view().subspan(at, header->body_bytes))));
     } else if (header->record_count > 0) {
-      skip_lost(metrics, header->base_offset, header->next_offset(), records);
+      skip_lost(backend.metrics(), header->base_offset, header->next_offset(), records);
     }
     at += header->body_bytes;
   }
@@ -47,7 +53,7 @@ Offset offset_of(const FetchTarget& target) {
   return {static_cast<uint64_t>(target.asked->offset)};
 }
 
-void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchAnswer::Item& item,
+void set_fetched(Backend& backend, const FetchTarget& target, const wire::FetchAnswer::Item& item,
                  std::span<const Bytes> runs) {
   kafka::FetchResponse::Partition& answered = *target.answered;
   const Offset from = offset_of(target);
@@ -61,7 +67,7 @@ void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchA
   if (item.follower != BrokerId{})
     answered.preferred_read_replica = static_cast<int32_t>(item.follower.value);
   for (const Bytes& run : runs)
-    is_valid = is_valid && append_batches(metrics, run, target.group, answered.records);
+    is_valid = is_valid && append_batches(backend, run, target.group, answered.records);
   if (!is_valid) {
     answered.records.pieces.clear();
     answered.error = ErrorCode::kNotLeaderOrFollower;
@@ -71,7 +77,7 @@ void set_fetched(Metrics& metrics, const FetchTarget& target, const wire::FetchA
   answered.last_stable_offset = kafka_offset(item.stable_end);
   for (const wire::TransactionRange& range : item.aborted)
     answered.aborted.push_back({range.producer, kafka_offset(range.first)});
-  if (is_lost) return skip_lost(metrics, from, item.log_start, answered.records);
+  if (is_lost) return skip_lost(backend.metrics(), from, item.log_start, answered.records);
   answered.log_start_offset = kafka_offset(item.log_start);
 }
 
@@ -109,7 +115,7 @@ Task<bool> append_next_batch(Backend& backend, wire::FetchRequest native, FetchT
   for (const wire::TransactionRange& range : outcome.answer.items[0].aborted)
     target.answered->aborted.push_back({range.producer, kafka_offset(range.first)});
   for (const Bytes& run : outcome.records)
-    append_batches(backend.metrics(), run, target.group, target.answered->records);
+    append_batches(backend, run, target.group, target.answered->records);
   co_return true;
 }
 
@@ -135,9 +141,13 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
                                   call.may_wait_long ? kMaxFetchWaitMs : kMaxFetchWaitWhileShortMs);
     native.min_bytes = at_least_zero(request.min_bytes);
   }
-  for (const FetchTarget& target : targets)
-    native.items.push_back(
-        {target.where, offset_of(target), at_least_zero(target.asked->max_bytes)});
+  const CatalogTopic* groups = call.backend.catalog().topic_named(wire::kGroupsTopic);
+  for (const FetchTarget& target : targets) {
+    uint32_t max_bytes = at_least_zero(target.asked->max_bytes);
+    if (groups && target.where.topic == groups->id)
+      max_bytes = std::min(max_bytes, kGroupEntriesBytes);
+    native.items.push_back({target.where, offset_of(target), max_bytes});
+  }
   const Time deadline = call.backend.now().plus_ms(native.max_wait_ms + kConfirmEndMs);
   auto task = call.backend.call<wire::FetchAnswer>(std::move(native), deadline);
   const auto outcome = co_await task;
@@ -150,7 +160,7 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
       continue;
     }
     const wire::FetchAnswer::Item& item = outcome.answer.items[i];
-    set_fetched(call.backend.metrics(), targets[i], item, runs.first(item.frames));
+    set_fetched(call.backend, targets[i], item, runs.first(item.frames));
     runs = runs.subspan(item.frames);
     // As in Kafka, only the response's first batch may exceed the limits.
     const size_t limit =

@@ -82,7 +82,8 @@ void TimeIndex::add(const GroupId& group, const EntryView& entry) {
   Stretch& stretch = at->second;
   stretch.end = entry.header.next_offset();
   stretch.bytes += entry.whole.size();
-  if (const auto batch = decode_batch_header(entry.body); batch.ok()) {
+  if (const auto batch = decode_batch_header(entry.body);
+      batch.ok() && entry.header.kind != EntryKind::kGroups) {
     stretch.max_timestamp_ms = std::max(stretch.max_timestamp_ms, batch->max_timestamp_ms);
   }
   unsaved_.insert({group, at->first});

@@ -109,7 +109,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         position, out);
     return;
   }
-  if (header->kind == EntryKind::kMarker || is_aborted(*header, body)) {
+  if (header->kind == EntryKind::kMarker || header->kind == EntryKind::kGroups ||
+      is_aborted(*header, body)) {
     position = end;
     return;
   }

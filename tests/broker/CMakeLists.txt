@@ -38,6 +38,7 @@ strandlog_test(broker_test
     coordinator/group_table_test.cc
     coordinator/groups_test.cc
     coordinator/transaction_rules_test.cc
+    coordinator/offset_records_test.cc
     kafka/fetch_session_test.cc
     kafka/late_requests_test.cc
     partition/disk_budget_test.cc

@@ -1,10 +1,15 @@
 #!/usr/bin/python3
 """Consumer groups in the requests that current Kafka clients send, and Debian's do not."""
 
+import struct
+
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
+from kafka.record import MemoryRecords
 from kafka_clients import same
+
+OFFSETS = "__consumer_offsets"
 
 
 def prepare(k, connection):
@@ -67,6 +72,36 @@ def a_commit_keeps_its_leader_epoch():
             same((offset["offset"], offset["leader_epoch"], offset["metadata"]), (5, 3, b"note"))
 
 
+def commits_are_records_of_consumer_offsets():
+    def records():
+        """With the key and value versions that Burrow and Kafka's formatter read."""
+        found = {}
+        for one in table.call(connection, "Metadata", topics=[{"name": OFFSETS}])["topics"][0]["partitions"]:
+            asked = [{"name": OFFSETS, "partitions": [{"index": one["index"], "timestamp": -2}]}]
+            offset = table.call(connection, "ListOffsets", topics=asked)["topics"][0]["partitions"][0][
+                "offset"
+            ]
+            asked[0]["partitions"][0] |= {"offset": offset, "max_bytes": 1 << 20}
+            fetched = table.call(connection, "Fetch", topics=asked, max_bytes=1 << 20)
+            batches = MemoryRecords(fetched["topics"][0]["partitions"][0]["records"])
+            while batches.has_next():
+                batch = batches.next_batch()
+                c.require(batch.validate_crc(), "a batch has a wrong CRC")
+                found |= {record.key: record.value for record in batch}
+        return found
+
+    def key(group):
+        return b"\0\1" + wire.string(group) + wire.string("t") + b"\0\0\0\0"
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        prepare(k, connection)
+        same(commit(connection, "", offset=5, leader_epoch=3, metadata="m"), 0)
+        same(records()[key("g")][:-8], struct.pack(">hqi", 3, 5, 3) + wire.string("m"))
+        table.call(connection, "DeleteGroups", groups=["g"])
+        same(records()[b"\0\2" + wire.string("g")], None)
+        same(k.on_cluster("cat", "__groups").stdout, b"")
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -75,6 +110,7 @@ if __name__ == "__main__":
                 a_consumer_that_has_not_joined_commits_to_an_empty_group,
                 an_instance_id_is_free_after_its_member_has_left,
                 a_commit_keeps_its_leader_epoch,
+                commits_are_records_of_consumer_offsets,
             )
         }
     )

@@ -19,6 +19,8 @@ class Writer {
   void set_flexible(bool is_flexible) { is_flexible_ = is_flexible; }
   /// What was written, after the size field that frames a message.
   std::vector<Bytes> finish() &&;
+  /// What was written, for bytes that a message embeds. There must be no records among them.
+  std::string unframed() && { return {fields_.begin() + sizeof(int32_t), fields_.end()}; }
 
   template <std::integral Number>
   void field(Number value) {

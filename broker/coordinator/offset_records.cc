@@ -1,0 +1,87 @@
+#include "broker/coordinator/offset_records.h"
+
+#include "base/record_batch.h"
+#include "broker/common/kafka_names.h"
+#include "wire/codec.h"
+#include "wire/kafka/writer.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int16_t kOffsetKeyVersion = 1, kGroupKeyVersion = 2, kOffsetValueVersion = 3;
+
+struct OffsetRecord {
+  const std::string& group;
+  const wire::CommittedOffset* offset;  ///< null: the record is about the whole group
+  bool is_tombstone;
+  bool is_from_snapshot = false;
+};
+
+template <class Visit>
+void for_each_record(const wire::groups::Command& command, const Visit& visit) {
+  if (const auto* commit = std::get_if<wire::groups::Commit>(&command)) {
+    for (const auto& item : commit->items)
+      visit(OffsetRecord{commit->group, &item, commit->removes});
+  } else if (const auto* forget = std::get_if<wire::groups::Forget>(&command)) {
+    visit(OffsetRecord{forget->group, nullptr, true});
+  } else if (const auto* part = std::get_if<wire::SnapshotPart>(&command)) {
+    for (const std::string& row : part->rows) {
+      const auto group = wire::decode_group(view_of(row));  // the other rows are transactions
+      if (!group.ok()) continue;
+      for (const auto& item : group->offsets) visit(OffsetRecord{group->name, &item, false, true});
+    }
+  }
+}
+
+template <class... Fields>
+std::string encode_fields(const Fields&... fields) {
+  kafka::Writer writer(0, false);
+  (writer.field(fields), ...);
+  return std::move(writer).unframed();
+}
+
+}  // namespace
+
+uint32_t offset_record_count(const Catalog& catalog, const wire::groups::Command& command) {
+  uint32_t count = 0;
+  if (catalog.feature_level() >= kLevelKafkaDefaults)
+    for_each_record(command, [&](const OffsetRecord&) { ++count; });
+  return count;
+}
+
+std::vector<uint8_t> offset_records(const Catalog& catalog, const EntryHeader& header,
+                                    ByteView body) {
+  BatchBuilder builder;
+  uint32_t offsets = 0;
+  const auto add = [&](const OffsetRecord& record) {
+    if (offsets == header.record_count) return;
+    ++offsets;
+    const wire::CommittedOffset* one = record.offset;
+    const CatalogTopic* topic = one ? catalog.topic(one->where.topic) : nullptr;
+    if (one && !topic) return builder.skip(1);
+    const std::string key =
+        one ? encode_fields(kOffsetKeyVersion, record.group, translate_topic_name(topic->name),
+                            one->where.partition)
+            : encode_fields(kGroupKeyVersion, record.group);
+    RecordView view{
+        .timestamp_ms = one && record.is_from_snapshot ? one->time_ms : header.append_time_ms,
+        .key = view_of(key)};
+    std::string value;
+    if (one && !record.is_tombstone) {
+      value = encode_fields(kOffsetValueVersion, one->offset.value, one->leader_epoch,
+                            one->metadata, view.timestamp_ms);
+      view.value = view_of(value);
+    }
+    if (!builder.add(view).ok()) builder.skip(1);
+  };
+  if (const auto command = wire::decode_group_command(body); command.ok())
+    for_each_record(*command, add);
+  builder.skip(static_cast<int32_t>(header.record_count - offsets));
+  auto batch = builder.build(Codec::kNone);
+  if (!batch.ok())
+    return empty_batch(header.base_offset, static_cast<int32_t>(header.record_count));
+  stamp_batch(*batch, header.base_offset, header.term);
+  return std::move(*batch);
+}
+
+}  // namespace strandlog::broker

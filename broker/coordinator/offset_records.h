@@ -1,0 +1,20 @@
+// The entries of __groups as the records of Kafka's __consumer_offsets, for lag monitors.
+#pragma once
+
+#include <vector>
+
+#include "base/entry.h"
+#include "broker/catalog/catalog.h"
+#include "wire/group_messages.h"
+
+namespace strandlog::broker {
+
+/// The offsets that the command's entry takes: one for each offset that it commits, removes or
+/// carries in a snapshot, and one for a deleted group. None below kLevelKafkaDefaults.
+uint32_t offset_record_count(const Catalog& catalog, const wire::groups::Command& command);
+
+/// One batch that covers the entry's offsets. The records of deleted topics are left out.
+std::vector<uint8_t> offset_records(const Catalog& catalog, const EntryHeader& header,
+                                    ByteView body);
+
+}  // namespace strandlog::broker
