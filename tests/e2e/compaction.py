@@ -186,17 +186,18 @@ def the_policy_is_a_list_for_kafka_clients():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         for operation, item, expected in (
-            (append, "compact", "compact,delete"),
-            (append, "compact", "compact,delete"),
+            (append, "compact", "delete,compact"),
+            (append, "compact", "delete,compact"),
             (subtract, "delete", "compact"),
-            (subtract, "compact", None),
             (append, "shred", None),
+            (subtract, "compact", ""),
         ):
             configs = wire.array([wire.string("cleanup.policy") + operation + wire.string(item)])
             body = wire.array([b"\2" + wire.string("t") + configs]) + b"\0"
             (error,) = struct.unpack(">h", connection.call(wire.frame(44, 0, body))[8:10])
             policy = k.json("topic", "describe", "t")["settings"].get("cleanup.policy")
-            c.require((error == 0) == bool(expected) and policy == (expected or "compact"), (error, policy))
+            wanted = (40, "compact") if expected is None else (0, expected)
+            c.require((error, policy) == wanted, (error, policy))
 
 
 def frequent_passes_let_a_rebuild_finish():
