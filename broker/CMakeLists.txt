@@ -72,6 +72,7 @@ strandlog_library(broker
     controller/refusals.cc
     controller/replica_supervisor.cc
     controller/store_claims.cc
+    coordinator/classic_bridge.cc
     coordinator/classic_group.cc
     coordinator/coordinator_logs.cc
     coordinator/expired_groups.cc

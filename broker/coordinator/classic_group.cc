@@ -62,6 +62,10 @@ wire::ClassicGeneration ClassicGroup::current() const {
 
 // ------------------------------------------------------------------------------------- members
 
+bool ClassicGroup::has_classic_clients() const {
+  return std::ranges::any_of(members_, [](const auto& entry) { return !entry.second.is_bridged; });
+}
+
 const ClassicGroup::Member* ClassicGroup::find_instance(
     const std::optional<std::string>& instance) const {
   if (!instance || instance->empty()) return nullptr;
@@ -212,6 +216,7 @@ void ClassicGroup::join(const kafka::JoinGroupRequest& request, const KafkaClien
                    member.logged.assignment};
   member.protocols = request.protocols;
   member.can_skip_assignment = client.version >= kFirstVersionThatSkipsAssignment;
+  member.is_bridged = client.version == kBridgeVersion;
   if (member.join)
     member.join({.error = ErrorCode::kRebalanceInProgress});  // from an older connection
   member.join = std::move(reply);
@@ -254,7 +259,10 @@ void ClassicGroup::finish_joining_if_due() {
   std::erase_if(members_, [](const auto& entry) {
     return !entry.second.join && entry.second.logged.instance.empty();
   });
-  const auto first_joined = std::ranges::find_if(members_, has_joined);
+  const auto may_lead = [&, has_clients = has_classic_clients()](const auto& entry) {
+    return has_joined(entry) && (!entry.second.is_bridged || !has_clients);
+  };
+  const auto first_joined = std::ranges::find_if(members_, may_lead);
   if (!members_.empty() && first_joined == members_.end()) return;
   generation_ = generation_ == INT32_MAX ? 1 : generation_ + 1;
   protocol_ = elect_protocol();
@@ -263,7 +271,8 @@ void ClassicGroup::finish_joining_if_due() {
     leader_.clear();
     return log_generation();
   }
-  if (!members_.contains(leader_) || !members_.at(leader_).join) leader_ = first_joined->first;
+  if (!members_.contains(leader_) || !may_lead(*members_.find(leader_)))
+    leader_ = first_joined->first;
   phase_ = GroupPhase::kAssigning;
   phase_ends_ = rebalance_deadline();
   for (auto& [id, member] : members_) {
@@ -280,7 +289,9 @@ std::string ClassicGroup::elect_protocol() const {
     for (const auto& protocol : member.protocols) supporters[protocol.name].insert(&member);
   }
   std::map<std::string, size_t> votes;
+  const bool has_clients = has_classic_clients();
   for (const auto& [id, member] : members_) {
+    if (member.is_bridged && has_clients) continue;
     const auto choice = std::ranges::find_if(member.protocols, [&](const auto& protocol) {
       return supporters[protocol.name].size() == members_.size();
     });

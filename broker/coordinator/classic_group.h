@@ -26,6 +26,8 @@ class ClassicGroup {
   /// Of all members' protocols together, and of one member's.
   static constexpr size_t kMaxMetadataBytes = 8u << 20;
   static constexpr size_t kMaxMemberBytes = 256u << 10;
+  /// As the version of a join: it comes from the ClassicBridge, whose members cannot assign.
+  static constexpr int16_t kBridgeVersion = -1;
 
   /// Appends a generation to the log. on_applied() follows, unless the leadership ends first.
   using Log = std::function<Result<Index>(wire::ClassicGeneration)>;
@@ -52,6 +54,9 @@ class ClassicGroup {
   void fail_waiting(kafka::ErrorCode error);
 
   bool has_members() const { return !members_.empty(); }
+  bool has_member(const std::string& id) const { return members_.contains(id); }
+  /// Not all members are the bridge's.
+  bool has_classic_clients() const;
   /// The object holds nothing that the log does not have.
   bool is_idle() const {
     return members_.empty() && invited_.empty() && !logging_ && !needs_logging_;
@@ -69,6 +74,7 @@ class ClassicGroup {
     KafkaReply<kafka::SyncGroupRequest> sync;  ///< set while the request waits
     bool has_synced = true;                    ///< in this generation
     bool can_skip_assignment = false;          ///< by the version of its last join
+    bool is_bridged = false;                   ///< the same
   };
 
   kafka::ErrorCode check_join(const kafka::JoinGroupRequest& request, const Member* replaced) const;

@@ -139,9 +139,27 @@ Result<void> Groups::check_classic_commit(Partition& partition,
   return Error{Code::kFenced, "group \"" + commit.group + "\" has no member " + commit.member};
 }
 
+void Groups::bridge(const ReplyTo& to, Partition& partition, wire::GroupHeartbeatRequest request,
+                    const TopicFilter& may_match) {
+  ClassicGroup& group = open_classic(partition, request.group);
+  ClassicBridge& bridged = partition.bridges[request.group];
+  const wire::GroupMember* known = bridged.member(request.member.id);
+  if (!request.leaves && (known || request.generation == 0)) {
+    auto completed = subscriptions_.complete(request, known, may_match);
+    if (!completed.ok()) return to.fail(completed.error().code, completed.error().text);
+    request.member = std::move(*completed);
+  }
+  auto answer = bridged.heartbeat(group, catalog_, request);
+  if (!answer.ok()) return to.fail(answer.error().code, answer.error().text);
+  to.answer(std::move(*answer));
+}
+
 void Groups::tick_classic(Partition& partition) {
   for (auto& [name, group] : partition.classic) group.tick();
   std::erase_if(partition.classic, [](const auto& entry) { return entry.second.is_idle(); });
+  std::erase_if(partition.bridges,
+                [&](const auto& entry) { return !partition.classic.contains(entry.first); });
+  for (auto& [name, bridged] : partition.bridges) bridged.prune(partition.classic.at(name));
 }
 
 // For the `strandlog` command, which knows only the other kind of member.

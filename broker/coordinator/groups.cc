@@ -115,6 +115,7 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
   const Led led = locate(to, request.group);
   if (!led.partition) return;
   if (has_classic_members(*led.partition, request.group)) {
+    if (request.is_incremental) return bridge(to, *led.partition, request, may_match);
     return to.fail(
         Code::kDenied,
         "group \"" + request.group + "\" has members of Kafka's classic protocol: stop them first");
@@ -345,6 +346,7 @@ void Groups::on_lost_leadership(Uid uid) {
   }
   for (auto& [name, classic] : std::exchange(partition.classic, {}))
     classic.fail_waiting(kafka::ErrorCode::kNotCoordinator);
+  partition.bridges.clear();
   for (const auto& [name, live] : std::exchange(partition.live, {})) {
     for (const auto& [id, session] : live.sessions) {
       if (!session.waiting) continue;

@@ -15,6 +15,7 @@
 #include "broker/common/responder.h"
 #include "broker/common/sweep.h"
 #include "broker/common/turn.h"
+#include "broker/coordinator/classic_bridge.h"
 #include "broker/coordinator/classic_group.h"
 #include "broker/coordinator/coordinator_logs.h"
 #include "broker/coordinator/group_plan.h"
@@ -47,7 +48,8 @@ class Groups : private CoordinatorLogs::Observer {
   /// Commits or discards the offsets that a transaction has sent to the group.
   void handle(const ReplyTo& to, const wire::WriteMarkersRequest& request);
 
-  // Kafka's classic protocol (group_classic.cc). A group has either such members or the others.
+  // Kafka's classic protocol (group_classic.cc). Of the other members, only those of KIP-848 can
+  // join such a group.
   void handle(const kafka::JoinGroupRequest& request, const KafkaClient& client,
               KafkaReply<kafka::JoinGroupRequest> reply);
   void handle(const kafka::SyncGroupRequest& request, const KafkaClient& client,
@@ -94,9 +96,10 @@ class Groups : private CoordinatorLogs::Observer {
   struct Partition {
     explicit Partition(const GroupLog& its_log) : log(its_log) {}
     const GroupLog& log;
-    std::map<std::string, Live> live;             ///< while this replica leads
-    std::map<std::string, ClassicGroup> classic;  ///< the same
-    std::map<Index, ReplyTo> pending;             ///< commits and deletions, by their entries
+    std::map<std::string, Live> live;              ///< while this replica leads
+    std::map<std::string, ClassicGroup> classic;   ///< the same
+    std::map<std::string, ClassicBridge> bridges;  ///< of some of those
+    std::map<Index, ReplyTo> pending;              ///< commits and deletions, by their entries
     std::set<std::string> changed;  ///< groups whose members or owners have just changed
     std::optional<Term> opened_in;  ///< every group with members is in `live` or `classic` since
     Sweep<std::string> sweep;
@@ -161,6 +164,8 @@ class Groups : private CoordinatorLogs::Observer {
   ClassicGroup& open_classic(Partition& partition, const std::string& name);
   static bool has_classic_members(const Partition& partition, const std::string& name);
   Result<void> check_classic_commit(Partition& partition, const wire::groups::Commit& commit);
+  void bridge(const ReplyTo& to, Partition& partition, wire::GroupHeartbeatRequest request,
+              const TopicFilter& may_match);
   void tick_classic(Partition& partition);
   void show_classic_members(wire::GroupState& state) const;
   void answer_questions();

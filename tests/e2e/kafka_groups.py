@@ -4,6 +4,7 @@
 import struct
 
 import cluster as c
+import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
 from kafka.record import MemoryRecords
@@ -102,6 +103,58 @@ def commits_are_records_of_consumer_offsets():
         same(k.on_cluster("cat", "__groups").stdout, b"")
 
 
+class Consumer:
+    """A KIP-848 member, as far as it is needed to say what it reads."""
+
+    def __init__(self, connection):
+        self.connection, self.epoch, self.owned = connection, 0, []
+
+    def poll(self):
+        """The partitions that it reads now."""
+        response = heartbeat(
+            self.connection, "new", self.epoch, **({"owned": self.owned} if self.epoch else {})
+        )
+        if response["error"] in (25, 110):
+            c.require(not self.owned, "the member was fenced while it had partitions")
+            self.epoch = 0
+        elif response["error"] != 14:
+            same(response["error"], 0)
+            self.epoch = response["member_epoch"]
+            self.owned = response["assignment"]["topics"] if response["assignment"] else self.owned
+        return {index for topic in self.owned for index in topic["partitions"]}
+
+
+def a_group_changes_its_protocol_in_a_rolling_restart():
+    def reads(count):
+        reading = new.poll()
+        if count < 4:
+            old.poll(0.1)
+            c.require(
+                not reading & {one.partition for one in old.assignment()}, "a partition has two readers"
+            )
+        return len(reading) == count
+
+    for assignor in ("range", "cooperative-sticky"):
+        with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+            k.on_cluster("topic", "create", "t", "-p", "4")
+            settings = {"partition.assignment.strategy": assignor, "heartbeat.interval.ms": 200}
+            old = confluent_kafka.Consumer({"bootstrap.servers": k.kafka_servers, "group.id": "g"} | settings)
+            old.subscribe(["t"])
+            c.wait_for(
+                "the classic member reads", lambda old=old: old.poll(0.1) or len(old.assignment()) == 4
+            )
+            new = Consumer(connection)
+            c.wait_for("both members read", lambda: reads(2))
+            topics = [{"name": "t", "partitions": [{"index": min(new.poll()), "offset": 7}]}]
+            response = table.call(
+                connection, "OffsetCommit", group="g", member_id="new", generation=new.epoch, topics=topics
+            )
+            same(response["topics"][0]["partitions"][0]["error"], 0)
+            old.close()
+            c.wait_for("the new member reads alone", lambda: reads(4))
+            same(table.call(connection, "ConsumerGroupDescribe", groups=["g"])["groups"][0]["error"], 0)
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -111,6 +164,7 @@ if __name__ == "__main__":
                 an_instance_id_is_free_after_its_member_has_left,
                 a_commit_keeps_its_leader_epoch,
                 commits_are_records_of_consumer_offsets,
+                a_group_changes_its_protocol_in_a_rolling_restart,
             )
         }
     )
