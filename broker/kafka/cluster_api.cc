@@ -278,7 +278,7 @@ Task<kafka::DescribeTopicPartitionsResponse> serve(const KafkaCall& call,
 Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
                                            kafka::FindCoordinatorRequest request) {
   constexpr int16_t kFirstVersionWithKeys = 4;
-  constexpr int8_t kGroupKey = 0, kTransactionKey = 1;
+  constexpr int8_t kGroupKey = 0, kTransactionKey = 1, kShareKey = 2;
   const bool is_coordinated = request.key_type == kGroupKey || request.key_type == kTransactionKey;
   if (call.client.version < kFirstVersionWithKeys) request.keys = {request.key};
   wire::MetadataAnswer metadata;
@@ -289,6 +289,10 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
   for (const std::string& key : request.keys) {
     auto& found = response.coordinators.emplace_back();
     found.key = key;
+    if (!is_coordinated && request.key_type != kShareKey) {
+      KafkaError{ErrorCode::kInvalidRequest, "the key type is unknown"}.copy_to(found);
+      continue;
+    }
     if (!is_coordinated) {
       KafkaError{ErrorCode::kUnsupportedVersion, "Strandlog does not support share groups"}.copy_to(
           found);

@@ -106,6 +106,13 @@ ErrorCode why_refused(const wire::GroupState& group, const Request& request) {
   return ErrorCode::kUnknownMemberId;
 }
 
+/// For a commit that names a generation, but no member of the group.
+ErrorCode stranger_error(const FoundGroup& group, bool knows_group_not_found) {
+  if (group.error != ErrorCode::kNone) return group.error;
+  if (group.state) return ErrorCode::kUnknownMemberId;
+  return knows_group_not_found ? ErrorCode::kGroupIdNotFound : ErrorCode::kIllegalGeneration;
+}
+
 /// Without an error, the group has refused the offsets.
 ErrorCode transactional_commit_error(const std::optional<wire::WireError>& error) {
   if (!error) return ErrorCode::kUnknownMemberId;
@@ -149,8 +156,15 @@ Task<bool> commit_all(Backend& backend, const kafka::OffsetCommitRequest& reques
 }  // namespace
 
 Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetCommitRequest request) {
+  constexpr int16_t kFirstVersionWithEpochs = 9;
   kafka::OffsetCommitResponse response;
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
+  if (request.generation >= 0 && request.member_id.empty()) {
+    const FoundGroup group = co_await find_group(call.backend, request.group);
+    const ErrorCode error = stranger_error(group, call.client.version >= kFirstVersionWithEpochs);
+    for (const auto& target : targets) target.answered->error = error;
+    co_return response;
+  }
   // A negative offset means "none". KafkaJS resets a group in this way.
   decltype(targets) stored, removed;
   for (const auto& target : targets) {
@@ -190,7 +204,13 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
     if (group.error == ErrorCode::kNone && (!group.state || group.state->members.empty()))
       request.member_id.clear();
   }
+  ErrorCode refusal = request.group.empty() ? ErrorCode::kInvalidGroupId : ErrorCode::kNone;
+  if (request.generation >= 0 && request.member_id.empty()) {
+    const FoundGroup group = co_await find_group(call.broker, request.group);
+    refusal = stranger_error(group, call.client.version > kFirstVersionThatAddsGroup);
+  }
   std::erase_if(targets, [&](const auto& target) {
+    target.answered->error = refusal;
     if (may_be_late) target.answered->error = ErrorCode::kCoordinatorLoadInProgress;
     if (target.asked->metadata && target.asked->metadata->size() > kMaxOffsetMetadata)
       target.answered->error = ErrorCode::kOffsetMetadataTooLarge;

@@ -109,7 +109,7 @@ Task<kafka::LeaveGroupResponse> serve(const KafkaCall& call, kafka::LeaveGroupRe
 Task<kafka::ConsumerGroupHeartbeatResponse> serve(const KafkaCall& call,
                                                   kafka::ConsumerGroupHeartbeatRequest request) {
   kafka::ConsumerGroupHeartbeatResponse response;
-  if (request.member_id.empty() && request.member_epoch == 0)
+  if (request.member_id.empty() && request.member_epoch == 0 && call.client.version == 0)
     request.member_id = call.backend.new_id();
   if (const KafkaError error = check_heartbeat(request); error.is_error()) {
     error.copy_to(response);

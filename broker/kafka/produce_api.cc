@@ -1,9 +1,11 @@
 // Produce and InitProducerId.
 #include "base/crc32c.h"
+#include "base/endian.h"
 #include "base/record_batch.h"
 #include "broker/common/topic_settings.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/topics.h"
 
 namespace strandlog::broker {
 namespace {
@@ -25,6 +27,20 @@ ErrorCode check_produce(const kafka::ProduceRequest& request, int16_t version) {
 Bytes batches_in(const ProduceTarget& target) {
   const auto& pieces = target.asked->records.pieces;
   return pieces.empty() ? Bytes() : pieces.front();
+}
+
+/// What Kafka refuses, though a native client may send it.
+KafkaError check_records_for_kafka(const kafka::ProduceRequest& request, ByteView records) {
+  constexpr size_t kLengthAt = 8, kLengthEnd = 12;
+  if (records.size() < kBatchHeaderBytes) return {};
+  const size_t first_bytes = size_t{load_be<uint32_t>(records.data() + kLengthAt)} + kLengthEnd;
+  const auto header = decode_batch_header(records.first(std::min(first_bytes, records.size())));
+  if (!header.ok()) return {};
+  if (first_bytes < records.size())
+    return {ErrorCode::kInvalidRecord, "a partition's records must be exactly one batch"};
+  if ((header->attributes & BatchHeader::kTransactional) != 0 && !request.transactional_id)
+    return {ErrorCode::kTransactionalIdAuthorizationFailed, "the request has no transactional ID"};
+  return {};
 }
 
 /// The journal is sized for native requests, which are smaller than a Kafka request may be.
@@ -149,7 +165,11 @@ Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest 
   }
   std::erase_if(targets, [&](const ProduceTarget& target) {
     const size_t bytes = batches_in(target).size();
-    if (bytes <= kMaxBatchBytes) return false;
+    if (bytes <= kMaxBatchBytes) {
+      const KafkaError error = check_records_for_kafka(request, batches_in(target));
+      if (error.is_error()) error.copy_to(*target.answered);
+      return error.is_error();
+    }
     set_produce_error(call.refused, target,
                       {Code::kTooLarge,
                        "a batch of " + std::to_string(bytes) + " bytes exceeds max.message.bytes",
@@ -190,6 +210,10 @@ Task<kafka::ProduceResponse> serve(const KafkaCall& call, kafka::ProduceRequest 
 Task<kafka::InitProducerIdResponse> serve(const KafkaCall& call,
                                           kafka::InitProducerIdRequest request) {
   kafka::InitProducerIdResponse response;
+  if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
+    response.error = ErrorCode::kInvalidRequest;
+    co_return response;
+  }
   if (request.transactional_id) {
     auto initializing = init_transactions(call, std::move(request));
     co_return co_await initializing;

@@ -93,7 +93,11 @@ Task<kafka::CreateAclsResponse> serve(const KafkaCall& call, kafka::CreateAclsRe
   for (const auto& asked : request.creations) {
     const auto acl = native_acl(asked);
     auto& result = response.results.emplace_back();
-    if (acl.ok()) {
+    if (!call.backend.config().security.is_on()) {
+      KafkaError{kafka::ErrorCode::kSecurityDisabled,
+                 "security is off: see `strandlog help security init`"}
+          .copy_to(result);
+    } else if (acl.ok()) {
       change.added_acls.push_back(*acl);
     } else {
       KafkaError{kafka::ErrorCode::kInvalidRequest, acl.error().text}.copy_to(result);

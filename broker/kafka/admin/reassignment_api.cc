@@ -35,6 +35,8 @@ std::vector<Topic> named_or_all(const Catalog& catalog, std::optional<std::vecto
 /// Raft never elects a replica that lacks committed records, so no election is unclean.
 Task<KafkaError> elect(Backend& backend, const wire::MetadataAnswer::Topic& topic, int32_t index,
                        int8_t type, Time deadline) {
+  if (type < 0 || type > 1)
+    co_return KafkaError{ErrorCode::kInvalidRequest, "the election type is unknown"};
   if (index < 0 || index >= std::ssize(topic.partitions))
     co_return KafkaError{ErrorCode::kUnknownTopicOrPartition};
   const auto& partition = topic.partitions[static_cast<size_t>(index)];

@@ -137,6 +137,8 @@ Task<uint64_t> delete_one(const KafkaCall& call, Time deadline,
       co_return 0;
     }
     topic.name = native.name;
+  } else if (const CatalogTopic* known = call.backend.catalog().topic_named(native.name)) {
+    topic.id = known->id.bytes;
   }
   auto task = call.backend.call_controller<wire::DeleteTopicAnswer>(std::move(native), deadline);
   const auto outcome = co_await task;
@@ -226,7 +228,8 @@ Task<kafka::CreatePartitionsResponse> serve(const KafkaCall& call,
     wire::AlterTopicRequest native{asked.name, {}, {}, static_cast<uint32_t>(asked.count)};
     KafkaError error;
     if (topic.error) {
-      error = controller_error(*topic.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest);
+      error = controller_error(*topic.error, ErrorCode::kUnknownTopicOrPartition,
+                               ErrorCode::kInvalidRequest);
     } else if (asked.count <= std::ssize(topic.partitions)) {
       error = {ErrorCode::kInvalidPartitions, "the topic already has " +
                                                   std::to_string(topic.partitions.size()) +
