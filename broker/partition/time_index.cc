@@ -82,8 +82,9 @@ void TimeIndex::add(const GroupId& group, const EntryView& entry) {
   Stretch& stretch = at->second;
   stretch.end = entry.header.next_offset();
   stretch.bytes += entry.whole.size();
+  // A lookup finds only records, so a marker's timestamp must not be the highest.
   if (const auto batch = decode_batch_header(entry.body);
-      batch.ok() && entry.header.kind != EntryKind::kGroups) {
+      batch.ok() && entry.header.kind == EntryKind::kData) {
     stretch.max_timestamp_ms = std::max(stretch.max_timestamp_ms, batch->max_timestamp_ms);
   }
   unsaved_.insert({group, at->first});

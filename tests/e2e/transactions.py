@@ -286,6 +286,20 @@ def an_operator_finds_and_aborts_a_transaction():
         c.require(end() == 0 and described()[2] == -1, "the transaction is still open")
 
 
+def the_highest_timestamp_is_a_records():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t")
+        producer = new_producer(k)
+        producer.begin_transaction()
+        producer.produce("t", "old", timestamp=1000)
+        producer.commit_transaction()
+        expect_records(k, "old")
+        topics = [{"name": "t", "partitions": [{"timestamp": -3}]}]
+        for _ in range(2):  # the first lookup completes the index
+            found = table.call(connection, "ListOffsets", topics=topics)["topics"][0]["partitions"][0]
+            c.require((found["offset"], found["timestamp"]) == (0, 1000), found)
+
+
 def silence_after_add_offsets_closes_only_that_connection():
     with c.Cluster(1) as k, wire.Connection(k, 1) as stuck, wire.Connection(k, 1) as newer:
         producer = BareProducer(k, stuck)
@@ -354,6 +368,7 @@ if __name__ == "__main__":
         version_2_gives_each_transaction_an_epoch,
         a_replaced_connection_cannot_end_a_transaction,
         an_operator_finds_and_aborts_a_transaction,
+        the_highest_timestamp_is_a_records,
         silence_after_add_offsets_closes_only_that_connection,
         metadata_lists_a_broker_that_has_just_died,
         a_killed_replay_repeats_nothing,
