@@ -233,8 +233,10 @@ void Admin::handle(const ReplyTo& to, const wire::DescribePartitionsRequest& req
   wire::DescribePartitionsAnswer answer;
   for (const auto& where : request.items) {
     answer.items.push_back(describe(where));
-    const Replica* leader = request.lists_producers ? locator_.leading(where).replica : nullptr;
-    if (leader) answer.items.back().producers = producers_of(leader->stored->producers);
+    const Replica* here = request.lists_producers ? locator_.holding(where).replica : nullptr;
+    if (here == nullptr || here->group == nullptr) continue;
+    answer.items.back().error.reset();  // a follower knows its producers too
+    answer.items.back().producers = producers_of(here->stored->producers);
   }
   to.answer(std::move(answer));
 }

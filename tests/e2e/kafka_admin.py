@@ -4,7 +4,7 @@
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
-from kafka_clients import same
+from kafka_clients import kcat, same
 
 
 def the_quorum_and_the_features_are_described():
@@ -81,6 +81,18 @@ def the_newest_versions_report_more():
         )
 
 
+def every_replica_describes_its_producers():
+    def producers(broker):
+        with wire.Connection(k, broker) as connection:
+            response = table.call(connection, "DescribeProducers", topics=[{"name": "t", "partitions": [0]}])
+        return response["topics"][0]["partitions"][0]["producers"]
+
+    with c.Cluster(3) as k:
+        k.on_cluster("topic", "create", "t")
+        kcat(k, "-P", "-t", "t", "-X", "enable.idempotence=true", stdin=b"a\n")
+        c.wait_for("all have the producer", lambda: all(map(producers, (1, 2, 3))))
+
+
 if __name__ == "__main__":
     c.main(
         {
@@ -89,6 +101,7 @@ if __name__ == "__main__":
                 the_quorum_and_the_features_are_described,
                 pages_hold_every_partition_once,
                 the_newest_versions_report_more,
+                every_replica_describes_its_producers,
             )
         }
     )
