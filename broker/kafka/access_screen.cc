@@ -203,6 +203,9 @@ class KafkaRules {
   Screened<kafka::DescribeQuorumRequest> rule(kafka::DescribeQuorumRequest& request) const {
     return on_cluster(request, Operation::kDescribe);
   }
+  Screened<kafka::UnregisterBrokerRequest> rule(kafka::UnregisterBrokerRequest& request) const {
+    return on_cluster(request, Operation::kAlter);
+  }
   Screened<kafka::UpdateFeaturesRequest> rule(kafka::UpdateFeaturesRequest& request) const {
     return on_cluster(request, Operation::kAlter);
   }

@@ -134,6 +134,8 @@ Task<kafka::WriteTxnMarkersResponse> serve(const KafkaCall& call,
 // quorum_api.cc
 Task<kafka::DescribeQuorumResponse> serve(const KafkaCall& call,
                                           kafka::DescribeQuorumRequest request);
+Task<kafka::UnregisterBrokerResponse> serve(const KafkaCall& call,
+                                            kafka::UnregisterBrokerRequest request);
 Task<kafka::UpdateFeaturesResponse> serve(const KafkaCall& call,
                                           kafka::UpdateFeaturesRequest request);
 

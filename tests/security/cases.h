@@ -391,6 +391,10 @@ class Cases {
   List<kafka::DescribeQuorumRequest> of(Type<kafka::DescribeQuorumRequest>) const {
     return {{{{{"__cluster_metadata", {{0}}}}}, {cluster(kDescribe)}}};
   }
+  List<kafka::UnregisterBrokerRequest> of(Type<kafka::UnregisterBrokerRequest>) const {
+    return {
+        reaching(kafka::UnregisterBrokerRequest{9}, cluster(kAlter), KafkaError::kInvalidRequest)};
+  }
   List<kafka::UpdateFeaturesRequest> of(Type<kafka::UpdateFeaturesRequest>) const {
     return {{{1000, {{"group.version", 1}}}, {cluster(kAlter)}}};
   }

@@ -1,4 +1,4 @@
-// DescribeQuorum and UpdateFeatures: the catalog's Raft group, and the cluster's feature level.
+// DescribeQuorum, UpdateFeatures and UnregisterBroker: the catalog's Raft group and the cluster.
 #include "broker/catalog/kafka_features.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
@@ -100,6 +100,13 @@ Task<kafka::UpdateFeaturesResponse> serve(const KafkaCall& call,
     break;
   }
   co_return response;
+}
+
+// Kafka only forgets the broker. Here that moves its replicas, which the caller may not expect.
+Task<kafka::UnregisterBrokerResponse> serve(const KafkaCall&, kafka::UnregisterBrokerRequest) {
+  co_return kafka::UnregisterBrokerResponse{
+      0, ErrorCode::kInvalidRequest,
+      "run `strandlog broker remove`, which first moves the broker's replicas to others"};
 }
 
 }  // namespace strandlog::broker
