@@ -1,7 +1,7 @@
 #include "broker/controller/cluster_services.h"
 
+#include "broker/catalog/replication_throttle.h"
 #include "broker/common/counters.h"
-#include "broker/replication/throttle.h"
 
 namespace strandlog::broker {
 

@@ -15,9 +15,9 @@
 
 #include "base/env.h"
 #include "broker/common/config.h"
+#include "broker/common/token_bucket.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/restore_pace.h"
-#include "broker/security/token_bucket.h"
 #include "raft/host.h"
 #include "store/store.h"
 

@@ -8,7 +8,7 @@
 #include "base/metrics.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/principal.h"
-#include "broker/security/token_bucket.h"
+#include "broker/common/token_bucket.h"
 
 namespace strandlog::broker {
 

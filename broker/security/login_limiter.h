@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/security/token_bucket.h"
+#include "broker/common/token_bucket.h"
 
 namespace strandlog::broker {
 

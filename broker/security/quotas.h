@@ -13,8 +13,8 @@
 #include "broker/catalog/catalog.h"
 #include "broker/common/config.h"
 #include "broker/common/principal.h"
+#include "broker/common/token_bucket.h"
 #include "broker/common/turn.h"
-#include "broker/security/token_bucket.h"
 
 namespace strandlog::broker {
 
