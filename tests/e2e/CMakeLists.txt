@@ -23,7 +23,7 @@ set(port 17000)
 foreach(row ${rows})
   math(EXPR next "${port} + 500")
   set(python ${Python3_EXECUTABLE})
-  if(row MATCHES "^(kafka_|console|balance|security|compaction|transactions|request_costs)")
+  if(row MATCHES "^(kafka_|console|balance|security|compaction|transactions|request_costs|upgrade_fixtures)")
     set(python /usr/bin/python3)  # the one that has Debian's Kafka clients and Selenium
   endif()
   add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Data directories that earlier versions wrote open whole.
 
     upgrade_fixtures.py                       opens every fixture
@@ -14,9 +14,13 @@ import sys
 import tarfile
 
 import cluster as c
+import kafka_table as table
 import kafka_wire as wire
 import secure
 from daemons import Daemons
+from kafka_configs import GROUP, alter
+from kafka_groups import fetch_offsets
+from kafka_topics import BROKER, create, described
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
 # The fixtures grow older, and must not expire.
@@ -136,6 +140,28 @@ def check_unfinished_pass(k):
     c.wait_for("the pass ends", lambda: k.lines("steps") == expected, quietly=True)
 
 
+def add_dynamic_state(k):
+    """Feature level 9: configs of a topic, of all brokers and of a group, and a commit's leader epoch."""
+    with wire.Connection(k, 1) as connection:
+        placed = {"partitions": -1, "assignments": [{"index": 0, "brokers": [1]}]}
+        errors = [create(connection, "__pinned", {"compression.type": "lz4"}, **placed),
+                  alter(connection, BROKER, "", "log.roll.ms", "999999999999"),
+                  alter(connection, GROUP, "g", "consumer.session.timeout.ms", "50000")]
+        topics = [{"name": "__pinned", "partitions": [{"offset": 0, "leader_epoch": 4}]}]
+        table.call(connection, "OffsetCommit", group="g", topics=topics)
+    c.require(errors == [0, 0, 0], errors)
+
+
+def check_dynamic_state(k):
+    with wire.Connection(k, 1) as connection:
+        configs = described(connection, "__pinned") | described(connection, "g", GROUP)
+        names = ("compression.type", "segment.ms", "consumer.session.timeout.ms")
+        values = [configs[name]["value"] for name in names]
+        c.require(values == [b"lz4", b"999999999999", b"50000"], values)
+        topics = c.wait_for("the offsets", lambda: fetch_offsets(connection)["topics"], quietly=True)
+        c.require(topics[0]["partitions"][0]["leader_epoch"] == 4, topics)
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -158,6 +184,7 @@ def make(programs, name):
         k.on_cluster("cluster", "balance", "--pause")
         add_access_state(k)
         add_transaction_state(k)
+        add_dynamic_state(k)
         add_unfinished_pass(k, programs)
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
@@ -167,8 +194,11 @@ def make(programs, name):
 
 
 def check_contents(k, appended, level):
-    first_levels = {"__groups": 1, "cut": 3, "keyed": 1, "large": 4, "long": 1, "steps": 8, "table": 7}
+    first_levels = {"__groups": 1, "__pinned": 9, "cut": 3, "keyed": 1, "large": 4, "long": 1,
+                    "steps": 8, "table": 7}
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 9:
+        check_dynamic_state(k)
     if level >= 8:
         check_unfinished_pass(k)
     if level >= 7:
