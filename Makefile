@@ -1,7 +1,7 @@
 # Short names for the scripts in tools/; nothing is decided here.
 .DEFAULT_GOAL := all
 .PHONY: all setup test demo test-asan test-tsan format tidy lint accept bench fuzz sim chaos \
-  upgrade-test test-arm64 test-deploy \
+  upgrade-test test-arm64 test-compat test-deploy \
   build-mutants marks mutants install packages test-packages clean
 
 all:
@@ -46,7 +46,7 @@ format:
 tidy:
 	tests/tidy/run
 
-accept bench fuzz lint upgrade-test test-arm64 test-deploy:
+accept bench fuzz lint upgrade-test test-arm64 test-compat test-deploy:
 	tools/$@
 
 MINUTES ?= 10

@@ -1,0 +1,46 @@
+#!/usr/bin/python3
+"""Current Kafka clients, on their defaults.
+
+Each program creates a topic, aborts one transaction, and commits the numbers 0 to 99 in another. It
+then reads them in a group, prints them, and commits its offsets.
+"""
+
+import functools
+import os
+import pathlib
+import subprocess
+
+from peers import DOWNLOADS, c, java
+
+SOURCES = pathlib.Path(__file__).with_name("clients")
+JAVA = java(str(SOURCES / "RoundTrip.java"))
+PYTHON = [DOWNLOADS / "venv/bin/python", SOURCES / "round_trip.py"]
+PROGRAMS = {
+    "java": (JAVA, "classic"),
+    "java-848": (JAVA, "consumer"),
+    "librdkafka": (PYTHON, "classic"),
+    "librdkafka-848": (PYTHON, "consumer"),
+    "kafka-python": (PYTHON,),
+    "franz-go": ([DOWNLOADS / "go/round_trip"],),
+    "kafkajs": (["node", SOURCES / "round_trip.js"],),
+}
+
+
+def round_trip(name, program, *arguments):
+    with c.Cluster() as k:
+        done = subprocess.run(
+            [*program, k.kafka_servers, name, *arguments],
+            env=os.environ | {"NODE_PATH": str(DOWNLOADS / "node_modules")},
+            capture_output=True,
+            text=True,
+            timeout=c.DEADLINE,
+            check=False,
+        )
+        c.require(done.returncode == 0, done.stderr[-2000:])
+        c.require(sorted(done.stdout.split()) == sorted(map(str, range(100))), done.stdout)
+        committed = sum(one["offset"] for one in k.json("offsets", "get", name))
+        c.require(committed > 100, f"the group's offsets add up to {committed}")
+
+
+if __name__ == "__main__":
+    c.main({name: functools.partial(round_trip, name, *program) for name, program in PROGRAMS.items()})
