@@ -118,7 +118,7 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Failed attempts to authenticate, on all ports."},
     {"requests_denied_total", "requests_denied_total", "Operations that ACLs did not permit."},
     {"requests_throttled_total", "requests_throttled_total",
-     "Requests that took their user over a byte rate quota."},
+     "Requests that exceeded a byte rate quota."},
     {"connections_over_quota_total", "connections_over_quota_total",
      "Refusals because of a user's connection quota."},
     {"kafka_anonymous_logins_total", "kafka_anonymous_logins_total",
