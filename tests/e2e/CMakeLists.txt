@@ -21,7 +21,7 @@ add_executable(bank_worker bank_worker.cc)
 target_link_libraries(bank_worker PRIVATE strandlog_flags client)
 set(port 17000)
 foreach(row ${rows})
-  math(EXPR next "${port} + 500")
+  math(EXPR next "${port} + 400")  # all must stay below 32768, where outgoing connections begin
   set(python ${Python3_EXECUTABLE})
   if(row MATCHES "^(kafka_|console|balance|security|compaction|transactions|request_costs|upgrade_fixtures)")
     set(python /usr/bin/python3)  # the one that has Debian's Kafka clients and Selenium
