@@ -88,12 +88,12 @@ struct BrokerConfig {
   std::vector<std::string> seeds;  ///< peer addresses a blank broker asks
   bool found_alone = false;        ///< --dev: a blank broker founds a cluster of itself
 
-  int64_t disk_stall_ms = 1000;            ///< a round not written for longer ends leaderships
-  uint32_t max_message_bytes = 1'048'588;  ///< one record batch
-  int64_t create_timeout_ms = 10'000;      ///< an unfinished creation begins anew elsewhere
-  int64_t replace_after_ms = 600'000;      ///< replicas of a silent broker are made elsewhere
-  int64_t delete_grace_ms = 0;             ///< a deleted topic's records lie here so long
-  uint64_t restore_bytes_per_second = 0;   ///< to replicas that are being made anew; 0: no limit
+  int64_t disk_stall_ms = 1000;           ///< a round not written for longer ends leaderships
+  uint32_t max_message_bytes = 1048588;   ///< one record batch
+  int64_t create_timeout_ms = 10'000;     ///< an unfinished creation begins anew elsewhere
+  int64_t replace_after_ms = 600'000;     ///< replicas of a silent broker are made elsewhere
+  int64_t delete_grace_ms = 0;            ///< a deleted topic's records lie here so long
+  uint64_t restore_bytes_per_second = 0;  ///< to replicas that are being made anew; 0: no limit
   uint64_t restore_busy_bytes_per_second = 40u << 20;  ///< the same while clients write; 0: as ever
   uint32_t restore_concurrency = 16;                   ///< of them to one broker at a time
   int64_t retention_ms = 7 * 24 * 3600 * int64_t{1000};  ///< of topics that set none; -1: for ever

@@ -107,7 +107,7 @@ ErrorCode why_refused(const wire::GroupState& group, const Request& request) {
 }
 
 /// For a commit that names a generation, but no member of the group.
-ErrorCode stranger_error(const FoundGroup& group, bool knows_group_not_found) {
+ErrorCode missing_member_error(const FoundGroup& group, bool knows_group_not_found) {
   if (group.error != ErrorCode::kNone) return group.error;
   if (group.state) return ErrorCode::kUnknownMemberId;
   return knows_group_not_found ? ErrorCode::kGroupIdNotFound : ErrorCode::kIllegalGeneration;
@@ -161,7 +161,8 @@ Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetComm
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
   if (request.generation >= 0 && request.member_id.empty()) {
     const FoundGroup group = co_await find_group(call.backend, request.group);
-    const ErrorCode error = stranger_error(group, call.client.version >= kFirstVersionWithEpochs);
+    const ErrorCode error =
+        missing_member_error(group, call.client.version >= kFirstVersionWithEpochs);
     for (const auto& target : targets) target.answered->error = error;
     co_return response;
   }
@@ -207,7 +208,7 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
   ErrorCode refusal = request.group.empty() ? ErrorCode::kInvalidGroupId : ErrorCode::kNone;
   if (request.generation >= 0 && request.member_id.empty()) {
     const FoundGroup group = co_await find_group(call.broker, request.group);
-    refusal = stranger_error(group, call.client.version > kFirstVersionThatAddsGroup);
+    refusal = missing_member_error(group, call.client.version > kFirstVersionThatAddsGroup);
   }
   std::erase_if(targets, [&](const auto& target) {
     target.answered->error = refusal;
