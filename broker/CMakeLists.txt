@@ -187,4 +187,4 @@ add_executable(strandlogd
   daemon/settings.cc
   daemon/worker_thread.cc)
 target_link_libraries(strandlogd PRIVATE broker http stream_server)
-target_compile_options(strandlogd PRIVATE ${STRANDLOG_COLD})
+target_compile_options(strandlogd PRIVATE ${STRANDLOG_COLDEST})

@@ -45,6 +45,7 @@ strandlog_library(client SHAREABLE
   COLD "^(admin|lookup/|named_settings|rpc/settings)"
   DEPS wire base)
 set_source_files_properties(runtime/thread_runtime.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # as wire/zmq_transport.cc
+target_compile_options(client_cold PRIVATE ${STRANDLOG_COLDEST})
 target_include_directories(client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 target_include_directories(client_cold PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/include)
 

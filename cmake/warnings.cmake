@@ -28,8 +28,17 @@ endif()
 # What libstrandlog.so is made of: it shows nothing but what its headers export.
 set(STRANDLOG_SHAREABLE POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
-# For code that no record passes through. It compiles a quarter faster.
+# For code that no record passes through. A stack trace still names its functions.
 set(STRANDLOG_COLD $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+# For code that runs once per command, page or startup, and for tests. It compiles up to a third
+# faster than -O1.
+set(STRANDLOG_COLDEST $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
+if(NOT STRANDLOG_SANITIZE)
+  list(APPEND STRANDLOG_COLD $<$<CONFIG:RelWithDebInfo>:-g0>)
+  list(APPEND STRANDLOG_COLDEST $<$<CONFIG:RelWithDebInfo>:-g0>)
+endif()
+# At -Og, GCC reports this falsely for std::optional.
+list(APPEND STRANDLOG_COLDEST $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 # strandlog_library(name [SHAREABLE] SOURCES... [COLD regex] DEPS...): one static library per folder.
 # The sources that match COLD are compiled with STRANDLOG_COLD, in the target name_cold.
@@ -59,10 +68,7 @@ function(strandlog_test name)
   cmake_parse_arguments(A "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${A_SOURCES})
   target_link_libraries(${name} PRIVATE strandlog_flags ${A_DEPS} GTest::gmock GTest::gtest_main)
-  target_compile_options(${name} PRIVATE -O1)  # the tests' own code: a quarter less to wait for
-  if(NOT STRANDLOG_SANITIZE)
-    target_compile_options(${name} PRIVATE -g0)
-  endif()
+  target_compile_options(${name} PRIVATE ${STRANDLOG_COLDEST})
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 2400)  # under a sanitizer
 endfunction()

@@ -53,6 +53,7 @@ strandlog_library(strandlog_tools
     cli/security/user.cc
   COLD "^cli/(admin/|dev/|security/|completion|explain|help)"
   DEPS client store security base)
+target_compile_options(strandlog_tools_cold PRIVATE ${STRANDLOG_COLDEST})
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)
 

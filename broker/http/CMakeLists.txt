@@ -23,5 +23,5 @@ strandlog_library(http
     ${embedded}
   DEPS broker http_target stream_server
   PRIVATE_DEPS PkgConfig::PROMETHEUS)
-target_compile_options(http PRIVATE ${STRANDLOG_COLD})
+target_compile_options(http PRIVATE ${STRANDLOG_COLDEST})
 set_source_files_properties(server.cc ${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -25,3 +25,4 @@ strandlog_test(wire_transport_test
 
 strandlog_test(kafka_codec_test SOURCES kafka_codec_test.cc DEPS kafka_codec)
 target_compile_options(wire_samples PRIVATE ${STRANDLOG_COLD})
+target_compile_options(wire_samples PRIVATE ${STRANDLOG_COLDEST})
