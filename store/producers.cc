@@ -65,7 +65,8 @@ ProducerTable::Judgement ProducerTable::judge(const ProducerBatch& batch) const 
   }
   const Batch& oldest = known.batches.front();
   if (distance(batch.next(), oldest.first) > kHalf) return {Verdict::kUnknown, {}};
-  return {Verdict::kWritten, Batch{oldest.index, kForgotten, batch.first, batch.records}};
+  return {Verdict::kWritten, Batch{oldest.index, kForgotten, batch.first, batch.records},
+          distance(batch.first, oldest.first) > known.earlier_records};
 }
 
 std::map<int64_t, ProducerTable::Summary> ProducerTable::summaries() const {
@@ -105,6 +106,11 @@ void ProducerTable::keep(Producer& producer, size_t last) {
   std::vector<Batch>& all = producer.batches;
   if (all.size() <= last) return;
   batches_ -= all.size() - last;
+  for (size_t i = 0; i < all.size() - last; ++i) {
+    const bool is_continued =
+        i + 1 < all.size() && distance(all[i].first, all[i + 1].first) == all[i].records;
+    producer.earlier_records = is_continued ? producer.earlier_records + all[i].records : 0;
+  }
   all.erase(all.begin(), all.end() - static_cast<ptrdiff_t>(last));
 }
 
@@ -149,6 +155,7 @@ void ProducerTable::cut(Index last) {
       all.pop_back();
     }
     at->second.written = std::min(at->second.written, last);
+    if (all.empty()) at->second.earlier_records = 0;
     if (!all.empty() || !is_blank) continue;
     if (at->second.epoch-- == 0) producers_.erase(at);
   }

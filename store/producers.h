@@ -73,8 +73,14 @@ class ProducerTable {
   struct Judgement {
     Verdict verdict = Verdict::kNext;
     std::optional<Batch> written = {};  ///< kWritten; it is committed once `index` is
+    /// kWritten only if its producer began at sequence number 0. A Kafka producer need not have.
+    bool is_assumed = false;
   };
   Judgement judge(const ProducerBatch& batch) const;
+  bool has_batch_of(int64_t producer) const {
+    const auto found = producers_.find(producer);
+    return found != producers_.end() && !found->second.batches.empty();
+  }
 
   /// The log has grown by this data entry or marker.
   void add(const EntryHeader& header, ByteView body);
@@ -114,7 +120,12 @@ class ProducerTable {
     Index written;  ///< its last entry
     /// The last ones of that epoch, oldest first; none: it wrote some, and they were cut off.
     std::vector<Batch> batches;
-    bool operator==(const Producer&) const = default;
+    /// The records just before `batches` that this process has seen in the log. Not stored.
+    uint64_t earlier_records = 0;
+    bool operator==(const Producer& other) const {
+      return epoch == other.epoch && written_ms == other.written_ms && written == other.written &&
+             batches == other.batches;
+    }
   };
   void keep(Producer& producer, size_t last);
   void forget_idle(const EntryHeader& now);

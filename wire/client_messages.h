@@ -42,6 +42,15 @@ struct MetadataRequest {
 /// As ProduceRequest::Item::attempt: the producer does not count attempts, and is never fenced.
 constexpr uint32_t kNoAttempt = UINT32_MAX;
 
+/// What the Kafka listener knows about the batches that a producer sent before this one. It decides
+/// whether a partition accepts an unknown producer at a sequence number other than 0.
+enum class EarlierBatches : uint8_t {
+  kRequired,     ///< the producer must begin at 0
+  kPending,      ///< one may be unacknowledged on this connection
+  kNoneHere,     ///< none is, but one may be on its way to a former leader
+  kNoneAnywhere  ///< the client retries this batch first, so it is its oldest
+};
+
 struct ProduceRequest {
   uint8_t acks = 2;  ///< 0 none, 1 durable on the leader, 2 all (durable on a majority)
   struct Item {
@@ -56,6 +65,7 @@ struct ProduceRequest {
     std::optional<Error> refusal = {};
     /// Never encoded either. As in Kafka, a retry is known by its sequence numbers alone.
     bool may_encode_again = false;
+    EarlierBatches earlier = EarlierBatches::kRequired;  ///< never encoded
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

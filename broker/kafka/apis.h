@@ -30,6 +30,7 @@ struct KafkaCall {
   bool may_wait_long;       ///< false while the requests in progress hold much memory
   /// Of the connection. A produce sets it while its appends have not started.
   bool& is_held_back;
+  bool is_pipelined;  ///< earlier requests of the connection were in progress when it started
 };
 
 // The listener calls serve() for every type in kafka::AllRequests, so an API in the table without

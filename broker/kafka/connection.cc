@@ -69,7 +69,8 @@ KafkaCall KafkaConnection::call_for(const kafka::RequestHeader& header, Allowanc
           refused_,
           allowance.is_short_of_memory,
           allowance.may_wait_long,
-          is_held_back_};
+          is_held_back_,
+          !in_flight_.empty()};
 }
 
 void KafkaConnection::on_served(std::string_view api, Time arrived) {

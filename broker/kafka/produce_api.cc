@@ -59,6 +59,37 @@ std::vector<std::span<ProduceTarget>> in_appends(std::span<ProduceTarget> rest) 
   return appends;
 }
 
+bool comes_before(const store::ProducerBatch& a, const store::ProducerBatch& b) {
+  return a.producer == b.producer && a.epoch == b.epoch && a.first < b.first;
+}
+
+std::optional<store::ProducerBatch> producer_batch_in(const ProduceTarget& target) {
+  const Bytes bytes = batches_in(target);
+  return bytes.size() >= kBatchHeaderBytes ? store::producer_batch_of(bytes) : std::nullopt;
+}
+
+/// In transaction version 2, each transaction begins at sequence number 0.
+bool has_epoch_per_transaction(const KafkaCall& call, const kafka::ProduceRequest& request) {
+  return request.transactional_id && call.client.version >= kFirstVersionThatAddsPartitions;
+}
+
+/// A batch that precedes the refused one takes its place as the oldest unacknowledged batch.
+wire::EarlierBatches note_earlier_batches(const KafkaCall& call, const ProduceTarget& target) {
+  using enum wire::EarlierBatches;
+  const auto refused = call.refused.find(target.where);
+  const auto batch = refused == call.refused.end() ? std::nullopt : producer_batch_in(target);
+  if (batch) {
+    store::ProducerBatch& oldest = refused->second.batch;
+    if (comes_before(oldest, *batch)) return kPending;
+    if (comes_before(*batch, oldest)) {
+      oldest = *batch;
+    } else if (batch->producer == oldest.producer && batch->epoch == oldest.epoch) {
+      return kNoneAnywhere;
+    }
+  }
+  return call.is_pipelined ? kPending : kNoneHere;
+}
+
 // With acks=0 the listener still needs the outcome, to close the connection after an error.
 Task<Outcome<wire::ProduceAnswer>> start_append(const KafkaCall& call,
                                                 const kafka::ProduceRequest& request,
@@ -71,6 +102,8 @@ Task<Outcome<wire::ProduceAnswer>> start_append(const KafkaCall& call,
   for (const ProduceTarget& target : targets) {
     native.items.push_back(
         {.where = target.where, .attempt = wire::kNoAttempt, .may_encode_again = true});
+    if (!has_epoch_per_transaction(call, request))
+      native.items.back().earlier = note_earlier_batches(call, target);
     frames.push_back(batches_in(target));
   }
   return call.backend.call<wire::ProduceAnswer>(std::move(native), deadline, std::move(frames));
@@ -94,19 +127,13 @@ ErrorCode produce_error(Code code, ByteView batch) {
   return kafka_errors_of(code).produce;
 }
 
-bool comes_before(const store::ProducerBatch& a, const store::ProducerBatch& b) {
-  return a.producer == b.producer && a.epoch == b.epoch && a.first < b.first;
-}
-
 // The batches that were in flight behind a refused one are out of sequence. Some clients take that
 // error as fatal, so those batches get the retriable error of the refused one.
 void set_produce_error(RefusedBatches& refused, const ProduceTarget& target,
                        const wire::WireError& error) {
-  const Bytes bytes = batches_in(target);
-  target.answered->error = produce_error(error.code, bytes);
+  target.answered->error = produce_error(error.code, batches_in(target));
   target.answered->message = error.text;
-  const auto batch =
-      bytes.size() >= kBatchHeaderBytes ? store::producer_batch_of(bytes) : std::nullopt;
+  const auto batch = producer_batch_in(target);
   if (!batch) return;
   const auto earlier = refused.find(target.where);
   const bool is_behind = earlier != refused.end() && comes_before(earlier->second.batch, *batch);

@@ -159,18 +159,42 @@ Result<void> Produce::prepare(const Replica& replica, const BatchHeader& header,
   return {};
 }
 
+// Kafka accepts any sequence number from an unknown producer. That lets a batch overtake another:
+//   1. The producer sends batch 0 to the old leader, and batch 1 to the new one.
+//   2. The new leader stores batch 1.
+//   3. Batch 0 is retried, and can never be stored.
+// Where that is possible, the batch gets a retriable error. Clients retry their oldest batch first.
+Result<void> Produce::admit_unknown(const Replica& replica, const store::ProducerBatch& batch,
+                                    wire::EarlierBatches earlier) const {
+  using enum wire::EarlierBatches;
+  constexpr int64_t kStaleMetadataMs = 600'000;  // twice the clients' default metadata.max.age.ms
+  const store::ReplicaState& log = *replica.stored;
+  if (earlier == kRequired || log.producers.has_batch_of(batch.producer)) {
+    return out_of_step(batch, Code::kUnknownProducer,
+                       "follows batches that this partition no longer tracks");
+  }
+  const bool is_first_leader = replica.group->term() == Term{1};
+  const bool is_only_known_leader =
+      is_first_leader || turn_.now >= replica.elected_at.plus_ms(kStaleMetadataMs);
+  if (earlier == kNoneAnywhere || (earlier == kNoneHere && is_only_known_leader)) return {};
+  return out_of_step(batch, Code::kBusy, "may have overtaken an earlier batch: retry");
+}
+
 // True when the log has the batch already: its first attempt was written. An error when what comes
 // before it is missing.
-Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
+Result<bool> Produce::is_written(const wire::ProduceRequest::Item& item, const Batch& batch,
                                  Accepted& accepted) const {
   using Verdict = store::ProducerTable::Verdict;
   if (!batch.producer) return false;
+  const Replica& replica = *accepted.replica;
   const store::ReplicaState& log = store_.replicas().at(replica.spec.uid);
   auto judged = log.producers.judge(*batch.producer);
   if (is_mutant(Mutant::kProducersOnLeaderOnly) && judged.written &&
       judged.written->index < log.terms.back().first) {
     return false;
   }
+  if (judged.is_assumed && item.earlier != wire::EarlierBatches::kRequired)
+    judged.verdict = Verdict::kUnknown;
   switch (judged.verdict) {
     case Verdict::kFirst:
     case Verdict::kNext:
@@ -189,8 +213,8 @@ Result<bool> Produce::is_written(const Replica& replica, const Batch& batch,
           *batch.producer, Code::kFenced,
           "differs from the stored batch: another producer is using the same producer ID");
     case Verdict::kUnknown:
-      return out_of_step(*batch.producer, Code::kUnknownProducer,
-                         "follows batches that this partition no longer tracks");
+      TRY(admit_unknown(replica, *batch.producer, item.earlier));
+      return false;
   }
   ++metrics_.counters[counter_name("produce_batches_repeated_total")];
   accepted.offsets.push_back(judged.written->offset);
@@ -204,7 +228,7 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
   TRY(check_transaction(replica, item, batches));
   size_t written = 0;  // they follow one another: behind the first new one all are
   for (; written < batches.size(); ++written) {
-    ASSIGN(bool is_there, is_written(replica, batches[written], accepted));
+    ASSIGN(bool is_there, is_written(item, batches[written], accepted));
     if (!is_there) break;
   }
   uint64_t bytes = 0;

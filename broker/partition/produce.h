@@ -146,7 +146,11 @@ class Produce {
   /// Checks a batch that is not stored yet against its topic, and corrects its timestamp.
   Result<void> prepare(const Replica& replica, const BatchHeader& header, const BatchRule& rule,
                        Batch& batch);
-  Result<bool> is_written(const Replica& replica, const Batch& batch, Accepted& accepted) const;
+  Result<bool> is_written(const wire::ProduceRequest::Item& item, const Batch& batch,
+                          Accepted& accepted) const;
+  /// For a batch that continues no sequence of the partition's table.
+  Result<void> admit_unknown(const Replica& replica, const store::ProducerBatch& batch,
+                             wire::EarlierBatches earlier) const;
   Result<void> append_item(const wire::ProduceRequest::Item& item,
                            const std::vector<Batch>& batches, Accepted& accepted);
   // produce_transactions.cc

@@ -415,6 +415,7 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
     replica.lost.clear();
     LOG(kInfo, "became leader", kv("topic", replica.spec.topic_name),
         kv("partition", replica.spec.partition), kv("uid", uid), kv("term", *output.became_leader));
+    replica.elected_at = now_;
     events_.push_back({ReplicaEvent::Kind::kLeads, uid, {}});
   }
   if (replica.group) note_leader(replica);

@@ -13,13 +13,13 @@ else()
   set(rows command installed one_broker three_brokers groups group_flow operations recovery returning retention resources hostile network disk_faults
     surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow scale
     balance service http_port console security security_flow compaction transactions
-    request_costs kafka_fetch kafka_topics kafka_groups kafka_admin kafka_configs)
+    request_costs kafka_fetch kafka_topics kafka_groups kafka_admin kafka_configs kafka_produce)
   add_executable(largest_requests largest_requests.cc)
   target_link_libraries(largest_requests PRIVATE strandlog_flags base wire_schema)
 endif()
 add_executable(bank_worker bank_worker.cc)
 target_link_libraries(bank_worker PRIVATE strandlog_flags client)
-set(port 17000)
+set(port 14000)
 foreach(row ${rows})
   math(EXPR next "${port} + 400")  # all must stay below 32768, where outgoing connections begin
   set(python ${Python3_EXECUTABLE})

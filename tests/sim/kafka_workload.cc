@@ -127,6 +127,11 @@ Task<bool> KafkaWorkload::send_window(KafkaLink& link, Dice& dice, int64_t produ
       cluster_.violated("I27: the first unacknowledged batch got a fatal error: " +
                         result.message.value_or(""));
     }
+    if (result.error == ErrorCode::kNotEnoughReplicas) {
+      // Like a real client, it retries on the same connection.
+      while (!responses.back().is_done()) co_await coroutines_.wait_ms(10);
+      co_return true;
+    }
     if (result.error != ErrorCode::kNone) break;
     Sent& sent = *window.front().sent;
     sent.outcome = Sent::Outcome::kAcked;

@@ -40,6 +40,17 @@ class Log {
   int64_t now_ms_ = 0;
 };
 
+TEST(ProducerTable, TellsBatchesThatItHasSeenFromThoseBeforeTheFirst) {
+  Log log;
+  for (int32_t first = 50; first < 1000; first += 10) log.add(1, first);
+  EXPECT_EQ(log.judge(1, 50), Verdict::kWritten);
+  EXPECT_FALSE(log.table.judge({1, 0, 50, 10}).is_assumed);
+  EXPECT_TRUE(log.table.judge({1, 0, 40, 10}).is_assumed);
+  log.add(1, 1100);
+  log.table.forget_oldest(1, 1);
+  EXPECT_TRUE(log.table.judge({1, 0, 1090, 10}).is_assumed);
+}
+
 TEST(ProducerTable, FindsWhatIsThereAndKnowsWhatComesNext) {
   Log log;
   EXPECT_EQ(log.judge(1, 0), Verdict::kFirst);
