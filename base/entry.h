@@ -59,7 +59,7 @@ constexpr size_t kEntryAtKind = 3;
 constexpr size_t kEntryAtBodyBytes = 12;
 constexpr size_t kEntryAtBodyCrc = 16;
 /// No entry is longer than this, header included; a length beyond it is damage, not a request.
-constexpr size_t kMaxEntryBytes = (64u << 20);
+constexpr size_t kMaxEntryBytes = (66u << 20);
 
 /// chain = a 64-bit mix of the previous entry's chain, every other header field and the body CRC:
 /// two logs whose chains agree at an index hold the same entries up to it (by accident 2^-64).

@@ -37,7 +37,9 @@ constexpr uint32_t kLevelTransactionEpochs = 8;
 /// assignments, the leader epochs of commits, the command ChangeConfigs, and entries of __groups
 /// that take offsets.
 constexpr uint32_t kLevelKafkaDefaults = 9;
-constexpr uint32_t kSupportedFeatureLevel = 9;
+/// Batches above 12 MiB.
+constexpr uint32_t kLevelLargeBatches = 10;
+constexpr uint32_t kSupportedFeatureLevel = 10;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -95,6 +95,7 @@ struct FetchRequest {
   std::string rack = {};
   bool reads_compacted = false;  ///< the client can read entries of kind kCompacted
   bool reads_committed = false;  ///< only up to the last stable offset, with `aborted`
+  bool reads_large = false;      ///< the client takes frames of up to kLargeFrameBytes
   /// Not on the wire. The response does not have to fit a message, and only its first entry is of
   /// use beyond the limits.
   bool is_for_kafka = false;

@@ -69,6 +69,7 @@ struct PutRequest {
     builder.setOfCopy(request.of_copy);
     builder.setReadsCompacted(request.reads_compacted);
     builder.setReadsCommitted(request.reads_committed);
+    builder.setReadsLarge(request.reads_large);
     if (!request.rack.empty()) builder.setRack(text_ptr(request.rack));
   }
   void operator()(const ListOffsetsRequest& request) {
@@ -233,7 +234,8 @@ static FetchRequest get(schema::FetchRequest::Reader reader, Reading& reading) {
   return {reader.getMaxWaitMs(),      reader.getMinBytes(),
           reader.getMaxBytes(),       reading.all(reader.getItems()),
           reader.getOfCopy(),         reading.text(reader.getRack()).substr(0, kMaxRackBytes),
-          reader.getReadsCompacted(), reader.getReadsCommitted()};
+          reader.getReadsCompacted(), reader.getReadsCommitted(),
+          reader.getReadsLarge()};
 }
 
 static ReplicaAssignments get_assignments(capnp::List<schema::ReplicaAssignment>::Reader list,

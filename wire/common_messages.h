@@ -15,6 +15,9 @@ namespace strandlog::wire {
 
 constexpr uint16_t kWireVersion = 1;
 constexpr size_t kMaxControlFrame = 4u << 20;  ///< a longer control frame is refused unread
+/// Every version receives frames of this size. A batch above 12 MiB needs a large frame.
+constexpr size_t kFrameBytes = 13u << 20;
+constexpr size_t kLargeFrameBytes = 67u << 20;
 constexpr size_t kMaxBlobFrames = 1024;
 constexpr size_t kMaxRackBytes = 255;
 

@@ -40,6 +40,7 @@ class IncomingLinks {
     ListenerKind listener = ListenerKind::kClient;
     uint32_t route = 0;  ///< names the connection within its listener
     UnsentBytes unsent;
+    UnsentBytes unsent_large = {};  ///< null until the first large message
     // Of an encrypted connection.
     std::string key = {};
     int fd = -1;

@@ -59,9 +59,13 @@ void OutgoingLink::close_socket() {
 bool OutgoingLink::send(Message message) {
   const size_t bytes = message.byte_count();
   if (state_ == State::kUp) {
-    if (unsent_->bytes() + bytes > options_.queued_bytes_per_link) return false;
+    const bool is_large = bytes > ZmqOptions::kOrdinaryMessageBytes;
+    const size_t limit = options_.queued_bytes_per_link;
+    if (is_large ? unsent_large_->bytes() >= 4 * limit : unsent_->bytes() + bytes > limit)
+      return false;
     inbox_.may_have_news = true;
-    return send_message(inbox_.socket, {}, std::move(message), unsent_) == 0;
+    return send_message(inbox_.socket, {}, std::move(message),
+                        is_large ? unsent_large_ : unsent_) == 0;
   }
   const auto now = std::chrono::steady_clock::now();
   while (!waiting_.empty() && now - waiting_.front().since > kWaitingAge) {

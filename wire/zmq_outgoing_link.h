@@ -87,6 +87,7 @@ class OutgoingLink {
   TimePoint probe_ends_;
 
   UnsentBytes unsent_ = std::make_shared<UnsentCount>();
+  UnsentBytes unsent_large_ = std::make_shared<UnsentCount>();
   std::deque<Waiting> waiting_;  ///< while not up
   size_t waiting_bytes_ = 0;
 };

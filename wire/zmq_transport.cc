@@ -27,7 +27,6 @@
 namespace strandlog::wire {
 namespace {
 
-constexpr size_t kMaxMessageBytes = 16u << 20;
 constexpr size_t kMaxIncomingLinks = 65536;
 constexpr size_t kAsGoodAsRead = 64u << 10;
 // Bounds of one poll().
@@ -112,6 +111,12 @@ class ZmqTransport::Impl {
   bool identify(const Inbox& inbox, zmq::message_t& frame, NetEvent& event);
   bool acceptable(const Message& message) const;
   bool send_incoming(IncomingLinks::Entry& link, Message message);
+  size_t message_limit(const Inbox& inbox) const {
+    const bool is_from_client = inbox.incoming && inbox.listener == ListenerKind::kClient;
+    return is_from_client ? ZmqOptions::kOrdinaryMessageBytes : options_.message_limit();
+  }
+  /// What counts a message of this size while it waits. Null if there is no room.
+  UnsentBytes queue_for(IncomingLinks::Entry& link, size_t bytes) const;
   template <typename Do>
   void for_each_source(Do&& act) {
     if (zap_) act(zap_->source());
@@ -136,6 +141,7 @@ class ZmqTransport::Impl {
   std::optional<NameResolver> resolver_;
   std::map<LinkId, std::unique_ptr<OutgoingLink>> outgoing_;
   IncomingLinks incoming_{kMaxIncomingLinks};
+  UnsentBytes unsent_large_ = std::make_shared<UnsentCount>();  // of all incoming links
   std::vector<NetEvent> stillborn_;  // kDown of links that never got a socket
   std::vector<pollfd> poll_items_;
   bool looked_ = false;  // since the last poll()
@@ -200,13 +206,15 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
         zmq::sockopt::maxmsgsize,
         (is_for_clients ? options_.max_client_frame_bytes : options_.max_message_bytes) +
             (inbox.is_encrypted ? int64_t{kCurveFrameOverhead} : 0));
+    const uint64_t for_large = 2 * (message_limit(inbox) - ZmqOptions::kOrdinaryMessageBytes);
+    const uint64_t backlog = options_.listener_backlog + for_large;
     listener.guard = std::make_unique<InboundGuard>(
         open_monitor(context_, inbox.socket, ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED),
-        InboundLimits::Options{.message_bytes = kMaxMessageBytes,
-                               .connection_bytes = is_for_clients ? options_.client_backlog
-                                                                  : options_.listener_backlog,
-                               .listener_bytes = options_.listener_backlog,
-                               .memory_growth_bytes = options_.backlog_memory},
+        InboundLimits::Options{
+            .message_bytes = message_limit(inbox),
+            .connection_bytes = is_for_clients ? options_.client_backlog : backlog,
+            .listener_bytes = backlog,
+            .memory_growth_bytes = options_.backlog_memory + for_large},
         [limit = options_.max_connections, kind] { return limit ? limit(kind) : SIZE_MAX; });
     for (const std::string& host : *hosts) {
       inbox.socket.set(zmq::sockopt::ipv6, host.starts_with('['));
@@ -284,7 +292,8 @@ uint16_t ZmqTransport::Impl::bound_port(ListenerKind kind) const {
 bool ZmqTransport::Impl::acceptable(const Message& message) const {
   auto frame_limit = static_cast<size_t>(options_.max_message_bytes);
   bool fits = message.control.size() <= std::min(kMaxControlFrame, frame_limit) &&
-              message.blobs.size() <= kMaxBlobFrames && message.byte_count() <= kMaxMessageBytes &&
+              message.blobs.size() <= kMaxBlobFrames &&
+              message.byte_count() <= options_.message_limit() &&
               std::all_of(message.blobs.begin(), message.blobs.end(),
                           [&](const Bytes& blob) { return blob.size() <= frame_limit; });
   if (!fits)
@@ -301,21 +310,31 @@ bool ZmqTransport::Impl::send(LinkId link, Message message) {
   return false;
 }
 
+UnsentBytes ZmqTransport::Impl::queue_for(IncomingLinks::Entry& link, size_t bytes) const {
+  const size_t all = options_.queued_bytes_incoming;
+  if (bytes > ZmqOptions::kOrdinaryMessageBytes) {
+    if (!link.unsent_large) link.unsent_large = std::make_shared<UnsentCount>(unsent_large_);
+    const bool has_room = link.unsent_large->bytes() < 2 * options_.queued_bytes_per_link &&
+                          unsent_large_->bytes() < 2 * all;
+    return has_room ? link.unsent_large : nullptr;
+  }
+  if (link.unsent->bytes() + bytes > options_.queued_bytes_per_link) return nullptr;
+  // The last quarter is for those who read what they get, whatever others leave unread.
+  const size_t limit = link.unsent->bytes() < kAsGoodAsRead ? all : all / 4 * 3;
+  return incoming_.unsent_bytes() + bytes > limit ? nullptr : link.unsent;
+}
+
 bool ZmqTransport::Impl::send_incoming(IncomingLinks::Entry& link, Message message) {
   // A client that chose the routing ID of another must not get the responses for that one.
   if (link.socket_cookie != 0 && cookie_of(link.fd) != link.socket_cookie) {
     incoming_.forget(link.link);
     return false;
   }
-  size_t bytes = message.byte_count();
-  if (link.unsent->bytes() + bytes > options_.queued_bytes_per_link) return false;
-  // The last quarter is for those who read what they get, whatever others leave unread.
-  const size_t all = options_.queued_bytes_incoming;
-  const size_t limit = link.unsent->bytes() < kAsGoodAsRead ? all : all / 4 * 3;
-  if (incoming_.unsent_bytes() + bytes > limit) return false;
+  const UnsentBytes unsent = queue_for(link, message.byte_count());
+  if (!unsent) return false;
   Inbox& inbox = listeners_.at(link.listener).inbox;
   inbox.may_have_news = true;
-  int error = send_message(inbox.socket, link.route, std::move(message), link.unsent);
+  int error = send_message(inbox.socket, link.route, std::move(message), unsent);
   if (error == EHOSTUNREACH) incoming_.forget(link.link);
   return error == 0;
 }
@@ -387,7 +406,7 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
     if (!more && inbox.is_encrypted && !inbox.dropping)
       inbox.dropping = !identify(inbox, *frame, event);
     if (!more && inbox.incoming) report_to_guard(inbox, zmq_msg_get(frame->handle(), ZMQ_SRCFD));
-    if (inbox.bytes > kMaxMessageBytes || inbox.message.blobs.size() >= kMaxBlobFrames + 1)
+    if (inbox.bytes > message_limit(inbox) || inbox.message.blobs.size() >= kMaxBlobFrames + 1)
       inbox.dropping = true;
     if (inbox.dropping) inbox.message = {};
     Bytes bytes(std::move(frame), view);
@@ -430,7 +449,7 @@ bool ZmqTransport::Impl::identify(const Inbox& inbox, zmq::message_t& frame, Net
 void ZmqTransport::Impl::report_to_guard(const Inbox& inbox, int connection) {
   InboundGuard& guard = *listeners_.at(inbox.listener).guard;
   guard.received(connection, inbox.bytes + inbox.header_bytes);
-  if (inbox.bytes > kMaxMessageBytes) guard.reject(connection, "message size");
+  if (inbox.bytes > message_limit(inbox)) guard.reject(connection, "message size");
 }
 
 /// Only ids the library made itself are known: zero and a number. A client that chose its own

@@ -1,6 +1,7 @@
 // ZmqTransport: the real Transport over ZeroMQ; ROUTER where it listens, DEALER where it connects.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 
 #include "base/env.h"
@@ -28,6 +29,14 @@ struct ZmqOptions {
 
   NameResolver::Lookup lookup = resolve_host;  ///< for connect()
   CurveOptions curve = {};
+
+  /// Of a message to the client listener. Larger ones have send queues of their own, so that they
+  /// cannot displace the others.
+  static constexpr size_t kOrdinaryMessageBytes = 16u << 20;
+  /// Of all frames of any other message.
+  size_t message_limit() const {
+    return std::max(kOrdinaryMessageBytes, static_cast<size_t>(max_message_bytes) + (3u << 20));
+  }
 };
 
 /// Everything but wake() belongs to the thread that calls wait().
@@ -40,8 +49,8 @@ struct ZmqOptions {
 /// link stays down. Names are resolved in the background, and all their addresses are tried.
 ///
 /// send() is also false for a message no receiver would take (kMaxControlFrame, kMaxBlobFrames,
-/// max_message_bytes, 16 MiB in all), and for an incoming link whose other end is gone. Closing an
-/// incoming link only forgets it: a later message of that client is a new link. 65536 incoming
+/// max_message_bytes, message_limit()), and for an incoming link whose other end is gone. Closing
+/// an incoming link only forgets it: a later message of that client is a new link. 65536 incoming
 /// links are remembered; the one unused for longest is forgotten first.
 class ZmqTransport : public Transport {
  public:

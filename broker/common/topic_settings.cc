@@ -162,7 +162,7 @@ std::pair<uint32_t, std::string> highest_level_of(const SettingMap& settings) {
     if (const auto number = setting_of(settings, name); number && (*number < min || *number > max))
       needs(kLevelKafkaDefaults, name + "=" + std::to_string(*number));
   };
-  had_range(kMaxMessageBytes, 1024, kMaxBatchBytes);
+  had_range(kMaxMessageBytes, 1024, kLargeBatchBytes);
   had_range(kRetentionBytes, -1, kMaxRetention);
   had_range(kRetentionMs, -1, kMaxRetention);
   had_range("segment.bytes", 0, 1 << 30);
@@ -190,6 +190,11 @@ RecordRule record_rule_of(const SettingMap& settings, int64_t now_ms, bool is_ka
   if (!after && is_kafka) after = kDefaultAfterMs;
   if (after) rule.latest_ms = now_ms + std::min(*after, INT64_MAX - now_ms);
   return rule;
+}
+
+uint32_t max_batch_bytes_at(uint32_t level) {
+  if (level < kLevelKafka) return kMostMessageBytes;
+  return level < kLevelLargeBatches ? kLargeBatchBytes : kMaxBatchBytes;
 }
 
 std::optional<uint32_t> max_message_bytes_of(const SettingMap& settings) {

@@ -15,9 +15,12 @@ namespace strandlog::broker {
 
 using SettingMap = std::map<std::string, std::string>;
 
-/// The largest batch, whatever max.message.bytes says, from feature level 3. Only a Kafka client
-/// can send a batch above kMostMessageBytes, and version 0.1.0 can neither replicate nor read one.
-constexpr uint32_t kMaxBatchBytes = 12u << 20;
+/// The largest batch, whatever max.message.bytes says. A value of 64 MiB fits.
+constexpr uint32_t kMaxBatchBytes = 65u << 20;
+/// A larger batch needs kLevelLargeBatches, and a message of its own between brokers.
+constexpr uint32_t kLargeBatchBytes = 12u << 20;
+/// What every broker can replicate and read at this feature level.
+uint32_t max_batch_bytes_at(uint32_t level);
 
 constexpr const char* kRetentionBytes = "retention.bytes";
 constexpr const char* kRetentionMs = "retention.ms";

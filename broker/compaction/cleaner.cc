@@ -45,7 +45,7 @@ Cleaner::Cleaner(std::shared_ptr<KeyScan> keys, StepInput input)
           std::max(keys_->input().config.memory_bytes / 16, keys_->input().config.step_bytes)),
       first_kept_(input_.prefix ? input_.prefix->find(keys_->floor()) : 0),
       scan_from_(input_.start.index.plus(1)),
-      builder_({}, part_bytes_for(*keys_), INT64_MAX) {
+      builder_({}, part_bytes_for(*keys_), INT64_MAX, keys_->input().max_part_bytes) {
   const PassInput& pass = keys_->input();
   const bool skips_data = keys_->floor() > input_.start.offset;
   if (!pass.has_steps || (skips_data && keys_->floor() >= pass.end)) {

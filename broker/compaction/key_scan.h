@@ -8,6 +8,7 @@
 #include "base/record_batch.h"
 #include "base/security/crypto.h"
 #include "broker/common/config.h"
+#include "broker/common/topic_settings.h"
 #include "broker/compaction/key_map.h"
 #include "broker/compaction/log_scan.h"
 #include "broker/compaction/schedule.h"
@@ -33,6 +34,7 @@ struct PassInput {
   int64_t now_ms = 0;
   CleanerConfig config;
   uint64_t max_unpacked_bytes = 0;
+  uint64_t max_part_bytes = kLargeBatchBytes;
 };
 
 /// It reads the dirty records, once for each range of the KeyMap, and marks the superseded ones in

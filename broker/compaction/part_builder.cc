@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/entry.h"
-#include "broker/common/topic_settings.h"
 
 namespace strandlog::broker {
 namespace {
@@ -58,12 +57,14 @@ Result<void> PartBuilder::flush() {
   } else {
     ASSIGN(built.batch, batch_.build(origin_.codec));
     // The producer may have compressed a huge record better than its codec's defaults do.
-    if (built.batch.size() > kMaxBatchBytes) {
+    if (built.batch.size() > max_bytes_) {
       ASSIGN(built.batch, batch_.build(Codec::kZstd));
     }
-    if (built.batch.size() > kMaxBatchBytes)
+    if (built.batch.size() > max_bytes_)
       return Error{Code::kTooLarge, "the record below offset " + std::to_string(next_.value) +
-                                        " does not compress to 12 MiB: replace or delete its key"};
+                                        " does not compress to " +
+                                        std::to_string(max_bytes_ >> 20) +
+                                        " MiB: replace or delete its key"};
     set_base_offset(built.batch, begin_);
   }
   built.part = {{},

@@ -26,8 +26,12 @@ class PartBuilder {
   };
 
   /// A part expires as a whole, so its append times stay within one period of `period_ms`.
-  PartBuilder(Offset start, uint64_t part_bytes, int64_t period_ms)
-      : begin_(start), next_(start), part_bytes_(part_bytes), period_ms_(period_ms) {}
+  PartBuilder(Offset start, uint64_t part_bytes, int64_t period_ms, uint64_t max_bytes)
+      : begin_(start),
+        next_(start),
+        part_bytes_(part_bytes),
+        period_ms_(period_ms),
+        max_bytes_(max_bytes) {}
 
   /// Begins another range of offsets. Only after finish().
   void restart(Offset start, int64_t period_ms);
@@ -45,6 +49,7 @@ class PartBuilder {
   Offset begin_, next_;  ///< the offsets of the part being built
   uint64_t part_bytes_;
   int64_t period_ms_;
+  uint64_t max_bytes_;  ///< of a part with one large record
   BatchBuilder batch_;
   Origin origin_;
   int64_t max_timestamp_ms_ = 0;

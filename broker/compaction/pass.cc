@@ -39,7 +39,8 @@ std::unique_ptr<CompactionPass> CompactionPass::begin(const CompactionContext& c
                   .rule = rule,
                   .now_ms = context.turn.wall_ms,
                   .config = context.config.cleaner,
-                  .max_unpacked_bytes = context.config.max_unpacked_bytes};
+                  .max_unpacked_bytes = context.config.max_unpacked_bytes,
+                  .max_part_bytes = max_batch_bytes_at(context.catalog.feature_level())};
   if (continues && log.prefix && log.prefix->pass &&
       log.prefix->pass->last >= first_possible_start(log)) {
     input.continues = true;
@@ -142,7 +143,7 @@ Result<void> CompactionPass::check_plan(const Replica& replica) const {
   if (!keys_->input().has_steps && !prefix->fits_format_7())
     return Error{Code::kTooLarge, "its live records are too many for the cluster's feature level"};
   if (prefix->parts.size() > store::CompactedPrefix::kMaxParts ||
-      prefix->encode().size() > kMaxBatchBytes)
+      prefix->encode().size() > kLargeBatchBytes)
     return Error{Code::kTooLarge, "its live records exceed about 3 TB: use more partitions"};
   return {};
 }

@@ -167,6 +167,7 @@ Result<void> fill(ClusterReader& cluster, const Metadata::Partition& partition,
     std::vector<Bytes> runs;
     auto request = wire::FetchRequest{0, 1, kFetchBytes, {{where, page.next(), kFetchBytes}}};
     request.reads_compacted = true;
+    request.reads_large = true;
     const auto fetched = cluster.call<wire::FetchAnswer>(partition.leader, request, &runs);
     if (!fetched.ok() && fetched.error().code == Code::kTooLarge) {
       return Error{Code::kTooLarge, "this batch is too large to forward: use the HTTP port of " +

@@ -51,7 +51,7 @@ std::vector<std::span<ProduceTarget>> in_appends(std::span<ProduceTarget> rest) 
     for (size_t bytes = batches_in(rest[0]).size();
          count < std::min(rest.size(), wire::kMaxBlobFrames); ++count) {
       bytes += batches_in(rest[count]).size();
-      if (bytes > kMaxBatchBytes) break;
+      if (bytes > kLargeBatchBytes) break;
     }
     appends.push_back(rest.first(count));
     rest = rest.subspan(count);

@@ -495,9 +495,15 @@ void Fetch::finish(uint64_t id) {
                                         {}}
                       : located.error;
     }
+    const auto is_large = [](const Bytes& piece) { return piece.size() > wire::kFrameBytes; };
+    if (!out.error && is_message && !pending.request.reads_large &&
+        std::ranges::any_of(item.found.pieces, is_large)) {
+      out.error = {
+          Code::kUnsupported, "this client cannot read a batch above 12 MiB: upgrade it", {}, {}};
+    }
     bool has_room =
         (!is_message || frames.size() + item.found.pieces.size() <= wire::kMaxBlobFrames) &&
-        bytes + item.found.bytes <= kMaxAnswerBytes;
+        (bytes == 0 || bytes + item.found.bytes <= kMaxAnswerBytes);
     if (!out.error && has_room) {
       const Replica* replica = replicas_.find(item.uid);
       out.is_end = replica && is_end(*replica, item, pending.request);

@@ -132,8 +132,7 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
     rule.records = record_rule_of(settings, turn_.wall_ms, item.may_encode_again);
     rule.uses_append_time = uses_log_append_time(settings);
   }
-  if (catalog_.feature_level() < kLevelKafka)
-    rule.max_bytes = std::min<size_t>(rule.max_bytes, kMostMessageBytes);
+  rule.max_bytes = std::min<size_t>(rule.max_bytes, max_batch_bytes_at(catalog_.feature_level()));
   std::vector<Batch> batches;
   for (size_t i = first; i < first + item.frames; ++i)
     TRY(split(replica, frames[i], rule, batches));
@@ -244,7 +243,7 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
     }
     if (accepted.waits_for_more) TRY(check_in_service(replica));
     TRY(store_.room_for(bytes));
-    TRY(health_.majority_has_room(replica));
+    TRY(health_.majority_has_room(replica, bytes));
     TRY(replicas_.room_for_more(replica));
   }
   bool is_begun = false;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/common/topic_settings.h"
+
 namespace strandlog::broker {
 namespace {
 // What a replica's own broker says of it; nullptr when it has not said anything.
@@ -185,12 +187,15 @@ bool PeerHealth::is_rotten_everywhere(const Replica& replica, Index index) const
          });
 }
 
-Result<void> PeerHealth::majority_has_room(const Replica& replica) const {
+Result<void> PeerHealth::majority_has_room(const Replica& replica, uint64_t bytes) const {
   const auto& voters = replica.group->membership().voters;
   size_t able = 0, full = 0;
   for (const raft::Member& voter : voters) {
     const bool is_here = voter.broker == self_.address.broker;
-    const bool is_full = !is_here && full_brokers_.contains(voter.broker);
+    const wire::SpaceReport* report = bytes > kLargeBatchBytes ? space(voter.broker) : nullptr;
+    // It is written twice: to the journal, and to its segment.
+    const bool is_full = !is_here && (full_brokers_.contains(voter.broker) ||
+                                      (report && report->disk_room < 2 * bytes));
     if (is_full) ++full;
     if (is_here || (!is_full && replicas_.alive(voter.broker))) ++able;
   }

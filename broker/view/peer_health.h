@@ -82,7 +82,9 @@ class PeerHealth {
   bool is_rotten_everywhere(const Replica& replica, Index index) const;
   /// kDiskFull if full disks are a reason why no majority can take records. The caller asks the
   /// store about this broker's own disk.
-  Result<void> majority_has_room(const Replica& replica) const;
+  /// An append of `bytes` above kLargeBatchBytes does not fit a follower's reserve, so the follower
+  /// must have reported room for it.
+  Result<void> majority_has_room(const Replica& replica, uint64_t bytes = 0) const;
   bool is_on_lost_disk(const raft::Member& member) const;
 
  private:

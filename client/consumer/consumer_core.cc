@@ -174,6 +174,7 @@ void ConsumerCore::fetch(Time now, const std::string& address,
   request.max_bytes = static_cast<uint32_t>(share);
   request.of_copy = !config_.copy_at.empty();
   request.reads_compacted = true;
+  request.reads_large = true;
   request.reads_committed = config_.isolation_level == IsolationLevel::kReadCommitted;
   if (now >= leaders_only_until_) request.rack = config_.client_rack;
   Fetch& fetch = fetches_[address];

@@ -31,7 +31,7 @@ constexpr int64_t kLongestWaitUs = 1'000'000;
 struct ThreadRuntime::Loop {
   Loop(const ClientConfig& config, KeySource source)
       : keys(std::move(source)),
-        transport({.curve = keys.curve_options()}),
+        transport({.max_message_bytes = wire::kLargeFrameBytes, .curve = keys.curve_options()}),
         core(transport, {config.servers, config.client_id, config.connect_timeout.count()}) {}
 
   void work() {

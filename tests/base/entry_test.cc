@@ -130,7 +130,7 @@ TEST(Entry, RefusesHeadersThatOnlyTheirCrcSpeaksFor) {
       {2, 2, 1, "version 2"},
       {3, 0, 1, "kind 0"},
       {6, 1, 2, "spare"},
-      {12, kMaxEntryBytes - kEntryHeaderBytes + 1, 4, "at most 67108800"},
+      {12, kMaxEntryBytes - kEntryHeaderBytes + 1, 4, "at most 69205952"},
   };
   for (const Row& row : kRows) {
     std::vector<uint8_t> bytes = stored(example_header(), "hello entry", group(1));

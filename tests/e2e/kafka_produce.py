@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """Produce requests at the edges: unknown producers and the largest batches."""
 
+import os
+import pathlib
+
 import cluster as c
 import kafka_wire as wire
-from kafka_clients import same
+from kafka_clients import kcat, same
 from kafka_limits import batch
 
 TOO_LARGE, RETRY, OUT_OF_ORDER, UNKNOWN_PRODUCER = 10, 19, 45, 59
@@ -29,9 +32,42 @@ def no_batch_overtakes_one_for_the_former_leader():
         same(k.on_cluster("cat", "t").stdout, b"5\n6\n")
 
 
+def send_file(k, value, key):
+    pathlib.Path(k.path("value")).write_bytes(value)
+    kcat(k, "-P", "-t", "t", "-k", key, "-X", "message.max.bytes=100000000", k.path("value"))
+
+
+def a_value_of_64_mib_survives_compaction_and_a_rebuild():
+    value = os.urandom(32 << 20).hex().encode()
+    with c.Cluster(3, {"memory.budget": "1GiB"}) as k:
+        k.on_cluster("topic", "create", "t")
+        k.on_cluster("topic", "set", "t", "max.message.bytes=100000000", "cleanup.policy=compact")
+        for data, key in ((b"old", "a"), (value, "a"), (b"last", "b")):
+            send_file(k, data, key)
+        k.on_cluster("topic", "compact", "t")
+        wiped = k.leader("t")
+        for verb in ("kill", "wipe", "start"):
+            k.dev(verb, wiped)
+        c.wait_for("the rebuild", lambda: k.on_cluster("health", code=None).returncode == 0)
+        wanted = value + b"\nlast\n"
+        c.require(k.on_cluster("cat", "t").stdout == wanted, "the command reads other records")
+        c.require(kcat(k, "-C", "-t", "t", "-e").encode() == wanted, "a Kafka consumer reads other records")
+        k.dev("stop", wiped)
+        c.require(k.run("log", "cat", k.data(wiped), "t").stdout == wanted, "the new replica differs")
+
+
+def large_batches_wait_for_the_feature_level():
+    with c.Cluster(1, {"feature.level.max": "9"}) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t")
+        k.on_cluster("topic", "set", "t", "max.message.bytes=100000000")
+        same(connection.produce("t", batch(bytes(12 << 20)))[0], TOO_LARGE)
+
+
 if __name__ == "__main__":
     CASES = (
         an_unknown_producer_begins_anywhere,
         no_batch_overtakes_one_for_the_former_leader,
+        a_value_of_64_mib_survives_compaction_and_a_rebuild,
+        large_batches_wait_for_the_feature_level,
     )
     c.main({case.__name__: case for case in CASES})

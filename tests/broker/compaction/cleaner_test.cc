@@ -342,20 +342,20 @@ TEST(Cleaner, RecordsWithinTheMinimumLagStayInTheLog) {
 }
 
 TEST(PartBuilder, ARecordWithoutAKeyIsNoTombstone) {
-  PartBuilder builder({}, 1000, INT64_MAX);
+  PartBuilder builder({}, 1000, INT64_MAX, kLargeBatchBytes);
   ASSERT_TRUE(builder.add({}, {.tombstones_ms = 5}).ok());
   ASSERT_TRUE(builder.finish(Offset{1}, 0).ok());
   EXPECT_EQ(builder.built().front().part.tombstones_ms, 0);
 }
 
 TEST(PartBuilder, NoPartExceedsWhatReplicationCarries) {
-  std::vector<uint8_t> value(kMaxBatchBytes + 1000);
+  std::vector<uint8_t> value(kLargeBatchBytes + 1000);
   const auto build = [&] {
-    PartBuilder builder({}, 1000, INT64_MAX);
+    PartBuilder builder({}, 1000, INT64_MAX, kLargeBatchBytes);
     CHECK(builder.add({.value = value}, {}).ok());
     return builder.finish(Offset{1}, 0).ok() ? builder.built().front().batch.size() : 0;
   };
-  EXPECT_THAT(build(), testing::AllOf(testing::Gt(0u), testing::Le(kMaxBatchBytes)));
+  EXPECT_THAT(build(), testing::AllOf(testing::Gt(0u), testing::Le(kLargeBatchBytes)));
   Dice dice(1);
   for (uint8_t& byte : value) byte = static_cast<uint8_t>(dice.next());
   EXPECT_EQ(build(), 0u);
