@@ -39,6 +39,8 @@ constexpr uint32_t kLevelTransactionEpochs = 8;
 constexpr uint32_t kLevelKafkaDefaults = 9;
 /// Batches above 12 MiB.
 constexpr uint32_t kLevelLargeBatches = 10;
+/// The topic config deletion.protection, and the command ChangeDeletion.
+constexpr uint32_t kLevelUndelete = 10;
 constexpr uint32_t kSupportedFeatureLevel = 10;
 
 /// The only version at the first level. It reports neither its version nor its level.

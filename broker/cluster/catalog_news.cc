@@ -38,6 +38,24 @@ void tell_change(const Self& self, EventReporter& reporter, const CatalogPartiti
   }
 }
 
+/// With what it takes to create the topic again.
+std::vector<LogField> fields_of_topic(const CatalogTopic& topic) {
+  std::string settings;
+  for (const auto& [name, value] : topic.settings)
+    settings.append(settings.empty() ? "" : " ").append(name).append("=").append(value);
+  return {kv("topic", topic.name), kv("id", topic.id), kv("partitions", topic.partitions.size()),
+          kv("replication", topic.partitions.front().copies), kv("settings", settings)};
+}
+
+/// Call it before the command is applied.
+void report_deletion(const Catalog& catalog, EventReporter& reporter,
+                     const wire::catalog::Command& command) {
+  const CatalogTopic* deleted = nullptr;
+  if (const auto* at_once = std::get_if<wire::catalog::DeleteTopic>(&command))
+    deleted = catalog.topic(at_once->topic);
+  if (deleted) reporter.tell(events::kTopicDeleted, fields_of_topic(*deleted));
+}
+
 }  // namespace
 
 void apply_and_tell(Catalog& catalog, const Self& self, EventReporter& reporter, Index index,
@@ -46,6 +64,7 @@ void apply_and_tell(Catalog& catalog, const Self& self, EventReporter& reporter,
   const bool may_be_told = is_replay && self.boot_epoch != BootEpoch{1};
   const auto before = may_be_told ? std::nullopt : changed_by(catalog, command);
   const uint32_t level_before = catalog.feature_level();
+  if (!may_be_told) report_deletion(catalog, reporter, command);
   catalog.apply(index, command);
   if (catalog.feature_level() != level_before && !may_be_told) {
     reporter.tell(events::kFeatureLevelRaised, {kv("level", catalog.feature_level())});

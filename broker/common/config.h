@@ -114,6 +114,7 @@ struct BrokerConfig {
   CleanerConfig cleaner;
   TransactionConfig transactions;
   SecurityConfig security;
+  bool deletes_topics = true;
   std::string rack;      ///< empty: none
   std::string data_dir;  ///< only shown
 

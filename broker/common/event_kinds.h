@@ -114,6 +114,9 @@ constexpr EventKind kWrittenOff{
     "written-off", LogLevel::kWarn,
     "forced recovery: a partition continues without the replicas whose disks are lost"};
 
+// ---- topics
+constexpr EventKind kTopicDeleted{"topic-deleted", LogLevel::kInfo, "deleted a topic"};
+
 // ---- compaction and transactions
 constexpr EventKind kCompactionFailed{"compaction-failed", LogLevel::kWarn,
                                       "cannot compact a partition: its records stay as they are"};

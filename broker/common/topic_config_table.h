@@ -71,6 +71,11 @@ inline constexpr TopicConfig kRows[] = {
      .fallback = "86400000",
      .synonym = "log.cleaner.delete.retention.ms",
      .level = kLevelCompaction},
+    // Kafka has no such config. Without a default, its clients see it only where it is set.
+    {.name = "deletion.protection",
+     .type = kBoolean,
+     .values = "true or false",
+     .level = kLevelUndelete},
     {.name = "errors.deadletterqueue.group.enable",
      .type = kBoolean,
      .has_effect = false,

@@ -29,6 +29,16 @@ Result<void> check_changeable(const std::string& name) {
   return {};
 }
 
+Result<void> check_deletable(const BrokerConfig& config, const CatalogTopic& topic) {
+  if (!config.deletes_topics)
+    return Error{Code::kConflict, "topic deletion is disabled: delete.topic.enable is false"};
+  const auto protection = topic.settings.find("deletion.protection");
+  if (protection == topic.settings.end() || protection->second != "true") return {};
+  return Error{Code::kConflict,
+               "topic \"" + topic.name +
+                   "\" is protected from deletion: set deletion.protection=false first"};
+}
+
 // An older broker would ignore these settings while it leads.
 Result<void> check_level_of(const SettingMap& settings, const Catalog& catalog) {
   const auto [level, setting] = highest_level_of(settings);
@@ -205,6 +215,8 @@ void TopicRequests::remove(const ReplyTo& to, const std::string& name, Time dead
   if (!writer_.leads()) return to.fail(writer_.not_leader());
   const CatalogTopic* topic = catalog_.topic_named(name);
   if (!topic) return to.fail(Code::kNotFound, no_topic(name).text);
+  if (const auto allowed = check_deletable(config_, *topic); !allowed.ok())
+    return to.fail(allowed.error().code, allowed.error().text);
   if (!deletions_.contains(topic->id)) {
     auto proposed = writer_.propose(wire::catalog::DeleteTopic{topic->id});
     if (!proposed.ok()) {

@@ -78,6 +78,7 @@ enum class ErrorCode : int16_t {
   kGroupIdNotFound = 69,
   kFetchSessionIdNotFound = 70,
   kInvalidFetchSessionEpoch = 71,
+  kTopicDeletionDisabled = 73,
   kMemberIdRequired = 79,
   kPreferredLeaderNotAvailable = 80,
   kGroupMaxSizeReached = 81,

@@ -142,9 +142,12 @@ Task<uint64_t> delete_one(const KafkaCall& call, Time deadline,
   }
   auto task = call.backend.call_controller<wire::DeleteTopicAnswer>(std::move(native), deadline);
   const auto outcome = co_await task;
+  constexpr int16_t kFirstVersionWithDisabled = 3;
+  const ErrorCode disabled = call.client.version >= kFirstVersionWithDisabled
+                                 ? ErrorCode::kTopicDeletionDisabled
+                                 : ErrorCode::kInvalidRequest;
   if (outcome.error)
-    controller_error(*outcome.error, ErrorCode::kInvalidTopic, ErrorCode::kInvalidRequest)
-        .copy_to(topic);
+    controller_error(*outcome.error, ErrorCode::kInvalidTopic, disabled).copy_to(topic);
   co_return outcome.answer.catalog_index;
 }
 

@@ -345,7 +345,8 @@ std::vector<Command> topic_commands() {
        .positionals = {name},
        .examples = {"strandlog topic delete orders"},
        .json = R"({"deleted":"orders"})",
-       .exits = asking({{Exit::kNotFound, "no such topic"}}),
+       .exits = asking({{Exit::kNotFound, "no such topic"},
+                        {Exit::kConflict, "the topic is protected, or deletion is disabled"}}),
        .handler = delete_topic},
   };
 }
