@@ -54,6 +54,7 @@ enum class Mutant {
   kTrimmedSegmentsStay,
   kNextLeaderSkipsKeys,
   kConfigDeletionNotSaved,
+  kDeletionDestroysReplicas,
 };
 
 #ifdef STRANDLOG_MUTANTS

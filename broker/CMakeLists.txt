@@ -20,6 +20,7 @@ strandlog_library(broker
     catalog/access_tables.cc
     catalog/catalog.cc
     catalog/catalog_assignment.cc
+    catalog/catalog_deletion.cc
     catalog/catalog_tables.cc
     catalog/dynamic_configs.cc
     catalog/feature_level.cc
@@ -64,6 +65,7 @@ strandlog_library(broker
     controller/control_plane.cc
     controller/controller.cc
     controller/copy_admission.cc
+    controller/deleted_topics.cc
     controller/load_survey.cc
     controller/partition_planner.cc
     controller/placement.cc

@@ -60,6 +60,9 @@ Result<void> Admin::abort_transaction_in(const TopicPartition& where, int64_t pr
 Result<void> Admin::delete_topic(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_topic(name);
 }
+Result<void> Admin::undelete_topic(const std::string& name, const std::string& id) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).undelete_topic(name, id);
+}
 Result<std::vector<TopicSummary>> Admin::list_topics() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).list_topics();
 }

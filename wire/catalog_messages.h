@@ -142,13 +142,33 @@ struct PauseBalancing {
   bool operator==(const PauseBalancing&) const = default;
 };
 
+/// From feature level 10: the steps of a deletion that can be undone (ADR 35).
+struct ChangeDeletion {
+  enum class Step : uint8_t {
+    kDelete = 0,    ///< clients no longer see the topic, and its replicas stay
+    kUndelete = 1,  ///< void if another topic has the name
+    kPurge = 2      ///< its replicas are destroyed
+  };
+  TopicId topic;
+  Step step = Step::kDelete;
+  Index deletion = {};  ///< of the kDelete that the other steps refer to
+  bool operator==(const ChangeDeletion&) const = default;
+};
+
 using wire::SnapshotPart;
 
 using Command =
     std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
-                 PauseBalancing, ChangeAccess, ChangeConfigs>;
+                 PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion>;
+
+/// The topic that the command takes away from clients; null for other commands.
+inline const TopicId* deleted_by(const Command& command) {
+  if (const auto* at_once = std::get_if<DeleteTopic>(&command)) return &at_once->topic;
+  const auto* change = std::get_if<ChangeDeletion>(&command);
+  return change && change->step == ChangeDeletion::Step::kDelete ? &change->topic : nullptr;
+}
 
 // The rows of the catalog as a StateStore keeps them. Each names what it is about, so that its key
 // follows from it.
@@ -182,6 +202,7 @@ struct TopicRow {
   std::map<std::string, std::string> settings;
   uint32_t partitions = 0;  ///< so many PartitionRows, numbered from 0
   int64_t created_ms = 0;
+  Index deletion = {};  ///< from feature level 10; not 0: this entry has deleted it
   bool operator==(const TopicRow&) const = default;
 };
 struct PartitionRow {

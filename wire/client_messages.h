@@ -153,6 +153,13 @@ struct DeleteTopicRequest {
   bool operator==(const DeleteTopicRequest&) const = default;
 };
 
+/// For the controller, from feature level 10. It gets a DoneAnswer.
+struct UndeleteTopicRequest {
+  std::string name;
+  std::string id = {};  ///< as text; empty: the topic of that name that was deleted last
+  bool operator==(const UndeleteTopicRequest&) const = default;
+};
+
 struct AlterTopicRequest {
   std::string name;
   std::map<std::string, std::string> set;  ///< settings
@@ -274,16 +281,15 @@ struct ReportSizesRequest {
   bool operator==(const ReportSizesRequest&) const = default;
 };
 
-using RequestBody =
-    std::variant<MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest,
-                 CreateTopicRequest, DeleteTopicRequest, DescribePartitionsRequest, StatusRequest,
-                 FoundRequest, AlterTopicRequest, TrimRequest, WantBrokerRequest,
-                 MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
-                 ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
-                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
-                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
-                 AlterAccessRequest, DescribeAccessRequest, CompactRequest, TransactionRequest,
-                 WriteMarkersRequest, DescribeTransactionsRequest, ChangeConfigs>;
+using RequestBody = std::variant<
+    MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest, CreateTopicRequest,
+    DeleteTopicRequest, DescribePartitionsRequest, StatusRequest, FoundRequest, AlterTopicRequest,
+    TrimRequest, WantBrokerRequest, MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest,
+    WriteOffRequest, ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
+    DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
+    SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest, AlterAccessRequest,
+    DescribeAccessRequest, CompactRequest, TransactionRequest, WriteMarkersRequest,
+    DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest>;
 
 struct Request {
   uint64_t id = 0;

@@ -111,6 +111,12 @@ struct PutCatalogCommand {
   }
   void operator()(const ChangeAccess& command) { put(command, body.initChangeAccess()); }
   void operator()(const ChangeConfigs& command) { put(command, body.initChangeConfigs()); }
+  void operator()(const catalog::ChangeDeletion& command) {
+    auto builder = body.initChangeDeletion();
+    put_uuid(command.topic, builder.getTopic());
+    builder.setStep(static_cast<schema::ChangeDeletion::Step>(command.step));
+    builder.setDeletion(command.deletion.value);
+  }
   void operator()(const catalog::PauseBalancing& command) {
     body.setPauseBalancing(command.is_paused);
   }
@@ -231,6 +237,14 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
       return get(body.getChangeAccess(), reading);
     case Which::CHANGE_CONFIGS:
       return get(body.getChangeConfigs(), reading);
+    case Which::CHANGE_DELETION: {
+      using Step = catalog::ChangeDeletion::Step;
+      const auto reader = body.getChangeDeletion();
+      return catalog::ChangeDeletion{
+          get_uuid<TopicId>(reader.getTopic()),
+          reading.choice(reader.getStep(), Step::kDelete, Step::kPurge, "step of a deletion"),
+          {reader.getDeletion()}};
+    }
     case Which::PAUSE_BALANCING:
       return catalog::PauseBalancing{body.getPauseBalancing()};
     case Which::WRITE_OFF: {

@@ -72,6 +72,7 @@ struct PutRow {
     put(row.settings, builder.initSettings(count_of(row.settings)));
     builder.setPartitions(row.partitions);
     builder.setCreatedMs(row.created_ms);
+    builder.setDeletion(row.deletion.value);
   }
   void operator()(const catalog::PartitionRow& row) {
     auto builder = body.initPartition();
@@ -130,6 +131,7 @@ catalog::TopicRow get_row(schema::TopicRow::Reader reader, Reading& reading) {
   row.settings = get(reader.getSettings(), reading);
   row.partitions = reader.getPartitions();
   row.created_ms = reader.getCreatedMs();
+  row.deletion = {reader.getDeletion()};
   return row;
 }
 

@@ -130,6 +130,11 @@ struct PutRequest {
     body.setBalance(static_cast<schema::BalanceAction>(request.action));
   }
   void operator()(const ChangeConfigs& request) { put(request, body.initChangeConfigs()); }
+  void operator()(const UndeleteTopicRequest& request) {
+    auto builder = body.initUndeleteTopic();
+    builder.setName(text_ptr(request.name));
+    builder.setId(text_ptr(request.id));
+  }
   void operator()(const AlterAccessRequest& request) {
     put(request.change, body.initAlterAccess());
   }
@@ -325,6 +330,9 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return ReportSizesRequest{reading.all(body.getReportSizes())};
     case Which::ALTER_ACCESS:
       return AlterAccessRequest{get(body.getAlterAccess(), reading)};
+    case Which::UNDELETE_TOPIC:
+      return UndeleteTopicRequest{reading.text(body.getUndeleteTopic().getName()),
+                                  reading.text(body.getUndeleteTopic().getId())};
     case Which::CHANGE_CONFIGS:
       return get(body.getChangeConfigs(), reading);
     case Which::DESCRIBE_ACCESS:

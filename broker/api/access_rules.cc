@@ -74,6 +74,9 @@ class AccessRules {
   Result<void> check(const wire::DeleteTopicRequest& request) {
     return on_topic(Operation::kDelete, request.name);
   }
+  Result<void> check(const wire::UndeleteTopicRequest& request) {
+    return on_topic(Operation::kDelete, request.name);
+  }
   Result<void> check(const wire::AlterTopicRequest& request) {
     if (request.partitions != 0) TRY(on_topic(Operation::kAlter, request.name));
     if (request.partitions != 0 && request.set.empty() && request.unset.empty()) return {};

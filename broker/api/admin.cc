@@ -368,11 +368,16 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   answer.counters[counter_name("appends_refused_total")] = replicas_.appends_refused();
   uint64_t leaders = 0;
   uint64_t faulty = 0;
+  std::set<Uid> deleted;
   for (const auto& [uid, replica] : replicas_.all()) {
+    if (catalog_.is_deleted(replica.spec.topic)) {
+      deleted.insert(uid);
+      continue;
+    }
     leaders += replica.leads() ? 1 : 0;
     faulty += replica.group ? 0 : 1;
   }
-  answer.counters[counter_name("replicas")] = replicas_.all().size();
+  answer.counters[counter_name("replicas")] = replicas_.all().size() - deleted.size();
   answer.counters[counter_name("replicas_leading")] = leaders;
   answer.counters[counter_name("replicas_faulty")] = faulty;
   answer.counters[counter_name("replicas_held_as_copies")] = copy_guard_.held();
@@ -380,7 +385,9 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
   answer.counters[counter_name("stopped_at_unsupported_entry")] =
       broker_state_.unsupported_entry.empty() ? 0 : 1;
   std::set<Uid> damaged;
-  for (const auto& entries : replicas_.damaged()) damaged.insert(entries.uid);
+  for (const auto& entries : replicas_.damaged()) {
+    if (!deleted.contains(entries.uid)) damaged.insert(entries.uid);
+  }
   answer.counters[counter_name("replicas_damaged")] = damaged.size();
   answer.counters[counter_name("replica_moves")] = catalog_.moving().size();
   answer.counters[counter_name("partitions_without_room")] = control_.partitions_without_room();

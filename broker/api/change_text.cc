@@ -62,6 +62,9 @@ struct ChangeTexts {
   Texts operator()(const wire::DeleteTopicRequest& request) const {
     return {"delete topic " + request.name};
   }
+  Texts operator()(const wire::UndeleteTopicRequest& request) const {
+    return {"undelete topic " + request.name};
+  }
   Texts operator()(const wire::AlterTopicRequest& request) const {
     std::string text = "alter topic " + request.name;
     if (request.partitions != 0) text += ", partitions " + std::to_string(request.partitions);

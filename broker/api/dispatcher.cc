@@ -214,6 +214,10 @@ void Dispatcher::route(const Call& call, const wire::DeleteTopicRequest& request
   cluster_.control.change_topic(call.to, request, call.deadline_ms);
 }
 
+void Dispatcher::route(const Call& call, const wire::UndeleteTopicRequest& request) {
+  cluster_.control.change_topic(call.to, request, call.deadline_ms);
+}
+
 void Dispatcher::route(const Call& call, const wire::WantBrokerRequest& request) {
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }

@@ -70,6 +70,7 @@ class Dispatcher {
   void route(const Call& call, const wire::CreateTopicRequest& request);
   void route(const Call& call, const wire::AlterTopicRequest& request);
   void route(const Call& call, const wire::DeleteTopicRequest& request);
+  void route(const Call& call, const wire::UndeleteTopicRequest& request);
   void route(const Call& call, const wire::WantBrokerRequest& request);
   void route(const Call& call, const wire::MoveReplicaRequest& request);
   void route(const Call& call, const wire::CancelMoveRequest& request);

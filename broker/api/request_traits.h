@@ -45,6 +45,9 @@ constexpr RequestTraits traits_of(const wire::CreateTopicRequest*) {
 constexpr RequestTraits traits_of(const wire::DeleteTopicRequest*) {
   return {"DeleteTopic", Needs::kCluster, Audit::kChanges, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::UndeleteTopicRequest*) {
+  return {"UndeleteTopic", Needs::kCluster, Audit::kChanges, kAnyClient};
+}
 constexpr RequestTraits traits_of(const wire::DescribePartitionsRequest*) {
   return {"DescribePartitions", Needs::kCluster, Audit::kNone, kAnyClient};
 }

@@ -40,6 +40,11 @@ std::vector<wire::CatalogReplica> CatalogPartition::copies_made() const {
 
 Result<Catalog> Catalog::from(CatalogState state) {
   Catalog catalog;
+  for (auto next = state.topics.begin(); next != state.topics.end();) {
+    const auto topic = next++;
+    if (topic->second.deletion != Index{})
+      catalog.deleted_topics_.insert(state.topics.extract(topic));
+  }
   for (const auto& [id, topic] : state.topics) {
     if (!catalog.by_name_.emplace(topic.name, id).second) {
       return Error{Code::kCorruption, "two topics are named \"" + topic.name + "\""};
@@ -84,10 +89,12 @@ CatalogChanges Catalog::everything() const {
   for (const auto& [entity, values] : configs_.rows()) all.configs.insert(entity);
   for (const auto& [id, broker] : brokers_) all.brokers.insert(id);
   if (own_.created) all.partitions.insert(kCatalogPartition);
-  for (const auto& [id, topic] : topics_) {
-    all.topics.insert(id);
-    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-      all.partitions.insert({id, number});
+  for (const auto* topics : {&topics_, &deleted_topics_}) {
+    for (const auto& [id, topic] : *topics) {
+      all.topics.insert(id);
+      for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+        all.partitions.insert({id, number});
+      }
     }
   }
   for (const auto& [topic, tombstone] : tombstones_) {
@@ -377,22 +384,6 @@ void Catalog::apply_one(const wire::catalog::WriteOff& command) {
   cancel_lost_moves();
 }
 
-void Catalog::apply_one(const wire::catalog::DeleteTopic& command) {
-  auto found = topics_.find(command.topic);
-  if (found == topics_.end()) return;
-  changes_.topics.insert(command.topic);
-  for (uint32_t number = 0; number < found->second.partitions.size(); ++number) {
-    CatalogPartition& partition = found->second.partitions[number];
-    for (const auto& replica : partition.replicas) doom(command.topic, replica);
-    if (partition.move) doom(command.topic, partition.move->to);
-    partition.move.reset();
-    note_move({command.topic, number}, partition);
-    unindex({command.topic, number}, partition);
-  }
-  by_name_.erase(found->second.name);
-  topics_.erase(found);
-}
-
 void Catalog::apply_one(const wire::catalog::ReplicaDestroyed& command) {
   for (auto it = tombstones_.begin(); it != tombstones_.end(); ++it) {
     auto& waiting = it->second.waiting;
@@ -467,10 +458,11 @@ bool Catalog::names(BrokerId broker) const {
            std::any_of(all.begin(), all.end(),
                        [broker](const auto& replica) { return replica.broker == broker; });
   };
-  return is_named(own_) || std::any_of(topics_.begin(), topics_.end(), [&](const auto& topic) {
-           const auto& partitions = topic.second.partitions;
-           return std::any_of(partitions.begin(), partitions.end(), is_named);
-         });
+  const auto has_one = [&](const auto& topic) {
+    return std::ranges::any_of(topic.second.partitions, is_named);
+  };
+  return is_named(own_) || std::ranges::any_of(topics_, has_one) ||
+         std::ranges::any_of(deleted_topics_, has_one);
 }
 
 void Catalog::apply_one(const wire::catalog::SetLogStart& command) {

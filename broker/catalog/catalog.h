@@ -75,6 +75,7 @@ struct CatalogTopic {
   std::map<std::string, std::string> settings;
   std::vector<CatalogPartition> partitions;
   int64_t created_ms = 0;
+  Index deletion = {};  ///< not 0: this entry has deleted it, and it is not purged yet
   bool operator==(const CatalogTopic&) const = default;
 };
 
@@ -162,6 +163,13 @@ class Catalog {
   const CatalogTopic* topic_named(const std::string& name) const;
   const CatalogTopic* topic(const TopicId& id) const;
   const CatalogPartition* partition(const wire::TopicPartition& where) const;
+  /// Topics that can be undeleted. Their Raft groups still run, but only the calls below see them.
+  const std::map<TopicId, CatalogTopic>& deleted_topics() const { return deleted_topics_; }
+  bool is_deleted(const TopicId& id) const { return deleted_topics_.contains(id); }
+  const CatalogTopic* stored_topic(const TopicId& id) const;
+  const CatalogPartition* stored_partition(const wire::TopicPartition& where) const;
+  /// The deleted topic that this kUndelete or kPurge would change. Null if the command is void.
+  const CatalogTopic* subject_of(const wire::catalog::ChangeDeletion& command) const;
   /// Stores of brokers that were removed: none of them registers again.
   const std::set<StoreId>& removed() const { return removed_; }
   /// Stores whose replicas were given up for lost: should one turn up again, it is set aside.
@@ -219,6 +227,10 @@ class Catalog {
   void apply_one(const wire::catalog::PauseBalancing& command);
   void apply_one(const wire::ChangeAccess& command);
   void apply_one(const wire::ChangeConfigs& command);
+  void apply_one(const wire::catalog::ChangeDeletion& command);
+  void hide_topic(const TopicId& id);
+  void undelete_topic(const TopicId& id);
+  void purge_topic(const TopicId& id);
   void reassign(const wire::Reassignment& item, CatalogPartition& partition);
   void drop_assignments_to(BrokerId broker);
   CatalogPartition* find(const wire::TopicPartition& where);
@@ -242,6 +254,7 @@ class Catalog {
   std::optional<wire::FoundingDocument> founding_;
   std::map<BrokerId, CatalogBroker> brokers_;
   std::map<TopicId, CatalogTopic> topics_;
+  std::map<TopicId, CatalogTopic> deleted_topics_;
   std::map<std::string, TopicId> by_name_;
   CatalogPartition own_;
   std::set<wire::TopicPartition> moving_;

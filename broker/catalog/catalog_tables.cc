@@ -108,8 +108,8 @@ class Reader {
   }
   void operator()(wire::catalog::TopicRow row) {
     sizes_[row.topic] = row.partitions;
-    state_.topics[row.topic] = {
-        row.topic, std::move(row.name), std::move(row.settings), {}, row.created_ms};
+    state_.topics[row.topic] = {row.topic, std::move(row.name), std::move(row.settings),
+                                {},        row.created_ms,      row.deletion};
   }
   void operator()(wire::catalog::PartitionRow row) {
     CatalogPartition partition{row.group,
@@ -308,16 +308,16 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
     }
   }
   for (const TopicId& id : changes.topics) {
-    if (const CatalogTopic* topic = catalog.topic(id)) {
+    if (const CatalogTopic* topic = catalog.stored_topic(id)) {
       put(wire::catalog::TopicRow{id, topic->name, topic->settings,
                                   static_cast<uint32_t>(topic->partitions.size()),
-                                  topic->created_ms});
+                                  topic->created_ms, topic->deletion});
     } else {
       batch.erase(topic_key(id));
     }
   }
   for (const wire::TopicPartition& where : changes.partitions) {
-    if (const CatalogPartition* partition = catalog.partition(where)) {
+    if (const CatalogPartition* partition = catalog.stored_partition(where)) {
       put(row_of(where, *partition));
     } else {
       batch.erase(partition_key(where));

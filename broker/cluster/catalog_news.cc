@@ -50,10 +50,16 @@ std::vector<LogField> fields_of_topic(const CatalogTopic& topic) {
 /// Call it before the command is applied.
 void report_deletion(const Catalog& catalog, EventReporter& reporter,
                      const wire::catalog::Command& command) {
-  const CatalogTopic* deleted = nullptr;
-  if (const auto* at_once = std::get_if<wire::catalog::DeleteTopic>(&command))
-    deleted = catalog.topic(at_once->topic);
-  if (deleted) reporter.tell(events::kTopicDeleted, fields_of_topic(*deleted));
+  if (const TopicId* id = wire::catalog::deleted_by(command)) {
+    if (const CatalogTopic* topic = catalog.topic(*id))
+      reporter.tell(events::kTopicDeleted, fields_of_topic(*topic));
+  } else if (const auto* change = std::get_if<wire::catalog::ChangeDeletion>(&command)) {
+    const bool is_purge = change->step == wire::catalog::ChangeDeletion::Step::kPurge;
+    if (const CatalogTopic* topic = catalog.subject_of(*change)) {
+      reporter.tell(is_purge ? events::kTopicPurged : events::kTopicUndeleted,
+                    {kv("topic", topic->name), kv("id", topic->id)});
+    }
+  }
 }
 
 }  // namespace

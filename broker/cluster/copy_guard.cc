@@ -21,7 +21,7 @@ void CopyGuard::on_confirmed(BrokerId broker) {
 std::set<BrokerId> CopyGuard::voters_of(const Replica& replica) const {
   std::set<BrokerId> brokers;
   const raft::Membership& members = replica.group->membership();
-  const auto* partition = catalog_.partition({replica.spec.topic, replica.spec.partition});
+  const auto* partition = catalog_.stored_partition({replica.spec.topic, replica.spec.partition});
   if (partition != nullptr && partition->configuration > members.index) {
     for (const wire::CatalogReplica& voter : partition->replicas) brokers.insert(voter.broker);
     return brokers;

@@ -23,6 +23,7 @@ void ReplicaLifecycle::reconcile() {
       reconcile_partition({id, number}, topic.name, topic.partitions[number]);
     }
   }
+  for (const auto& [id, topic] : catalog_.deleted_topics()) note_deletion(topic);
   destroy_deleted();
   follow_cluster();
 }
@@ -37,9 +38,20 @@ void ReplicaLifecycle::reconcile(const CatalogChanges& changes) {
     const CatalogTopic* topic = catalog_.topic(where.topic);
     reconcile_partition(where, topic != nullptr ? topic->name : kCatalogName, *partition);
   }
+  for (const TopicId& id : changes.topics) {
+    if (const CatalogTopic* topic = catalog_.stored_topic(id)) note_deletion(*topic);
+  }
   for (const auto& [topic, replica] : changes.tombstones) watched_.insert(replica.uid);
   destroy_deleted();
   follow_cluster();
+}
+
+void ReplicaLifecycle::note_deletion(const CatalogTopic& topic) {
+  if (topic.deletion == Index{}) {
+    deleted_at_.erase(topic.id);
+  } else if (Deletion& known = deleted_at_[topic.id]; known.entry != topic.deletion) {
+    known = {turn_.now, topic.deletion};
+  }
 }
 
 void ReplicaLifecycle::follow_cluster() {
@@ -166,7 +178,9 @@ void ReplicaLifecycle::destroy_deleted() {
     return false;
   });
   next_destruction_ = spared.empty() ? Time{INT64_MAX} : turn_.now.plus_ms(kDestroyedLookMs);
-  std::erase_if(deleted_at_, [this](const auto& topic) { return is_over(topic.second); });
+  std::erase_if(deleted_at_, [this](const auto& topic) {
+    return is_over(topic.second) && !catalog_.is_deleted(topic.first);
+  });
   for (Uid uid : spared) retire(uid);
   for (Uid uid : doomed) {
     retire(uid);
@@ -179,7 +193,7 @@ void ReplicaLifecycle::destroy_deleted() {
 
 void ReplicaLifecycle::retire(Uid uid) {
   const store::ReplicaSpec& spec = store_.replicas().at(uid).spec;
-  bool lives_on = catalog_.partition({spec.topic, spec.partition}) != nullptr;
+  bool lives_on = catalog_.stored_partition({spec.topic, spec.partition}) != nullptr;
   if (!lives_on) leaders_.forget(spec.group);
   replicas_.close(uid);
 }
@@ -188,10 +202,10 @@ void ReplicaLifecycle::retire(Uid uid) {
 // the way. A restart repeats this step.
 bool ReplicaLifecycle::is_spared(const store::ReplicaState& state) {
   bool is_empty = state.next_offset == state.start.offset && !state.prefix;
-  bool is_moved = catalog_.topic(state.spec.topic) != nullptr;
+  bool is_moved = catalog_.stored_topic(state.spec.topic) != nullptr;
   bool leaves = catalog_.wanted(self_.address.broker) == wire::Wanted::kLeaving;
   if (is_empty || is_moved || leaves) return false;
-  return !is_over(deleted_at_.try_emplace(state.spec.topic, turn_.now).first->second);
+  return !is_over(deleted_at_.try_emplace(state.spec.topic, Deletion{turn_.now}).first->second);
 }
 
 bool ReplicaLifecycle::has_room_for_deleted() const {
@@ -205,8 +219,8 @@ bool ReplicaLifecycle::has_room_for_deleted() const {
   return used <= config_.disk_budget;
 }
 
-bool ReplicaLifecycle::is_over(Time deleted) const {
-  return turn_.now >= deleted.plus_ms(config_.delete_grace_ms);
+bool ReplicaLifecycle::is_over(const Deletion& deleted) const {
+  return turn_.now >= deleted.seen.plus_ms(config_.delete_grace_ms);
 }
 
 // Its creation or its move was given up before it ever voted or acknowledged; another replica took
@@ -216,7 +230,7 @@ bool ReplicaLifecycle::is_superseded(const store::ReplicaState& state) const {
   const store::ReplicaSpec& spec = state.spec;
   // Damage may have left no more of a replica than its number: that it is there says nothing.
   if (state.life != store::Life::kMade || spec.group.is_nil()) return false;
-  const auto* partition = catalog_.partition({spec.topic, spec.partition});
+  const auto* partition = catalog_.stored_partition({spec.topic, spec.partition});
   if (partition && partition->creation != spec.creation) {
     return partition->creation > spec.creation;
   }

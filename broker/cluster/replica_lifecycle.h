@@ -44,8 +44,19 @@ class ReplicaLifecycle {
   void tick();
   /// Durable creations and deletions that the catalog does not know yet, up to a limit.
   std::vector<wire::ReplicaReport> open_reports() const;
+  /// This process has known for `delete.grace` that the topic is deleted.
+  bool is_grace_over(const TopicId& topic) const {
+    const auto deleted = deleted_at_.find(topic);
+    return deleted != deleted_at_.end() && is_over(deleted->second);
+  }
 
  private:
+  struct Deletion {
+    Time seen;
+    Index entry = {};  ///< CatalogTopic::deletion
+  };
+
+  void note_deletion(const CatalogTopic& topic);
   void reconcile_partition(const wire::TopicPartition& where, const std::string& name,
                            const CatalogPartition& partition);
   void reconcile_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
@@ -58,7 +69,7 @@ class ReplicaLifecycle {
   bool is_spared(const store::ReplicaState& state);
   bool has_room_for_deleted() const;
   /// The grace period has ended for a topic that was deleted at that time.
-  bool is_over(Time deleted) const;
+  bool is_over(const Deletion& deleted) const;
   bool is_superseded(const store::ReplicaState& state) const;
 
   const BrokerConfig& config_;
@@ -71,7 +82,7 @@ class ReplicaLifecycle {
   Leaders& leaders_;
   const CatalogFollower& follower_;
   DutyTimer& duty_;
-  std::map<TopicId, Time> deleted_at_;  ///< when this process learned of the deletion
+  std::map<TopicId, Deletion> deleted_at_;  ///< when this process learned of the deletion
   Time next_destruction_{INT64_MAX};
   std::set<Uid> unreported_;  ///< the catalog names them, and does not know that they exist
   std::set<Uid> watched_;     ///< not yet confirmed, or deleted and not yet destroyed

@@ -279,7 +279,7 @@ const std::vector<BrokerSetting>& broker_settings() {
         .fallback = "10m",
         .min = 0,
         .max = 30 * kDayMs,
-        .help = "how long the records of a deleted topic stay on disk, unless disk space is low"},
+        .help = "how long a deleted topic can be undeleted, unless disk space is low"},
        reloadable<&BrokerConfig::delete_grace_ms>()},
       {bytes_option("restore.max.bytes.per.second", "0", 0, int64_t{1} << 40,
                     "maximum rate at which this broker sends data to replicas that are being "

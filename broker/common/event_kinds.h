@@ -116,6 +116,9 @@ constexpr EventKind kWrittenOff{
 
 // ---- topics
 constexpr EventKind kTopicDeleted{"topic-deleted", LogLevel::kInfo, "deleted a topic"};
+constexpr EventKind kTopicUndeleted{"topic-undeleted", LogLevel::kInfo, "undeleted a topic"};
+constexpr EventKind kTopicPurged{"topic-purged", LogLevel::kInfo,
+                                 "a deleted topic can no longer be undeleted"};
 
 // ---- compaction and transactions
 constexpr EventKind kCompactionFailed{"compaction-failed", LogLevel::kWarn,

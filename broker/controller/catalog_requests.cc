@@ -5,6 +5,7 @@
 
 #include "broker/catalog/feature_level.h"
 #include "broker/common/topic_settings.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/placement.h"
 #include "broker/controller/reassignment.h"
 
@@ -218,13 +219,30 @@ void TopicRequests::remove(const ReplyTo& to, const std::string& name, Time dead
   if (const auto allowed = check_deletable(config_, *topic); !allowed.ok())
     return to.fail(allowed.error().code, allowed.error().text);
   if (!deletions_.contains(topic->id)) {
-    auto proposed = writer_.propose(wire::catalog::DeleteTopic{topic->id});
+    const bool is_kept = config_.delete_grace_ms > 0 && catalog_.feature_level() >= kLevelUndelete;
+    auto proposed = is_kept ? writer_.propose(wire::catalog::ChangeDeletion{topic->id})
+                            : writer_.propose(wire::catalog::DeleteTopic{topic->id});
     if (!proposed.ok()) {
       to.fail(proposed.error().code, proposed.error().text);
       return;
     }
   }
   deletions_.emplace(topic->id, Deletion{to, deadline});
+}
+
+void TopicRequests::handle(const ReplyTo& to, const wire::UndeleteTopicRequest& request,
+                           uint32_t deadline_ms) {
+  if (auto named = check_changeable(request.name); !named.ok())
+    return to.fail(named.error().code, named.error().text);
+  if (!request.id.empty() && request.id.size() != TopicId{}.text().size())
+    return to.fail(Code::kInvalidArgument, "this is not a topic ID: see the topic-deleted event");
+  TopicChange change{to, request, turn_.now.plus_ms(deadline_ms), {}};
+  confirmed_.wait(to, writer_.replica(), change.deadline, [this, change] { enqueue(change); });
+}
+
+Result<wire::catalog::Command> TopicRequests::plan(const wire::UndeleteTopicRequest& request) {
+  ASSIGN(const auto command, plan_undeletion(catalog_, request));
+  return wire::catalog::Command(command);
 }
 
 // None: it was void.
@@ -235,6 +253,10 @@ std::optional<wire::AnswerBody> TopicRequests::outcome_of(
     if (!catalog_.topic(created->topic)) return std::nullopt;
     auto replication = static_cast<uint32_t>(created->partitions.front().replicas.size());
     return wire::CreateTopicAnswer{created->topic, index, replication};
+  }
+  if (const auto* undeleted = std::get_if<wire::catalog::ChangeDeletion>(&command)) {
+    if (!catalog_.topic(undeleted->topic)) return std::nullopt;
+    return wire::DoneAnswer{index};
   }
   const auto& altered = std::get<wire::catalog::AlterTopic>(command);
   bool done = catalog_.topic(altered.topic) != nullptr;
@@ -261,8 +283,8 @@ void TopicRequests::settle_requests(const wire::catalog::Command& command) {
   if (!topic_changes_.empty() && topic_changes_.front().proposed == command) {
     return settle_topic_change();
   }
-  if (const auto* deleted = std::get_if<wire::catalog::DeleteTopic>(&command)) {
-    auto [first, last] = deletions_.equal_range(deleted->topic);
+  if (const TopicId* deleted = wire::catalog::deleted_by(command)) {
+    auto [first, last] = deletions_.equal_range(*deleted);
     for (auto it = first; it != last; ++it) {
       it->second.to.answer(wire::DeleteTopicAnswer{catalog_.applied().value});
     }

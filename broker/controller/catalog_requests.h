@@ -38,6 +38,7 @@ class TopicRequests {
   void handle(const ReplyTo& to, const wire::CreateTopicRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::AlterTopicRequest& request, uint32_t deadline_ms);
   void handle(const ReplyTo& to, const wire::DeleteTopicRequest& request, uint32_t deadline_ms);
+  void handle(const ReplyTo& to, const wire::UndeleteTopicRequest& request, uint32_t deadline_ms);
 
   /// Proposes the next waiting change, unless one is in progress.
   void next_topic_change();
@@ -50,7 +51,8 @@ class TopicRequests {
  private:
   struct TopicChange {
     ReplyTo to;
-    std::variant<wire::CreateTopicRequest, wire::AlterTopicRequest> request;
+    std::variant<wire::CreateTopicRequest, wire::AlterTopicRequest, wire::UndeleteTopicRequest>
+        request;
     Time deadline;
     std::optional<wire::catalog::Command> proposed;
   };
@@ -64,6 +66,7 @@ class TopicRequests {
   void remove(const ReplyTo& to, const std::string& name, Time deadline);
   Result<wire::catalog::Command> plan(const wire::CreateTopicRequest& request);
   Result<wire::catalog::Command> plan(const wire::AlterTopicRequest& request);
+  Result<wire::catalog::Command> plan(const wire::UndeleteTopicRequest& request);
   void settle_topic_change();
   std::optional<wire::AnswerBody> outcome_of(const wire::catalog::Command& command) const;
 

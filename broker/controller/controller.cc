@@ -1,5 +1,7 @@
 #include "broker/controller/controller.h"
 
+#include "broker/controller/deleted_topics.h"
+
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kSuperviseMs = 1000;
@@ -14,6 +16,7 @@ Controller::Controller(const ShardContext& context, DutyTimer& duty,
       store_(context.store),
       replicas_(context.replicas),
       catalog_(context.catalog),
+      health_(context.health),
       follower_(follower),
       lifecycle_(lifecycle),
       claims_(claims),
@@ -52,6 +55,8 @@ void Controller::lead() {
     supervisor_.replace_replicas();
     registry_.forget_brokers();
     supervisor_.cancel_moves();
+    for (const auto& purge : plan_purges(config_, catalog_, health_, lifecycle_))
+      writer_.propose_once("purge " + std::to_string(purge.deletion.value), purge);
   } else {
     balancer_.tick();  // not together with the supervisor: both would propose the same uids
   }

@@ -64,6 +64,7 @@ class Controller {
   store::Store& store_;
   Replicas& replicas_;
   const Catalog& catalog_;
+  const PeerHealth& health_;
   const CatalogFollower& follower_;
   const ReplicaLifecycle& lifecycle_;
   StoreClaims& claims_;

@@ -25,7 +25,7 @@ bool MarkerWriter::step(Time now, const Catalog& catalog, const PartitionLocator
   // A catalog that lags behind cannot tell that a topic was deleted.
   if (catalog.applied().value >= catalog_index_)
     std::erase_if(missing_->partitions,
-                  [&](const auto& where) { return catalog.partition(where) == nullptr; });
+                  [&](const auto& where) { return catalog.stored_partition(where) == nullptr; });
   if (missing_->partitions.empty() && missing_->groups.empty()) return true;
   if (missing_->in_flight > 0 || now < retry_at_) return false;
   if (retry_at_ != Time{} && is_mutant(Mutant::kMarkersNotRetried)) return true;

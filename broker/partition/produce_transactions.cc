@@ -91,7 +91,7 @@ void Produce::handle(const ReplyTo& to, const wire::WriteMarkersRequest& request
   for (const wire::TopicPartition& where : request.partitions)
     pending->answer.items.push_back({where, std::nullopt, {}, 0});
   for (size_t i = 0; i < request.partitions.size(); ++i) {
-    const auto located = locator_.leading(request.partitions[i]);
+    const auto located = locator_.leading_for_marker(request.partitions[i]);
     if (!located.replica) {
       decide(*pending, i, located.error);
       continue;

@@ -75,7 +75,8 @@ std::optional<uint64_t> Retention::longest_in_budget() {
     // The catalog grows with the cluster's own work, for which no topic may lose records.
     const bool is_catalog =
         wire::TopicPartition{replica.spec.topic, replica.spec.partition} == kCatalogPartition;
-    if (is_catalog || is_newcomer(replica) || is_leaving(replica)) {
+    if (is_catalog || is_newcomer(replica) || is_leaving(replica) ||
+        catalog_.is_deleted(replica.spec.topic)) {
       coming += bytes;
       continue;
     }

@@ -41,6 +41,14 @@ PartitionLocator::Located PartitionLocator::leading_any(const wire::TopicPartiti
   return {nullptr, not_leader(own->group, "the catalog")};
 }
 
+PartitionLocator::Located PartitionLocator::leading_for_marker(
+    const wire::TopicPartition& where) const {
+  const auto* deleted =
+      catalog_.is_deleted(where.topic) ? catalog_.stored_partition(where) : nullptr;
+  Replica* replica = deleted ? replicas_.find(deleted->group) : nullptr;
+  return replica && replica->leads() ? Located{replica, {}} : leading(where);
+}
+
 PartitionLocator::Located PartitionLocator::holding(const wire::TopicPartition& where) const {
   Located here = leading(where);
   const bool is_elsewhere_ =
@@ -95,8 +103,10 @@ void PartitionLocator::hear_of_leader(const wire::LeaderNotice& notice) {
   if (!leaders_.crowded()) return;
   std::set<GroupId> groups;
   if (catalog_.founding()) groups.insert(catalog_.founding()->catalog_group);
-  for (const auto& [id, topic] : catalog_.topics()) {
-    for (const CatalogPartition& partition : topic.partitions) groups.insert(partition.group);
+  for (const auto* topics : {&catalog_.topics(), &catalog_.deleted_topics()}) {
+    for (const auto& [id, topic] : *topics) {
+      for (const CatalogPartition& partition : topic.partitions) groups.insert(partition.group);
+    }
   }
   leaders_.keep_only([&](const GroupId& group) {
     return groups.contains(group) || replicas_.find(group) != nullptr;

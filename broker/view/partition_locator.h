@@ -27,6 +27,8 @@ class PartitionLocator {
   Located leading(const wire::TopicPartition& where) const;
   /// Like leading(), but also finds the catalog, to describe it or to transfer its leadership.
   Located leading_any(const wire::TopicPartition& where) const;
+  /// Like leading(), but also in a topic that can be undeleted, whose transactions must still end.
+  Located leading_for_marker(const wire::TopicPartition& where) const;
   /// Like leading(), but also finds a follower. Of two local replicas, it finds the longer one.
   Located holding(const wire::TopicPartition& where) const;
   /// Like leading(), but also finds a follower that is caught up, if this broker is in `rack`.
@@ -42,7 +44,7 @@ class PartitionLocator {
   }
   /// The same for a partition.
   std::optional<BrokerId> broker_leading(const wire::TopicPartition& where) const {
-    const CatalogPartition* partition = catalog_.partition(where);
+    const CatalogPartition* partition = catalog_.stored_partition(where);
     const wire::LeaderNotice* leader = partition ? leader_of(partition->group) : nullptr;
     return leader ? std::optional(leader->broker) : std::nullopt;
   }

@@ -25,6 +25,9 @@ class AdminCore {
   Result<TopicDescription> create_topic(const TopicSpec& spec);
   Result<TopicDescription> alter_topic(const TopicChange& change);
   Result<void> delete_topic(const std::string& name);
+  Result<void> undelete_topic(const std::string& name, const std::string& id) {
+    return operate(wire::UndeleteTopicRequest{name, id});
+  }
   Result<std::vector<TopicSummary>> list_topics();
   Result<TopicSummary> find_topic(const std::string& name);
   Result<TopicDescription> describe_topic(const std::string& name);

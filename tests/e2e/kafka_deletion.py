@@ -1,10 +1,14 @@
 #!/usr/bin/python3
 """Topics that must not be deleted, and topics that were deleted by mistake."""
 
+import re
+
 import cluster as c
+import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
-from kafka_clients import same
+import web
+from kafka_clients import kcat, same
 
 DELETION_DISABLED = 73
 
@@ -33,9 +37,44 @@ def a_protected_topic_stays():
         k.tells(1, "topic-deleted")
 
 
+def an_undeleted_topic_has_its_records_offsets_and_transactions():
+    with c.Cluster() as k:
+        k.on_cluster("topic", "create", "t", "--config=retention.ms=-1")
+        web.produce(k, "t", b"read\nunread\n")
+        k.on_cluster("offsets", "set", "g", "t", "--to", "1", "--yes")
+        producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "transactional.id": "x"})
+        producer.init_transactions(c.DEADLINE)
+        producer.begin_transaction()
+        producer.produce("t", "committed")
+        producer.flush(c.DEADLINE)
+        k.on_cluster("topic", "delete", "t")
+        producer.commit_transaction(c.DEADLINE)
+        del producer
+        for verb in ("kill", "wipe", "start"):
+            k.dev(verb, 3)
+        k.on_cluster("produce", "t", "--create")
+        refusal = k.on_cluster("topic", "undelete", "t", code=None).stderr.decode()
+        k.on_cluster("topic", "delete", "t")
+        k.on_cluster("topic", "undelete", "t", "--id", re.search(r"--id ([\w-]+)", refusal)[1])
+        c.wait_for("the rebuild", lambda: k.in_sync("t", 3))
+        same(kcat(k, "-G", "g", "-e", "t"), "unread\ncommitted\n")
+        same(k.json("topic", "describe", "t")["settings"], {"retention.ms": "-1"})
+
+
+def the_grace_period_ends():
+    with c.Cluster(1, {"delete.grace": "1s"}) as k:
+        web.produce(k, "t", b"x\n", "--create")
+        k.on_cluster("topic", "delete", "t")
+        k.tells(1, "topic-deleted", "topic-purged")
+        refusal = k.on_cluster("topic", "undelete", "t", code=None).stderr
+        c.require(b"there is no deleted topic" in refusal, refusal)
+
+
 if __name__ == "__main__":
     CASES = (
         a_setting_forbids_deletion,
         a_protected_topic_stays,
+        an_undeleted_topic_has_its_records_offsets_and_transactions,
+        the_grace_period_ends,
     )
     c.main({case.__name__: case for case in CASES})

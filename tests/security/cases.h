@@ -115,6 +115,9 @@ class Cases {
   List<wire::DeleteTopicRequest> of(Type<wire::DeleteTopicRequest>) const {
     return {{{"secret-doomed-1"}, {topic(kDelete, "secret-doomed-1")}}};
   }
+  List<wire::UndeleteTopicRequest> of(Type<wire::UndeleteTopicRequest>) const {
+    return {{{"secret-doomed-1"}, {topic(kDelete, "secret-doomed-1")}}};
+  }
   List<wire::AlterTopicRequest> of(Type<wire::AlterTopicRequest>) const {
     return {{{kSecretTopic, {{"retention.ms", "-1"}}, {}}, {topic(kAlterConfigs)}},
             {{"secret-grown", {}, {}, 2}, {topic(kAlter, "secret-grown")}}};

@@ -98,6 +98,7 @@ strandlog_test(sim_test
     ${CMAKE_SOURCE_DIR}/tools/sim/marks.cc
     space_test.cc
     told_test.cc
+    undelete_test.cc
     voters_test.cc
     watch_test.cc
   DEPS sim)

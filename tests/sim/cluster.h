@@ -71,6 +71,8 @@ class SimCluster {
   void add_topic(const std::string& name, const SimTopic& topic);
   /// Nothing is expected of it any more, until settle_deletions(); not of topics() when it is gone.
   void delete_topic(const std::string& name);
+  /// I40.
+  void expect_deleted_replicas_kept();
   /// The same command again, later, and again until it starts; `still` false: not any more.
   void start_later(SimBroker& broker, int64_t after_us, Dice dice, std::function<bool()> still);
   /// From now on, as long as `still`, a broker that ends by itself is started again later, as a

@@ -25,8 +25,34 @@ void SimCluster::delete_topic(const std::string& name) {
   note("delete " + name + ": " + (removed.ok() ? "done" : removed.error().text));
   // An attempt that seemed to fail may have been the one that did it.
   if (!removed.ok() && removed.error().code != client::Code::kNotFound) return;
+  expect_deleted_replicas_kept();
+  // The ID is random, so about half of the topics that are kept come back. Their fate is looked up
+  // at the end, because a late request may delete them again.
+  if (topic.id.back() % 2 == 0 && broker(1).config().delete_grace_ms > 0) {
+    const auto undeleted = admin().undelete_topic(name, topic.id);
+    return note("undelete " + name + ": " + (undeleted.ok() ? "done" : undeleted.error().text));
+  }
   gone_[topic.id] = name;
   topics_.erase(name);
+}
+
+void SimCluster::expect_deleted_replicas_kept() {
+  for (const auto& one : brokers_) {
+    if (!one->is_up()) continue;
+    const broker::Catalog& catalog = one->shard().catalog();
+    for (const auto& [id, topic] : catalog.deleted_topics()) {
+      for (const broker::CatalogPartition& partition : topic.partitions) {
+        for (const wire::CatalogReplica& replica : partition.replicas) {
+          if (replica.broker != one->shard().config().id || catalog.is_lost(replica) ||
+              !partition.created || one->shard().state() != "ready")
+            continue;
+          const auto stored = one->store().replicas().find(replica.uid);
+          if (stored == one->store().replicas().end() || stored->second.life == store::Life::kDead)
+            violated("I40: " + one->host() + " has destroyed a replica of " + topic.name);
+        }
+      }
+    }
+  }
 }
 
 const SimTopic* SimCluster::topic_of(const TopicId& id) const {

@@ -212,6 +212,11 @@ const std::vector<MutantRow>& all_mutants() {
        "the stored catalog keeps a dynamic config that was deleted",
        {"I39"},
        "Configs.ADeletionOutlivesRestarts"},
+      {Mutant::kDeletionDestroysReplicas,
+       "46",
+       "brokers destroy the replicas of a topic that can still be undeleted",
+       {"I40"},
+       "Undelete.OutlivesRestarts"},
   };
   return all;
 }

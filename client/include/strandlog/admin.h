@@ -270,6 +270,10 @@ class STRANDLOG_API Admin {
                                                     milliseconds patience);
   /// Returns when the deletion is committed.
   Result<void> delete_topic(const std::string& name);
+  /// Brings back a topic within the brokers' delete.grace, with its records, settings and committed
+  /// offsets. Without `id`, it is the one of that name that was deleted last. kNotFound once it is
+  /// purged, and kConflict while another topic has the name.
+  Result<void> undelete_topic(const std::string& name, const std::string& id = {});
   Result<std::vector<TopicSummary>> list_topics();
   /// kNotFound when there is none of this name.
   Result<TopicSummary> find_topic(const std::string& name);

@@ -228,6 +228,17 @@ Result<Exit> delete_topic(Invocation& invocation) {
   return Exit::kDone;
 }
 
+Result<Exit> undelete_topic(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  const std::string& name = invocation.positionals[0];
+  const std::string id = invocation.values.has("id") ? invocation.values.text("id") : "";
+  const auto undeleted = lift(client.admin().undelete_topic(name, id));
+  if (!undeleted.ok()) return explained(invocation, undeleted.error(), "events");
+  invocation.print(
+      {.document = {{"undeleted", name}}, .table = "undeleted " + name + "\n", .names = {name}});
+  return Exit::kDone;
+}
+
 }  // namespace
 
 std::vector<Command> topic_commands() {
@@ -341,13 +352,25 @@ std::vector<Command> topic_commands() {
                    {Exit::kNotFound, "no such topic or partition, or an offset above its end"}}),
        .handler = trim},
       {.path = "topic delete",
-       .summary = "permanently delete a topic and all its records, without asking for confirmation",
+       .summary = "delete a topic and all its records, without asking for confirmation",
        .positionals = {name},
        .examples = {"strandlog topic delete orders"},
        .json = R"({"deleted":"orders"})",
        .exits = asking({{Exit::kNotFound, "no such topic"},
                         {Exit::kConflict, "the topic is protected, or deletion is disabled"}}),
        .handler = delete_topic},
+      {.path = "topic undelete",
+       .summary = "bring back a topic that was deleted within delete.grace",
+       .options = {{.name = "id",
+                    .unit = "ID",
+                    .help = "the topic's ID from its topic-deleted event (default: the topic of "
+                            "this name that was deleted last)"}},
+       .positionals = {name},
+       .examples = {"strandlog topic undelete orders"},
+       .json = R"({"undeleted":"orders"})",
+       .exits = asking({{Exit::kNotFound, "no such deleted topic is kept"},
+                        {Exit::kConflict, "a topic of this name exists"}}),
+       .handler = undelete_topic},
   };
 }
 

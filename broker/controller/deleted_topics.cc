@@ -1,0 +1,67 @@
+#include "broker/controller/deleted_topics.h"
+
+#include <algorithm>
+
+#include "broker/catalog/feature_level.h"
+
+namespace strandlog::broker {
+namespace {
+
+using wire::catalog::ChangeDeletion;
+
+std::vector<const CatalogTopic*> deleted_last_first(const Catalog& catalog) {
+  std::vector<const CatalogTopic*> topics;
+  for (const auto& [id, topic] : catalog.deleted_topics()) topics.push_back(&topic);
+  std::ranges::sort(topics, std::greater<>(), &CatalogTopic::deletion);
+  return topics;
+}
+
+bool needs_its_space(const BrokerConfig& config, const wire::SpaceReport* space) {
+  constexpr uint64_t kReserves = 15;
+  return space != nullptr && (space->disk_room <= kReserves * config.store.reserve_bytes ||
+                              (space->budget != 0 && space->used > space->budget));
+}
+
+}  // namespace
+
+Result<ChangeDeletion> plan_undeletion(const Catalog& catalog,
+                                       const wire::UndeleteTopicRequest& request) {
+  TRY(require_feature_level(catalog, kLevelUndelete, "undeleting a topic"));
+  const std::string name = "\"" + request.name + "\"";
+  for (const CatalogTopic* topic : deleted_last_first(catalog)) {
+    if (topic->name != request.name || (!request.id.empty() && topic->id.text() != request.id))
+      continue;
+    if (!catalog.topic_named(request.name))
+      return ChangeDeletion{topic->id, ChangeDeletion::Step::kUndelete, topic->deletion};
+    return Error{Code::kConflict, "another topic is now named " + name +
+                                      ": delete it, and then undelete with --id " +
+                                      topic->id.text()};
+  }
+  if (catalog.topic_named(request.name)) return Error{Code::kConflict, "topic " + name + " exists"};
+  return Error{Code::kNotFound, "there is no deleted topic " + name +
+                                    (request.id.empty() ? "" : " with this ID") +
+                                    ": one is kept for delete.grace, unless space is short"};
+}
+
+std::vector<ChangeDeletion> plan_purges(const BrokerConfig& config, const Catalog& catalog,
+                                        const PeerHealth& health,
+                                        const ReplicaLifecycle& lifecycle) {
+  const auto is_in_the_way = [&](const CatalogPartition& partition) {
+    return std::ranges::any_of(partition.copies_made(), [&](const wire::CatalogReplica& replica) {
+      return catalog.wanted(replica.broker) == wire::Wanted::kLeaving ||
+             (health.is_reachable(replica.broker) &&
+              needs_its_space(config, health.space(replica.broker)));
+    });
+  };
+  std::vector<ChangeDeletion> purges;
+  size_t partitions = 0;
+  for (const CatalogTopic* topic : deleted_last_first(catalog)) {
+    partitions += topic->partitions.size();
+    if (partitions > kMaxDeletedPartitions || lifecycle.is_grace_over(topic->id) ||
+        std::ranges::any_of(topic->partitions, is_in_the_way))
+      purges.push_back({topic->id, ChangeDeletion::Step::kPurge, topic->deletion});
+  }
+  return purges;
+}
+
+}  // namespace strandlog::broker
