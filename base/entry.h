@@ -26,6 +26,9 @@ enum class EntryKind : uint8_t {
   kMarker = 9,         ///< body: one control batch that ends a transaction; takes one offset
 };
 
+/// A loss marker takes more offsets than this.
+constexpr uint64_t kLossMarkerOffsets = 1'000'000'000;
+
 /// The 64 bytes before every body, little-endian.
 struct EntryHeader {
   static constexpr uint16_t kMagic = 0x4c53;  // "SL"
@@ -46,6 +49,8 @@ struct EntryHeader {
   uint64_t chain = 0;          ///< see chain_after()
 
   Offset next_offset() const { return base_offset.plus(record_count); }
+  /// Markers take offsets that never held a record.
+  bool has_records() const { return kind != EntryKind::kMarker && kind != EntryKind::kLossMarker; }
   bool operator==(const EntryHeader&) const = default;
 };
 

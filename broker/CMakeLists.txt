@@ -125,6 +125,7 @@ strandlog_library(broker
     partition/produce.cc
     partition/produce_in_sync.cc
     partition/produce_transactions.cc
+    partition/record_counts.cc
     partition/retention.cc
     partition/time_index.cc
     partition/time_lookups.cc

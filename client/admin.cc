@@ -63,6 +63,9 @@ Result<void> Admin::delete_topic(const std::string& name) {
 Result<void> Admin::undelete_topic(const std::string& name, const std::string& id) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).undelete_topic(name, id);
 }
+Result<std::map<TopicPartition, PartitionLag>> Admin::group_lag(const std::string& name) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).group_lag(name);
+}
 Result<std::vector<TopicSummary>> Admin::list_topics() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).list_topics();
 }

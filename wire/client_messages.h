@@ -4,6 +4,7 @@
 // never pass through the codec: they are blob frames counted by `frames` fields, in order.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -127,6 +128,17 @@ struct OffsetsForTimesRequest {
   };
   std::vector<Item> items;
   bool operator==(const OffsetsForTimesRequest&) const = default;
+};
+
+/// Counts the records from an offset to the high watermark. Only a leader responds.
+struct CountRecordsRequest {
+  struct Item {
+    TopicPartition where;
+    Offset from = {};  ///< one below the log start means the log start
+    bool operator==(const Item&) const = default;
+  };
+  std::vector<Item> items;
+  bool operator==(const CountRecordsRequest&) const = default;
 };
 
 /// For the controller: readers no longer get the records below these offsets. Only a broker may
@@ -289,7 +301,7 @@ using RequestBody = std::variant<
     DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
     SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest, AlterAccessRequest,
     DescribeAccessRequest, CompactRequest, TransactionRequest, WriteMarkersRequest,
-    DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest>;
+    DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest>;
 
 struct Request {
   uint64_t id = 0;
@@ -435,6 +447,23 @@ struct OffsetsForTimesAnswer {
   std::vector<Item> items;
   bool operator==(const OffsetsForTimesAnswer&) const = default;
 };
+
+struct CountRecordsAnswer {
+  struct Item {
+    TopicPartition where;
+    std::optional<WireError> error = {};
+    Offset end = {};
+    uint64_t records = 0;
+    bool operator==(const Item&) const = default;
+  };
+  std::vector<Item> items;
+  bool operator==(const CountRecordsAnswer&) const = default;
+};
+
+/// Stands in for the count of a broker that does not know CountRecordsRequest.
+constexpr uint64_t offsets_between(Offset from, Offset start, Offset end) {
+  return end.value - std::min(end.value, std::max(from.value, start.value));
+}
 
 struct CreateTopicAnswer {
   TopicId topic;
@@ -592,8 +621,8 @@ using AnswerBody =
                  CreateTopicAnswer, DeleteTopicAnswer, DescribePartitionsAnswer, StatusAnswer,
                  FoundAnswer, DoneAnswer, TrimAnswer, ProducerIdAnswer, GroupHeartbeatAnswer,
                  CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer,
-                 BalanceAnswer, DescribeAccessAnswer, TransactionAnswer,
-                 DescribeTransactionsAnswer>;
+                 BalanceAnswer, DescribeAccessAnswer, TransactionAnswer, DescribeTransactionsAnswer,
+                 CountRecordsAnswer>;
 
 struct Answer {
   uint64_t id = 0;

@@ -119,6 +119,12 @@ static void put(const OffsetsForTimesAnswer::Item& item, schema::TimeResult::Bui
   builder.setTimestampMs(item.timestamp_ms.value_or(0));
 }
 
+static void put(const CountRecordsAnswer::Item& item, schema::CountResult::Builder builder) {
+  put_head(item, builder);
+  builder.setEnd(item.end.value);
+  builder.setRecords(item.records);
+}
+
 static void put(const TrimAnswer::Item& item, schema::TrimAnswer::Item::Builder builder) {
   put_head(item, builder);
   builder.setStart(item.start.value);
@@ -258,6 +264,9 @@ struct PutAnswer {
   void operator()(const OffsetsForTimesAnswer& answer) {
     put_all(answer.items, body.initOffsetsForTimes(count_of(answer.items)));
   }
+  void operator()(const CountRecordsAnswer& answer) {
+    put_all(answer.items, body.initCountRecords(count_of(answer.items)));
+  }
   void operator()(const ProducerIdAnswer& answer) { body.setProducerId(answer.id); }
   void operator()(const GroupHeartbeatAnswer& answer) {
     auto builder = body.initGroupHeartbeat();
@@ -393,6 +402,13 @@ static OffsetsForTimesAnswer::Item get(schema::TimeResult::Reader reader, Readin
   return item;
 }
 
+static CountRecordsAnswer::Item get(schema::CountResult::Reader reader, Reading& reading) {
+  auto item = get_head<CountRecordsAnswer::Item>(reader, reading);
+  item.end = {reader.getEnd()};
+  item.records = reader.getRecords();
+  return item;
+}
+
 static TrimAnswer::Item get(schema::TrimAnswer::Item::Reader reader, Reading& reading) {
   auto item = get_head<TrimAnswer::Item>(reader, reading);
   item.start = {reader.getStart()};
@@ -509,6 +525,8 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return get(body.getBalance(), reading);
     case Which::OFFSETS_FOR_TIMES:
       return OffsetsForTimesAnswer{reading.all(body.getOffsetsForTimes())};
+    case Which::COUNT_RECORDS:
+      return CountRecordsAnswer{reading.all(body.getCountRecords())};
     case Which::PRODUCER_ID:
       return ProducerIdAnswer{body.getProducerId()};
     case Which::DONE:

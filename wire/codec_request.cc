@@ -33,6 +33,11 @@ static void put(const OffsetsForTimesRequest::Item& item, schema::TimeQuery::Bui
   builder.setTimestampMs(item.timestamp_ms);
 }
 
+static void put(const CountRecordsRequest::Item& item, schema::CountQuery::Builder builder) {
+  put(item.where, builder.initWhere());
+  builder.setFrom(item.from.value);
+}
+
 static void put(const TrimRequest::Item& item, schema::TrimRequest::Item::Builder builder) {
   put(item.where, builder.getWhere());
   builder.setBefore(item.before.value);
@@ -119,6 +124,9 @@ struct PutRequest {
   }
   void operator()(const OffsetsForTimesRequest& request) {
     put_all(request.items, body.initOffsetsForTimes(count_of(request.items)));
+  }
+  void operator()(const CountRecordsRequest& request) {
+    put_all(request.items, body.initCountRecords(count_of(request.items)));
   }
   void operator()(const SetLogStartRequest& request) {
     put_all(request.items, body.initSetLogStart(count_of(request.items)));
@@ -296,6 +304,10 @@ static OffsetsForTimesRequest::Item get(schema::TimeQuery::Reader reader, Readin
   return {get(reader.getWhere(), reading), reader.getTimestampMs()};
 }
 
+static CountRecordsRequest::Item get(schema::CountQuery::Reader reader, Reading& reading) {
+  return {get(reader.getWhere(), reading), {reader.getFrom()}};
+}
+
 static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading) {
   using Which = schema::Request::Body::Which;
   switch (body.which()) {
@@ -319,6 +331,8 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return EventsRequest{body.getEvents().getSeries(), body.getEvents().getAfter()};
     case Which::OFFSETS_FOR_TIMES:
       return OffsetsForTimesRequest{reading.all(body.getOffsetsForTimes())};
+    case Which::COUNT_RECORDS:
+      return CountRecordsRequest{reading.all(body.getCountRecords())};
     case Which::SET_LOG_START:
       return SetLogStartRequest{reading.all(body.getSetLogStart())};
     case Which::REASSIGN:

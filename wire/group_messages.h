@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -113,6 +114,31 @@ struct GroupState {
   std::vector<TopicPartition> unstable = {};
   bool operator==(const GroupState&) const = default;
 };
+
+struct GroupPosition {
+  std::optional<Offset> committed;  ///< nothing: its lag counts from the log start
+  std::string member;
+};
+
+/// The partitions that a group's lag covers: all of each topic in which it has an offset or an
+/// assignment. `partitions_of` gives a topic's partition count, and 0 if the topic is deleted.
+template <class PartitionsOf>
+std::map<TopicPartition, GroupPosition> positions_of(const GroupState& group,
+                                                     const PartitionsOf& partitions_of) {
+  std::map<TopicPartition, GroupPosition> positions;
+  const auto include = [&](const TopicPartition& where) {
+    const size_t count = positions.contains({where.topic, 0}) ? 0 : partitions_of(where.topic);
+    for (uint32_t number = 0; number < count; ++number) positions[{where.topic, number}];
+    return positions.contains(where);
+  };
+  for (const CommittedOffset& one : group.offsets) {
+    if (include(one.where)) positions[one.where].committed = one.offset;
+  }
+  for (const OwnedPartition& one : group.owners) {
+    if (include(one.where)) positions[one.where].member = one.member;
+  }
+  return positions;
+}
 
 // ------------------------------------------------------------------------------------- the log
 

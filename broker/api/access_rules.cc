@@ -45,6 +45,9 @@ class AccessRules {
   Result<void> check(wire::OffsetsForTimesRequest& request) {
     return on_items<wire::OffsetsForTimesAnswer>(Operation::kDescribe, request.items);
   }
+  Result<void> check(wire::CountRecordsRequest& request) {
+    return on_items<wire::CountRecordsAnswer>(Operation::kDescribe, request.items);
+  }
   Result<void> check(wire::DescribePartitionsRequest& request);
   Result<void> check(wire::TrimRequest& request) {
     return on_items<wire::TrimAnswer>(Operation::kDelete, request.items);

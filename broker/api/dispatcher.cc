@@ -198,6 +198,10 @@ void Dispatcher::route(const Call& call, const wire::ProducerIdRequest& request)
   partitions_.produce.handle(call.to, request);
 }
 
+void Dispatcher::route(const Call& call, const wire::CountRecordsRequest& request) {
+  partitions_.record_counts.handle(call.to, request, call.deadline_ms);
+}
+
 void Dispatcher::route(const Call& call, const wire::TrimRequest& request) {
   partitions_.retention.handle(call.to, request);
 }

@@ -64,6 +64,7 @@ class Dispatcher {
   void route(const Call& call, const wire::FetchRequest& request);
   void route(const Call& call, const wire::ListOffsetsRequest& request);
   void route(const Call& call, const wire::OffsetsForTimesRequest& request);
+  void route(const Call& call, const wire::CountRecordsRequest& request);
   void route(const Call& call, const wire::SetLogStartRequest& request);
   void route(const Call& call, const wire::ProducerIdRequest& request);
   void route(const Call& call, const wire::TrimRequest& request);

@@ -18,6 +18,7 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       time_index(context.turn, context.store, context.state_store, context.replicas),
       time_lookups(context.config, context.turn, context.store, context.replicas, context.locator,
                    context.health, time_index),
+      record_counts(context.turn, context.store, context.replicas, context.locator, time_index),
       retention(context.config, context.self, context.turn, context.broker_state, context.store,
                 context.replicas, context.catalog, context.locator, context.health, context.metrics,
                 context.reporter),
@@ -30,6 +31,7 @@ void PartitionServices::on_read(const store::ReadDone& event) {
   if (owner == kFetchTickets) fetch.on_read(event);
   if (owner == kListTickets) list_offsets.on_read(event);
   if (owner == kTimeTickets) time_lookups.on_read(event);
+  if (owner == kCountTickets) record_counts.on_read(event);
   if (owner == kCompactionTickets) compactor.on_read(event);
 }
 
@@ -67,6 +69,7 @@ void PartitionServices::on_event(const ReplicaEvent& event, const Replica* repli
 
 void PartitionServices::run() {
   time_lookups.run();
+  record_counts.run();
   compactor.run();
 }
 
@@ -77,7 +80,7 @@ void PartitionServices::expire() {
 }
 
 Time PartitionServices::next_deadline() const {
-  if (appends.is_ready() || time_lookups.is_ready()) return Time{};
+  if (appends.is_ready() || time_lookups.is_ready() || record_counts.is_ready()) return Time{};
   return std::min({produce.next_deadline(), fetch.next_deadline(), list_offsets.next_deadline(),
                    compactor.next_deadline()});
 }

@@ -6,6 +6,7 @@
 #include "broker/partition/fetch.h"
 #include "broker/partition/list_offsets.h"
 #include "broker/partition/produce.h"
+#include "broker/partition/record_counts.h"
 #include "broker/partition/retention.h"
 #include "broker/partition/time_lookups.h"
 #include "broker/view/service.h"
@@ -33,6 +34,7 @@ struct PartitionServices : Service {
   ListOffsets list_offsets;
   TimeIndex time_index;
   TimeLookups time_lookups;
+  RecordCounts record_counts;
   Retention retention;
   Compactor compactor;
 };

@@ -79,7 +79,7 @@ Result<Json> get_group(ClusterReader& cluster, const std::string& name) {
   for (const auto& position : group.positions) {
     offsets.push_back({{"topic", position.topic},
                        {"partition", position.partition},
-                       {"committed", position.committed},
+                       {"committed", position.committed ? Json(*position.committed) : Json()},
                        {"end", position.end ? Json(*position.end) : Json()},
                        {"lag", position.end ? Json(position.lag) : Json()},
                        {"member", position.member}});

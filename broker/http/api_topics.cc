@@ -15,16 +15,26 @@ PartitionDetails describe_all(ClusterReader& cluster, const Metadata& metadata) 
   return cluster.describe(led);
 }
 
+RecordCounts count_all(ClusterReader& cluster, const Metadata& metadata) {
+  std::map<CountFrom, BrokerId> led;
+  for (const auto& topic : metadata.topics) {
+    if (topic.name == broker::kCatalogName) continue;
+    for (const auto& partition : topic.partitions)
+      led[{{topic.id, partition.partition}, {}}] = partition.leader;
+  }
+  return cluster.count(led);
+}
+
 Json topic_summary(const Metadata& metadata, const Metadata::Topic& topic,
-                   const PartitionDetails& details) {
+                   const PartitionDetails& details, const RecordCounts& counts) {
   uint64_t leaderless = 0, under_replicated = 0, records = 0, bytes = 0;
   for (const auto& partition : topic.partitions) {
     leaderless += partition.leader == BrokerId{} ? 1 : 0;
     under_replicated += is_under_replicated(metadata, partition) ? 1 : 0;
     const auto log = details.find({topic.id, partition.partition});
     if (log == details.end()) continue;
-    records +=
-        std::max(log->second.high_watermark, log->second.start).value - log->second.start.value;
+    const auto counted = counts.find({log->first, {}});
+    if (counted != counts.end()) records += counted->second.records;
     bytes += log->second.bytes;
   }
   const Metadata::Partition& first = topic.partitions.front();
@@ -69,10 +79,11 @@ Json replicas_json(const Metadata& metadata, const Metadata::Partition& partitio
 Result<Json> get_topics(ClusterReader& cluster) {
   ASSIGN(const Metadata metadata, cluster.everything());
   const PartitionDetails details = describe_all(cluster, metadata);
+  const RecordCounts counts = count_all(cluster, metadata);
   Json list = Json::array();
   for (const auto& topic : metadata.topics) {
     if (!topic.partitions.empty() && topic.name != broker::kCatalogName)
-      list.push_back(topic_summary(metadata, topic, details));
+      list.push_back(topic_summary(metadata, topic, details, counts));
   }
   return Json{{"topics", std::move(list)}};
 }
@@ -99,7 +110,7 @@ Result<Json> get_topic(ClusterReader& cluster, const std::string& name) {
                                         : Json()},
          {"replicas", replicas_json(metadata, partition, log)}});
   }
-  Json document = topic_summary(metadata, topic, details);
+  Json document = topic_summary(metadata, topic, details, count_all(cluster, metadata));
   document["settings"] = topic.settings;
   document["brokers"] = Json::array();
   for (const auto& broker : metadata.brokers)

@@ -13,6 +13,19 @@ constexpr uint32_t kPartitionsPerPage = 2048;
 constexpr size_t kPartitionsPerDescribe = 1024;
 constexpr size_t kGroupsPerDescribe = 16;
 
+/// Takes the items of one request for each broker out of `pending`.
+template <class Request, class Item>
+std::vector<Gateway::Call> next_calls(std::map<BrokerId, std::vector<Item>>& pending) {
+  std::vector<Gateway::Call> calls;
+  for (auto& [leader, items] : pending) {
+    const size_t kept = items.size() - std::min(items.size(), kPartitionsPerDescribe);
+    calls.push_back({leader, Request{{items.begin() + static_cast<ptrdiff_t>(kept), items.end()}}});
+    items.resize(kept);
+  }
+  std::erase_if(pending, [](const auto& entry) { return entry.second.empty(); });
+  return calls;
+}
+
 }  // namespace
 
 bool is_alive(const Metadata& metadata, BrokerId broker) {
@@ -93,16 +106,7 @@ PartitionDetails ClusterReader::describe(
   }
   PartitionDetails details;
   while (!pending.empty()) {
-    std::vector<Gateway::Call> calls;
-    for (auto& [leader, partitions] : pending) {
-      const size_t kept = partitions.size() - std::min(partitions.size(), kPartitionsPerDescribe);
-      calls.push_back(
-          {leader, wire::DescribePartitionsRequest{
-                       {partitions.begin() + static_cast<ptrdiff_t>(kept), partitions.end()}}});
-      partitions.resize(kept);
-    }
-    std::erase_if(pending, [](const auto& entry) { return entry.second.empty(); });
-    for (Gateway::Reply& reply : call_all(std::move(calls))) {
+    for (Gateway::Reply& reply : call_all(next_calls<wire::DescribePartitionsRequest>(pending))) {
       auto* answer = std::get_if<wire::DescribePartitionsAnswer>(&reply.answer);
       if (!answer) continue;
       for (auto& item : answer->items) {
@@ -112,6 +116,38 @@ PartitionDetails ClusterReader::describe(
     }
   }
   return details;
+}
+
+RecordCounts ClusterReader::count(const std::map<CountFrom, BrokerId>& led) {
+  std::map<BrokerId, std::vector<wire::CountRecordsRequest::Item>> pending;
+  for (const auto& [asked, leader] : led) {
+    if (leader != BrokerId{}) pending[leader].push_back({asked.first, asked.second});
+  }
+  RecordCounts counts;
+  std::vector<std::pair<BrokerId, wire::TopicPartition>> on_older_brokers;
+  while (!pending.empty()) {
+    const auto calls = next_calls<wire::CountRecordsRequest>(pending);
+    const auto replies = call_all(calls);
+    for (size_t i = 0; i < calls.size(); ++i) {
+      const auto& asked = std::get<wire::CountRecordsRequest>(calls[i].request).items;
+      const auto* answer = std::get_if<wire::CountRecordsAnswer>(&replies[i].answer);
+      for (size_t n = 0; n < asked.size(); ++n) {
+        if (answer && !answer->items.at(n).error)
+          counts[{asked[n].where, asked[n].from}] = answer->items[n];
+        if (replies[i].error && replies[i].error->code == Code::kUnsupported)
+          on_older_brokers.emplace_back(calls[i].broker, asked[n].where);
+      }
+    }
+  }
+  const PartitionDetails logs = describe(on_older_brokers);
+  for (const auto& [asked, leader] : led) {
+    const auto log = logs.find(asked.first);
+    if (log == logs.end()) continue;
+    const Offset end = log->second.high_watermark;
+    counts[asked] = {
+        asked.first, {}, end, wire::offsets_between(asked.second, log->second.start, end)};
+  }
+  return counts;
 }
 
 Result<void> ClusterReader::read_groups(BrokerId coordinator, uint32_t partition,
@@ -167,37 +203,45 @@ Result<GroupDetails> ClusterReader::group(const std::string& name) {
 }
 
 Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups) {
-  std::map<wire::TopicPartition, std::string> topics;  // empty for a partition that was deleted
+  struct Topic {
+    std::string name;
+    std::vector<BrokerId> leaders;  ///< empty if the topic was deleted
+  };
+  std::map<TopicId, Topic> topics;
   for (const GroupDetails& group : groups) {
-    for (const auto& committed : group.state.offsets) topics.try_emplace(committed.where);
+    for (const auto& committed : group.state.offsets) topics.try_emplace(committed.where.topic);
+    for (const auto& owned : group.state.owners) topics.try_emplace(owned.where.topic);
   }
-  std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
   for (auto next = topics.begin(); next != topics.end();) {
     TRY(gateway_.inspect([&](const broker::Inspector& inspector) {
-      for (size_t left = kPartitionsPerPage; left > 0 && next != topics.end(); --left, ++next) {
-        const broker::CatalogTopic* topic = inspector.topic_of(next->first);
+      for (size_t seen = 0; seen < kPartitionsPerPage && next != topics.end(); ++seen, ++next) {
+        const broker::CatalogTopic* topic = inspector.topic_of({next->first, 0});
         if (!topic) continue;
-        next->second = topic->name;
-        led.emplace_back(inspector.leader_of(next->first), next->first);
+        next->second.name = topic->name;
+        for (uint32_t number = 0; number < topic->partitions.size(); ++number, ++seen)
+          next->second.leaders.push_back(inspector.leader_of({topic->id, number}));
       }
     }));
   }
-  const PartitionDetails details = describe(led);
+  const auto partitions_of = [&](const TopicId& id) { return topics.at(id).leaders.size(); };
+  std::map<CountFrom, BrokerId> led;
+  for (const GroupDetails& group : groups) {
+    for (const auto& [where, one] : wire::positions_of(group.state, partitions_of))
+      led[{where, one.committed.value_or(Offset{})}] =
+          topics.at(where.topic).leaders[where.partition];
+  }
+  const RecordCounts counts = count(led);
   for (GroupDetails& group : groups) {
-    std::map<wire::TopicPartition, std::string> owners;
-    for (const auto& owned : group.state.owners) owners[owned.where] = owned.member;
-    for (const auto& committed : group.state.offsets) {
-      if (topics.at(committed.where).empty()) continue;
+    for (const auto& [where, one] : wire::positions_of(group.state, partitions_of)) {
       GroupDetails::Position& position = group.positions.emplace_back();
-      position.topic = topics.at(committed.where);
-      position.partition = committed.where.partition;
-      position.committed = committed.offset.value;
-      position.member = owners[committed.where];
-      const auto log = details.find(committed.where);
-      if (log == details.end()) continue;
-      const uint64_t end = log->second.high_watermark.value;
-      position.end = end;
-      position.lag = end - std::min(end, std::max(position.committed, log->second.start.value));
+      position.topic = topics.at(where.topic).name;
+      position.partition = where.partition;
+      if (one.committed) position.committed = one.committed->value;
+      position.member = one.member;
+      const auto counted = counts.find({where, one.committed.value_or(Offset{})});
+      if (counted == counts.end()) continue;
+      position.end = counted->second.end.value;
+      position.lag = counted->second.records;
     }
   }
   return {};

@@ -15,11 +15,15 @@ namespace strandlog::http {
 using Metadata = wire::MetadataAnswer;
 using PartitionDetails = std::map<wire::TopicPartition, wire::DescribePartitionsAnswer::Item>;
 
+/// A partition, and the offset from which its records are counted.
+using CountFrom = std::pair<wire::TopicPartition, Offset>;
+using RecordCounts = std::map<CountFrom, wire::CountRecordsAnswer::Item>;
+
 struct GroupDetails {
   struct Position {
     std::string topic;
     uint32_t partition = 0;
-    uint64_t committed = 0;
+    std::optional<uint64_t> committed;
     std::optional<uint64_t> end;  ///< nothing: the leader did not respond
     uint64_t lag = 0;             ///< records that are still in the log
     std::string member;
@@ -61,6 +65,8 @@ class ClusterReader {
   Result<Metadata> topic(const std::string& name);
   /// Asks the leaders. Partitions whose leader does not respond are missing from the result.
   PartitionDetails describe(const std::vector<std::pair<BrokerId, wire::TopicPartition>>& led);
+  /// The same for the numbers of records.
+  RecordCounts count(const std::map<CountFrom, BrokerId>& led);
   /// The groups of these partitions of __groups, by partition with its leader. `is_complete`
   /// becomes false if some are missing.
   Result<std::vector<GroupDetails>> groups(const std::map<uint32_t, BrokerId>& coordinators,

@@ -130,7 +130,7 @@ void add_lag(MetricWriter& out, Gateway& gateway, const BrokerSurvey& survey) {
   out.add("group_lag_complete", "0 if a broker did not respond, so that some lag is missing.",
           is_complete ? 1.0 : 0.0);
   for (const auto& [key, lag] : limited<GroupTopic>(lags, kMaxLagSeries, {kOther, kOther})) {
-    out.add("group_lag_records", "Records of the topic after the group's committed offsets.", lag,
+    out.add("group_lag_records", "Records of the topic that the group has not committed.", lag,
             {{"group", key.first}, {"topic", key.second}});
   }
 }

@@ -27,9 +27,10 @@ void TimeIndex::load() {
       GroupId group;
       std::copy_n(key.begin(), group.bytes.size(), group.bytes.begin());
       const Offset first{load_be<uint64_t>(view_of(key).data() + group.bytes.size())};
-      logs_[group].stretches[first] = {Offset{load_le<uint64_t>(value.data())},
-                                       load_le<int64_t>(value.data() + 8),
-                                       load_le<uint64_t>(value.data() + 16)};
+      Stretch& stretch = logs_[group].stretches[first];
+      stretch = {Offset{load_le<uint64_t>(value.data())}, load_le<int64_t>(value.data() + 8),
+                 load_le<uint32_t>(value.data() + 16), std::nullopt};
+      if (const auto stored = load_le<uint32_t>(value.data() + 20)) stretch.records = stored - 1;
     }
     if (!page->more) return;
   }
@@ -82,6 +83,7 @@ void TimeIndex::add(const GroupId& group, const EntryView& entry) {
   Stretch& stretch = at->second;
   stretch.end = entry.header.next_offset();
   stretch.bytes += entry.whole.size();
+  if (stretch.records && entry.header.has_records()) *stretch.records += entry.header.record_count;
   // A lookup finds only records, so a marker's timestamp must not be the highest.
   if (const auto batch = decode_batch_header(entry.body);
       batch.ok() && entry.header.kind == EntryKind::kData) {
@@ -97,6 +99,13 @@ std::optional<std::pair<Offset, TimeIndex::Stretch>> TimeIndex::find(const Group
   auto at = log->second.stretches.upper_bound(offset);
   if (at == log->second.stretches.begin() || (--at)->second.end <= offset) return std::nullopt;
   return *at;
+}
+
+Offset TimeIndex::next_after(const GroupId& group, Offset offset) const {
+  const auto log = logs_.find(group);
+  if (log == logs_.end()) return Offset{UINT64_MAX};
+  const auto next = log->second.stretches.upper_bound(offset);
+  return next == log->second.stretches.end() ? Offset{UINT64_MAX} : next->first;
 }
 
 void TimeIndex::prune(const GroupId& group) {
@@ -126,7 +135,9 @@ void TimeIndex::save() {
     std::vector<uint8_t> value(kStretchValueBytes);
     store_le(value.data(), found->second.end.value);
     store_le(value.data() + 8, found->second.max_timestamp_ms);
-    store_le(value.data() + 16, found->second.bytes);
+    store_le(value.data() + 16, static_cast<uint32_t>(found->second.bytes));
+    if (const auto records = found->second.records; records && *records < UINT32_MAX)
+      store_le(value.data() + 20, static_cast<uint32_t>(*records + 1));
     batch.put(std::string(text_of(key)), Bytes::take(std::move(value)));
   }
   if (batch.changes().empty()) return;

@@ -1,4 +1,4 @@
-// TimeIndex: the highest record timestamp in each stretch of each local log.
+// TimeIndex: the highest timestamp and the number of records in each stretch of each local log.
 #pragma once
 
 #include <map>
@@ -29,6 +29,7 @@ class TimeIndex {
     Offset end;
     int64_t max_timestamp_ms = INT64_MIN;
     uint64_t bytes = 0;
+    std::optional<uint64_t> records = 0;  ///< nothing: an older version has saved it
   };
 
   /// Loads the index. Waits for the disk.
@@ -46,6 +47,8 @@ class TimeIndex {
   void add(const GroupId& group, const EntryView& entry);
   /// The stretch that holds `offset`, with its first offset.
   std::optional<std::pair<Offset, Stretch>> find(const GroupId& group, Offset offset) const;
+  /// The first offset of the next stretch after `offset`; the highest offset if there is none.
+  Offset next_after(const GroupId& group, Offset offset) const;
 
  private:
   struct Log {

@@ -21,7 +21,7 @@ auto damage_of(const std::set<wire::DamagedEntries>& all, Uid uid) {
 // What the lost replicas had given out behind `end` is not given out again: the log goes on at a
 // round number, at least a thousand million further.
 uint32_t offsets_given_up(Offset end) {
-  constexpr uint64_t kRound = 1'000'000'000;
+  constexpr uint64_t kRound = kLossMarkerOffsets;
   return static_cast<uint32_t>(2 * kRound - end.value % kRound);
 }
 

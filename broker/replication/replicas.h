@@ -307,6 +307,7 @@ constexpr uint64_t kMendTickets = 7ull << 56;
 constexpr uint64_t kListTickets = 8ull << 56;
 constexpr uint64_t kTimeTickets = 9ull << 56;
 constexpr uint64_t kCompactionTickets = 10ull << 56;
+constexpr uint64_t kCountTickets = 11ull << 56;
 constexpr uint64_t ticket_owner(uint64_t ticket) { return ticket & (0xffull << 56); }
 
 }  // namespace strandlog::broker

@@ -46,6 +46,7 @@ class AdminCore {
   Result<void> write_off(const std::string& topic, int32_t partition);
   Result<std::vector<GroupDescription>> list_groups();
   Result<GroupDescription> describe_group(const std::string& name);
+  Result<std::map<TopicPartition, PartitionLag>> group_lag(const std::string& name);
   Result<void> delete_group(const std::string& name);
   Result<void> set_offsets(const std::string& group,
                            const std::map<TopicPartition, int64_t>& offsets);
@@ -64,6 +65,9 @@ class AdminCore {
     std::vector<BrokerId> coordinators;  ///< by partition of the groups' topic
   };
   Result<Topics> all_topics();
+  Result<wire::GroupState> group_state(const std::string& name);
+  Result<void> count_lag(const std::set<TopicPartition>& led,
+                         std::map<TopicPartition, PartitionLag>& lags);
   static GroupDescription described(const wire::GroupState& group, const Topics& topics);
   Result<wire::MetadataAnswer::Topic> await_leaders(const std::string& name);
   /// A partition with the address of its leader, empty when none is known.

@@ -3,6 +3,8 @@
 
 #include "client/admin/admin_core.h"
 #include "client/lookup/coordinator.h"
+#include "client/lookup/leader_rounds.h"
+#include "client/lookup/offset_lookup.h"
 #include "client/rpc/error.h"
 
 namespace strandlog::client {
@@ -69,6 +71,12 @@ Result<std::vector<GroupDescription>> AdminCore::list_groups() {
 Result<GroupDescription> AdminCore::describe_group(const std::string& name) {
   auto topics = all_topics();
   if (!topics.ok()) return topics.error();
+  const auto group = group_state(name);
+  if (!group.ok()) return group.error();
+  return described(*group, *topics);
+}
+
+Result<wire::GroupState> AdminCore::group_state(const std::string& name) {
   auto answer = ask_coordinator(port_, name, wire::DescribeGroupsRequest{0, {name}},
                                 timeouts_.request_ms, false);
   const bool has_none = !answer.ok() && answer.error().code == Code::kNotFound;
@@ -83,7 +91,60 @@ Result<GroupDescription> AdminCore::describe_group(const std::string& name) {
         strandlog::Code::kNotFound,
         "group \"" + name + "\" expired: it was unused for longer than offsets.retention");
   }
-  return described(group, *topics);
+  return group;
+}
+
+Result<std::map<TopicPartition, PartitionLag>> AdminCore::group_lag(const std::string& name) {
+  const auto group = group_state(name);
+  if (!group.ok()) return group.error();
+  const auto known = metadata({.topics = {}, .all = true, .complete = true});
+  if (!known.ok()) return known.error();
+  std::map<TopicId, const wire::MetadataAnswer::Topic*> topics;
+  for (const auto& topic : known->topics) topics[topic.id] = &topic;
+  const auto partitions_of = [&](const TopicId& id) {
+    return topics.contains(id) ? topics.at(id)->partitions.size() : 0;
+  };
+  std::map<TopicPartition, PartitionLag> lags;
+  std::set<TopicPartition> led;
+  for (const auto& [where, position] : wire::positions_of(*group, partitions_of)) {
+    const auto& topic = *topics.at(where.topic);
+    const TopicPartition named{topic.name, static_cast<int32_t>(where.partition)};
+    lags[named].member = position.member;
+    if (position.committed) lags[named].committed = static_cast<int64_t>(position.committed->value);
+    if (topic.partitions[where.partition].leader != BrokerId{}) led.insert(named);
+  }
+  if (const auto counted = count_lag(led, lags); !counted.ok()) return counted.error();
+  return lags;
+}
+
+Result<void> AdminCore::count_lag(const std::set<TopicPartition>& led,
+                                  std::map<TopicPartition, PartitionLag>& lags) {
+  const auto offset = [](int64_t number) { return Offset{static_cast<uint64_t>(number)}; };
+  const auto from = [&](const TopicPartition& where) {
+    return offset(lags.at(where).committed.value_or(0));
+  };
+  const auto set = [&](const TopicPartition& where, Offset end, uint64_t records) {
+    lags.at(where).end = static_cast<int64_t>(end.value);
+    lags.at(where).lag = static_cast<int64_t>(records);
+    return true;
+  };
+  LeaderRounds<wire::CountRecordsRequest, wire::CountRecordsAnswer> rounds(
+      port_, timeouts_.request_ms,
+      [&](auto& request, const auto& where, const TopicPartition& named) {
+        request.items.push_back({where, from(named)});
+      },
+      [&](const TopicPartition& where, const auto& item) {
+        return set(where, item.end, item.records);
+      });
+  const auto failure = rounds.run(led);
+  if (!failure) return {};
+  if (failure->code != Code::kUnsupported) return *failure;
+  const auto ends = look_up_ends(port_, {led.begin(), led.end()}, timeouts_.request_ms);
+  if (!ends.ok()) return ends.error();
+  for (const auto& [where, log] : *ends)
+    set(where, offset(log.end),
+        wire::offsets_between(from(where), offset(log.start), offset(log.end)));
+  return {};
 }
 
 Result<void> AdminCore::delete_group(const std::string& name) {

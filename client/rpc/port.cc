@@ -29,6 +29,7 @@ template Result<wire::StatusAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::FoundAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::MetadataAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::ListOffsetsAnswer> body_of(const Reply&, const std::string&);
+template Result<wire::CountRecordsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::OffsetsForTimesAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::FetchAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::DescribePartitionsAnswer> body_of(const Reply&, const std::string&);

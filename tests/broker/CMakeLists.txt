@@ -47,6 +47,7 @@ strandlog_test(broker_test
     partition/list_offsets_test.cc
     partition/produce_test.cc
     partition/retention_test.cc
+    partition/record_counts_test.cc
     partition/time_lookups_test.cc
     partition/trim_request_test.cc
     repair/scrub_test.cc

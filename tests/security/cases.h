@@ -100,6 +100,9 @@ class Cases {
   List<wire::OffsetsForTimesRequest> of(Type<wire::OffsetsForTimesRequest>) const {
     return {{{{{where}}}, {topic(kDescribe)}}};
   }
+  List<wire::CountRecordsRequest> of(Type<wire::CountRecordsRequest>) const {
+    return {{{{{where}}}, {topic(kDescribe)}}};
+  }
   List<wire::DescribePartitionsRequest> of(Type<wire::DescribePartitionsRequest>) const {
     return {{{{where}}, {topic(kDescribe)}}, {{{wire::TopicPartition{}}}, {cluster(kDescribe)}}};
   }

@@ -193,6 +193,7 @@ std::vector<Request> sample_requests() {
       ListOffsetsRequest{},
       ListOffsetsRequest{{{where(1)}, {where(2), 1'700'000'000'000}}},
       CreateTopicRequest{},
+      CountRecordsRequest{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
       OffsetsForTimesRequest{{{{TopicId{{1}}, 2}, kMaxTimestamp}}},
       SetLogStartRequest{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
       ReassignRequest{{{{TopicId{{1}}, 2}, Reassignment::Action::kAssign, 3, {{1}, {kBig}}}, {}}},
@@ -291,6 +292,7 @@ std::vector<Answer> sample_answers() {
       described(),
       StatusAnswer{},
       EventsAnswer{},
+      CountRecordsAnswer{{{{}, std::nullopt, Offset{kBig}, 7}, {}}},
       OffsetsForTimesAnswer{{{{}, std::nullopt, Offset{kBig}, 0}, {}}},
       DescribeAccessAnswer{
           {sample_user()}, {{"admin"}}, {sample_acl()}, {{"", 1, 2, 3}}, sample_user().keys},

@@ -195,6 +195,14 @@ struct GroupDescription {
   std::map<TopicPartition, int64_t> offsets;  ///< committed: of the next records to read
 };
 
+/// How far a consumer group is behind in one partition.
+struct PartitionLag {
+  std::optional<int64_t> committed;  ///< without one, the lag counts from the log start
+  std::string member;
+  std::optional<int64_t> end = {};  ///< nothing, like `lag`, while the partition has no leader
+  std::optional<int64_t> lag = {};  ///< in records; offsets that never held one do not count
+};
+
 /// A transactional ID and its last transaction.
 struct TransactionDescription {
   std::string id;
@@ -311,6 +319,8 @@ class STRANDLOG_API Admin {
   Result<std::vector<GroupDescription>> list_groups();
   /// kNotFound when it has neither members nor offsets.
   Result<GroupDescription> describe_group(const std::string& name);
+  /// For every partition of the topics in which the group has an offset or an assignment.
+  Result<std::map<TopicPartition, PartitionLag>> group_lag(const std::string& name);
   /// With its offsets. kConflict while it has members.
   Result<void> delete_group(const std::string& name);
   /// Where its consumers begin next time. kConflict while it has members.

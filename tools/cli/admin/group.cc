@@ -1,6 +1,4 @@
 // group: consumers that share topics, and how far they have come.
-#include <set>
-
 #include "base/printable.h"
 #include "tools/cli/frame/ask.h"
 
@@ -32,28 +30,6 @@ Result<Exit> list_groups(Invocation& invocation) {
   report.table = table.text();
   invocation.print(report);
   return Exit::kDone;
-}
-
-struct Row {
-  std::string member;
-  std::optional<int64_t> offset;
-};
-
-using Ends = std::map<TopicPartition, client::Ends>;
-
-/// Of partitions that have a leader now, confirmed by a majority.
-Result<Ends> ends_of(client::Client& client, const std::map<TopicPartition, Row>& rows) {
-  std::set<std::string> topics;
-  for (const auto& [where, row] : rows) topics.insert(where.topic);
-  std::vector<TopicPartition> led;
-  for (const std::string& name : topics) {
-    ASSIGN(const auto topic, lift(client.admin().describe_topic(name)));
-    for (const auto& one : topic.partitions) {
-      if (one.leader && rows.contains({name, one.partition})) led.push_back({name, one.partition});
-    }
-  }
-  if (led.empty()) return Ends{};
-  return log_ends(client, led);
 }
 
 Json members_of(const client::GroupDescription& group) {
@@ -94,30 +70,19 @@ Result<Exit> describe_group(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   const auto group = lift(client.admin().describe_group(invocation.positionals[0]));
   if (!group.ok()) return explained(invocation, group.error(), "group list");
-  std::map<TopicPartition, Row> rows;
-  for (const auto& [where, offset] : group->offsets) rows[where].offset = offset;
-  for (const auto& member : group->members) {
-    for (const TopicPartition& where : member.partitions) rows[where].member = member.id;
-  }
-  ASSIGN(const auto ends, ends_of(client, rows));
+  ASSIGN(const auto rows, lift(client.admin().group_lag(group->name)));
   Json partitions = Json::array();
   Report report;
   Table table({"PARTITION", "OFFSET", "END", "LAG", "MEMBER"});
   for (const auto& [where, row] : rows) {
-    const auto known = ends.find(where);
-    std::optional<int64_t> end, lag;
-    if (known != ends.end()) {
-      end = known->second.end;
-      lag = *end - row.offset.value_or(known->second.start);
-    }
     partitions.push_back({{"topic", where.topic},
                           {"partition", where.partition},
-                          {"offset", or_null(row.offset)},
-                          {"end", or_null(end)},
-                          {"lag", or_null(lag)},
+                          {"offset", or_null(row.committed)},
+                          {"end", or_null(row.end)},
+                          {"lag", or_null(row.lag)},
                           {"member", row.member}});
     report.names.push_back(name_of(where));
-    table.add({name_of(where), or_dash(row.offset), or_dash(end), or_dash(lag),
+    table.add({name_of(where), or_dash(row.committed), or_dash(row.end), or_dash(row.lag),
                row.member.empty() ? "-" : row.member});
   }
   report.document = {{"group", group->name},

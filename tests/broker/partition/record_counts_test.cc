@@ -1,0 +1,70 @@
+// RecordCounts against a model, in a log with markers and the gaps of forced recoveries.
+#include "broker/partition/record_counts.h"
+
+#include <gtest/gtest.h>
+
+#include "store/state/memory_state_store.h"
+#include "tests/broker/broker_one.h"
+
+namespace strandlog::broker {
+namespace {
+
+class RecordCountsTest : public BrokerOne {
+ protected:
+  RecordCountsTest() : BrokerOne(small_segments()) {
+    create_topic({spec_.group});
+    elect();
+  }
+  void append(EntryKind kind, uint32_t offsets, const std::vector<uint8_t>& body) {
+    const Offset first = replicas_.propose(replica(), kind, offsets, body, 0).value().base_offset;
+    for (uint32_t i = 0; kind == EntryKind::kData && i < offsets; ++i)
+      records_.push_back(first.plus(i));
+    follow();
+  }
+  void fill(bool has_transactions) {
+    BatchBuilder builder;
+    for (int i = 0; i < 3; ++i) CHECK(builder.add({.value = view_of(std::string(900, 'x'))}).ok());
+    for (uint64_t serial = 1; serial <= 30; ++serial) {
+      append(EntryKind::kData, 3, *builder.build(Codec::kNone));
+      if (has_transactions)
+        append(EntryKind::kMarker, 1, store::Marker{7, 0, serial, true}.encode(0));
+      if (serial % 12 == 0) append(EntryKind::kLossMarker, 1'999'999'000, {});
+    }
+  }
+  /// Each count begins once with an empty index, and once with what the earlier ones have left.
+  void expect_exact_counts() {
+    store::MemoryStateStore state;
+    TimeIndex kept(turn_, *store_, state, replicas_);
+    for (size_t i = 0; i < records_.size(); ++i) {
+      TimeIndex empty(turn_, *store_, state, replicas_);
+      for (TimeIndex* index : {&empty, &kept})
+        ASSERT_EQ(count(*index, records_[i].plus(1)), records_.size() - i - 1) << i;
+    }
+    EXPECT_EQ(count(kept, {}), records_.size());
+  }
+  uint64_t count(TimeIndex& index, Offset from) {
+    RecordCounts counts(turn_, *store_, replicas_, locator_, index);
+    counts.handle(client(1), {{{partition(0), from}}}, 1000);
+    for (int i = 0; i < 1000 && responder_.answers.empty(); ++i) {
+      counts.run();
+      poll();
+      for (const auto& done : std::exchange(reads_, {})) counts.on_read(done);
+    }
+    return std::get<wire::CountRecordsAnswer>(answers().at(0).body).items.at(0).records;
+  }
+
+  std::vector<Offset> records_;
+};
+
+TEST_F(RecordCountsTest, LeavesOutTheGapsOfForcedRecoveries) {
+  fill(false);
+  expect_exact_counts();
+}
+
+TEST_F(RecordCountsTest, LeavesOutTransactionMarkers) {
+  fill(true);
+  expect_exact_counts();
+}
+
+}  // namespace
+}  // namespace strandlog::broker
