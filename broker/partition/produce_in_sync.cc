@@ -7,7 +7,7 @@
 namespace strandlog::broker {
 
 size_t Produce::needed_replicas(const Replica& leader) const {
-  const CatalogTopic* topic = catalog_.topic(leader.spec.topic);
+  const CatalogTopic* topic = catalog_.stored_topic(leader.spec.topic);
   const auto wanted = topic
                           ? setting_of(catalog_.settings_of(*topic, config_.id), kMinInSyncReplicas)
                           : std::nullopt;

@@ -43,7 +43,7 @@ void SimCluster::expect_deleted_replicas_kept() {
     for (const auto& [id, topic] : catalog.deleted_topics()) {
       for (const broker::CatalogPartition& partition : topic.partitions) {
         for (const wire::CatalogReplica& replica : partition.replicas) {
-          if (replica.broker != one->shard().config().id || catalog.is_lost(replica) ||
+          if (replica.broker != one->config().id || catalog.is_lost(replica) ||
               !partition.created || one->shard().state() != "ready")
             continue;
           const auto stored = one->store().replicas().find(replica.uid);
