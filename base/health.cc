@@ -52,6 +52,19 @@ bool judge_disk(HealthVerdict& health, const std::string& who, const HealthFacts
   return free < kLittleSpace;
 }
 
+void judge_certificates(HealthVerdict& health, const std::string& who,
+                        const HealthFacts::Status& status) {
+  if (const uint64_t stage = counter(status, "tls_certificate_expiring", 0); stage > 0)
+    worsen(
+        health, HealthState::kDegraded,
+        who + " has a certificate in its chain that " + (stage > 1 ? "expired" : "expires") +
+            " on " +
+            utc_text(static_cast<int64_t>(counter(status, "tls_certificate_expiry_seconds", 0))));
+  if (counter(status, "security_files_refused", 0) > 0)
+    worsen(health, HealthState::kDegraded,
+           who + " cannot use its changed security files, and would not restart: see its log");
+}
+
 /// Adds what one living broker says; true when its disk is full.
 bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
                   const Result<HealthFacts::Status>& status) {
@@ -79,6 +92,7 @@ bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
   if (counter(*status, "replicas_held_as_copies", 0) > 0 ||
       counter(*status, "stopped_at_unsupported_entry", 0) > 0)
     worsen(health, HealthState::kDegraded, who + " is not ready: " + status->state);
+  judge_certificates(health, who, *status);
   return judge_disk(health, who, *status);
 }
 

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdio>
+#include <ctime>
 
 namespace strandlog {
 
@@ -24,6 +25,15 @@ std::string human_bytes(uint64_t bytes) {
     ++unit;
   }
   return fixed(value, unit == 0 ? 0 : 1) + " " + kUnits[unit];
+}
+
+std::string utc_text(int64_t seconds) {
+  const auto time = static_cast<std::time_t>(seconds);
+  std::tm parts{};
+  gmtime_r(&time, &parts);
+  std::string text(40, '\0');
+  text.resize(std::strftime(text.data(), text.size(), "%F %T UTC", &parts));
+  return text;
 }
 
 }  // namespace strandlog

@@ -13,6 +13,14 @@ namespace strandlog {
 
 using StreamId = Id<struct StreamTag>;  ///< one accepted connection; never reused
 
+/// Whom a client's verified certificate stands for. Both are empty if the client has sent none.
+struct ClientCertificate {
+  std::string user = {};
+  std::string flaw = {};  ///< why it stands for nobody
+
+  bool was_sent() const { return !user.empty() || !flaw.empty(); }
+};
+
 struct StreamEvent {
   enum class Kind {
     kOpened,    ///< may be read and written
@@ -24,7 +32,7 @@ struct StreamEvent {
   // Only for kOpened.
   std::string peer_host;
   bool is_encrypted = false;
-  std::string certificate_name = {};  ///< the common name of a verified client certificate
+  ClientCertificate certificate = {};
 };
 
 /// Accepts connections and moves their bytes. It buffers no more than a socket does, so a user that

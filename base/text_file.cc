@@ -127,4 +127,17 @@ Result<std::string> read_text_file(const std::string& path, const std::string& w
   return text;
 }
 
+Result<std::string> read_password_file(const std::string& path, const std::string& what) {
+  const auto refused = [&](const char* why) { return Error{Code::kInvalidArgument, what + why}; };
+  auto text = read_text_file(path, what);
+  if (!text.ok())
+    return refused(": cannot read the file as text; give the path of a file in UTF-8 or UTF-16");
+  while (text->ends_with('\n')) text->pop_back();
+  // Clients send passwords in UTF-8, so another encoding would store one that nobody can type.
+  if (!is_utf8(*text) || text->find('\0') != std::string::npos)
+    return refused(": the file is not UTF-8; save it as UTF-8");
+  if (text->find('\n') != std::string::npos) return refused(": the file must have one line");
+  return text;
+}
+
 }  // namespace strandlog

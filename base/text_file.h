@@ -40,4 +40,8 @@ class TextDecoder {
 /// profile". kNotFound if it does not exist, kInvalidArgument for other reasons.
 Result<std::string> read_text_file(const std::string& path, const std::string& what);
 
+/// The only line of a text file. Errors name `what`, and neither the content nor the path, which
+/// may be a password given by mistake.
+Result<std::string> read_password_file(const std::string& path, const std::string& what);
+
 }  // namespace strandlog

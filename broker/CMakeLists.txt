@@ -186,6 +186,7 @@ add_executable(strandlogd
   daemon/ports.cc
   daemon/runtime_settings.cc
   daemon/security_files.cc
+  daemon/security_settings.cc
   daemon/service_manager.cc
   daemon/settings.cc
   daemon/worker_thread.cc)

@@ -47,8 +47,10 @@ strandlog_library(wire SHAREABLE
 set_source_files_properties(zmq_transport.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 if(NOT STRANDLOG_CLIENT_ONLY)
-  strandlog_library(stream_server SOURCES stream/tcp_server.cc stream/tls_context.cc stream/tls_server.cc
-    DEPS wire base OpenSSL::SSL)
+  strandlog_library(stream_server
+    SOURCES stream/principal_rules.cc stream/tcp_server.cc stream/tls_context.cc stream/tls_files.cc stream/tls_server.cc
+    DEPS wire base OpenSSL::SSL
+    PRIVATE_DEPS PkgConfig::RE2)
   strandlog_library(http_target SOURCES http/target.cc DEPS base)
   add_subdirectory(kafka)
 endif()

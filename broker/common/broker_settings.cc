@@ -21,6 +21,11 @@ Option bytes_option(std::string name, std::string fallback, int64_t min, int64_t
           .help = std::move(help)};
 }
 
+Option text_option(std::string name, std::string unit, std::string help,
+                   OptionType type = OptionType::kString) {
+  return {.name = std::move(name), .type = type, .unit = std::move(unit), .help = std::move(help)};
+}
+
 // clang-format 14 breaks the fold expressions.
 // clang-format off
 /// `path` leads from BrokerConfig to a field, through pointers to members.
@@ -142,13 +147,27 @@ const std::vector<BrokerSetting>& broker_settings() {
       {{.name = "ssl.key.location",
         .type = OptionType::kString,
         .unit = "FILE",
-        .help = "that certificate's unencrypted key, in PEM (default: tls.key in security.dir)"},
+        .help = "that certificate's key, in PEM (default: tls.key in security.dir)"},
        kReadByCode},
       {{.name = "ssl.ca.location",
         .type = OptionType::kString,
         .unit = "FILE",
         .help = "the authorities that sign client certificates; empty: clients are not asked for "
                 "one (default: ca.pem in security.dir)"},
+       kReadByCode},
+      {text_option("ssl.key.password.location", "FILE",
+                   "a file with the password of an encrypted ssl.key.location"),
+       kReadByCode},
+      {{.name = "ssl.principal.source",
+        .type = OptionType::kChoice,
+        .fallback = "subject",
+        .choices = {"subject", "dns", "email", "uri"},
+        .help = "what names the user of a client certificate: its subject, or its subject "
+                "alternative names of one type"},
+       kReadByCode},
+      {text_option("ssl.principal.mapping.rules", "RULES",
+                   "Kafka's rules that turn those names into a user name (default: the subject's "
+                   "common name, or the first alternative name)"),
        kReadByCode},
       {{.name = "http.metrics.open",
         .type = OptionType::kBool,

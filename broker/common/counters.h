@@ -126,7 +126,13 @@ inline constexpr StatusMetric kStatusMetrics[] = {
     {"tls_handshakes_failed_total", "tls_handshakes_failed_total",
      "Failed TLS handshakes on the Kafka port."},
     {"tls_certificate_expiry_seconds", "tls_certificate_expiry_seconds",
-     "When the broker's certificate expires, in seconds since 1970; 0 without security."},
+     "When the first certificate in the broker's chains expires, in seconds since 1970; 0 without "
+     "security."},
+    {"tls_certificate_expiring", "tls_certificate_expiring",
+     "1 if that certificate has less than 14 days and a sixth of its lifetime left; 2 if it has "
+     "expired."},
+    {"security_files_refused", "security_files_refused",
+     "Changed key and certificate files that the broker cannot use."},
     {"log_lines_dropped_total", "log_lines_dropped_total",
      "Log lines that were dropped because stderr was too slow."},
     {"feature_level", "feature_level", "The cluster's feature level."},

@@ -109,8 +109,14 @@ Result<void> Ports::refresh() {
   if (kafka_tls_)
     shard_->set_counter(counter_name("tls_handshakes_failed_total"),
                         kafka_tls_->failed_handshakes());
-  shard_->set_counter(counter_name("tls_certificate_expiry_seconds"),
-                      static_cast<uint64_t>(files_->tls()->expires_at()));
+  const auto [from, until] = files_->validity();
+  // Tools such as cert-manager renew a certificate when a third of its lifetime is left.
+  constexpr int64_t kWarningSeconds = int64_t{14} * 86'400;
+  const int64_t left = until - clock_.wall_ms() / 1000;
+  const bool is_expiring = left < std::min(kWarningSeconds, (until - from) / 6);
+  shard_->set_counter(counter_name("tls_certificate_expiry_seconds"), static_cast<uint64_t>(until));
+  shard_->set_counter(counter_name("tls_certificate_expiring"), left < 0 ? 2 : is_expiring ? 1 : 0);
+  shard_->set_counter(counter_name("security_files_refused"), files_->refused());
   return apply_keys();
 }
 

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "base/background_thread.h"
 #include "base/log.h"
-#include "base/text_file.h"
+#include "base/system_env.h"
 
 namespace strandlog::broker {
 namespace {
@@ -16,14 +17,10 @@ constexpr std::chrono::seconds kWatchInterval{1};
 std::string digest_of_files(std::initializer_list<std::string> paths) {
   std::string all;
   for (const std::string& path : paths) {
-    const auto text = read_text_file(path, "a file");
+    const auto text = wire::read_tls_file(path);
     all += security::digest(security::Hash::kSha256, text.ok() ? *text : "");
   }
   return all;
-}
-
-std::string digest_of_files(const wire::TlsFiles& files) {
-  return digest_of_files({files.certificate, files.key, files.authorities});
 }
 
 Result<void> check_broker_keys(const security::KeyFile& keys, BrokerId self,
@@ -54,10 +51,9 @@ void report_reload(const char* what, const Result<void>& outcome) {
 
 Result<std::unique_ptr<SecurityFiles>> SecurityFiles::load(SecurityPaths paths, BrokerId self) {
   std::unique_ptr<SecurityFiles> files(new SecurityFiles(std::move(paths), self));
-  files->keys_digest_ = digest_of_files({files->paths_.keys});
-  files->tls_digest_ = digest_of_files(files->paths_.tls);
+  files->digests_ = files->digests();
   TRY(files->load_keys());
-  TRY(files->load_tls());
+  for (size_t place = 0; place < files->tls_.size(); ++place) TRY(files->load_tls(place));
   return files;
 }
 
@@ -79,9 +75,22 @@ std::shared_ptr<const security::KeyFile> SecurityFiles::keys() const {
   return keys_;
 }
 
-std::shared_ptr<const wire::TlsContext> SecurityFiles::tls() const {
+std::shared_ptr<const wire::TlsContext> SecurityFiles::tls(size_t place) const {
   const std::lock_guard lock(mutex_);
-  return tls_;
+  return tls_.at(place);
+}
+
+wire::Validity SecurityFiles::validity() const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::min(tls_, {}, [](const auto& one) { return one->validity().until; })
+      ->validity();
+}
+
+std::vector<std::string> SecurityFiles::digests() const {
+  std::vector<std::string> all = {digest_of_files({paths_.keys})};
+  for (const wire::TlsFiles& tls : paths_.tls)
+    all.push_back(digest_of_files({tls.certificate, tls.key, tls.authorities, tls.key_password}));
+  return all;
 }
 
 Result<void> SecurityFiles::load_keys() {
@@ -92,25 +101,30 @@ Result<void> SecurityFiles::load_keys() {
   return {};
 }
 
-Result<void> SecurityFiles::load_tls() {
-  ASSIGN(auto context, wire::TlsContext::load(paths_.tls));
+Result<void> SecurityFiles::load_tls(size_t place) {
+  ASSIGN(auto context, wire::TlsContext::load(paths_.tls[place], paths_.principals,
+                                              SystemClock().wall_ms() / 1000));
   const std::lock_guard lock(mutex_);
-  tls_ = std::move(context);
+  tls_[place] = std::move(context);
   return {};
 }
 
+// Refused files are tried again, because a certificate may only be a moment early.
 void SecurityFiles::watch() {
-  const auto has_changed = [](std::string& known, const std::string& now) {
-    return std::exchange(known, now) != now;
-  };
+  std::set<size_t> refused;
   for (;;) {
     if (std::unique_lock lock(mutex_);
         stop_.wait_for(lock, kWatchInterval, [this] { return is_stopping_; }))
       return;
-    if (has_changed(keys_digest_, digest_of_files({paths_.keys})))
-      report_reload("keys", load_keys());
-    if (has_changed(tls_digest_, digest_of_files(paths_.tls)))
-      report_reload("certificates", load_tls());
+    const auto before = std::exchange(digests_, digests());
+    for (size_t i = 0; i < digests_.size(); ++i) {
+      const bool has_changed = before[i] != digests_[i];
+      if (refused.erase(i) == 0 && !has_changed) continue;
+      const auto outcome = i == 0 ? load_keys() : load_tls(i - 1);
+      if (has_changed || outcome.ok()) report_reload(i == 0 ? "keys" : "certificates", outcome);
+      if (!outcome.ok()) refused.insert(i);
+    }
+    refused_ = refused.size();
   }
 }
 

@@ -21,15 +21,6 @@ namespace {
 
 bool is_loopback(const std::string& ip) { return ip.starts_with("127.") || ip == "[::1]"; }
 
-/// `error` with the setting and the place where it was given, such as "broker.conf:3".
-Error located(const OptionValues& values, const std::string& name, const std::string& text) {
-  const OptionValue* value = values.find(name);
-  const bool is_given = value != nullptr && value->origin != Origin::kDefault;
-  const bool is_flag = is_given && value->origin == Origin::kFlag;
-  return {Code::kInvalidArgument,
-          (is_given && !is_flag ? value->where + ": " : "") + name + ": " + text};
-}
-
 bool is_wildcard(const std::string& host) {
   return host == "0.0.0.0" || host == "[::]" || host == "*";
 }
@@ -108,37 +99,6 @@ Result<void> read_http_settings(const OptionValues& values, Settings& settings) 
   return {};
 }
 
-Result<void> read_security_settings(const OptionValues& values, Settings& settings) {
-  if (!values.has("security.dir")) {
-    // A broker must not run in plaintext while its operator believes otherwise.
-    for (const char* name :
-         {"security.mode", "ssl.certificate.location", "ssl.key.location", "ssl.ca.location"}) {
-      if (values.has(name) && values.origin(name) != Origin::kDefault)
-        return located(values, name, "set security.dir too");
-    }
-    return {};
-  }
-  const std::string& directory = values.text("security.dir");
-  if (directory.empty()) return located(values, "security.dir", "the path is empty");
-  const auto path = [&](const char* name, const char* file) {
-    return values.has(name) ? values.text(name) : directory + "/" + file;
-  };
-  settings.security_paths = {
-      directory + "/broker.key",
-      {path("ssl.certificate.location", "tls.pem"), path("ssl.key.location", "tls.key"),
-       path("ssl.ca.location", "ca.pem")}};
-  const std::string& mode = values.text("security.mode");
-  settings.broker.security.mode = mode == "prepare"  ? SecurityMode::kPrepare
-                                  : mode == "switch" ? SecurityMode::kSwitch
-                                                     : SecurityMode::kRequired;
-  settings.has_open_metrics = values.flag("http.metrics.open");
-  for (const std::string& user : super_users_in(values)) {
-    if (const auto valid = security::check_user_name(user); !valid.ok())
-      return located(values, "super.users", valid.error().text);
-  }
-  return {};
-}
-
 Result<std::string> read_rack(const OptionValues& values) {
   const std::string rack = values.has("broker.rack") ? values.text("broker.rack") : "";
   if (rack.size() <= wire::kMaxRackBytes && printable(rack) == rack) return rack;
@@ -173,6 +133,14 @@ bool is_anywhere(const std::string& address) {
 }
 
 }  // namespace
+
+Error located(const OptionValues& values, const std::string& name, const std::string& text) {
+  const OptionValue* value = values.find(name);
+  const bool is_given = value != nullptr && value->origin != Origin::kDefault;
+  const bool is_flag = is_given && value->origin == Origin::kFlag;
+  return {Code::kInvalidArgument,
+          (is_given && !is_flag ? value->where + ": " : "") + name + ": " + text};
+}
 
 Result<Settings> settings_from(const OptionValues& values) {
   Settings settings;

@@ -29,4 +29,10 @@ struct Settings {
 /// names.
 Result<Settings> settings_from(const OptionValues& values);
 
+/// An error with the setting and the place where it was given, such as "broker.conf:3".
+Error located(const OptionValues& values, const std::string& name, const std::string& text);
+
+/// In security_settings.cc. It needs the Kafka listeners.
+Result<void> read_security_settings(const OptionValues& values, Settings& settings);
+
 }  // namespace strandlog::broker

@@ -65,8 +65,9 @@ Result<broker::Login> Logins::claim_of(const Request& request) {
       return session->second.login;
     return Error{Code::kDenied, "the session has ended: log in again"};
   }
-  if (!request.client.certificate_name.empty())
-    return broker::Login{request.client.certificate_name, std::nullopt};
+  const ClientCertificate& certificate = request.client.certificate;
+  if (!certificate.flaw.empty()) return Error{Code::kDenied, certificate.flaw};
+  if (certificate.was_sent()) return broker::Login{certificate.user, std::nullopt};
   return Error{Code::kDenied, "log in: send a user name and a password, or a client certificate"};
 }
 

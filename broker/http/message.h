@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/stream_server.h"
 #include "wire/http/target.h"
 
 namespace strandlog::http {
@@ -15,7 +16,7 @@ enum class Method { kGet, kPost, kDelete };  ///< HEAD counts as GET
 struct Client {
   std::string address;  ///< IP
   bool is_encrypted = false;
-  std::string certificate_name = {};  ///< the common name of a verified certificate
+  ClientCertificate certificate = {};
 };
 
 struct Request {

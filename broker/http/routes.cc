@@ -131,7 +131,7 @@ Result<Caller> Routes::caller_of(const Request& request) {
   const Caller anonymous{broker::Principal::served(security::kAnonymous, request.client.address)};
   const bool has_credentials =
       request.client.is_encrypted &&
-      (!request.authorization.empty() || !request.client.certificate_name.empty());
+      (!request.authorization.empty() || request.client.certificate.was_sent());
   if (admits_anonymous() && !has_credentials) return anonymous;
   if (policy_.has_open_metrics && !is_api(request.target.path)) return anonymous;
   if (!request.client.is_encrypted) return needs_tls();

@@ -195,12 +195,12 @@ void BeastServer::shake_hands(const ConnectionPtr& connection) {
   asio::ssl::context context(current->handle());
   connection->tls.emplace(connection->stream, context)
       .async_handshake(asio::ssl::stream_base::server, connection->input.data(),
-                       [this, connection](beast::error_code error, size_t used) {
+                       [this, connection, current](beast::error_code error, size_t used) {
                          if (error) return close(connection);
                          connection->input.consume(used);
                          connection->client.is_encrypted = true;
-                         connection->client.certificate_name =
-                             wire::verified_client_name(connection->tls->native_handle());
+                         connection->client.certificate =
+                             current->client_of(connection->tls->native_handle());
                          read(connection);
                        });
 }

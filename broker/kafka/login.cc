@@ -18,7 +18,7 @@ KafkaLogin::KafkaLogin(Backend& backend, PasswordChecker* passwords, const Strea
       passwords_(passwords),
       host_(opened.peer_host),
       is_encrypted_(opened.is_encrypted),
-      certificate_name_(opened.certificate_name),
+      certificate_(opened.certificate),
       deadline_(backend.now().plus_ms(kTimeoutMs)) {
   backend_.set_principal(Principal::served(security::kAnonymous, host_));
   if (!backend_.config().security.is_on()) state_ = State::kDone;
@@ -28,7 +28,7 @@ bool KafkaLogin::is_stranger() const {
   if (state_ == State::kDone) return false;
   if (state_ == State::kInSasl) return true;
   return !backend_.config().security.admits_anonymous() &&
-         !backend_.security().authenticator.is_valid({certificate_name_, std::nullopt});
+         !backend_.security().authenticator.is_valid({certificate_.user, std::nullopt});
 }
 
 Error KafkaLogin::refuse(const std::string& why) {
@@ -64,14 +64,17 @@ Result<void> KafkaLogin::admit(int16_t api_key) {
 }
 
 Result<void> KafkaLogin::admit_without_sasl() {
-  if (!certificate_name_.empty()) {
-    claimed_user_ = certificate_name_;
-    const Login login{certificate_name_, std::nullopt};
+  if (!certificate_.user.empty()) {
+    claimed_user_ = certificate_.user;
+    const Login login{certificate_.user, std::nullopt};
     if (backend_.security().authenticator.is_valid(login)) return accept(login);
-    return refuse("the certificate's common name is not a user who may log in with a certificate");
+    return refuse("the certificate names " + certificate_.user +
+                  ", who is not a user who may log in with a certificate");
   }
   if (!backend_.config().security.admits_anonymous())
-    return refuse("the client has neither used SASL nor sent a certificate");
+    return refuse(certificate_.was_sent()
+                      ? certificate_.flaw
+                      : "the client has neither used SASL nor sent a certificate");
   ++backend_.metrics().counters[counter_name("kafka_anonymous_logins_total")];
   state_ = State::kDone;
   return {};

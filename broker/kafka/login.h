@@ -51,7 +51,7 @@ class KafkaLogin {
   PasswordChecker* passwords_;
   const std::string host_;
   const bool is_encrypted_;
-  const std::string certificate_name_;
+  const ClientCertificate certificate_;
   const Time deadline_;
   State state_ = State::kNew;
   bool has_bare_tokens_ = false;

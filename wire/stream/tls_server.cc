@@ -54,6 +54,7 @@ class TlsServer::Session {
   TlsServer& server_;
   StreamEvent opened_;
   std::optional<uint8_t> first_byte_;  ///< read to recognize TLS, and not passed on yet
+  std::shared_ptr<const TlsContext> context_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
   std::vector<uint8_t> unsent_;
   bool is_broken_ = false;
@@ -85,7 +86,8 @@ BIO_METHOD* TlsServer::Session::bio_method() {
 }
 
 void TlsServer::Session::start_tls() {
-  ssl_.reset(SSL_new(server_.contexts_()->handle()));
+  context_ = server_.contexts_();
+  ssl_.reset(SSL_new(context_->handle()));
   BIO* bio = BIO_new(bio_method());
   CHECK(ssl_ && bio);
   BIO_set_data(bio, this);
@@ -106,7 +108,10 @@ Result<void> TlsServer::Session::outcome_of(int result) {
   const int reason = SSL_get_error(ssl_.get(), result);
   if (reason == SSL_ERROR_WANT_READ) return {};
   is_broken_ = true;
-  return Error{reason == SSL_ERROR_SSL ? Code::kDenied : Code::kClosed, take_tls_error()};
+  std::string why = take_tls_error();
+  if (const long verdict = SSL_get_verify_result(ssl_.get()); verdict != X509_V_OK)
+    why.append(": ").append(X509_verify_cert_error_string(verdict));
+  return Error{reason == SSL_ERROR_SSL ? Code::kDenied : Code::kClosed, why};
 }
 
 Result<bool> TlsServer::Session::shake_hands() {
@@ -126,7 +131,7 @@ Result<bool> TlsServer::Session::shake_hands() {
   if (!flushed.ok()) return flushed.error();
   if (result != 1) return false;
   opened_.is_encrypted = true;
-  opened_.certificate_name = verified_client_name(ssl_.get());
+  opened_.certificate = context_->client_of(ssl_.get());
   return true;
 }
 
@@ -134,6 +139,7 @@ Result<size_t> TlsServer::Session::read(MutableByteView into) {
   if (!ssl_) return read_raw(into);
   if (is_broken_) return Error{Code::kClosed, "the connection broke"};
   size_t count = 0;
+  ERR_clear_error();
   const int result = SSL_read_ex(ssl_.get(), into.data(), into.size(), &count);
   const bool is_alive = result == 1 || outcome_of(result).ok();
   // A read can produce a key update or an alert.

@@ -17,15 +17,7 @@ Result<std::string> read_password(const std::string& path) {
     const char* typed = ::getpass("password: ");
     return std::string(typed ? typed : "");
   }
-  auto text = read_text_file(path == "-" ? "/dev/stdin" : path, "the password file");
-  // The argument may be the password itself, so the error must not repeat it.
-  if (!text.ok())
-    return Error{Code::kInvalidArgument,
-                 "--password-file: cannot read the file as text; give a path, or - for stdin"};
-  while (text->ends_with('\n')) text->pop_back();
-  if (text->find('\n') != std::string::npos)
-    return Error{Code::kInvalidArgument, "--password-file: the file must have one line"};
-  return *text;
+  return read_password_file(path == "-" ? "/dev/stdin" : path, "--password-file");
 }
 
 Result<client::UserChange> requested_change(const Invocation& invocation) {

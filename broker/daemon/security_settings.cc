@@ -1,0 +1,59 @@
+// The daemon's settings for keys, certificates and logins.
+#include "broker/daemon/runtime_settings.h"
+#include "broker/daemon/settings.h"
+#include "wire/host_address.h"
+
+namespace strandlog::broker {
+namespace {
+
+std::string text_or(const OptionValues& values, const char* name, const std::string& fallback) {
+  return values.has(name) ? values.text(name) : fallback;
+}
+
+Result<wire::PrincipalMapping> read_principal_mapping(const OptionValues& values) {
+  using enum wire::PrincipalMapping::Source;
+  const auto rules =
+      wire::PrincipalRules::parse(text_or(values, "ssl.principal.mapping.rules", ""));
+  if (!rules.ok()) return located(values, "ssl.principal.mapping.rules", rules.error().text);
+  const std::map<std::string, wire::PrincipalMapping::Source> sources = {
+      {"subject", kSubject}, {"dns", kDns}, {"email", kEmail}, {"uri", kUri}};
+  return wire::PrincipalMapping{sources.at(values.text("ssl.principal.source")), *rules};
+}
+
+}  // namespace
+
+Result<void> read_security_settings(const OptionValues& values, Settings& settings) {
+  if (!values.has("security.dir")) {
+    // A broker must not run in plaintext while its operator believes otherwise.
+    for (const Option& option : daemon_options()) {
+      const std::string& name = option.name;
+      const bool needs_security = name == "security.mode" || name.find("ssl.") != std::string::npos;
+      if (needs_security && values.has(name) && values.origin(name) != Origin::kDefault)
+        return located(values, name, "set security.dir too");
+    }
+    return {};
+  }
+  const std::string& directory = values.text("security.dir");
+  if (directory.empty()) return located(values, "security.dir", "the path is empty");
+  SecurityPaths& paths = settings.security_paths;
+  paths.keys = directory + "/broker.key";
+  paths.tls.push_back({text_or(values, "ssl.certificate.location", directory + "/tls.pem"),
+                       text_or(values, "ssl.key.location", directory + "/tls.key"),
+                       text_or(values, "ssl.ca.location", directory + "/ca.pem"),
+                       text_or(values, "ssl.key.password.location", "")});
+  if (values.has("listen.kafka"))
+    paths.tls.front().hosts = {wire::parse_host_port(settings.broker.kafka.advertise)->host};
+  ASSIGN(paths.principals, read_principal_mapping(values));
+  const std::string& mode = values.text("security.mode");
+  settings.broker.security.mode = mode == "prepare"  ? SecurityMode::kPrepare
+                                  : mode == "switch" ? SecurityMode::kSwitch
+                                                     : SecurityMode::kRequired;
+  settings.has_open_metrics = values.flag("http.metrics.open");
+  for (const std::string& user : super_users_in(values)) {
+    if (const auto valid = security::check_user_name(user); !valid.ok())
+      return located(values, "super.users", valid.error().text);
+  }
+  return {};
+}
+
+}  // namespace strandlog::broker
