@@ -1,6 +1,7 @@
-// Key files and SASL messages.
+// Key files, rules for principals, and SASL messages.
 #include "base/security/key_file.h"
 #include "tests/fuzz/entries.h"
+#include "wire/stream/principal_rules.h"
 
 namespace strandlog::fuzz {
 
@@ -10,6 +11,8 @@ void feed_credentials(ByteView input) {
     CHECK(security::KeyFile::parse(file->reveal()).value() == *file);
   if (const auto plain = security::parse_plain(text); plain.ok())
     CHECK(text.ends_with(plain->password));
+  if (const auto rules = wire::PrincipalRules::parse(text); rules.ok())
+    CHECK(!rules->apply("CN=app,O=Example") || text.find("RULE:") != std::string_view::npos);
   // A line feed separates the client's two messages. No proof fits a key of zeroes.
   const size_t end = text.find('\n');
   auto scram = security::ScramServer::begin(text.substr(0, end));
