@@ -268,4 +268,12 @@ std::vector<std::string> split_list(std::string_view text) {
   return parts;
 }
 
+std::string uppercase(std::string_view text) {
+  std::string out(text);
+  for (char& letter : out) {
+    if (letter >= 'a' && letter <= 'z') letter = static_cast<char>(letter - 'a' + 'A');
+  }
+  return out;
+}
+
 }  // namespace strandlog

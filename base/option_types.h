@@ -33,6 +33,7 @@ std::string did_you_mean(std::string_view name, const std::vector<std::string>& 
 std::string_view trimmed(std::string_view text);
 /// With ASCII letters in lower case.
 std::string lowercase(std::string_view text);
+std::string uppercase(std::string_view text);
 /// The parts between commas, without surrounding blanks; empty parts are left out.
 std::vector<std::string> split_list(std::string_view text);
 

@@ -31,6 +31,7 @@ struct StreamEvent {
   StreamId stream;
   // Only for kOpened.
   std::string peer_host;
+  size_t listener = 0;  ///< which of the server's addresses has accepted it
   bool is_encrypted = false;
   ClientCertificate certificate = {};
 };

@@ -51,9 +51,15 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
   Self self{{config.id, store_id, config.advertise, config.advertise_peer},
             store.boot_epoch(),
             store.boot_id(),
-            {kVersion, config.supported_feature_level,
+            {kVersion,
+             config.supported_feature_level,
              std::min(config.supported_feature_level, config.max_feature_level),
-             config.kafka.advertise, config.rack}};
+             {},
+             config.rack}};
+  for (const KafkaEndpoint& listener : config.kafka.listeners) {
+    if (self.software.kafka_address.empty()) self.software.kafka_address = listener.advertise;
+    if (!listener.name.empty()) self.software.kafka_listeners[listener.name] = listener.advertise;
+  }
   std::unique_ptr<Shard> shard(new Shard(config, self, clock, random, store, state_store, transport,
                                          told, kafka_port, worker));
   shard->turn_.now = clock.now();

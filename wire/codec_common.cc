@@ -75,14 +75,25 @@ void put(const Software& software, schema::Software::Builder builder) {
   builder.setAllowedLevel(software.allowed_level);
   if (!software.kafka_address.empty()) builder.setKafkaAddress(text_ptr(software.kafka_address));
   if (!software.rack.empty()) builder.setRack(text_ptr(software.rack));
+  if (const auto& listeners = software.kafka_listeners; !listeners.empty())
+    put(listeners, builder.initKafkaListeners(count_of(listeners)));
 }
 Software get(schema::Software::Reader reader, Reading& reading) {
   constexpr size_t kMaxVersion = 64;
   constexpr size_t kMaxAddress = 255;
   if (reader.getSupportedLevel() == 0) return {};
-  return {reading.text(reader.getVersion()).substr(0, kMaxVersion), reader.getSupportedLevel(),
-          reader.getAllowedLevel(), reading.text(reader.getKafkaAddress()).substr(0, kMaxAddress),
-          reading.text(reader.getRack()).substr(0, kMaxRackBytes)};
+  auto listeners = get(reader.getKafkaListeners(), reading);
+  size_t kept = 0;
+  std::erase_if(listeners, [&](const auto& one) {
+    return one.first.size() > kMaxAddress || one.second.size() > kMaxAddress ||
+           ++kept > kMaxKafkaListeners;
+  });
+  return {reading.text(reader.getVersion()).substr(0, kMaxVersion),
+          reader.getSupportedLevel(),
+          reader.getAllowedLevel(),
+          reading.text(reader.getKafkaAddress()).substr(0, kMaxAddress),
+          reading.text(reader.getRack()).substr(0, kMaxRackBytes),
+          std::move(listeners)};
 }
 
 void put(const BrokerAddress& address, schema::BrokerAddress::Builder builder) {

@@ -19,6 +19,7 @@ constexpr size_t kMaxControlFrame = 4u << 20;  ///< a longer control frame is re
 constexpr size_t kFrameBytes = 13u << 20;
 constexpr size_t kLargeFrameBytes = 67u << 20;
 constexpr size_t kMaxBlobFrames = 1024;
+constexpr size_t kMaxKafkaListeners = 8;
 constexpr size_t kMaxRackBytes = 255;
 
 struct BrokerAddress {
@@ -34,8 +35,9 @@ struct Software {
   std::string version = kFirstVersion;
   uint32_t supported_level = kFirstFeatureLevel;
   uint32_t allowed_level = kFirstFeatureLevel;  ///< at most feature.level.max
-  std::string kafka_address = {};  ///< "HOST:PORT" of its Kafka listener; empty: it runs none
+  std::string kafka_address = {};  ///< "HOST:PORT" of its first Kafka listener; empty: none
   std::string rack = {};           ///< broker.rack; empty: none
+  std::map<std::string, std::string> kafka_listeners = {};  ///< the addresses of those with names
   bool operator==(const Software&) const = default;
 };
 

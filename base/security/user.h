@@ -15,6 +15,9 @@ constexpr size_t kMaxKeysPerUser = 8;
 /// Whoever has not authenticated. No user can have this name.
 constexpr const char* kAnonymous = "anonymous";
 
+/// Kafka's name for the clients of a PLAINTEXT listener on a secure cluster. ACLs apply to them.
+constexpr const char* kPlaintextUser = "ANONYMOUS";
+
 struct User {
   std::string name;
   std::vector<ScramCredential> passwords = {};  ///< at most one for each hash

@@ -14,7 +14,7 @@ void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request reques
     return to.fail(Code::kBusy, "10000 requests are already waiting for other brokers: retry");
   request.id = ++last_id_;
   if (to.principal.kind != Principal::Kind::kBroker)
-    request.on_behalf_of = {to.principal.name, to.principal.host};
+    request.on_behalf_of = {to.principal.name, to.principal.host, to.principal.is_external};
   const Bytes frame = wire::encode(request);
   if (frame.size() > kMaxBytes)
     return to.fail(Code::kTooLarge, "a forwarded request can have at most 3 MiB");
@@ -29,7 +29,7 @@ void Forwarder::on_message(const wire::PeerMessage& message) {
     auto request = wire::decode_request(frame);
     if (request.ok()) {
       if (const auto& caller = request->on_behalf_of)
-        to.principal = Principal::served(caller->user, caller->host);
+        to.principal = Principal::served(caller->user, caller->host, caller->is_external);
       dispatcher_.dispatch(to, std::move(*request), {});
     } else {
       to.fail(request.error().code, request.error().text);

@@ -11,13 +11,13 @@
 #include "base/ids.h"
 #include "base/security/key_file.h"
 #include "base/version.h"
+#include "broker/common/kafka_endpoint.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
 
 struct KafkaConfig {
-  std::string listen;     ///< HOST:PORT; empty: no listener
-  std::string advertise;  ///< what Kafka clients are told
+  std::vector<KafkaEndpoint> listeners;
   bool auto_creates_topics = false;
   uint32_t default_partitions = 1;
   int64_t min_session_ms = 6000;  ///< of classic group members

@@ -21,11 +21,19 @@ struct Principal {
   bool is_via_broker =
       false;  ///< a broker made the request, for itself or for a Kafka or HTTP client
   std::optional<std::string> client_id = {};  ///< of a Kafka client; it selects a quota
+  /// The catalog need not have this user: a listener or an identity provider has named it.
+  bool is_external = false;
 
   static Principal broker() { return {Kind::kBroker, "broker", {}, true}; }
   /// A user, or anonymous, for whom a broker makes requests.
-  static Principal served(const std::string& name, const std::string& host) {
-    return {name == security::kAnonymous ? Kind::kAnonymous : Kind::kUser, name, host, true};
+  static Principal served(const std::string& name, const std::string& host,
+                          bool is_external = false) {
+    return {name == security::kAnonymous ? Kind::kAnonymous : Kind::kUser,
+            name,
+            host,
+            true,
+            {},
+            is_external};
   }
 };
 

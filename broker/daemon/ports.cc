@@ -59,22 +59,30 @@ Result<void> Ports::listen(BrokerConfig& config, bool is_kafka_optional) {
 }
 
 Result<void> Ports::listen_for_kafka(KafkaConfig& kafka, bool is_optional) {
-  if (kafka.listen.empty()) return {};
-  auto server = wire::TcpServer::listen(kafka.listen, [configured = kafka.max_connections] {
+  std::vector<std::string> addresses;
+  for (const KafkaEndpoint& listener : kafka.listeners) addresses.push_back(listener.listen);
+  if (addresses.empty()) return {};
+  auto server = wire::TcpServer::listen(addresses, [configured = kafka.max_connections] {
     return std::min<size_t>(configured, max_connections(ListenerKind::kClient) / 2);
   });
   if (!server.ok()) {
     if (!is_optional) return server.error();
     LOG(kWarn, "not listening for Kafka clients: set listen.kafka to a free address",
         kv("why", server.error().text));
-    kafka.advertise.clear();
+    kafka.listeners.clear();
     return {};
   }
-  LOG(kInfo, "listening for Kafka clients", kv("listen", kafka.listen),
-      kv("advertise", kafka.advertise));
+  std::vector<wire::TlsSource> contexts;
+  for (const KafkaEndpoint& listener : kafka.listeners) {
+    LOG(kInfo, "listening for Kafka clients", kv("listen", listener.listen),
+        kv("advertise", listener.advertise));
+    wire::TlsSource& source = contexts.emplace_back();
+    if (listener.offers_tls())
+      source = [this, place = listener.tls_files] { return files_->tls(place); };
+  }
   kafka_ = std::move(*server);
   if (!files_) return {};
-  kafka_tls_.emplace(*kafka_, clock_, [this] { return files_->tls(); });
+  kafka_tls_.emplace(*kafka_, clock_, std::move(contexts));
   passwords_.emplace([this] { transport_.wake(); });
   return {};
 }

@@ -1,4 +1,5 @@
 // The daemon's settings for keys, certificates and logins.
+#include "broker/daemon/kafka_listeners.h"
 #include "broker/daemon/runtime_settings.h"
 #include "broker/daemon/settings.h"
 #include "wire/host_address.h"
@@ -18,6 +19,35 @@ Result<wire::PrincipalMapping> read_principal_mapping(const OptionValues& values
   const std::map<std::string, wire::PrincipalMapping::Source> sources = {
       {"subject", kSubject}, {"dns", kDns}, {"email", kEmail}, {"uri", kUri}};
   return wire::PrincipalMapping{sources.at(values.text("ssl.principal.source")), *rules};
+}
+
+/// A listener with a file of its own gets a set of its own, with the broker's other files.
+Result<void> read_listener_files(const OptionValues& values, Settings& settings) {
+  using wire::TlsFiles;
+  std::vector<TlsFiles>& sets = settings.security_paths.tls;
+  std::vector<KafkaEndpoint>& listeners = settings.broker.kafka.listeners;
+  for (const auto& [setting, file] :
+       {std::pair("listener.ssl.certificate.location", &TlsFiles::certificate),
+        std::pair("listener.ssl.key.location", &TlsFiles::key),
+        std::pair("listener.ssl.key.password.location", &TlsFiles::key_password),
+        std::pair("listener.ssl.ca.location", &TlsFiles::authorities)}) {
+    ASSIGN(const auto paths, values_by_listener(values, setting, listeners));
+    for (KafkaEndpoint& listener : listeners) {
+      if (!paths.contains(listener.name)) continue;
+      if (!listener.offers_tls())
+        return located(values, setting, "the listener " + listener.name + " does not use TLS");
+      if (listener.tls_files == 0) {
+        listener.tls_files = sets.size();
+        sets.push_back(sets.front());
+      }
+      sets[listener.tls_files].*file = paths.at(listener.name);
+    }
+  }
+  for (const KafkaEndpoint& listener : listeners) {
+    if (listener.offers_tls() && !settings.is_kafka_optional)
+      sets[listener.tls_files].hosts.push_back(wire::parse_host_port(listener.advertise)->host);
+  }
+  return {};
 }
 
 }  // namespace
@@ -41,8 +71,7 @@ Result<void> read_security_settings(const OptionValues& values, Settings& settin
                        text_or(values, "ssl.key.location", directory + "/tls.key"),
                        text_or(values, "ssl.ca.location", directory + "/ca.pem"),
                        text_or(values, "ssl.key.password.location", "")});
-  if (values.has("listen.kafka"))
-    paths.tls.front().hosts = {wire::parse_host_port(settings.broker.kafka.advertise)->host};
+  TRY(read_listener_files(values, settings));
   ASSIGN(paths.principals, read_principal_mapping(values));
   const std::string& mode = values.text("security.mode");
   settings.broker.security.mode = mode == "prepare"  ? SecurityMode::kPrepare

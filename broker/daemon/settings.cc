@@ -12,6 +12,7 @@
 #include "broker/common/broker_settings.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
+#include "broker/daemon/kafka_listeners.h"
 #include "broker/daemon/runtime_settings.h"
 #include "wire/common_messages.h"
 #include "wire/host_address.h"
@@ -27,8 +28,8 @@ bool is_wildcard(const std::string& host) {
 
 /// Returns what a start would bind.
 Result<std::vector<wire::HostPort>> check_listener(const OptionValues& values,
-                                                   const std::string& name) {
-  const std::string& address = values.text(name);
+                                                   const std::string& name,
+                                                   const std::string& address) {
   const auto ips = wire::local_addresses_of(wire::parse_host_port(address)->host);
   const bool is_private = ips.ok() && std::all_of(ips->begin(), ips->end(), is_loopback);
   const bool names_an_ip = wire::is_ip_address(wire::parse_host_port(address)->host);
@@ -48,9 +49,9 @@ Result<std::vector<wire::HostPort>> check_listener(const OptionValues& values,
   return bound;
 }
 
-Result<void> check_addresses(const OptionValues& values) {
-  for (const char* name : {"listen", "listen.peer", "advertise", "advertise.peer", "listen.kafka",
-                           "advertise.kafka", "listen.http", "seeds"}) {
+Result<void> check_addresses(const OptionValues& values, const KafkaConfig& kafka) {
+  for (const char* name :
+       {"listen", "listen.peer", "advertise", "advertise.peer", "listen.http", "seeds"}) {
     for (const std::string& address : values.list(name)) {
       if (auto valid = check_address(address); !valid.ok()) {
         return located(values, name, valid.error().text);
@@ -58,30 +59,26 @@ Result<void> check_addresses(const OptionValues& values) {
     }
   }
   std::vector<std::pair<std::string, wire::HostPort>> taken;
-  for (const char* name : {"listen", "listen.peer", "listen.kafka", "listen.http"}) {
-    if (!values.has(name)) continue;
-    ASSIGN(const auto bound, check_listener(values, name));
+  std::vector<std::pair<std::string, std::string>> wanted = {
+      {"listen", values.text("listen")}, {"listen.peer", values.text("listen.peer")}};
+  for (const KafkaEndpoint& listener : kafka.listeners) {
+    if (values.has("listen.kafka")) wanted.emplace_back("listen.kafka", listener.listen);
+  }
+  if (values.has("listen.http")) wanted.emplace_back("listen.http", values.text("listen.http"));
+  for (const auto& [name, address] : wanted) {
+    ASSIGN(const auto bound, check_listener(values, name, address));
     for (const wire::HostPort& a : bound) {
       for (const auto& [other, b] : taken) {
         if (a.port != b.port || !(a.host == b.host || is_wildcard(a.host) || is_wildcard(b.host)))
           continue;
-        return located(values, name, "must differ from " + other + ": the address would be in use");
+        return located(
+            values, name,
+            (name == other ? "each listener needs its own port" : "must differ from " + other) +
+                ": the address would be in use");
       }
     }
     for (const wire::HostPort& a : bound) taken.emplace_back(name, a);
   }
-  return {};
-}
-
-Result<void> read_kafka_settings(const OptionValues& values, Settings& settings) {
-  KafkaConfig& kafka = settings.broker.kafka;
-  const bool dev = values.flag("dev");
-  settings.is_kafka_optional = dev && !values.has("listen.kafka");
-  if (settings.is_kafka_optional) kafka.listen = "127.0.0.1:9092";
-  if (values.has("listen.kafka")) kafka.listen = values.text("listen.kafka");
-  kafka.advertise = values.has("advertise.kafka") ? values.text("advertise.kafka") : kafka.listen;
-  if (kafka.listen.empty() && !kafka.advertise.empty())
-    return located(values, "advertise.kafka", "set listen.kafka too");
   return {};
 }
 
@@ -91,7 +88,7 @@ Result<void> read_http_settings(const OptionValues& values, Settings& settings) 
   if (settings.is_http_optional) settings.listen_http = "127.0.0.1:7402";
   if (!values.has("listen.http")) return {};
   settings.listen_http = values.text("listen.http");
-  ASSIGN(const auto bound, check_listener(values, "listen.http"));
+  ASSIGN(const auto bound, check_listener(values, "listen.http", settings.listen_http));
   // A host name in the setting is also the name that browsers use.
   const std::string host = wire::parse_host_port(settings.listen_http)->host;
   settings.is_http_loopback = (host == "localhost" || wire::is_ip_address(host)) &&
@@ -165,15 +162,18 @@ Result<Settings> settings_from(const OptionValues& values) {
       values.has("advertise.peer") ? values.text("advertise.peer") : broker.listen_peer;
   broker.seeds = values.list("seeds");
   TRY(check_data_dir(values));
-  TRY(check_addresses(values));
-  TRY(read_kafka_settings(values, settings));
+  settings.is_kafka_optional = dev && !values.has("listen.kafka");
+  ASSIGN(broker.kafka.listeners, read_kafka_listeners(values));
+  TRY(check_addresses(values, broker.kafka));
   TRY(read_http_settings(values, settings));
   TRY(read_security_settings(values, settings));
   ASSIGN(broker.rack, read_rack(values));
   broker.data_dir = settings.data_dir;
-  for (const auto& [name, address] : {std::pair("advertise", broker.advertise),
-                                      {"advertise.peer", broker.advertise_peer},
-                                      {"advertise.kafka", broker.kafka.advertise}}) {
+  std::vector<std::pair<const char*, std::string>> advertised = {
+      {"advertise", broker.advertise}, {"advertise.peer", broker.advertise_peer}};
+  for (const KafkaEndpoint& listener : broker.kafka.listeners)
+    advertised.emplace_back("advertise.kafka", listener.advertise);
+  for (const auto& [name, address] : advertised) {
     if (!is_anywhere(address)) continue;
     return Error{Code::kInvalidArgument, "clients and brokers cannot connect to " + address +
                                              ": set " + name + " to an address of this machine"};

@@ -140,6 +140,7 @@ Result<Json> get_brokers(ClusterReader& cluster) {
     list.push_back({{"broker", id.value},
                     {"address", broker.address.client_address},
                     {"kafka_address", broker.software.kafka_address},
+                    {"kafka_listeners", broker.software.kafka_listeners},
                     {"rack", broker.software.rack},
                     {"version", broker.software.version},
                     {"alive", broker.alive},

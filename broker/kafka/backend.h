@@ -46,6 +46,9 @@ class Backend {
   const Principal& principal() const { return principal_; }
   void set_principal(Principal principal) { principal_ = std::move(principal); }
   void set_client_id(std::string id) { principal_.client_id = std::move(id); }
+  /// The place of the connection's listener in KafkaConfig::listeners.
+  size_t listener() const { return listener_; }
+  void set_listener(size_t place) { listener_ = place; }
   Security& security() const { return security_; }
   Result<void> authorize(const Access& access) const {
     return dispatcher_.authorize(principal_, access);
@@ -149,6 +152,7 @@ class Backend {
   Security& security_;
   const PeerHealth& health_;
   Principal principal_ = Principal::broker();
+  size_t listener_ = 0;
   std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
 };
 

@@ -68,11 +68,12 @@ Task<wire::MetadataAnswer> describe_groups_topic(Backend& backend) {
 // Any broker forwards to the controller, so this broker stands in while there is none.
 template <class Response>
 void describe_brokers(const wire::MetadataAnswer& metadata,
-                      const std::map<int32_t, KafkaNode>& nodes, BrokerId self,
+                      const std::map<int32_t, KafkaNode>& nodes, const Backend& client,
                       Response& response) {
   response.cluster_id = metadata.cluster.text();
-  const bool has_controller = kafka_nodes(metadata).contains(node_id(metadata.catalog_leader));
-  response.controller_id = node_id(has_controller ? metadata.catalog_leader : self);
+  const bool has_controller =
+      kafka_nodes(client, metadata).contains(node_id(metadata.catalog_leader));
+  response.controller_id = node_id(has_controller ? metadata.catalog_leader : client.config().id);
   for (const auto& [id, node] : nodes)
     response.brokers.push_back({id, node.host, node.port, node.rack});
 }
@@ -203,9 +204,8 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     const bool has_created = co_await create_missing(backend, metadata);
     if (has_created) metadata = co_await describe_topics(backend, names);
   }
-  const auto nodes = kafka_nodes(metadata);
-  describe_brokers(metadata, recent_kafka_nodes(metadata, backend.health()), backend.config().id,
-                   response);
+  const auto nodes = kafka_nodes(call.backend, metadata);
+  describe_brokers(metadata, recent_kafka_nodes(backend, metadata), backend, response);
   if (request.include_cluster_operations)
     response.cluster_operations =
         cluster_operations(backend.security().authorizer, backend.principal());
@@ -236,7 +236,7 @@ Task<kafka::DescribeTopicPartitionsResponse> serve(const KafkaCall& call,
   wire::MetadataAnswer metadata = co_await describe_topics(call.backend, names);
   std::ranges::sort(metadata.topics, {},
                     [](const auto& topic) { return translate_topic_name(topic.name); });
-  const auto nodes = kafka_nodes(metadata);
+  const auto nodes = kafka_nodes(call.backend, metadata);
   const std::set<BrokerId> alive = alive_brokers(metadata);
   kafka::DescribeTopicPartitionsResponse response;
   for (const auto& topic : metadata.topics) {
@@ -284,7 +284,7 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
   wire::MetadataAnswer metadata;
   if (is_coordinated && !request.keys.empty())
     metadata = co_await describe_groups_topic(call.broker);
-  const auto nodes = kafka_nodes(metadata);
+  const auto nodes = kafka_nodes(call.backend, metadata);
   kafka::FindCoordinatorResponse response;
   for (const std::string& key : request.keys) {
     auto& found = response.coordinators.emplace_back();
@@ -331,9 +331,10 @@ Task<kafka::DescribeClusterResponse> serve(const KafkaCall& call,
     response.message = "the controller has no listener of its own: use --bootstrap-server";
     co_return response;
   }
-  const auto reachable = kafka_nodes(metadata);
-  describe_brokers(metadata, request.include_fenced ? all_kafka_nodes(metadata) : reachable,
-                   call.backend.config().id, response);
+  const auto reachable = kafka_nodes(call.backend, metadata);
+  describe_brokers(metadata,
+                   request.include_fenced ? all_kafka_nodes(call.backend, metadata) : reachable,
+                   call.backend, response);
   for (auto& broker : response.brokers) broker.is_fenced = !reachable.contains(broker.id);
   co_return response;
 }

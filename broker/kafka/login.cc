@@ -16,19 +16,33 @@ Error too_many_logins() { return {Code::kBusy, "too many logins have failed or a
 KafkaLogin::KafkaLogin(Backend& backend, PasswordChecker* passwords, const StreamEvent& opened)
     : backend_(backend),
       passwords_(passwords),
+      endpoint_(backend.config().kafka.listeners.at(opened.listener)),
       host_(opened.peer_host),
       is_encrypted_(opened.is_encrypted),
       certificate_(opened.certificate),
       deadline_(backend.now().plus_ms(kTimeoutMs)) {
+  backend_.set_listener(opened.listener);
   backend_.set_principal(Principal::served(security::kAnonymous, host_));
   if (!backend_.config().security.is_on()) state_ = State::kDone;
+}
+
+bool KafkaLogin::admits_anonymous() const {
+  return backend_.config().security.admits_anonymous() &&
+         (endpoint_.protocol == Protocol::kByMode || endpoint_.protocol == Protocol::kPlaintext);
+}
+
+std::optional<Login> KafkaLogin::implied_login() const {
+  if (endpoint_.protocol == Protocol::kPlaintext && !admits_anonymous())
+    return Login{security::kPlaintextUser, std::nullopt, true};
+  if (endpoint_.protocol == Protocol::kSaslSsl || certificate_.user.empty()) return std::nullopt;
+  return Login{certificate_.user, std::nullopt};
 }
 
 bool KafkaLogin::is_stranger() const {
   if (state_ == State::kDone) return false;
   if (state_ == State::kInSasl) return true;
-  return !backend_.config().security.admits_anonymous() &&
-         !backend_.security().authenticator.is_valid({certificate_.user, std::nullopt});
+  const auto login = implied_login();
+  return !admits_anonymous() && !(login && backend_.security().authenticator.is_valid(*login));
 }
 
 Error KafkaLogin::refuse(const std::string& why) {
@@ -51,8 +65,9 @@ Result<void> KafkaLogin::check() {
 Result<void> KafkaLogin::admit(int16_t api_key) {
   TRY(check());
   if (state_ == State::kDone) return {};
-  if (!is_encrypted_ && !backend_.config().security.admits_anonymous())
-    return refuse("the client does not use TLS: set security.protocol=SASL_SSL");
+  if (!is_encrypted_ && endpoint_.offers_tls() && !admits_anonymous())
+    return refuse(std::string("the client does not use TLS: set security.protocol=") +
+                  (endpoint_.offers_sasl() ? "SASL_SSL" : "SSL"));
   if (state_ == State::kInSasl) {
     if (api_key == kafka::SaslAuthenticateRequest::kApi.key) return {};
     return refuse("the client sent a request during the SASL exchange");
@@ -64,14 +79,15 @@ Result<void> KafkaLogin::admit(int16_t api_key) {
 }
 
 Result<void> KafkaLogin::admit_without_sasl() {
-  if (!certificate_.user.empty()) {
-    claimed_user_ = certificate_.user;
-    const Login login{certificate_.user, std::nullopt};
-    if (backend_.security().authenticator.is_valid(login)) return accept(login);
+  if (const auto login = implied_login()) {
+    claimed_user_ = login->user;
+    if (backend_.security().authenticator.is_valid(*login)) return accept(*login);
     return refuse("the certificate names " + certificate_.user +
                   ", who is not a user who may log in with a certificate");
   }
-  if (!backend_.config().security.admits_anonymous())
+  if (endpoint_.protocol != Protocol::kByMode && endpoint_.offers_sasl())
+    return refuse("the listener " + endpoint_.name + " requires SASL");
+  if (!admits_anonymous())
     return refuse(certificate_.was_sent()
                       ? certificate_.flaw
                       : "the client has neither used SASL nor sent a certificate");
@@ -81,7 +97,7 @@ Result<void> KafkaLogin::admit_without_sasl() {
 }
 
 Result<void> KafkaLogin::accept(Login login) {
-  const Principal principal = Principal::served(login.user, host_);
+  const Principal principal = Principal::served(login.user, host_, login.is_external);
   ASSIGN(slot_, backend_.security().quotas.open_connection(principal));
   backend_.set_principal(principal);
   login_ = std::move(login);
@@ -91,13 +107,14 @@ Result<void> KafkaLogin::accept(Login login) {
 
 kafka::SaslHandshakeResponse KafkaLogin::handshake(const std::string& mechanism, int16_t version) {
   kafka::SaslHandshakeResponse response;
-  if (state_ != State::kNew) {
+  if (state_ != State::kNew || !endpoint_.offers_sasl()) {
     response.error = kafka::ErrorCode::kIllegalSaslState;
     return response;
   }
   for (const auto hash : {security::Hash::kSha256, security::Hash::kSha512})
     response.mechanisms.emplace_back(security::mechanism_name(hash));
-  if (is_encrypted_ && passwords_) response.mechanisms.emplace_back("PLAIN");
+  const bool may_send_secrets = is_encrypted_ || endpoint_.protocol == Protocol::kSaslPlaintext;
+  if (may_send_secrets && passwords_) response.mechanisms.emplace_back("PLAIN");
   if (std::ranges::count(response.mechanisms, mechanism) == 0) {
     response.error = kafka::ErrorCode::kUnsupportedSaslMechanism;
     refuse("the client's SASL mechanism is not supported");

@@ -39,6 +39,11 @@ class KafkaLogin {
  private:
   enum class State { kNew, kInSasl, kDone };
 
+  using Protocol = KafkaEndpoint::Protocol;
+
+  bool admits_anonymous() const;
+  /// Who the client is if it does not use SASL. Nothing if it must.
+  std::optional<Login> implied_login() const;
   Result<void> admit_without_sasl();
   Task<Result<std::string>> scram_step(std::string token);
   Task<Result<std::string>> plain_step(std::string token);
@@ -49,6 +54,7 @@ class KafkaLogin {
 
   Backend& backend_;
   PasswordChecker* passwords_;
+  const KafkaEndpoint& endpoint_;
   const std::string host_;
   const bool is_encrypted_;
   const ClientCertificate certificate_;

@@ -107,11 +107,21 @@ Task<bool> wait_for_leaders(Backend& backend, std::vector<std::string> names,
 }
 
 namespace {
-std::map<int32_t, KafkaNode> nodes_if(const wire::MetadataAnswer& metadata,
+// A listener without a name matches the first one of a list, so a cluster can change to lists in a
+// rolling restart.
+std::string address_for(const Backend& client, const wire::Software& broker) {
+  const std::string& name = client.config().kafka.listeners.at(client.listener()).name;
+  if (const auto same = broker.kafka_listeners.find(name); same != broker.kafka_listeners.end())
+    return same->second;
+  const bool is_unnamed = name.empty() || broker.kafka_listeners.empty();
+  return is_unnamed && client.listener() == 0 ? broker.kafka_address : "";
+}
+
+std::map<int32_t, KafkaNode> nodes_if(const Backend& client, const wire::MetadataAnswer& metadata,
                                       const std::function<bool(BrokerId)>& lists_dead) {
   std::map<int32_t, KafkaNode> nodes;
   for (const auto& broker : metadata.brokers) {
-    const auto address = wire::parse_host_port(broker.software.kafka_address);
+    const auto address = wire::parse_host_port(address_for(client, broker.software));
     if (!address.ok() || (!broker.alive && !lists_dead(broker.address.broker))) continue;
     const std::string& host = address->host;
     nodes[node_id(broker.address.broker)] = {
@@ -123,21 +133,24 @@ std::map<int32_t, KafkaNode> nodes_if(const wire::MetadataAnswer& metadata,
 }
 }  // namespace
 
-std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata) {
-  return nodes_if(metadata, [](BrokerId) { return false; });
+std::map<int32_t, KafkaNode> kafka_nodes(const Backend& client,
+                                         const wire::MetadataAnswer& metadata) {
+  return nodes_if(client, metadata, [](BrokerId) { return false; });
 }
 
-std::map<int32_t, KafkaNode> all_kafka_nodes(const wire::MetadataAnswer& metadata) {
-  return nodes_if(metadata, [](BrokerId) { return true; });
+std::map<int32_t, KafkaNode> all_kafka_nodes(const Backend& client,
+                                             const wire::MetadataAnswer& metadata) {
+  return nodes_if(client, metadata, [](BrokerId) { return true; });
 }
 
 // librdkafka discards a broker that Metadata omits, and may then wait for it forever as the
 // coordinator of a group. Kafka lists a broker until its session has expired.
-std::map<int32_t, KafkaNode> recent_kafka_nodes(const wire::MetadataAnswer& metadata,
-                                                const PeerHealth& health) {
+std::map<int32_t, KafkaNode> recent_kafka_nodes(const Backend& client,
+                                                const wire::MetadataAnswer& metadata) {
   constexpr int64_t kListDeadBrokerMs = 30'000;
-  return nodes_if(
-      metadata, [&](BrokerId broker) { return health.unreachable_ms(broker) < kListDeadBrokerMs; });
+  return nodes_if(client, metadata, [&](BrokerId broker) {
+    return client.health().unreachable_ms(broker) < kListDeadBrokerMs;
+  });
 }
 
 std::vector<wire::MetadataAnswer::Replica> ordered_replicas(

@@ -52,13 +52,15 @@ struct KafkaNode {
   int32_t port = 0;
   std::optional<std::string> rack = {};
 };
-/// The reachable brokers that have a Kafka listener, by ID.
-std::map<int32_t, KafkaNode> kafka_nodes(const wire::MetadataAnswer& metadata);
+/// The reachable brokers that have the listener of the client's connection, by ID.
+std::map<int32_t, KafkaNode> kafka_nodes(const Backend& client,
+                                         const wire::MetadataAnswer& metadata);
 /// The same, and those that became unreachable a short while ago.
-std::map<int32_t, KafkaNode> recent_kafka_nodes(const wire::MetadataAnswer& metadata,
-                                                const PeerHealth& health);
+std::map<int32_t, KafkaNode> recent_kafka_nodes(const Backend& client,
+                                                const wire::MetadataAnswer& metadata);
 /// Reachable or not.
-std::map<int32_t, KafkaNode> all_kafka_nodes(const wire::MetadataAnswer& metadata);
+std::map<int32_t, KafkaNode> all_kafka_nodes(const Backend& client,
+                                             const wire::MetadataAnswer& metadata);
 
 /// The voters in the order of the last reassignment. The first is Kafka's preferred leader.
 std::vector<wire::MetadataAnswer::Replica> ordered_replicas(

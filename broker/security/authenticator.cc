@@ -81,6 +81,8 @@ security::ScramCredential Authenticator::password_of(const std::string& name,
 }
 
 bool Authenticator::is_valid(const Login& login) const {
+  if (login.is_external)
+    return knows_all_users() && !config_.security.keys->admins.contains(login.user);
   const security::User* known = user(login.user);
   if (!known) return false;
   if (!login.stored_key) return known->accepts_certificate;

@@ -16,6 +16,7 @@ namespace strandlog::broker {
 struct Login {
   std::string user;
   std::optional<std::string> stored_key;  ///< of the password; nothing: a client certificate
+  bool is_external = false;               ///< it has no credential in the catalog
 };
 
 /// It keeps no state, so a revocation applies to the next call. The administrators of the key file

@@ -63,7 +63,7 @@ bool Authorizer::is_unrestricted(const Principal& principal) const {
   const SecurityConfig& settings = config_.security;
   if (!settings.is_on() || principal.kind == Principal::Kind::kBroker) return true;
   if (principal.kind == Principal::Kind::kAnonymous) return settings.admits_anonymous();
-  return settings.keys->admins.contains(principal.name) ||
+  return (settings.keys->admins.contains(principal.name) && !principal.is_external) ||
          (settings.super_users.contains(principal.name) && is_user(principal));
 }
 

@@ -58,7 +58,9 @@ class Authorizer {
 
  private:
   bool is_user(const Principal& principal) const {
-    return principal.kind == Principal::Kind::kUser && authenticator_.user(principal.name);
+    return principal.kind == Principal::Kind::kUser &&
+           (principal.is_external ? authenticator_.knows_all_users()
+                                  : authenticator_.user(principal.name) != nullptr);
   }
 
   const BrokerConfig& config_;

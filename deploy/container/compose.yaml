@@ -1,6 +1,7 @@
 # Three brokers on one machine. Build the image (see Containerfile), and then run:
 #   docker compose -f deploy/container/compose.yaml up
-# The console is at http://127.0.0.1:17402. Kafka clients on the host use 127.0.0.1:19092; see .env.
+# The console is at http://127.0.0.1:17402. Kafka clients on the host use 127.0.0.1:19092, and those
+# in containers of this project use broker-1:9092.
 name: strandlog
 
 x-broker: &broker
@@ -28,8 +29,8 @@ services:
       STRANDLOG_BROKER_ID: "1"
       STRANDLOG_ADVERTISE: broker-1:7400
       STRANDLOG_ADVERTISE_PEER: broker-1:7500
-      STRANDLOG_LISTEN_KAFKA: 0.0.0.0:19092
-      STRANDLOG_ADVERTISE_KAFKA: ${KAFKA_HOST:-broker-1}:19092
+      STRANDLOG_LISTEN_KAFKA: HOST://0.0.0.0:19092,CONTAINERS://0.0.0.0:9092
+      STRANDLOG_ADVERTISE_KAFKA: HOST://${KAFKA_HOST:-broker-1}:19092,CONTAINERS://broker-1:9092
     ports: ["127.0.0.1:19092:19092", "127.0.0.1:17402:7402"]
     volumes: ["broker-1:/var/lib/strandlog"]
 
@@ -40,8 +41,8 @@ services:
       STRANDLOG_BROKER_ID: "2"
       STRANDLOG_ADVERTISE: broker-2:7400
       STRANDLOG_ADVERTISE_PEER: broker-2:7500
-      STRANDLOG_LISTEN_KAFKA: 0.0.0.0:29092
-      STRANDLOG_ADVERTISE_KAFKA: ${KAFKA_HOST:-broker-2}:29092
+      STRANDLOG_LISTEN_KAFKA: HOST://0.0.0.0:29092,CONTAINERS://0.0.0.0:9092
+      STRANDLOG_ADVERTISE_KAFKA: HOST://${KAFKA_HOST:-broker-2}:29092,CONTAINERS://broker-2:9092
     ports: ["127.0.0.1:29092:29092", "127.0.0.1:17412:7402"]
     volumes: ["broker-2:/var/lib/strandlog"]
 
@@ -52,8 +53,8 @@ services:
       STRANDLOG_BROKER_ID: "3"
       STRANDLOG_ADVERTISE: broker-3:7400
       STRANDLOG_ADVERTISE_PEER: broker-3:7500
-      STRANDLOG_LISTEN_KAFKA: 0.0.0.0:39092
-      STRANDLOG_ADVERTISE_KAFKA: ${KAFKA_HOST:-broker-3}:39092
+      STRANDLOG_LISTEN_KAFKA: HOST://0.0.0.0:39092,CONTAINERS://0.0.0.0:9092
+      STRANDLOG_ADVERTISE_KAFKA: HOST://${KAFKA_HOST:-broker-3}:39092,CONTAINERS://broker-3:9092
     ports: ["127.0.0.1:39092:39092", "127.0.0.1:17422:7402"]
     volumes: ["broker-3:/var/lib/strandlog"]
 

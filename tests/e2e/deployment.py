@@ -298,9 +298,7 @@ def upgrades_secure_the_helm_chart():
 
 
 def the_compose_file_runs():
-    rendered = output(
-        "docker-compose", "-f", str(DEPLOY / "container/compose.yaml"), "--env-file", os.devnull, "config"
-    )
+    rendered = output("docker-compose", "-f", str(DEPLOY / "container/compose.yaml"), "config")
     services = yaml.safe_load(rendered)["services"]
     init = services.pop("init")
     with contextlib.ExitStack() as stack:
@@ -308,7 +306,9 @@ def the_compose_file_runs():
         for i, service in enumerate(services.values()):
             world.start(i, ENTRYPOINT, service["environment"])
         print("   " + world.run(*init["entrypoint"], *init["command"]).strip())
-        world.require_round_trip("broker-1:7400", "broker-1:19092")
+        world.require_round_trip("broker-1:7400", "broker-1:9092")
+        for_host = world.run("kcat", "-b", "broker-1:19092", "-L")
+        c.require(all(f"at 127.0.0.1:{n}9092" in for_host for n in (1, 2, 3)), for_host)
         c.require(world.probe("broker-2", 7402, "/api/v1/topics/t"), "the API does not respond")
 
 

@@ -77,8 +77,8 @@ Result<void> SimBroker::compose(Process& p) {
   p.events = std::make_unique<broker::Events>(p.store->boot_id().value);
   broker::BrokerConfig config = options_.config;
   config.is_unverified_copy = directory_.is_file_copy;
-  config.kafka.listen = config.kafka.advertise = kafka_address();
-  p.kafka = network_.streams().listen(config.kafka.listen, wake_now);
+  config.kafka.listeners = {{kafka_address(), kafka_address()}};
+  p.kafka = network_.streams().listen(kafka_address(), wake_now);
   ASSIGN(p.shard, broker::Shard::open(config, store_id(), p.clock, p.dice, *p.store,
                                       directory_.state, *p.transport, *p.events, {p.kafka.get()}));
   return {};

@@ -78,4 +78,5 @@ struct DescribeAccessAnswer {
 struct OnBehalfOf {
   user @0 :Text;
   host @1 :Text;
+  external @2 :Bool;  # the catalog need not have this user
 }

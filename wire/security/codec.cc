@@ -169,10 +169,11 @@ DescribeAccessAnswer get(schema::DescribeAccessAnswer::Reader reader, Reading& r
 void put(const OnBehalfOf& caller, schema::OnBehalfOf::Builder builder) {
   builder.setUser(text_ptr(caller.user));
   builder.setHost(text_ptr(caller.host));
+  builder.setExternal(caller.is_external);
 }
 
 OnBehalfOf get(schema::OnBehalfOf::Reader reader, Reading& reading) {
-  return {reading.text(reader.getUser()), reading.text(reader.getHost())};
+  return {reading.text(reader.getUser()), reading.text(reader.getHost()), reader.getExternal()};
 }
 
 }  // namespace strandlog::wire

@@ -66,6 +66,7 @@ struct DescribeAccessAnswer {
 struct OnBehalfOf {
   std::string user;
   std::string host;
+  bool is_external = false;
   bool operator==(const OnBehalfOf&) const = default;
 };
 

@@ -2,8 +2,6 @@
 
 #include <re2/re2.h>
 
-#include <cctype>
-
 #include "base/option_types.h"
 
 namespace strandlog::wire {
@@ -81,11 +79,7 @@ std::optional<std::string> PrincipalRules::apply(const std::string& name) const 
     std::string user;
     if (!RE2::Extract(name, *rule.pattern, rule.rewrite, &user)) continue;
     if (rule.letter_case == 'L') return lowercase(user);
-    for (char& letter : user) {
-      if (rule.letter_case == 'U')
-        letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-    }
-    return user;
+    return rule.letter_case == 'U' ? uppercase(user) : user;
   }
   return std::nullopt;
 }

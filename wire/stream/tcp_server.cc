@@ -44,21 +44,23 @@ TcpServer::TcpServer(std::function<size_t()> max_connections)
 
 TcpServer::~TcpServer() {
   for (const auto& [stream, socket] : sockets_) ::close(socket);
-  for (const int listener : listeners_) ::close(listener);
+  for (const auto& [listener, place] : listeners_) ::close(listener);
   if (epoll_ >= 0) ::close(epoll_);
 }
 
-Result<std::unique_ptr<TcpServer>> TcpServer::listen(const std::string& address,
+Result<std::unique_ptr<TcpServer>> TcpServer::listen(const std::vector<std::string>& addresses,
                                                      std::function<size_t()> max_connections) {
-  ASSIGN(const HostPort parsed, parse_host_port(address));
-  ASSIGN(const auto ips, local_addresses_of(parsed.host));
   std::unique_ptr<TcpServer> server(new TcpServer(std::move(max_connections)));
-  if (server->epoll_ < 0) return socket_error(Code::kIo, "cannot listen on " + address);
-  for (const std::string& ip : ips) TRY(server->bind_to(ip, parsed.port));
+  if (server->epoll_ < 0) return socket_error(Code::kIo, "cannot listen on " + addresses.front());
+  for (size_t place = 0; place < addresses.size(); ++place) {
+    ASSIGN(const HostPort parsed, parse_host_port(addresses[place]));
+    ASSIGN(const auto ips, local_addresses_of(parsed.host));
+    for (const std::string& ip : ips) TRY(server->bind_to(ip, parsed.port, place));
+  }
   return server;
 }
 
-Result<void> TcpServer::bind_to(const std::string& ip, uint16_t port) {
+Result<void> TcpServer::bind_to(const std::string& ip, uint16_t port, size_t place) {
   const std::string what = "cannot listen on " + HostPort{ip, port}.text();
   const std::string host = ip == "*"             ? "0.0.0.0"
                            : ip.starts_with('[') ? ip.substr(1, ip.size() - 2)
@@ -73,7 +75,7 @@ Result<void> TcpServer::bind_to(const std::string& ip, uint16_t port) {
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> address(found, freeaddrinfo);
   const int listener = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (listener < 0) return socket_error(Code::kIo, what);
-  listeners_.push_back(listener);
+  listeners_[listener] = place;
   switch_on(listener, SOL_SOCKET, SO_REUSEADDR);
   epoll_event interest{EPOLLIN | EPOLLET, {.u64 = 0}};
   if (bind(listener, address->ai_addr, address->ai_addrlen) != 0 ||
@@ -97,7 +99,7 @@ void TcpServer::poll(std::vector<StreamEvent>& events) {
     if (event.events != EPOLLIN) events.push_back({StreamEvent::Kind::kWritable, stream, {}});
   }
   if (!std::exchange(may_accept_, false)) return;
-  for (const int listener : listeners_) accept_from(listener, events);
+  for (const auto& [listener, place] : listeners_) accept_from(listener, events);
 }
 
 // If the queue is not emptied, for example for lack of file descriptors, the next poll() goes on.
@@ -122,8 +124,8 @@ void TcpServer::accept_from(int listener, std::vector<StreamEvent>& events) {
     sockets_[last_stream_] = socket;
     std::array<char, NI_MAXHOST> host{};
     getnameinfo(peer, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST);
-    events.push_back(
-        {StreamEvent::Kind::kOpened, last_stream_, security::canonical_host(host.data())});
+    events.push_back({StreamEvent::Kind::kOpened, last_stream_,
+                      security::canonical_host(host.data()), listeners_.at(listener)});
   }
   may_accept_ = true;
 }

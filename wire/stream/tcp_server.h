@@ -11,9 +11,9 @@ namespace strandlog::wire {
 
 class TcpServer : public StreamServer {
  public:
-  /// Listens on every local address of "HOST:PORT". kConflict if the port is in use.
+  /// Listens on every local address of each "HOST:PORT". kConflict if a port is in use.
   /// `max_connections` is asked at each accept; a connection above it is closed at once.
-  static Result<std::unique_ptr<TcpServer>> listen(const std::string& address,
+  static Result<std::unique_ptr<TcpServer>> listen(const std::vector<std::string>& addresses,
                                                    std::function<size_t()> max_connections);
   ~TcpServer() override;
   TcpServer(const TcpServer&) = delete;
@@ -31,12 +31,12 @@ class TcpServer : public StreamServer {
 
  private:
   explicit TcpServer(std::function<size_t()> max_connections);
-  Result<void> bind_to(const std::string& ip, uint16_t port);
+  Result<void> bind_to(const std::string& ip, uint16_t port, size_t place);
   void accept_from(int listener, std::vector<StreamEvent>& events);
 
   std::function<size_t()> max_connections_;
   int epoll_;
-  std::vector<int> listeners_;
+  std::map<int, size_t> listeners_;  ///< sockets, with the places of their addresses
   bool may_accept_ = false;  ///< a listener's queue may have connections
   std::map<StreamId, int> sockets_;
   StreamId last_stream_;

@@ -86,7 +86,7 @@ BIO_METHOD* TlsServer::Session::bio_method() {
 }
 
 void TlsServer::Session::start_tls() {
-  context_ = server_.contexts_();
+  context_ = server_.contexts_.at(opened_.listener)();
   ssl_.reset(SSL_new(context_->handle()));
   BIO* bio = BIO_new(bio_method());
   CHECK(ssl_ && bio);
@@ -115,6 +115,7 @@ Result<void> TlsServer::Session::outcome_of(int result) {
 }
 
 Result<bool> TlsServer::Session::shake_hands() {
+  if (!server_.contexts_.at(opened_.listener)) return true;
   if (!ssl_) {
     uint8_t first = 0;
     ASSIGN(const size_t count, read_raw({&first, 1}));
@@ -200,7 +201,7 @@ Result<bool> TlsServer::Session::flush() {
   return unsent_.empty();
 }
 
-TlsServer::TlsServer(StreamServer& inner, Clock& clock, TlsSource contexts)
+TlsServer::TlsServer(StreamServer& inner, Clock& clock, std::vector<TlsSource> contexts)
     : inner_(inner), clock_(clock), contexts_(std::move(contexts)) {}
 
 TlsServer::~TlsServer() = default;

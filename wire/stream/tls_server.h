@@ -23,7 +23,8 @@ class TlsServer : public StreamServer {
   /// Also the most that waits for one slow reader.
   static constexpr size_t kBytesPerWrite = 256u << 10;
 
-  TlsServer(StreamServer& inner, Clock& clock, TlsSource contexts);
+  /// One source for each listener. That of a listener without TLS is unset.
+  TlsServer(StreamServer& inner, Clock& clock, std::vector<TlsSource> contexts);
   ~TlsServer() override;
 
   void poll(std::vector<StreamEvent>& events) override;
@@ -44,7 +45,7 @@ class TlsServer : public StreamServer {
 
   StreamServer& inner_;
   Clock& clock_;
-  TlsSource contexts_;
+  std::vector<TlsSource> contexts_;
   std::vector<uint8_t> output_;  ///< what OpenSSL writes during one call, for any session
   std::map<StreamId, std::unique_ptr<Session>> sessions_;
   std::map<StreamId, Time> deadlines_;  ///< of handshakes; they rise with the IDs

@@ -152,14 +152,25 @@ std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config,
   using std::to_string;
   constexpr int64_t kMinuteMs = 60'000, kHourMs = 60 * kMinuteMs;
   const auto as_int = [](int64_t value) { return to_string(std::min<int64_t>(value, INT32_MAX)); };
-  const std::string protocol = config.security.admits_anonymous() ? "PLAINTEXT://" : "SASL_SSL://";
+  std::string listeners, advertised, protocols;
+  for (const KafkaEndpoint& one : config.kafka.listeners) {
+    std::string protocol = config.security.admits_anonymous() ? "PLAINTEXT" : "SASL_SSL";
+    if (one.protocol != KafkaEndpoint::Protocol::kByMode)
+      protocol = KafkaEndpoint::kProtocolNames.at(static_cast<size_t>(one.protocol));
+    const std::string name =
+        (listeners.empty() ? "" : ",") + (one.name.empty() ? protocol : one.name);
+    listeners.append(name).append("://").append(one.listen);
+    advertised.append(name).append("://").append(one.advertise);
+    protocols.append(name).append(":").append(protocol);
+  }
   std::vector<KafkaConfigValue> configs = {
-      {"advertised.listeners", protocol + config.kafka.advertise},
+      {"advertised.listeners", advertised},
       {"broker.id", to_string(config.id.value), kInt},
       {"broker.rack", config.rack},
       {"default.replication.factor", to_string(replicas), kInt},
       {"group.max.session.timeout.ms", as_int(config.kafka.max_session_ms), kInt},
-      {"listeners", protocol + config.kafka.listen},
+      {"listener.security.protocol.map", protocols},
+      {"listeners", listeners},
       {"log.dirs", config.data_dir},
       {"log.retention.hours", as_int(config.retention_ms < 0 ? -1 : config.retention_ms / kHourMs),
        kInt},

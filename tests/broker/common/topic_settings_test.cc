@@ -110,7 +110,7 @@ TEST(TopicConfigTable, NamesTheSettingThatNeedsTheHighestFeatureLevel) {
 
 TEST(BrokerConfigs, AdvertiseTheProtocolThatClientsMustUse) {
   BrokerConfig config;
-  config.kafka.advertise = "log1:9092";
+  config.kafka.listeners = {{"0.0.0.0:9092", "log1:9092"}};
   EXPECT_EQ(broker_configs(config, {}, 3).front().value, "PLAINTEXT://log1:9092");
   config.security.mode = SecurityMode::kRequired;
   EXPECT_EQ(broker_configs(config, {}, 3).front().value, "SASL_SSL://log1:9092");
