@@ -10,6 +10,7 @@ namespace strandlog::http {
 namespace {
 
 constexpr size_t kTokenBytes = 32;
+constexpr size_t kMaxWrongPasswords = 4096;
 
 /// What follows `scheme` in the Authorization header; empty for another scheme.
 std::string credentials_in(const Request& request, std::string_view scheme) {
@@ -35,15 +36,22 @@ Result<broker::Login> Logins::check_password(const std::string& encoded, const s
   const size_t colon = decoded.ok() ? decoded->find(':') : std::string::npos;
   if (colon == std::string::npos) return wrong_password();
   const std::string user = decoded->substr(0, colon);
-  if (const std::lock_guard lock(mutex_); !limiter_.try_attempt(SystemClock().now(), host, user))
-    return Error{Code::kBusy, "too many logins have failed: retry in a few seconds"};
   security::ScramCredential credential;
   bool is_final = false;
   TRY(gateway_.with_security([&](broker::Security& security) {
     credential = security.authenticator.password_of(user, std::nullopt);
     is_final = security.authenticator.knows_all_users();
   }));
-  if (credential.matches(decoded->substr(colon + 1))) {
+  const std::string attempt =
+      security::hmac(security::Hash::kSha256, wrong_key_, credential.stored_key + *decoded);
+  bool is_repeated = false;
+  {
+    const std::lock_guard lock(mutex_);
+    is_repeated = wrong_.contains(attempt);
+    if (!is_repeated && !limiter_.try_attempt(SystemClock().now(), host, user))
+      return Error{Code::kBusy, "too many logins have failed: retry in a few seconds"};
+  }
+  if (!is_repeated && credential.matches(decoded->substr(colon + 1))) {
     const std::lock_guard lock(mutex_);
     limiter_.succeeded(SystemClock().now(), host, user);
     return broker::Login{user, credential.stored_key};
@@ -52,6 +60,9 @@ Result<broker::Login> Logins::check_password(const std::string& encoded, const s
   TRY(gateway_.with_security([&](broker::Security& security) {
     security.authenticator.report_failure("http", host, user, wrong_password().text);
   }));
+  const std::lock_guard lock(mutex_);
+  if (wrong_.size() >= kMaxWrongPasswords) wrong_.clear();
+  wrong_.insert(attempt);
   return wrong_password();
 }
 

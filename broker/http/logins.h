@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "broker/http/gateway.h"
@@ -45,6 +46,9 @@ class Logins {
   Gateway& gateway_;
   std::mutex mutex_;
   broker::LoginLimiter limiter_;
+  /// Keyed hashes of recent wrong passwords. A repetition is no guess, so it uses no attempt.
+  std::set<std::string> wrong_;
+  const std::string wrong_key_ = security::secure_random(32);
   std::map<std::string, Session> sessions_;  ///< by the token's hash
 };
 

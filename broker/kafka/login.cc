@@ -140,9 +140,18 @@ Task<std::optional<kafka::SaslAuthenticateResponse>> KafkaLogin::authenticate(st
     failure_ = reply.error();
     co_return std::nullopt;
   } else {
+    const std::string why =
+        reply.error().code == Code::kDenied ? kWrongPassword : reply.error().text;
+    // Before the delay, because the client need not wait for it.
+    backend_.security().authenticator.report_failure("kafka", host_, claimed_user_, why);
+    if (delays_failure_) {
+      Scheduler::Pending<bool> delay(backend_.scheduler(),
+                                     backend_.now().plus_ms(LoginLimiter::kFailureDelayMs));
+      co_await delay;
+    }
+    failure_ = Error{Code::kClosed, why};
     response.error = kafka::ErrorCode::kSaslAuthenticationFailed;
-    response.message =
-        refuse(reply.error().code == Code::kDenied ? kWrongPassword : reply.error().text).text;
+    response.message = why;
   }
   co_return response;
 }
@@ -150,6 +159,8 @@ Task<std::optional<kafka::SaslAuthenticateResponse>> KafkaLogin::authenticate(st
 Task<bool> KafkaLogin::wait_for_attempt() {
   const Time deadline = backend_.now().plus_ms(kWaitForAttemptMs);
   while (!backend_.security().logins.try_attempt(backend_.now(), host_, claimed_user_)) {
+    delays_failure_ = backend_.security().logins.try_slow_attempt(backend_.now(), host_);
+    if (delays_failure_) break;
     const bool may_retry = co_await backend_.pause(deadline);
     if (!may_retry) co_return false;
   }

@@ -61,6 +61,7 @@ class KafkaLogin {
   const Time deadline_;
   State state_ = State::kNew;
   bool has_bare_tokens_ = false;
+  bool delays_failure_ = false;
   std::optional<security::Hash> hash_;  ///< nothing: PLAIN
   std::optional<security::ScramServer> scram_;
   std::string claimed_user_;

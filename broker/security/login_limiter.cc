@@ -19,6 +19,13 @@ bool LoginLimiter::try_attempt(Time now, const std::string& host, const std::str
   return true;
 }
 
+bool LoginLimiter::try_slow_attempt(Time now, const std::string& host) {
+  const auto of_host = hosts_.find(host);
+  if (of_host == hosts_.end() || of_host->second.level(now, kPerHost) < 1) return false;
+  of_host->second.take(now, kPerHost, 1);
+  return true;
+}
+
 void LoginLimiter::succeeded(Time now, const std::string& host, const std::string& user) {
   hosts_[host].take(now, kPerHost, -1);
   users_[{host, user.substr(0, kTrackedNameBytes)}].take(now, kPerUserAndHost, -1);

@@ -1,0 +1,28 @@
+#!/usr/bin/python3
+"""Logins in daily work: a rotated password, and a session behind a load balancer."""
+
+import time
+
+import cluster as c
+import confluent_kafka
+import secure
+from kafka_clients import same
+
+
+def an_old_password_does_not_lock_out_the_new_one():
+    with c.Cluster(1, secure=True) as k:
+        secure.create_user(k, "app", "describe --cluster")
+        eager = {"reconnect.backoff.max.ms": 100, "enable.sparse.connections": False}
+        stale = [confluent_kafka.Producer(secure.kafka_settings(k, "app", "old") | eager) for _ in range(20)]
+        c.wait_for("failed logins", lambda: k.counters(1).get("logins_failed_total", 0) >= 15)
+        for _ in range(15):
+            confluent_kafka.Producer(secure.kafka_settings(k, "app")).list_topics(timeout=5)
+            same(secure.request(k, "/api/v1/session", secure.basic("app", "old"))[0], 401)
+            same(secure.request(k, "/api/v1/session", secure.basic("app"))[0], 200)
+            time.sleep(0.1)
+        del stale
+
+
+if __name__ == "__main__":
+    CASES = (an_old_password_does_not_lock_out_the_new_one,)
+    c.main({case.__name__: case for case in CASES})
