@@ -58,6 +58,8 @@ endif()
 find_package(RocksDB REQUIRED)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
+pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 find_package(GTest)
 enable_testing()
 

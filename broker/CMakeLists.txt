@@ -190,6 +190,7 @@ add_executable(strandlogd
   daemon/security_settings.cc
   daemon/service_manager.cc
   daemon/settings.cc
+  daemon/token_keys.cc
   daemon/worker_thread.cc)
-target_link_libraries(strandlogd PRIVATE broker http stream_server)
+target_link_libraries(strandlogd PRIVATE broker http oauth stream_server PkgConfig::CURL)
 target_compile_options(strandlogd PRIVATE ${STRANDLOG_COLDEST})

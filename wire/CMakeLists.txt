@@ -51,6 +51,8 @@ if(NOT STRANDLOG_CLIENT_ONLY)
     SOURCES stream/principal_rules.cc stream/tcp_server.cc stream/tls_context.cc stream/tls_files.cc stream/tls_server.cc
     DEPS wire base OpenSSL::SSL
     PRIVATE_DEPS PkgConfig::RE2)
+  strandlog_library(oauth SOURCES oauth/key_set.cc DEPS security base PRIVATE_DEPS PkgConfig::CJOSE OpenSSL::Crypto)
+  target_compile_options(oauth PRIVATE ${STRANDLOG_COLDEST})
   strandlog_library(http_target SOURCES http/target.cc DEPS base)
   add_subdirectory(kafka)
 endif()

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/option_types.h"
 #include "base/printable.h"
 
 namespace strandlog::security {
@@ -151,6 +152,21 @@ Result<std::string> ScramServer::finish(std::string_view client_final) const {
   if (!equal_secrets(digest(hash, *client_key), credential_.stored_key))
     return Error{Code::kDenied, "the proof is wrong"};
   return "v=" + base64(hmac(hash, credential_.server_key, signed_text));
+}
+
+Result<BearerLogin> parse_bearer(std::string_view message) {
+  const Error malformed{Code::kInvalidArgument, "the OAUTHBEARER message is malformed"};
+  constexpr std::string_view kKey = "\1auth=", kScheme = "bearer ";
+  const std::string_view header = message.substr(0, message.find('\1'));
+  const size_t key = message.find(kKey);
+  const bool has_user = header.starts_with("n,a=") && header.ends_with(',');
+  if ((header != "n,," && !has_user) || key == std::string_view::npos || !message.ends_with("\1\1"))
+    return malformed;
+  std::string_view value = message.substr(key + kKey.size());
+  value = value.substr(0, value.find('\1'));
+  if (!lowercase(value).starts_with(kScheme)) return malformed;
+  return BearerLogin{std::string(has_user ? header.substr(4, header.size() - 5) : ""),
+                     std::string(trimmed(value.substr(kScheme.size())))};
 }
 
 }  // namespace strandlog::security

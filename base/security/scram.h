@@ -51,6 +51,13 @@ struct PlainLogin {
 /// No error of this file repeats any part of a message.
 Result<PlainLogin> parse_plain(std::string_view message);
 
+struct BearerLogin {
+  std::string user;  ///< whom the client wants to act as; empty: the token's user
+  std::string token;
+};
+/// The first message of OAUTHBEARER (RFC 7628). Extensions are ignored.
+Result<BearerLogin> parse_bearer(std::string_view message);
+
 /// The server's side of one exchange. No step is expensive.
 class ScramServer {
  public:

@@ -95,6 +95,7 @@ struct Process {
   Events events;
   http::Port& http;
   const SecurityFiles* security_files;  ///< null without security
+  TokenChecker* tokens;                 ///< null without OAuth
 };
 
 void publish_process_counters(Shard& shard, const store::PosixDisk& disk, const http::Port& http) {
@@ -231,8 +232,9 @@ Result<int> live(Process& process) {
         "--accept-copied-directory");
   }
   config.is_unverified_copy = directory.is_copy() && !settings.accepts_copied_directory;
-  ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, *state,
-                                 ports.transport(), told, ports.kafka_port(), &ports.worker()));
+  ASSIGN(auto shard,
+         Shard::open(config, store_id, clock, random, *opened, *state, ports.transport(), told,
+                     ports.kafka_port(process.tokens), &ports.worker()));
   ports.attach(*shard);
   const ClusterId& marked = directory.identity().cluster;
   if (!marked.is_nil() && shard->cluster() != marked) {
@@ -284,7 +286,7 @@ bool set_aside(const Settings& settings, const Error& why, Events& told) {
 }
 
 int run(const std::vector<std::string>& arguments, const OptionValues& values,
-        const Settings& settings, SecurityFiles* files) {
+        const Settings& settings, SecurityFiles* files, TokenKeys* tokens) {
   allow_many_files();
   sigset_t stop_signals;
   sigemptyset(&stop_signals);
@@ -297,6 +299,7 @@ int run(const std::vector<std::string>& arguments, const OptionValues& values,
   umask(077);  // RocksDB asks for 0644
   int signals = signalfd(-1, &stop_signals, SFD_NONBLOCK | SFD_CLOEXEC);
 
+  if (tokens) tokens->start_refreshing();
   wire::TlsSource tls;
   if (files) {
     files->start_watching();
@@ -305,9 +308,10 @@ int run(const std::vector<std::string>& arguments, const OptionValues& values,
   if (files && settings.broker.security.mode != SecurityMode::kRequired)
     LOG(kWarn, "plaintext is still possible: finish the move with security.mode=required");
   http::Port http(
-      {settings.is_http_loopback, settings.broker.security.mode, settings.has_open_metrics}, tls);
+      {settings.is_http_loopback, settings.broker.security.mode, settings.has_open_metrics, tokens},
+      tls);
   Process process{arguments, values, values, settings, signals, Events(SystemRandom().next()),
-                  http,      files};
+                  http,      files,  tokens};
   auto code = live(process);
   while (!code.ok() && may_begin_anew(settings.broker, code.error()) &&
          set_aside(settings, code.error(), process.events)) {
@@ -351,13 +355,21 @@ int main_with(const std::vector<std::string>& arguments) {
                    ? SecurityFiles::load(settings->security_paths, settings->broker.id)
                    : std::unique_ptr<SecurityFiles>();
   if (!files.ok()) return complain(files.error(), kBadConfig);
+  const OAuthSettings& oauth = settings->oauth;
+  const auto tokens = oauth.location.empty() ? nullptr : std::make_unique<TokenKeys>(oauth);
+  // A broker must start while the identity provider is down.
+  if (tokens && (!oauth.is_url || values->flag("check-config"))) {
+    const auto loaded = tokens->load();
+    if (!loaded.ok() && !oauth.is_url) return complain(loaded.error(), kBadConfig);
+    if (!loaded.ok()) LOG(kWarn, loaded.error().text);
+  }
   if (values->flag("check-config")) {
     auto usable = store::DataDirectory::check(settings->data_dir, settings->broker.id);
     if (!usable.ok()) return complain(usable.error(), kBadConfig);
     std::printf("the configuration is valid\n");
     return 0;
   }
-  return run(arguments, *values, *settings, files->get());
+  return run(arguments, *values, *settings, files->get(), tokens.get());
 }
 
 }  // namespace

@@ -87,8 +87,8 @@ Result<void> Ports::listen_for_kafka(KafkaConfig& kafka, bool is_optional) {
   return {};
 }
 
-KafkaPort Ports::kafka_port() {
-  if (kafka_tls_ && passwords_) return {&*kafka_tls_, &*passwords_};
+KafkaPort Ports::kafka_port(TokenChecker* tokens) {
+  if (kafka_tls_ && passwords_) return {&*kafka_tls_, &*passwords_, tokens};
   return {kafka_.get()};
 }
 

@@ -25,7 +25,7 @@ class Ports {
   /// If an optional Kafka port is in use, `config` then advertises none.
   Result<void> listen(BrokerConfig& config, bool is_kafka_optional);
   Transport& transport() { return transport_; }
-  KafkaPort kafka_port();
+  KafkaPort kafka_port(TokenChecker* tokens);
   /// It interrupts wait() when it has finished.
   Worker& worker() { return worker_; }
 

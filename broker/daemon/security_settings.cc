@@ -21,6 +21,43 @@ Result<wire::PrincipalMapping> read_principal_mapping(const OptionValues& values
   return wire::PrincipalMapping{sources.at(values.text("ssl.principal.source")), *rules};
 }
 
+/// Whoever can change the keys on their way can log in as anybody.
+bool is_safe_for_keys(const std::string& url) {
+  const auto has_host = [&](const std::string& host) {
+    return url.starts_with("http://" + host + ":") || url.starts_with("http://" + host + "/");
+  };
+  return url.starts_with("https://") ||
+         (url.find('@') == std::string::npos &&
+          (has_host("127.0.0.1") || has_host("localhost") || has_host("[::1]")));
+}
+
+Result<OAuthSettings> read_oauth_settings(const OptionValues& values) {
+  constexpr const char* kUrl = "sasl.oauthbearer.jwks.endpoint.url";
+  OAuthSettings oauth;
+  oauth.location = text_or(values, kUrl, "");
+  oauth.authorities = text_or(values, "sasl.oauthbearer.jwks.ca.location", "");
+  oauth.refresh_ms = values.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms").count();
+  oauth.rule = {text_or(values, "sasl.oauthbearer.expected.issuer", ""),
+                values.list("sasl.oauthbearer.expected.audience"),
+                values.text("sasl.oauthbearer.sub.claim.name")};
+  for (const std::string_view scheme : {"file://", "file:"}) {
+    if (oauth.location.starts_with(scheme)) oauth.location.erase(0, scheme.size());
+  }
+  if (oauth.location.empty() != oauth.rule.issuer.empty() ||
+      oauth.location.empty() != oauth.rule.audiences.empty())
+    return located(values, kUrl,
+                   "set it together with sasl.oauthbearer.expected.issuer and "
+                   "sasl.oauthbearer.expected.audience");
+  oauth.is_url = oauth.location.find("://") != std::string::npos;
+  const bool is_allowed =
+      oauth.location.starts_with("http://") && values.flag("security.allow.plaintext");
+  if (oauth.is_url && !is_safe_for_keys(oauth.location) && !is_allowed)
+    return located(
+        values, kUrl,
+        "use https:// or a file; beyond loopback, http:// needs security.allow.plaintext=true");
+  return oauth;
+}
+
 /// A listener with a file of its own gets a set of its own, with the broker's other files.
 Result<void> read_listener_files(const OptionValues& values, Settings& settings) {
   using wire::TlsFiles;
@@ -57,7 +94,8 @@ Result<void> read_security_settings(const OptionValues& values, Settings& settin
     // A broker must not run in plaintext while its operator believes otherwise.
     for (const Option& option : daemon_options()) {
       const std::string& name = option.name;
-      const bool needs_security = name == "security.mode" || name.find("ssl.") != std::string::npos;
+      const bool needs_security = name == "security.mode" || name.starts_with("sasl.") ||
+                                  name.find("ssl.") != std::string::npos;
       if (needs_security && values.has(name) && values.origin(name) != Origin::kDefault)
         return located(values, name, "set security.dir too");
     }
@@ -71,6 +109,7 @@ Result<void> read_security_settings(const OptionValues& values, Settings& settin
                        text_or(values, "ssl.key.location", directory + "/tls.key"),
                        text_or(values, "ssl.ca.location", directory + "/ca.pem"),
                        text_or(values, "ssl.key.password.location", "")});
+  ASSIGN(settings.oauth, read_oauth_settings(values));
   TRY(read_listener_files(values, settings));
   ASSIGN(paths.principals, read_principal_mapping(values));
   const std::string& mode = values.text("security.mode");

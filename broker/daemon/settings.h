@@ -9,6 +9,7 @@
 #include "broker/common/config.h"
 #include "broker/daemon/daemon_options.h"
 #include "broker/daemon/security_files.h"
+#include "broker/daemon/token_keys.h"
 
 namespace strandlog::broker {
 
@@ -20,6 +21,7 @@ struct Settings {
   bool is_http_loopback = false;
   bool has_open_metrics = false;
   SecurityPaths security_paths;
+  OAuthSettings oauth;
   bool accepts_copied_directory = false;
   bool is_kafka_optional = false;  ///< the broker starts without its Kafka port if that is in use
 };

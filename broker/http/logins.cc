@@ -1,6 +1,7 @@
 #include "broker/http/logins.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "base/option_types.h"
 #include "base/printable.h"
@@ -66,10 +67,32 @@ Result<broker::Login> Logins::check_password(const std::string& encoded, const s
   return wrong_password();
 }
 
+Result<broker::Login> Logins::check_token(const std::string& token, const std::string& host) {
+  constexpr int kMaxRechecks = 20;
+  const Time arrived = SystemClock().now();
+  auto checked = tokens_->check(token, arrived);
+  const auto lacks_key = [&] { return !checked.ok() && checked.error().code == Code::kBusy; };
+  if (lacks_key()) {
+    const std::unique_lock waits(waiting_for_keys_, std::try_to_lock);
+    for (int i = 0; waits && lacks_key() && i < kMaxRechecks; ++i) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      checked = tokens_->check(token, arrived);
+    }
+  }
+  if (checked.ok()) return broker::Login{checked->user, std::nullopt, true};
+  if (lacks_key()) return Error{Code::kStale, checked.error().text};
+  TRY(gateway_.with_security([&](broker::Security& security) {
+    security.authenticator.report_failure("http", host, "", checked.error().text);
+  }));
+  return Error{Code::kDenied, checked.error().text};
+}
+
 Result<broker::Login> Logins::claim_of(const Request& request) {
   if (const std::string basic = credentials_in(request, "basic"); !basic.empty())
     return check_password(basic, request.client.address);
   if (const std::string token = credentials_in(request, "bearer"); !token.empty()) {
+    if (tokens_ && token.find('.') != std::string::npos)
+      return check_token(token, request.client.address);
     const std::lock_guard lock(mutex_);
     const auto session = sessions_.find(hash_of_token(token));
     if (session != sessions_.end() && Gateway::Clock::now() < session->second.expires)
@@ -88,8 +111,9 @@ Result<Caller> Logins::authenticate(const Request& request) {
   TRY(gateway_.with_security([&](broker::Security& security) {
     broker::Authenticator& authenticator = security.authenticator;
     if (authenticator.is_valid(login)) {
-      caller = Caller{broker::Principal::served(login.user, request.client.address), login,
-                      security.authorizer.version()};
+      caller =
+          Caller{broker::Principal::served(login.user, request.client.address, login.is_external),
+                 login, security.authorizer.version()};
     } else if (authenticator.knows_all_users()) {
       caller = Error{Code::kDenied, "this credential was revoked, or belongs to no user"};
       authenticator.report_failure("http", request.client.address, login.user, caller.error().text);

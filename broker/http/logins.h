@@ -1,4 +1,4 @@
-// Logins: who sent an HTTP request, by password, session token or client certificate.
+// Logins: who sent an HTTP request, by password, session or OAuth token, or client certificate.
 #pragma once
 
 #include <chrono>
@@ -9,6 +9,7 @@
 
 #include "broker/http/gateway.h"
 #include "broker/http/message.h"
+#include "broker/security/token_checker.h"
 
 namespace strandlog::http {
 
@@ -26,7 +27,7 @@ class Logins {
   /// One more ends the oldest session of that user, or else the oldest of all.
   static constexpr size_t kMaxSessions = 1024;
 
-  explicit Logins(Gateway& gateway) : gateway_(gateway) {}
+  Logins(Gateway& gateway, broker::TokenChecker* tokens) : gateway_(gateway), tokens_(tokens) {}
 
   /// kDenied without a valid credential, and kBusy after too many failures.
   Result<Caller> authenticate(const Request& request);
@@ -41,9 +42,12 @@ class Logins {
   };
 
   Result<broker::Login> claim_of(const Request& request);
+  Result<broker::Login> check_token(const std::string& token, const std::string& host);
   Result<broker::Login> check_password(const std::string& encoded, const std::string& host);
 
   Gateway& gateway_;
+  broker::TokenChecker* tokens_;
+  std::mutex waiting_for_keys_;  ///< only one worker may wait
   std::mutex mutex_;
   broker::LoginLimiter limiter_;
   /// Keyed hashes of recent wrong passwords. A repetition is no guess, so it uses no attempt.

@@ -20,12 +20,14 @@ struct Policy {
   bool is_loopback = false;
   broker::SecurityMode security = broker::SecurityMode::kOff;
   bool has_open_metrics = false;
+  broker::TokenChecker* tokens = nullptr;  ///< null without OAuth
 };
 
 /// The probes need no login and no TLS. The console's files have no data, and need only TLS.
 class Routes : public Handler {
  public:
-  Routes(Gateway& gateway, Policy policy) : gateway_(gateway), policy_(policy), logins_(gateway) {}
+  Routes(Gateway& gateway, Policy policy)
+      : gateway_(gateway), policy_(policy), logins_(gateway, policy.tokens) {}
 
   Queue queue_of(const Request& request) const override;
   Response handle(const Request& request) override;

@@ -50,7 +50,7 @@ class KafkaConnection {
                   std::function<void()> wake)
       : broker_(broker),
         backend_(broker),
-        login_(backend_, port.passwords, opened),
+        login_(backend_, port, opened),
         stream_(*port.server, opened.stream, broker.now()),
         host_(opened.peer_host),
         number_(broker.late_requests().open_connection()),

@@ -4,18 +4,23 @@
 #include <utility>
 
 #include "broker/common/counters.h"
+#include "broker/security/token_checker.h"
 
 namespace strandlog::broker {
 namespace {
 constexpr const char* kWrongPassword = "the user name or the password is wrong";
+constexpr const char* kBearerMechanism = "OAUTHBEARER";
+constexpr int64_t kWaitForKeysMs = 7000;
+constexpr int64_t kRecheckTokenMs = 250;
 constexpr int64_t kWaitForAttemptMs = 5000;
 
 Error too_many_logins() { return {Code::kBusy, "too many logins have failed or are waiting"}; }
 }  // namespace
 
-KafkaLogin::KafkaLogin(Backend& backend, PasswordChecker* passwords, const StreamEvent& opened)
+KafkaLogin::KafkaLogin(Backend& backend, KafkaPort port, const StreamEvent& opened)
     : backend_(backend),
-      passwords_(passwords),
+      passwords_(port.passwords),
+      tokens_(port.tokens),
       endpoint_(backend.config().kafka.listeners.at(opened.listener)),
       host_(opened.peer_host),
       is_encrypted_(opened.is_encrypted),
@@ -64,6 +69,11 @@ Result<void> KafkaLogin::check() {
 
 Result<void> KafkaLogin::admit(int16_t api_key) {
   TRY(check());
+  // An idle client may log in again after its token has expired (KIP-368).
+  if (state_ == State::kDone && session_ends_ && backend_.now() >= *session_ends_ &&
+      api_key != kafka::SaslHandshakeRequest::kApi.key)
+    return Error{Code::kDenied, "the token of " + claimed_user_ +
+                                    " has expired, and the client has not renewed it"};
   if (state_ == State::kDone) return {};
   if (!is_encrypted_ && endpoint_.offers_tls() && !admits_anonymous())
     return refuse(std::string("the client does not use TLS: set security.protocol=") +
@@ -107,7 +117,8 @@ Result<void> KafkaLogin::accept(Login login) {
 
 kafka::SaslHandshakeResponse KafkaLogin::handshake(const std::string& mechanism, int16_t version) {
   kafka::SaslHandshakeResponse response;
-  if (state_ != State::kNew || !endpoint_.offers_sasl()) {
+  const bool renews = state_ == State::kDone && uses_token_ && mechanism == kBearerMechanism;
+  if ((state_ != State::kNew && !renews) || !endpoint_.offers_sasl()) {
     response.error = kafka::ErrorCode::kIllegalSaslState;
     return response;
   }
@@ -115,12 +126,15 @@ kafka::SaslHandshakeResponse KafkaLogin::handshake(const std::string& mechanism,
     response.mechanisms.emplace_back(security::mechanism_name(hash));
   const bool may_send_secrets = is_encrypted_ || endpoint_.protocol == Protocol::kSaslPlaintext;
   if (may_send_secrets && passwords_) response.mechanisms.emplace_back("PLAIN");
+  if (may_send_secrets && tokens_) response.mechanisms.emplace_back(kBearerMechanism);
   if (std::ranges::count(response.mechanisms, mechanism) == 0) {
     response.error = kafka::ErrorCode::kUnsupportedSaslMechanism;
     refuse("the client's SASL mechanism is not supported");
     return response;
   }
   state_ = State::kInSasl;
+  if (renews) deadline_ = backend_.now().plus_ms(kTimeoutMs);
+  uses_token_ = mechanism == kBearerMechanism;
   hash_ = security::hash_of_mechanism(mechanism);
   has_bare_tokens_ = version == 0;
   return response;
@@ -132,10 +146,15 @@ Task<std::optional<kafka::SaslAuthenticateResponse>> KafkaLogin::authenticate(st
     response.error = kafka::ErrorCode::kIllegalSaslState;
     co_return response;
   }
-  auto step = hash_ ? scram_step(std::move(token)) : plain_step(std::move(token));
+  auto step = uses_token_ ? bearer_step(std::move(token))
+              : hash_     ? scram_step(std::move(token))
+                          : plain_step(std::move(token));
   const Result<std::string> reply = co_await step;
   if (reply.ok()) {
     response.token = *reply;
+    if (session_ends_)
+      response.session_lifetime_ms =
+          std::max<int64_t>((session_ends_->us - backend_.now().us) / 1000, 1);
   } else if (reply.error().code == Code::kBusy) {
     failure_ = reply.error();
     co_return std::nullopt;
@@ -209,6 +228,34 @@ Task<Result<std::string>> KafkaLogin::plain_step(std::string token) {
   if (!matches) co_return too_many_logins();
   if (!*matches) co_return Error{Code::kDenied, kWrongPassword};
   if (const auto accepted = accept_password(credential); !accepted.ok()) co_return accepted.error();
+  co_return std::string();
+}
+
+Task<Result<std::string>> KafkaLogin::bearer_step(std::string message) {
+  const auto bearer = security::parse_bearer(message);
+  if (!bearer.ok()) co_return bearer.error();
+  const Time arrived = backend_.now();
+  auto token = tokens_->check(bearer->token, arrived);
+  while (!token.ok() && token.error().code == Code::kBusy &&
+         backend_.now() < arrived.plus_ms(kWaitForKeysMs)) {
+    Scheduler::Pending<bool> pause(backend_.scheduler(), backend_.now().plus_ms(kRecheckTokenMs));
+    co_await pause;
+    token = tokens_->check(bearer->token, arrived);
+  }
+  if (!token.ok()) co_return token.error();
+  if ((!bearer->user.empty() && bearer->user != token->user) ||
+      (login_ && login_->user != token->user))
+    co_return Error{Code::kInvalidArgument, "the token is for another user than the connection"};
+  claimed_user_ = token->user;
+  const Login login{token->user, std::nullopt, true};
+  if (!backend_.security().authenticator.is_valid(login))
+    co_return Error{Code::kInvalidArgument, "a token cannot name an administrator of the key file"};
+  if (const auto accepted = login_ ? Result<void>() : accept(login); !accepted.ok())
+    co_return accepted.error();
+  // Clients convert the lifetime to nanoseconds.
+  constexpr int64_t kLongestSessionMs = int64_t{365} * 86'400'000;
+  session_ends_ = backend_.now().plus_ms(std::min(token->lifetime_ms, kLongestSessionMs));
+  state_ = State::kDone;
   co_return std::string();
 }
 

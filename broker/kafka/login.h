@@ -6,6 +6,7 @@
 
 #include "base/stream_server.h"
 #include "broker/kafka/backend.h"
+#include "broker/kafka/port.h"
 #include "broker/security/password_checker.h"
 #include "wire/kafka/messages.h"
 
@@ -18,8 +19,7 @@ class KafkaLogin {
   static constexpr uint64_t kMaxRequestBytes = 64u << 10;
   static constexpr int64_t kTimeoutMs = 15'000;
 
-  /// `passwords` is null if the broker cannot check PLAIN.
-  KafkaLogin(Backend& backend, PasswordChecker* passwords, const StreamEvent& opened);
+  KafkaLogin(Backend& backend, KafkaPort port, const StreamEvent& opened);
 
   /// Call it before each request.
   Result<void> admit(int16_t api_key);
@@ -47,6 +47,7 @@ class KafkaLogin {
   Result<void> admit_without_sasl();
   Task<Result<std::string>> scram_step(std::string token);
   Task<Result<std::string>> plain_step(std::string token);
+  Task<Result<std::string>> bearer_step(std::string message);
   Task<bool> wait_for_attempt();
   Result<void> accept_password(const security::ScramCredential& credential);
   Result<void> accept(Login login);
@@ -54,15 +55,18 @@ class KafkaLogin {
 
   Backend& backend_;
   PasswordChecker* passwords_;
+  TokenChecker* tokens_;
   const KafkaEndpoint& endpoint_;
   const std::string host_;
   const bool is_encrypted_;
   const ClientCertificate certificate_;
-  const Time deadline_;
+  Time deadline_;                     ///< of the login in progress
+  std::optional<Time> session_ends_;  ///< with the token
+  bool uses_token_ = false;
   State state_ = State::kNew;
   bool has_bare_tokens_ = false;
   bool delays_failure_ = false;
-  std::optional<security::Hash> hash_;  ///< nothing: PLAIN
+  std::optional<security::Hash> hash_;  ///< only with SCRAM
   std::optional<security::ScramServer> scram_;
   std::string claimed_user_;
   std::optional<Login> login_;

@@ -92,7 +92,9 @@ LIBRARIES = [
     ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_*"]),
     ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h",
                                                  "wire/security/codec.*", "wire/transaction/codec.*"]),
-    ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc"]),
+    ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc", "wire/oauth/*.cc"]),
+    ("cjose", r"cjose/.*", ["wire/oauth/key_set.cc"]),
+    ("libcurl", r"curl/.*", ["broker/daemon/token_keys.cc"]),
     ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",
      ["base/compression.cc"]),
@@ -100,7 +102,7 @@ LIBRARIES = [
                         "wire/stream/principal_rules.cc"]),
     ("fmt or spdlog", r"fmt/.*|spdlog/.*", ["base/log.cc"]),
     ("Boost.Program_options", r"boost/program_options.*", ["base/options.cc"]),
-    ("nlohmann-json", r"nlohmann/.*", ["tools/*", "broker/http/*"]),
+    ("nlohmann-json", r"nlohmann/.*", ["tools/*", "broker/http/*", "wire/oauth/key_set.cc"]),
     ("Boost.Beast or Asio", r"boost/(beast|asio).*", ["broker/http/server.cc"]),
     ("prometheus-cpp", r"prometheus/.*", ["broker/http/metric_writer.cc"]),
     ("GoogleTest", r"gtest/.*|gmock/.*", []),
@@ -136,7 +138,7 @@ MAY_BE_REAL = (
     r"base/(system_env|mailbox|background_thread|log|log_writer)\..*|"
     r"store/(disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
     r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/daemon/(main|lost_space)\..*|"
-    r"broker/daemon/(security_files|password_thread|worker_thread)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"broker/daemon/(security_files|token_keys|password_thread|worker_thread)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )

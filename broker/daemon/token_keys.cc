@@ -1,0 +1,122 @@
+#include "broker/daemon/token_keys.h"
+
+#include <curl/curl.h>
+
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "base/background_thread.h"
+#include "base/log.h"
+#include "base/system_env.h"
+#include "base/text_file.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kMaxKeySetBytes = 1u << 20;
+constexpr long kDownloadTimeoutMs = 5000;
+constexpr std::chrono::seconds kMinKeyRefresh{1};
+constexpr int64_t kKeyRetryMs = 10'000;
+
+size_t append_download(const char* data, size_t, size_t size, void* text) {
+  return static_cast<std::string*>(text)->append(data, size).size() <= kMaxKeySetBytes ? size : 0;
+}
+
+}  // namespace
+
+TokenKeys::TokenKeys(OAuthSettings settings) : settings_(std::move(settings)) {
+  if (settings_.is_url) CHECK(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+}
+
+TokenKeys::~TokenKeys() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  changed_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+// It follows no redirect, so only the configured server decides about the keys.
+Result<std::string> TokenKeys::download() const {
+  std::string text;
+  std::array<char, CURL_ERROR_SIZE> why{};
+  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(curl_easy_init(),
+                                                                 curl_easy_cleanup);
+  curl_easy_setopt(curl.get(), CURLOPT_URL, settings_.location.c_str());
+  curl_easy_setopt(curl.get(), CURLOPT_USERAGENT, "strandlogd");
+  curl_easy_setopt(curl.get(), CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, kDownloadTimeoutMs);
+  curl_easy_setopt(curl.get(), CURLOPT_ERRORBUFFER, why.data());
+  curl_easy_setopt(curl.get(), CURLOPT_WRITEFUNCTION, append_download);
+  curl_easy_setopt(curl.get(), CURLOPT_WRITEDATA, &text);
+  if (settings_.location.starts_with("http://")) curl_easy_setopt(curl.get(), CURLOPT_PROXY, "");
+  if (!settings_.authorities.empty()) {
+    curl_easy_setopt(curl.get(), CURLOPT_CAINFO, settings_.authorities.c_str());
+    curl_easy_setopt(curl.get(), CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  }
+  const CURLcode result = curl_easy_perform(curl.get());
+  if (text.size() > kMaxKeySetBytes) return Error{Code::kTooLarge, "the response exceeds 1 MiB"};
+  if (result != CURLE_OK)
+    return Error{Code::kIo, why[0] != 0 ? why.data() : curl_easy_strerror(result)};
+  long status = 0;
+  curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
+  if (status != 200) return Error{Code::kIo, "HTTP status " + std::to_string(status)};
+  return text;
+}
+
+Result<void> TokenKeys::load() {
+  const Time began = SystemClock().now();
+  const auto text = settings_.is_url ? download() : read_text_file(settings_.location, "the file");
+  auto keys = text.ok() ? wire::KeySet::parse(*text) : Result<wire::KeySet>(text.error());
+  if (!keys.ok())
+    return Error{Code::kInvalidArgument,
+                 "sasl.oauthbearer.jwks.endpoint.url: " + keys.error().text};
+  const std::lock_guard lock(mutex_);
+  keys_ = std::make_shared<const wire::KeySet>(std::move(*keys));
+  read_at_ = began;
+  return {};
+}
+
+void TokenKeys::start_refreshing() {
+  thread_ = background_thread([this] { refresh(); });
+}
+
+void TokenKeys::refresh() {
+  for (bool was_loaded = true;;) {
+    const auto loaded = load();
+    if (!loaded.ok() && was_loaded)
+      LOG(kError, "cannot read the keys for tokens: keeping the old ones",
+          kv("why", loaded.error().text));
+    if (loaded.ok() && !was_loaded) LOG(kInfo, "read the keys for tokens");
+    was_loaded = loaded.ok();
+    const std::chrono::milliseconds pause(!settings_.is_url ? 0
+                                          : was_loaded      ? settings_.refresh_ms
+                                                            : kKeyRetryMs);
+    std::unique_lock lock(mutex_);
+    is_wanted_ = false;
+    changed_.wait_for(lock, kMinKeyRefresh, [this] { return is_stopping_; });
+    changed_.wait_for(lock, pause - kMinKeyRefresh, [this] { return is_stopping_ || is_wanted_; });
+    if (is_stopping_) return;
+  }
+}
+
+Result<BearerToken> TokenKeys::check(const std::string& token, Time arrived) {
+  std::unique_lock lock(mutex_);
+  const auto keys = keys_;
+  const bool are_current = read_at_ >= arrived;
+  lock.unlock();
+  const int64_t now_ms = SystemClock().wall_ms();
+  const auto claims = keys->verify(token, settings_.rule, now_ms);
+  if (claims.ok()) return BearerToken{claims->user, claims->expires_ms - now_ms};
+  if (are_current || claims.error().code != Code::kNotFound)
+    return Error{Code::kInvalidArgument, claims.error().text};
+  lock.lock();
+  is_wanted_ = true;
+  changed_.notify_all();
+  return Error{Code::kBusy,
+               "the token's key is unknown, and the issuer's keys could not be read yet: retry"};
+}
+
+}  // namespace strandlog::broker
