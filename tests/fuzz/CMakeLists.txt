@@ -11,7 +11,7 @@ target_link_libraries(fuzz_world PUBLIC strandlog_flags fake_disk store)
 add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc)
-target_link_libraries(fuzz_entries PUBLIC strandlog_flags wire http_target kafka_codec store stream_server fuzz_world)
+target_link_libraries(fuzz_entries PUBLIC strandlog_flags wire http_target kafka_codec store oauth stream_server fuzz_world)
 
 strandlog_test(fuzz_replay_test
   SOURCES replay_test.cc
@@ -29,7 +29,7 @@ if(STRANDLOG_FUZZ)
     message(FATAL_ERROR "STRANDLOG_FUZZ needs clang++ (libFuzzer)")
   endif()
   # Coverage of our own code guides the fuzzer.
-  foreach(library base security wire http_target kafka_codec store stream_server fuzz_entries)
+  foreach(library base security wire http_target kafka_codec store oauth stream_server fuzz_entries)
     target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   # The first undefined operation ends a run, in whatever environment.

@@ -11,8 +11,9 @@ strandlog_test(wire_test
     incoming_links_test.cc
     link_limits_test.cc
     protocol_test.cc
+    key_set_test.cc
     principal_rules_test.cc
-  DEPS wire http_target stream_server wire_samples)
+  DEPS wire http_target oauth stream_server wire_samples)
 target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Real sockets and real time, on loopback only.

@@ -1,0 +1,108 @@
+#!/usr/bin/python3
+"""Logins with OAuth tokens, on the Kafka and HTTP ports."""
+
+import hmac
+import json
+import time
+
+import cluster as c
+import confluent_kafka
+import kafka_table as table
+import kafka_wire as wire
+import secure
+from issuer import Issuer, Key, encoded, signed_part
+from kafka_clients import same
+from kafka_topics import create
+
+DENIED, AUTHENTICATION_FAILED = 29, 58
+
+
+def connect(k, broker=1):
+    connection = wire.Connection(k, broker)
+    connection.socket = secure.tls_context(k).wrap_socket(connection.socket, server_hostname="127.0.0.1")
+    return connection
+
+
+def log_in(connection, token):
+    same(table.call(connection, "SaslHandshake", mechanism="OAUTHBEARER")["error"], 0)
+    return table.call(connection, "SaslAuthenticate", token=f"n,,\1auth=Bearer {token}\1\1")
+
+
+def http_status(k, token):
+    return secure.request(k, "/api/v1/session", "Bearer " + token)[0]
+
+
+def bad_tokens_are_refused_with_their_cause():
+    with Issuer() as issuer, c.Cluster(1, issuer.settings, secure=True) as k:
+        key = issuer.keys[0]
+        shared = signed_part({"alg": "HS256", "kid": "first"})
+        shared += "." + encoded(hmac.digest(json.dumps(key.jwk).encode(), shared.encode(), "sha256"))
+        for cause, token in (
+            ("expired on", key.token(-1)),
+            ("no expiry", key.token(exp=None)),
+            ("not valid yet", key.token(nbf=time.time() + 300)),
+            ("not signed with RSA", signed_part({"alg": "none"}) + "."),
+            ("not signed with RSA", shared),
+            ("issuer's keys", Key("first").token()),
+            ("issuer's keys", signed_part(key.header, sub="boss") + "." + key.token().split(".")[2]),
+            ("another issuer", key.token(iss="https://other.example")),
+            ("another audience", key.token(aud="other")),
+            ("another audience", key.token(aud=None)),
+            ("has no user", key.token(sub="anonymous")),
+            ("administrator", key.token(sub="admin")),
+            ("not a JWT", "a.b"),
+        ):
+            with connect(k) as connection:
+                response = log_in(connection, token)
+                same((response["error"], cause in response["message"].decode()), (AUTHENTICATION_FAILED, True))
+            same(http_status(k, token), 401)
+        same(http_status(k, key.token()), 200)
+        c.require("eyJ" not in secure.logs_of(k), "a token is in the log")
+
+
+def keys_rotate_and_acls_apply_on_every_broker():
+    with Issuer() as issuer, c.Cluster(3, issuer.settings, secure=True) as k:
+        k.on_cluster("acl", "create", "app", "create,describe", "--topic", "own", "--prefix")
+        old, new = issuer.keys[0], Key("second", "ES256")
+        same(http_status(k, old.token()), 200)
+        issuer.keys = [new]
+        for broker in (1, 2, 3):
+            with connect(k, broker) as connection:
+                same(log_in(connection, new.token())["error"], 0)
+                same((create(connection, f"own{broker}"), create(connection, "other")), (0, DENIED))
+        same(http_status(k, old.token()), 401)
+        issuer.is_down = True
+        same((http_status(k, old.token()), http_status(k, new.token())), (503, 200))
+
+
+def a_session_ends_with_its_token_unless_it_is_renewed():
+    with Issuer(seconds=4) as issuer, c.Cluster(1, issuer.settings, secure=True) as k:
+        key = issuer.keys[0]
+        k.on_cluster("topic", "create", "t")
+        k.on_cluster("acl", "create", "app", "write", "--topic", "t")
+        settings = secure.kafka_settings(k, "", "", "OAUTHBEARER")
+        producer = confluent_kafka.Producer(settings | {"oauth_cb": issuer.issue, "enable.idempotence": True})
+        with connect(k) as expired, connect(k) as renewed, connect(k) as changed:
+            for connection in (expired, renewed, changed):
+                c.require(0 < log_in(connection, key.token(4))["session_lifetime_ms"] <= 4000, "the lifetime")
+            sent = 0
+            while issuer.issued < 4:
+                producer.produce("t", "x")
+                sent += 1
+                same(producer.flush(c.DEADLINE), 0)
+                time.sleep(0.2)
+            same(k.on_cluster("cat", "t").stdout, b"x\n" * sent)
+            expired.socket.sendall(table.Codec("Metadata").frame({}))
+            c.require(expired.is_closed_by_broker(), "an expired session is served")
+            same(log_in(renewed, key.token())["error"], 0)
+            same([topic["name"] for topic in table.call(renewed, "Metadata")["topics"]], [b"t"])
+            same(log_in(changed, key.token(sub="other"))["error"], AUTHENTICATION_FAILED)
+
+
+if __name__ == "__main__":
+    CASES = (
+        bad_tokens_are_refused_with_their_cause,
+        keys_rotate_and_acls_apply_on_every_broker,
+        a_session_ends_with_its_token_unless_it_is_renewed,
+    )
+    c.main({case.__name__: case for case in CASES})
