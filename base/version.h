@@ -41,6 +41,8 @@ constexpr uint32_t kLevelKafkaDefaults = 9;
 constexpr uint32_t kLevelLargeBatches = 10;
 /// The topic config deletion.protection, and the command ChangeDeletion.
 constexpr uint32_t kLevelUndelete = 10;
+/// The catalog lists the HTTP sessions that their users have ended.
+constexpr uint32_t kLevelSharedSessions = 10;
 constexpr uint32_t kSupportedFeatureLevel = 10;
 
 /// The only version at the first level. It reports neither its version nor its level.

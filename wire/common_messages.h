@@ -107,9 +107,15 @@ struct GroupMembers {
 /// What a dynamic config or a quota belongs to. An empty name stands for the default: all brokers,
 /// any client ID, or any user.
 struct ConfigEntity {
-  enum class Kind : uint8_t { kBroker = 0, kGroup = 1, kClient = 2, kUserClient = 3 };
+  enum class Kind : uint8_t {
+    kBroker = 0,
+    kGroup = 1,
+    kClient = 2,
+    kUserClient = 3,
+    kEndedSessions = 4  ///< of a user, from feature level 10; only brokers can change it
+  };
   Kind kind = Kind::kBroker;
-  std::string name = {};  ///< a broker's ID, a group, or a client ID
+  std::string name = {};  ///< a broker's ID, a group, a client ID, or the user of kEndedSessions
   std::string user = {};  ///< only with kUserClient
   auto operator<=>(const ConfigEntity&) const = default;
 };

@@ -133,7 +133,7 @@ struct ChangeTexts {
     return {request.action == Action::kPause ? "pause balancing" : "resume balancing"};
   }
   Texts operator()(const wire::ChangeConfigs& request) const {
-    constexpr std::array kKinds = {"broker ", "group ", "client ID ", "client ID "};
+    constexpr std::array kKinds = {"broker ", "group ", "client ID ", "client ID ", "sessions of "};
     const auto named = [](const std::string& name) { return name.empty() ? "<default>" : name; };
     const auto& [kind, entity, user] = request.entity;
     std::string text = request.replaces_all ? "replace the configs of " : "alter the configs of ";

@@ -303,6 +303,9 @@ void Dispatcher::route(const Call& call, const wire::AlterAccessRequest& request
 }
 
 void Dispatcher::route(const Call& call, const wire::ChangeConfigs& request) {
+  if (request.entity.kind == wire::ConfigEntity::Kind::kEndedSessions &&
+      call.to.principal.kind != Principal::Kind::kBroker)
+    return call.to.fail(Code::kDenied, "only brokers can end sessions");
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 

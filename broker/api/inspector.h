@@ -60,6 +60,7 @@ class Inspector {
         admin_(admin) {}
 
   BrokerFacts facts() const;
+  const Catalog& catalog() const { return catalog_; }
   const Metrics& metrics() const { return metrics_; }
   /// Null if the partition does not exist.
   const CatalogTopic* topic_of(const wire::TopicPartition& where) const {

@@ -32,6 +32,7 @@ Result<void> check_entity(const Catalog& catalog, const wire::ChangeConfigs& cha
 }
 
 Result<void> check_config(EntityKind kind, const std::string& name, const std::string& value) {
+  if (kind == EntityKind::kEndedSessions) return {};
   const TopicConfig* for_topics = find_topic_config_by_synonym(name);
   if (kind == EntityKind::kBroker && for_topics)
     return check_topic_settings({{std::string(for_topics->name), value}});

@@ -20,6 +20,7 @@ strandlog_library(http
     readiness.cc
     routes.cc
     server.cc
+    sessions.cc
     ${embedded}
   DEPS broker http_target stream_server
   PRIVATE_DEPS PkgConfig::PROMETHEUS)

@@ -1,6 +1,7 @@
 #include "broker/http/cluster_reader.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "base/health.h"
 #include "broker/api/inspector.h"
@@ -74,6 +75,23 @@ std::map<BrokerId, Gateway::Reply> ClusterReader::call_brokers(const Metadata& m
   std::map<BrokerId, Gateway::Reply> by_broker;
   for (size_t i = 0; i < calls.size(); ++i) by_broker[calls[i].broker] = std::move(replies[i]);
   return by_broker;
+}
+
+Result<void> ClusterReader::change_catalog(wire::RequestBody request) {
+  ASSIGN(const Metadata metadata, brokers());
+  const Gateway::Reply reply = call_all({{metadata.catalog_leader, std::move(request)}}).front();
+  if (reply.error) return Error{reply.error->code, reply.error->text};
+  const auto* created = std::get_if<wire::CreateTopicAnswer>(&reply.answer);
+  const Index index{created ? created->catalog_index
+                            : std::get<wire::DoneAnswer>(reply.answer).catalog_index};
+  for (const auto deadline = Gateway::Clock::now() + timeout_; Gateway::Clock::now() < deadline;) {
+    Index applied;
+    const auto seen = gateway_.inspect(
+        [&](const broker::Inspector& here) { applied = here.catalog().applied(); });
+    if (!seen.ok() || applied >= index) break;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  return {};
 }
 
 Result<Metadata> ClusterReader::everything() {

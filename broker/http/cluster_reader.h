@@ -53,6 +53,8 @@ class ClusterReader {
     if (auto* answer = std::get_if<Answer>(&reply.answer)) return std::move(*answer);
     return Error{Code::kInternal, "the response has another type"};
   }
+  /// Sends it to the controller, and waits up to the timeout until this broker has applied it.
+  Result<void> change_catalog(wire::RequestBody request);
   /// Sends the request to every reachable broker at once.
   std::map<BrokerId, Gateway::Reply> call_brokers(const Metadata& metadata,
                                                   const wire::RequestBody& request);

@@ -10,7 +10,6 @@
 namespace strandlog::http {
 namespace {
 
-constexpr size_t kTokenBytes = 32;
 constexpr size_t kMaxWrongPasswords = 4096;
 
 /// What follows `scheme` in the Authorization header; empty for another scheme.
@@ -19,10 +18,6 @@ std::string credentials_in(const Request& request, std::string_view scheme) {
   if (blank == std::string::npos || lowercase(request.authorization.substr(0, blank)) != scheme)
     return {};
   return std::string(trimmed(request.authorization.substr(blank)));
-}
-
-std::string hash_of_token(const std::string& token) {
-  return security::digest(security::Hash::kSha256, token);
 }
 
 Error wrong_password() { return {Code::kDenied, "the user name or the password is wrong"}; }
@@ -93,11 +88,7 @@ Result<broker::Login> Logins::claim_of(const Request& request) {
   if (const std::string token = credentials_in(request, "bearer"); !token.empty()) {
     if (tokens_ && token.find('.') != std::string::npos)
       return check_token(token, request.client.address);
-    const std::lock_guard lock(mutex_);
-    const auto session = sessions_.find(hash_of_token(token));
-    if (session != sessions_.end() && Gateway::Clock::now() < session->second.expires)
-      return session->second.login;
-    return Error{Code::kDenied, "the session has ended: log in again"};
+    return sessions_.find(token);
   }
   const ClientCertificate& certificate = request.client.certificate;
   if (!certificate.flaw.empty()) return Error{Code::kDenied, certificate.flaw};
@@ -122,21 +113,8 @@ Result<Caller> Logins::authenticate(const Request& request) {
   return caller;
 }
 
-std::string Logins::open_session(const broker::Login& login) {
-  std::string token = security::to_hex(security::secure_random(kTokenBytes));
-  const std::lock_guard lock(mutex_);
-  if (sessions_.size() >= kMaxSessions) {
-    sessions_.erase(std::ranges::min_element(sessions_, {}, [&](const auto& entry) {
-      return std::pair(entry.second.login.user != login.user, entry.second.expires);
-    }));
-  }
-  sessions_[hash_of_token(token)] = {login, Gateway::Clock::now() + kSessionLifetime};
-  return token;
-}
-
-void Logins::close_session(const Request& request) {
-  const std::lock_guard lock(mutex_);
-  sessions_.erase(hash_of_token(credentials_in(request, "bearer")));
+Result<void> Logins::close_session(const Request& request) {
+  return sessions_.close(credentials_in(request, "bearer"));
 }
 
 }  // namespace strandlog::http

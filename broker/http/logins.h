@@ -1,14 +1,13 @@
 // Logins: who sent an HTTP request, by password, session or OAuth token, or client certificate.
 #pragma once
 
-#include <chrono>
-#include <map>
 #include <mutex>
 #include <set>
 #include <string>
 
 #include "broker/http/gateway.h"
 #include "broker/http/message.h"
+#include "broker/http/sessions.h"
 #include "broker/security/token_checker.h"
 
 namespace strandlog::http {
@@ -20,27 +19,18 @@ struct Caller {
 };
 
 /// Every request checks its credential against the catalog, so a revocation ends sessions at once.
-/// Sessions live in this process only. Any HTTP worker may call it; passwords are hashed there.
+/// Any HTTP worker may call it; passwords are hashed there.
 class Logins {
  public:
-  static constexpr std::chrono::hours kSessionLifetime{12};
-  /// One more ends the oldest session of that user, or else the oldest of all.
-  static constexpr size_t kMaxSessions = 1024;
-
   Logins(Gateway& gateway, broker::TokenChecker* tokens) : gateway_(gateway), tokens_(tokens) {}
 
   /// kDenied without a valid credential, and kBusy after too many failures.
   Result<Caller> authenticate(const Request& request);
   /// Returns the token for "Authorization: Bearer".
-  std::string open_session(const broker::Login& login);
-  void close_session(const Request& request);
+  Result<std::string> open_session(const broker::Login& login) { return sessions_.open(login); }
+  Result<void> close_session(const Request& request);
 
  private:
-  struct Session {
-    broker::Login login;
-    Gateway::Clock::time_point expires;
-  };
-
   Result<broker::Login> claim_of(const Request& request);
   Result<broker::Login> check_token(const std::string& token, const std::string& host);
   Result<broker::Login> check_password(const std::string& encoded, const std::string& host);
@@ -53,7 +43,7 @@ class Logins {
   /// Keyed hashes of recent wrong passwords. A repetition is no guess, so it uses no attempt.
   std::set<std::string> wrong_;
   const std::string wrong_key_ = security::secure_random(32);
-  std::map<std::string, Session> sessions_;  ///< by the token's hash
+  Sessions sessions_{gateway_};
 };
 
 }  // namespace strandlog::http

@@ -156,9 +156,14 @@ Response Routes::session(const Request& request, const Caller& caller) {
     if (!lowercase(request.authorization).starts_with("basic "))
       return error_response(
           {Code::kInvalidArgument, "a session begins with a user name and a password"});
-    document["token"] = logins_.open_session(caller.login);
+    const auto token = logins_.open_session(caller.login);
+    if (!token.ok()) return error_response(token.error());
+    document["token"] = *token;
   }
-  if (request.method == Method::kDelete) logins_.close_session(request);
+  if (request.method == Method::kDelete) {
+    if (const auto closed = logins_.close_session(request); !closed.ok())
+      return error_response(closed.error());
+  }
   return json_response(document);
 }
 
