@@ -13,6 +13,7 @@ strandlog_library(broker
     api/partition_services.cc
     api/peer_gate.cc
     api/peer_listener.cc
+    api/topic_configs.cc
     api/transaction_gate.cc
     balance/cluster_load.cc
     balance/leader_plan.cc
@@ -98,7 +99,6 @@ strandlog_library(broker
     kafka/admin/quorum_api.cc
     kafka/admin/quotas_api.cc
     kafka/admin/reassignment_api.cc
-    kafka/admin/topic_configs.cc
     kafka/admin/topics_api.cc
     kafka/admin/transaction_admin_api.cc
     kafka/admin/users_api.cc
@@ -153,7 +153,7 @@ strandlog_library(broker
     view/peer_health.cc
     listeners.cc
     shard.cc
-  COLD "^(balance|catalog|cluster|controller|coordinator|repair|security)/|^common/.*settings|^kafka/(a|c|g|login|m|o|q|r|t|u)"
+  COLD "^(balance|catalog|cluster|controller|coordinator|repair|security)/|^common/.*settings|^api/topic_configs|^kafka/(a|c|g|login|m|o|q|r|t|u)"
   DEPS raft store wire kafka_codec security base
   PRIVATE_DEPS PkgConfig::RE2)
 
@@ -167,7 +167,7 @@ foreach(target broker broker_cold)
     get_filename_component(batch ${source} DIRECTORY)
     if(source MATCHES ${wiring} OR (target STREQUAL broker AND batch STREQUAL kafka))
       set(batch wiring)
-    elseif(batch MATCHES "^(balance|catalog|common|repair|security|space|view)$")
+    elseif(batch MATCHES "^(balance|catalog|common|repair|security|space|view)$" OR source MATCHES topic_configs)
       set(batch small)
     endif()
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})

@@ -13,8 +13,8 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
             cluster.control, cluster.copy_guard),
       dispatcher(context, security, admin, cluster, partitions, coordinators),
       forwarder(context.self, context.turn, context.peers, context.health, dispatcher),
-      inspector(context.self, context.broker_state, context.replicas, context.catalog,
-                context.locator, context.health, context.metrics, admin),
+      inspector(context.config, context.self, context.broker_state, context.replicas,
+                context.catalog, context.locator, context.health, context.metrics, admin),
       native(context.turn, context.broker_state, ports.transport, context.metrics, security,
              dispatcher),
       gate(context.config, context.self, context.turn, context.broker_state, context.store,
@@ -33,7 +33,7 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
         if (call.broker == BrokerId{} || call.broker == self.address.broker) {
           dispatcher.dispatch(to, std::move(request), call.frames);
         } else {
-          forwarder.forward(call.broker, to, std::move(request));
+          forwarder.forward(call.broker, to, std::move(request), call.frames);
         }
       });
 }

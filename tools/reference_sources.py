@@ -140,7 +140,7 @@ def topic_configs() -> list[TopicConfig]:
 
 
 def reported_broker_configs() -> list[str]:
-    body = block_after(r"broker_configs\([^)]*\) \{", source("broker/kafka/admin/topic_configs.cc"),
+    body = block_after(r"broker_configs\([^)]*\) \{", source("broker/api/topic_configs.cc"),
                        "broker_configs")
     fixed = [match[1] for match in find(r'\{"([\w.]+)",', body, "the broker configs")]
     return sorted(fixed + re.findall(r'\{"([\w.]+)", k\w+\}', "".join(setting_rows())))

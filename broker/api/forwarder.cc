@@ -7,14 +7,16 @@
 
 namespace strandlog::broker {
 
-void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request request) {
+void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request request,
+                        const std::vector<Bytes>& frames) {
   if (!health_.is_reachable(broker))
     return to.fail(Code::kStale, name_of(broker) + " is unreachable");
   if (waiting_.size() >= kMaxWaiting)
     return to.fail(Code::kBusy, "10000 requests are already waiting for other brokers: retry");
   request.id = ++last_id_;
   if (to.principal.kind != Principal::Kind::kBroker)
-    request.on_behalf_of = {to.principal.name, to.principal.host, to.principal.is_external};
+    request.on_behalf_of = {to.principal.name, to.principal.host, to.principal.is_external,
+                            frames.empty() ? "" : std::string(frames.front().text())};
   const Bytes frame = wire::encode(request);
   if (frame.size() > kMaxBytes)
     return to.fail(Code::kTooLarge, "a forwarded request can have at most 3 MiB");
@@ -28,9 +30,12 @@ void Forwarder::on_message(const wire::PeerMessage& message) {
     ReplyTo to{this, LinkId{message.from.value}, wire::request_id_of(frame), Principal::broker()};
     auto request = wire::decode_request(frame);
     if (request.ok()) {
-      if (const auto& caller = request->on_behalf_of)
+      std::vector<Bytes> frames;
+      if (const auto& caller = request->on_behalf_of) {
         to.principal = Principal::served(caller->user, caller->host, caller->is_external);
-      dispatcher_.dispatch(to, std::move(*request), {});
+        if (!caller->batch.empty()) frames.push_back(Bytes::copy(view_of(caller->batch)));
+      }
+      dispatcher_.dispatch(to, std::move(*request), frames);
     } else {
       to.fail(request.error().code, request.error().text);
     }

@@ -30,7 +30,8 @@ class Forwarder : private Responder {
 
   /// Fails `to` with kTimeout at the deadline, and with kStale if `broker` becomes unreachable. The
   /// request may have taken effect in both cases.
-  void forward(BrokerId broker, const ReplyTo& to, wire::Request request);
+  void forward(BrokerId broker, const ReplyTo& to, wire::Request request,
+               const std::vector<Bytes>& frames = {});
   /// A message that the PeerGate has admitted.
   void on_message(const wire::PeerMessage& message);
   void expire();

@@ -47,10 +47,11 @@ class Inspector {
  public:
   static constexpr size_t kPartitionsPerStep = 2048;
 
-  Inspector(const Self& self, const BrokerState& broker_state, Replicas& replicas,
-            const Catalog& catalog, const PartitionLocator& locator, const PeerHealth& health,
-            const Metrics& metrics, const Admin& admin)
-      : self_(self),
+  Inspector(const BrokerConfig& config, const Self& self, const BrokerState& broker_state,
+            Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
+            const PeerHealth& health, const Metrics& metrics, const Admin& admin)
+      : config_(config),
+        self_(self),
         broker_state_(broker_state),
         replicas_(replicas),
         catalog_(catalog),
@@ -60,6 +61,7 @@ class Inspector {
         admin_(admin) {}
 
   BrokerFacts facts() const;
+  const BrokerConfig& config() const { return config_; }
   const Catalog& catalog() const { return catalog_; }
   const Metrics& metrics() const { return metrics_; }
   /// Null if the partition does not exist.
@@ -80,6 +82,7 @@ class Inspector {
   void add_led(PartitionSurvey& survey, const CatalogPartition& partition,
                const Replica& leader) const;
 
+  const BrokerConfig& config_;
   const Self& self_;
   const BrokerState& broker_state_;
   Replicas& replicas_;

@@ -216,6 +216,17 @@ const std::vector<BrokerSetting>& broker_settings() {
         .fallback = "sub",
         .help = "the claim of a token that names its user"},
        kReadByCode},
+      {text_option("http.allowed.hosts", "NAME,…",
+                   "further names that anonymous HTTP requests may have in the Host header, such "
+                   "as console.example.com or *.example.com",
+                   OptionType::kList),
+       kReadByCode},
+      {{.name = "http.anonymous.writes",
+        .type = OptionType::kBool,
+        .fallback = "false",
+        .help = "let the console and the JSON API make changes without a login, where the broker "
+                "admits anonymous clients"},
+       kReadByCode},
       {{.name = "http.metrics.open",
         .type = OptionType::kBool,
         .fallback = "false",

@@ -308,7 +308,8 @@ int run(const std::vector<std::string>& arguments, const OptionValues& values,
   if (files && settings.broker.security.mode != SecurityMode::kRequired)
     LOG(kWarn, "plaintext is still possible: finish the move with security.mode=required");
   http::Port http(
-      {settings.is_http_loopback, settings.broker.security.mode, settings.has_open_metrics, tokens},
+      {settings.is_http_loopback, settings.broker.security.mode, settings.has_open_metrics, tokens,
+       settings.http_hosts, settings.allows_anonymous_writes},
       tls);
   Process process{arguments, values, values, settings, signals, Events(SystemRandom().next()),
                   http,      files,  tokens};

@@ -85,6 +85,18 @@ Result<void> check_addresses(const OptionValues& values, const KafkaConfig& kafk
 Result<void> read_http_settings(const OptionValues& values, Settings& settings) {
   settings.is_http_optional = values.flag("dev") && !values.has("listen.http");
   settings.is_http_loopback = true;
+  settings.allows_anonymous_writes = values.flag("http.anonymous.writes");
+  std::vector<std::string> names = values.list("http.allowed.hosts");
+  names.insert(names.end(), {settings.broker.advertise, settings.broker.advertise_peer});
+  if (values.has("listen.http") && !values.text("listen.http").starts_with('*'))
+    names.push_back(values.text("listen.http"));
+  for (const KafkaEndpoint& listener : settings.broker.kafka.listeners)
+    names.push_back(listener.advertise);
+  for (const std::string& name : names) {
+    if (name.find('/') != std::string::npos)
+      return located(values, "http.allowed.hosts", "expected host names, not URLs");
+    settings.http_hosts.push_back(lowercase(name.substr(0, name.rfind(':'))));
+  }
   if (settings.is_http_optional) settings.listen_http = "127.0.0.1:7402";
   if (!values.has("listen.http")) return {};
   settings.listen_http = values.text("listen.http");

@@ -20,6 +20,8 @@ struct Settings {
   bool is_http_optional = false;
   bool is_http_loopback = false;
   bool has_open_metrics = false;
+  std::vector<std::string> http_hosts;
+  bool allows_anonymous_writes = false;
   SecurityPaths security_paths;
   OAuthSettings oauth;
   bool accepts_copied_directory = false;

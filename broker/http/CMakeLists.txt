@@ -7,10 +7,14 @@ add_custom_command(OUTPUT ${embedded}
 
 strandlog_library(http
   SOURCES
+    api_access.cc
+    api_actions.cc
     api_cluster.cc
     api_groups.cc
     api_records.cc
     api_topics.cc
+    body.cc
+    browser_guard.cc
     cluster_reader.cc
     gateway.cc
     json.cc

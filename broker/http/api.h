@@ -18,8 +18,10 @@ Result<Json> get_balance(ClusterReader& cluster);
 // api_topics.cc
 Result<Json> get_topics(ClusterReader& cluster);
 Result<Json> get_topic(ClusterReader& cluster, const std::string& name);
+Result<Json> get_topic_settings(ClusterReader& cluster, const std::string& name);
 
 // api_groups.cc
+Result<Json> get_groups_of_topic(ClusterReader& cluster, const std::string& topic);
 Result<Json> get_groups(ClusterReader& cluster);
 Result<Json> get_transactions(ClusterReader& cluster);
 Result<Json> get_group(ClusterReader& cluster, const std::string& name);
@@ -27,6 +29,18 @@ Result<Json> get_group(ClusterReader& cluster, const std::string& name);
 // api_records.cc
 Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
                          const std::map<std::string, std::string>& parameters);
+
+// api_access.cc
+Result<Json> get_users(ClusterReader& cluster);
+Result<Json> get_acls(ClusterReader& cluster);
+
+// api_actions.cc. `text` is the body of the request.
+Result<Json> post_topic(ClusterReader& cluster, const std::string& text);
+Result<Json> post_settings(ClusterReader& cluster, const std::string& topic,
+                           const std::string& text);
+Result<Json> post_record(ClusterReader& cluster, const std::string& topic, const std::string& text);
+Result<Json> post_offsets(ClusterReader& cluster, const std::string& group,
+                          const std::string& text);
 
 /// Null for broker 0.
 inline Json broker_or_null(BrokerId broker) {

@@ -25,17 +25,28 @@ Json group_summary(const GroupDetails& group) {
           {"lag", lag}};
 }
 
-}  // namespace
-
-Result<Json> get_groups(ClusterReader& cluster) {
+/// With a topic, only its groups, with their lag in it.
+Result<Json> list_groups(ClusterReader& cluster, const std::optional<std::string>& topic) {
   ASSIGN(const auto coordinators, cluster.coordinators());
   bool is_complete = true;
   ASSIGN(auto groups, cluster.groups(coordinators, is_complete));
   std::ranges::sort(
       groups, {}, [](const auto& group) -> const auto& { return group.state.name; });
   Json list = Json::array();
-  for (const GroupDetails& group : groups) list.push_back(group_summary(group));
+  for (GroupDetails& group : groups) {
+    std::erase_if(group.positions, [&](const auto& one) { return topic && one.topic != *topic; });
+    if (!topic || !group.positions.empty()) list.push_back(group_summary(group));
+  }
   return Json{{"complete", is_complete}, {"groups", std::move(list)}};
+}
+
+}  // namespace
+
+Result<Json> get_groups(ClusterReader& cluster) { return list_groups(cluster, std::nullopt); }
+
+Result<Json> get_groups_of_topic(ClusterReader& cluster, const std::string& topic) {
+  TRY(cluster.topic(topic));
+  return list_groups(cluster, topic);
 }
 
 Result<Json> get_transactions(ClusterReader& cluster) {

@@ -152,15 +152,6 @@ class Page {
   std::vector<uint8_t> scratch_;
 };
 
-/// The only item of a response, unless it has an error.
-template <class Answer>
-Result<typename Answer::Item> only_item(const Result<Answer>& answer) {
-  if (!answer.ok()) return answer.error();
-  const auto& item = answer->items.at(0);
-  if (item.error) return Error{item.error->code, item.error->text};
-  return item;
-}
-
 Result<void> fill(ClusterReader& cluster, const Metadata::Partition& partition,
                   const wire::TopicPartition& where, Offset end, Page& page) {
   for (int i = 0; i < kMaxFetches && !page.is_full() && page.next() < end; ++i) {

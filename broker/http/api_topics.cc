@@ -1,6 +1,9 @@
 // The endpoints about topics and their replicas.
 #include <array>
 
+#include "broker/api/inspector.h"
+#include "broker/api/topic_configs.h"
+#include "broker/common/topic_config_table.h"
 #include "broker/http/api.h"
 
 namespace strandlog::http {
@@ -117,6 +120,31 @@ Result<Json> get_topic(ClusterReader& cluster, const std::string& name) {
     document["brokers"].push_back(broker.address.broker.value);
   document["partitions"] = std::move(partitions);
   return document;
+}
+
+Result<Json> get_topic_settings(ClusterReader& cluster, const std::string& name) {
+  TRY(cluster.require(broker::Access::topic(security::Operation::kDescribeConfigs, name)));
+  ASSIGN(const Metadata metadata, cluster.topic(name));
+  const Metadata::Topic& topic = metadata.topics.front();
+  std::vector<broker::KafkaConfigValue> configs;
+  TRY(cluster.gateway().inspect([&](const broker::Inspector& here) {
+    configs = broker::topic_configs(here.config(), here.catalog().configs(), topic.settings,
+                                    topic.partitions.front().copies);
+  }));
+  using enum broker::ConfigSource;
+  static const std::map<broker::ConfigSource, const char*> kSources = {{kTopic, "topic"},
+                                                                       {kBroker, "broker"},
+                                                                       {kCluster, "cluster"},
+                                                                       {kBrokerFile, "file"},
+                                                                       {kDefault, "default"}};
+  Json list = Json::array();
+  for (const auto& config : configs) {
+    list.push_back({{"name", config.name},
+                    {"value", config.value},
+                    {"source", kSources.at(config.source)},
+                    {"has_effect", broker::find_topic_config(config.name)->has_effect}});
+  }
+  return Json{{"topic", name}, {"settings", std::move(list)}};
 }
 
 }  // namespace strandlog::http

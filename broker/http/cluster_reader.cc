@@ -53,7 +53,7 @@ std::vector<Gateway::Reply> ClusterReader::call_all(std::vector<Gateway::Call> c
       replies[i].error = wire::WireError{Code::kTimeout, "the broker does not respond", {}, {}};
       continue;
     }
-    sent.push_back({calls[i].broker, std::move(calls[i].request)});
+    sent.push_back({calls[i].broker, std::move(calls[i].request), std::move(calls[i].frames)});
     places.push_back(i);
   }
   auto received = gateway_.call(principal_, std::move(sent), timeout_);
@@ -92,6 +92,14 @@ Result<void> ClusterReader::change_catalog(wire::RequestBody request) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   return {};
+}
+
+Result<void> ClusterReader::require(const broker::Access& access) {
+  Result<void> allowed;
+  TRY(gateway_.with_security([&](broker::Security& security) {
+    allowed = security.authorizer.require(principal_, access);
+  }));
+  return allowed;
 }
 
 Result<Metadata> ClusterReader::everything() {

@@ -46,8 +46,9 @@ class ClusterReader {
 
   template <class Answer>
   Result<Answer> call(BrokerId broker, wire::RequestBody request,
-                      std::vector<Bytes>* records = nullptr) {
-    Gateway::Reply reply = std::move(call_all({{broker, std::move(request)}}).front());
+                      std::vector<Bytes>* records = nullptr, std::vector<Bytes> frames = {}) {
+    Gateway::Reply reply =
+        std::move(call_all({{broker, std::move(request), std::move(frames)}}).front());
     if (reply.error) return Error{reply.error->code, reply.error->text};
     if (records) *records = std::move(reply.records);
     if (auto* answer = std::get_if<Answer>(&reply.answer)) return std::move(*answer);
@@ -58,6 +59,10 @@ class ClusterReader {
   /// Sends the request to every reachable broker at once.
   std::map<BrokerId, Gateway::Reply> call_brokers(const Metadata& metadata,
                                                   const wire::RequestBody& request);
+
+  /// For what is read from gateway() without a request. kDenied, with an audit event.
+  Result<void> require(const broker::Access& access);
+  Gateway& gateway() { return gateway_; }
 
   /// The brokers, and no topics.
   Result<Metadata> brokers() { return call<Metadata>({}, wire::MetadataRequest{}); }
@@ -89,6 +94,15 @@ class ClusterReader {
   broker::Principal principal_;
   std::vector<BrokerId> silent_;
 };
+
+/// The only item of a response, unless it has an error.
+template <class Answer>
+Result<typename Answer::Item> only_item(const Result<Answer>& answer) {
+  if (!answer.ok()) return answer.error();
+  const auto& item = answer->items.at(0);
+  if (item.error) return Error{item.error->code, item.error->text};
+  return item;
+}
 
 bool is_alive(const Metadata& metadata, BrokerId broker);
 /// A replica is missing, lost, out of service or unreachable.

@@ -97,13 +97,14 @@ std::vector<Gateway::Reply> Gateway::call(const broker::Principal& principal,
   for (size_t i = 0; i < calls.size(); ++i) {
     enqueue(slots.get(), [&, i](const Loop& loop) {
       // The handler must run inside the task, so that serve() charges its CPU time.
-      auto immediate = loop.client.send_now({calls[i].broker, std::move(calls[i].request),
-                                             principal, static_cast<uint32_t>(timeout.count())},
-                                            [this, slots, i](Reply reply) {
-                                              const std::lock_guard held(mutex_);
-                                              (*slots)[i] = std::move(reply);
-                                              changed_.notify_all();
-                                            });
+      auto immediate =
+          loop.client.send_now({calls[i].broker, std::move(calls[i].request), principal,
+                                static_cast<uint32_t>(timeout.count()), std::move(calls[i].frames)},
+                               [this, slots, i](Reply reply) {
+                                 const std::lock_guard held(mutex_);
+                                 (*slots)[i] = std::move(reply);
+                                 changed_.notify_all();
+                               });
       if (!immediate) return;
       (*slots)[i] = std::move(immediate);  // serve() holds the mutex
       changed_.notify_all();

@@ -29,6 +29,7 @@ class Gateway {
   struct Call {
     BrokerId broker;  ///< 0: this one
     wire::RequestBody request;
+    std::vector<Bytes> frames = {};
   };
   /// What tasks can use.
   struct Loop {

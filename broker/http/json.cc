@@ -12,7 +12,8 @@ Response json_response(const Json& document, unsigned status) {
 Response error_response(const Error& error) {
   static const std::map<Code, unsigned> kStatuses = {
       {Code::kInvalidArgument, 400}, {Code::kDenied, 403},     {Code::kNotFound, 404},
-      {Code::kUnsupported, 405},     {Code::kOutOfRange, 416}, {Code::kInternal, 500}};
+      {Code::kUnsupported, 405},     {Code::kOutOfRange, 416}, {Code::kInternal, 500},
+      {Code::kConflict, 409}};
   const auto status = kStatuses.find(error.code);
   return error_response(error, status == kStatuses.end() ? 503 : status->second);
 }

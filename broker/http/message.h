@@ -25,6 +25,11 @@ struct Request {
   Method method = Method::kGet;
   std::string authorization = {};  ///< that header
   Client client = {};
+  // The headers Content-Type, Origin and Sec-Fetch-Site.
+  std::string content_type = {};
+  std::string origin = {};
+  std::string fetch_site = {};
+  std::string body = {};  ///< only with POST
 };
 
 struct Response {
@@ -39,7 +44,7 @@ inline Response make_response(unsigned status, const char* content_type, std::st
   return {status, content_type, std::make_shared<const std::string>(std::move(body))};
 }
 
-inline Error read_only_error() { return {Code::kUnsupported, "this port is read-only: use GET"}; }
+inline Error wrong_method() { return {Code::kUnsupported, "this path does not take this method"}; }
 
 /// {"error":{"code","message"}}, with the status that belongs to the code.
 Response error_response(const Error& error);

@@ -13,7 +13,8 @@ namespace strandlog::http {
 class Port {
  public:
   /// `tls` is unset without security.
-  Port(Policy policy, wire::TlsSource tls) : routes_(gateway_, policy), tls_(std::move(tls)) {}
+  Port(Policy policy, wire::TlsSource tls)
+      : routes_(gateway_, std::move(policy)), tls_(std::move(tls)) {}
 
   Result<void> listen(const std::string& address) {
     ASSIGN(server_, Server::listen(address, routes_, tls_));

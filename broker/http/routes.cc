@@ -4,9 +4,9 @@
 
 #include "base/option_types.h"
 #include "broker/http/api.h"
+#include "broker/http/browser_guard.h"
 #include "broker/http/console_files.h"
 #include "broker/http/monitoring.h"
-#include "wire/host_address.h"
 
 namespace strandlog::http {
 namespace {
@@ -15,6 +15,7 @@ using Path = std::vector<std::string>;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kApiTimeout{2000};
+constexpr milliseconds kActionTimeout{10'000};
 constexpr milliseconds kProbeLifetime{50};
 constexpr milliseconds kPageLifetime{500};
 constexpr milliseconds kLongestLifetime{5000};
@@ -31,10 +32,23 @@ bool is_about_cluster(const Path& path) {
 
 Error needs_tls() { return {Code::kUnsupported, "this page needs TLS: use https://"}; }
 
-bool names_this_machine(const std::string& host) {
-  const auto parsed = wire::parse_host_port(host);
-  const std::string& name = parsed.ok() ? parsed->host : host;
-  return name.empty() || name == "localhost" || wire::is_ip_address(name);
+/// Such as /api/v1/topics/NAME/records.
+bool is_part(const Path& path, const char* collection, const char* part) {
+  return is_api(path) && path.size() == 5 && path[2] == collection && path[4] == part;
+}
+
+using PostHandler = Result<Json> (*)(ClusterReader&, const std::string& name,
+                                     const std::string& body);
+
+/// Null if the path takes no POST with a body.
+PostHandler post_handler_of(const Path& path) {
+  if (path == Path{"api", "v1", "topics"})
+    return [](ClusterReader& cluster, const std::string&, const std::string& body) {
+      return post_topic(cluster, body);
+    };
+  if (is_part(path, "topics", "settings")) return post_settings;
+  if (is_part(path, "topics", "records")) return post_record;
+  return is_part(path, "groups", "offsets") ? post_offsets : nullptr;
 }
 
 Error no_such_page() {
@@ -62,14 +76,17 @@ Result<Json> call_endpoint(ClusterReader& cluster, const Target& target) {
       {"transactions", get_transactions},
       {"rebuilds", get_rebuilds},
       {"balance", get_balance},
+      {"users", get_users},
+      {"acls", get_acls},
       {"events", get_events}};
   const Path path(target.path.begin() + 2, target.path.end());
   const auto collection = kCollections.find(path[0]);
   if (path.size() == 1 && collection != kCollections.end()) return collection->second(cluster);
   if (path.size() == 2 && path[0] == "topics") return get_topic(cluster, path[1]);
   if (path.size() == 2 && path[0] == "groups") return get_group(cluster, path[1]);
-  if (path.size() == 3 && path[0] == "topics" && path[2] == "records")
-    return get_records(cluster, path[1], target.query);
+  if (is_part(target.path, "topics", "settings")) return get_topic_settings(cluster, path[1]);
+  if (is_part(target.path, "topics", "groups")) return get_groups_of_topic(cluster, path[1]);
+  if (is_part(target.path, "topics", "records")) return get_records(cluster, path[1], target.query);
   return no_such_page();
 }
 
@@ -84,8 +101,9 @@ Queue Routes::queue_of(const Request& request) const {
 
 Response Routes::handle(const Request& request) {
   const Target& target = request.target;
-  if (request.method != Method::kGet && !is_session(target.path))
-    return error_response(read_only_error());
+  const bool is_post = request.method == Method::kPost && post_handler_of(target.path);
+  if (request.method != Method::kGet && !is_session(target.path) && !is_post)
+    return error_response(wrong_method());
   const Queue queue = queue_of(request);
   if (queue == Queue::kProbe)
     return cached(target, {}, kProbeLifetime, [this] { return readiness(); });
@@ -108,20 +126,22 @@ Response Routes::protected_page(const Request& request) {
     return error_response(caller.error(), status == kStatuses.end() ? 503 : status->second);
   }
   const bool is_anonymous = caller->principal.kind == broker::Principal::Kind::kAnonymous;
-  if (is_anonymous && policy_.is_loopback && !names_this_machine(request.host)) {
-    return error_response(
-        {Code::kDenied,
-         "on a loopback address, the Host header must be localhost or an IP address"});
+  if (is_anonymous && (policy_.is_loopback || is_api(target.path))) {
+    if (const auto named = check_host(request, policy_.allowed_hosts); !named.ok())
+      return error_response(named.error());
   }
   if (is_session(target.path)) return session(request, *caller);
+  if (request.method == Method::kPost) return post(request, *caller);
   if (!is_about_cluster(target.path)) {
-    if (target.path.size() == 5)
+    if (is_part(target.path, "topics", "records"))
       return api(target, caller->principal);  // records depend on the query
     return cached(target, *caller, kPageLifetime, [&] { return api(target, caller->principal); });
   }
-  if (const auto allowed = is_anonymous ? Result<void>() : check_cluster_access(*caller);
-      !allowed.ok())
-    return error_response(allowed.error());
+  if (!is_anonymous) {
+    const auto allowed = ClusterReader(gateway_, kApiTimeout, caller->principal)
+                             .require(broker::Access::cluster(security::Operation::kDescribe));
+    if (!allowed.ok()) return error_response(allowed.error());
+  }
   return cached(target, {}, kPageLifetime, [&] {
     return is_api(target.path) ? api(target, broker::Principal::broker()) : metrics();
   });
@@ -138,19 +158,29 @@ Result<Caller> Routes::caller_of(const Request& request) {
   return logins_.authenticate(request);
 }
 
-Result<void> Routes::check_cluster_access(const Caller& caller) {
-  Result<void> allowed;
-  TRY(gateway_.with_security([&](broker::Security& security) {
-    allowed = security.authorizer.require(caller.principal,
-                                          broker::Access::cluster(security::Operation::kDescribe));
-  }));
-  return allowed;
+bool Routes::may_write(const Caller& caller) const {
+  return caller.principal.kind != broker::Principal::Kind::kAnonymous ||
+         policy_.allows_anonymous_writes;
+}
+
+Response Routes::post(const Request& request, const Caller& caller) {
+  const Path& path = request.target.path;
+  if (!may_write(caller))
+    return error_response({Code::kDenied, "changes need a login, or http.anonymous.writes=true"});
+  if (const auto same = check_same_origin(request); !same.ok()) return error_response(same.error());
+  ClusterReader cluster(gateway_, kActionTimeout, caller.principal);
+  const auto document =
+      post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body);
+  if (!document.ok()) return error_response(document.error());
+  const std::lock_guard lock(mutex_);
+  cache_.clear();  // the caller's next page must show the change
+  return json_response(*document);
 }
 
 Response Routes::session(const Request& request, const Caller& caller) {
   if (caller.principal.kind == broker::Principal::Kind::kAnonymous)
-    return json_response({{"user", nullptr}});
-  Json document = {{"user", caller.principal.name}};
+    return json_response({{"user", nullptr}, {"writes", may_write(caller)}});
+  Json document = {{"user", caller.principal.name}, {"writes", may_write(caller)}};
   if (request.method == Method::kPost) {
     // A token must not renew itself, or outlive the certificate of its connection.
     if (!lowercase(request.authorization).starts_with("basic "))

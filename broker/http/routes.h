@@ -14,20 +14,20 @@
 namespace strandlog::http {
 
 struct Policy {
-  /// Anonymous requests for the API and the metrics then need a Host header that is localhost or an
-  /// IP address. Otherwise any web page could read them through a browser on this machine, by DNS
-  /// rebinding.
+  /// The check of the Host header then covers the metrics too. Elsewhere, scrapers use any name.
   bool is_loopback = false;
   broker::SecurityMode security = broker::SecurityMode::kOff;
   bool has_open_metrics = false;
   broker::TokenChecker* tokens = nullptr;  ///< null without OAuth
+  std::vector<std::string> allowed_hosts = {};  ///< for anonymous requests; see check_host()
+  bool allows_anonymous_writes = false;
 };
 
 /// The probes need no login and no TLS. The console's files have no data, and need only TLS.
 class Routes : public Handler {
  public:
   Routes(Gateway& gateway, Policy policy)
-      : gateway_(gateway), policy_(policy), logins_(gateway, policy.tokens) {}
+      : gateway_(gateway), policy_(std::move(policy)), logins_(gateway, policy_.tokens) {}
 
   Queue queue_of(const Request& request) const override;
   Response handle(const Request& request) override;
@@ -43,7 +43,8 @@ class Routes : public Handler {
   bool admits_anonymous() const { return policy_.security <= broker::SecurityMode::kPrepare; }
   Response protected_page(const Request& request);
   Result<Caller> caller_of(const Request& request);
-  Result<void> check_cluster_access(const Caller& caller);
+  bool may_write(const Caller& caller) const;
+  Response post(const Request& request, const Caller& caller);
   Response session(const Request& request, const Caller& caller);
   Response api(const Target& target, const broker::Principal& principal);
   /// Keeps a response for `lifetime`, or for four times as long as it took to make.

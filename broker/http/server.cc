@@ -37,6 +37,7 @@ namespace beast = boost::beast;
 using asio::ip::tcp;
 
 constexpr uint32_t kMaxHeaderBytes = 8u << 10;
+constexpr uint64_t kMaxBodyBytes = 1u << 20;
 constexpr std::chrono::seconds kReadTimeout{10};
 constexpr std::chrono::seconds kWriteTimeout{30};
 constexpr std::chrono::milliseconds kAcceptPause{100};  // after an error, such as EMFILE
@@ -88,7 +89,7 @@ struct Connection {
   std::optional<asio::ssl::stream<beast::tcp_stream&>> tls;
   Client client;
   beast::flat_buffer input{2 * size_t{kMaxHeaderBytes}};
-  std::optional<beast::http::request_parser<beast::http::empty_body>> parser;
+  std::optional<beast::http::request_parser<beast::http::string_body>> parser;
   beast::http::response<beast::http::span_body<const char>> response;
   std::shared_ptr<const std::string> body;
   bool is_being_handled = false;
@@ -214,6 +215,7 @@ void BeastServer::close(const ConnectionPtr& connection) {
 void BeastServer::read(const ConnectionPtr& connection) {
   auto& parser = connection->parser.emplace();
   parser.header_limit(kMaxHeaderBytes);
+  parser.body_limit(kMaxBodyBytes);
   connection->stream.expires_after(kReadTimeout);
   connection->with_stream([&](auto& stream) {
     beast::http::async_read(
@@ -235,13 +237,20 @@ void BeastServer::on_request(const ConnectionPtr& connection, beast::error_code 
                         : message.method() == verb::delete_ ? Method::kDelete
                                                             : Method::kGet;
   const bool is_read = message.method() == verb::get || message.method() == verb::head;
-  if (connection->parser->is_header_done() && !is_read && (error || method == Method::kGet))
-    return refuse(read_only_error());
+  if (connection->parser->is_header_done() && !is_read && method == Method::kGet)
+    return refuse(wrong_method());
+  if (error == beast::http::error::body_limit ||
+      (method != Method::kPost && !message.body().empty()))
+    return refuse({Code::kInvalidArgument, "only POST can have a body, of at most 1 MiB"});
   if (error) return refuse({Code::kInvalidArgument, "malformed request: " + error.message()});
   auto target = parse_target({message.target().data(), message.target().size()});
   if (!target.ok()) return refuse(target.error());
   Request request{std::move(*target), std::string(message[beast::http::field::host]), method,
                   std::string(message[beast::http::field::authorization]), connection->client};
+  request.content_type = std::string(message[beast::http::field::content_type]);
+  request.origin = std::string(message[beast::http::field::origin]);
+  request.fetch_site = std::string(message["Sec-Fetch-Site"]);
+  request.body = std::move(connection->parser->get().body());
   const bool keeps_alive = message.keep_alive();
   const Queue queue = handler_.queue_of(request);
   if (queue == Queue::kImmediate) return write(connection, handle(request), keeps_alive);

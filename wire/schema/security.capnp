@@ -79,4 +79,5 @@ struct OnBehalfOf {
   user @0 :Text;
   host @1 :Text;
   external @2 :Bool;  # the catalog need not have this user
+  batch @3 :Data;  # the only blob frame of a forwarded produce
 }

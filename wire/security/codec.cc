@@ -170,10 +170,15 @@ void put(const OnBehalfOf& caller, schema::OnBehalfOf::Builder builder) {
   builder.setUser(text_ptr(caller.user));
   builder.setHost(text_ptr(caller.host));
   builder.setExternal(caller.is_external);
+  const ByteView batch = view_of(caller.batch);
+  if (!batch.empty()) builder.setBatch({batch.data(), batch.size()});
 }
 
 OnBehalfOf get(schema::OnBehalfOf::Reader reader, Reading& reading) {
-  return {reading.text(reader.getUser()), reading.text(reader.getHost()), reader.getExternal()};
+  return {reading.text(reader.getUser()),
+          reading.text(reader.getHost()),
+          reader.getExternal(),
+          {reader.getBatch().begin(), reader.getBatch().end()}};
 }
 
 }  // namespace strandlog::wire

@@ -67,6 +67,7 @@ struct OnBehalfOf {
   std::string user;
   std::string host;
   bool is_external = false;
+  std::string batch = {};  ///< the only blob frame of a forwarded produce
   bool operator==(const OnBehalfOf&) const = default;
 };
 

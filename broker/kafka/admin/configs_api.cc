@@ -1,11 +1,11 @@
 // DescribeConfigs, AlterConfigs, IncrementalAlterConfigs and ListConfigResources.
 #include "base/option_types.h"
+#include "broker/api/topic_configs.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/kafka_names.h"
 #include "broker/common/topic_config_table.h"
 #include "broker/controller/config_changes.h"
-#include "broker/kafka/admin/topic_configs.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topics.h"
 

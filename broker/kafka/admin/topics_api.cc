@@ -1,7 +1,7 @@
 // CreateTopics, DeleteTopics and CreatePartitions.
+#include "broker/api/topic_configs.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/controller/reassignment.h"
-#include "broker/kafka/admin/topic_configs.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topics.h"
 

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/api/topic_configs.h"
 #include "broker/common/topic_config_table.h"
-#include "broker/kafka/admin/topic_configs.h"
 
 namespace strandlog::broker {
 namespace {

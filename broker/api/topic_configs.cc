@@ -1,4 +1,4 @@
-#include "broker/kafka/admin/topic_configs.h"
+#include "broker/api/topic_configs.h"
 
 #include <algorithm>
 #include <array>
