@@ -12,6 +12,7 @@ strandlog_library(http
     api_cluster.cc
     api_groups.cc
     api_records.cc
+    api_search.cc
     api_topics.cc
     body.cc
     browser_guard.cc
@@ -22,6 +23,8 @@ strandlog_library(http
     metric_writer.cc
     metrics_page.cc
     readiness.cc
+    record_reader.cc
+    record_search.cc
     routes.cc
     server.cc
     sessions.cc

@@ -30,6 +30,9 @@ Result<Json> get_group(ClusterReader& cluster, const std::string& name);
 Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
                          const std::map<std::string, std::string>& parameters);
 
+// api_search.cc
+Result<Json> post_search(ClusterReader& cluster, const std::string& name, const std::string& text);
+
 // api_access.cc
 Result<Json> get_users(ClusterReader& cluster);
 Result<Json> get_acls(ClusterReader& cluster);

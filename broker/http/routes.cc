@@ -48,6 +48,7 @@ PostHandler post_handler_of(const Path& path) {
     };
   if (is_part(path, "topics", "settings")) return post_settings;
   if (is_part(path, "topics", "records")) return post_record;
+  if (is_part(path, "topics", "search")) return post_search;
   return is_part(path, "groups", "offsets") ? post_offsets : nullptr;
 }
 
@@ -165,15 +166,18 @@ bool Routes::may_write(const Caller& caller) const {
 
 Response Routes::post(const Request& request, const Caller& caller) {
   const Path& path = request.target.path;
-  if (!may_write(caller))
+  const bool is_change = !is_part(path, "topics", "search");
+  if (is_change && !may_write(caller))
     return error_response({Code::kDenied, "changes need a login, or http.anonymous.writes=true"});
   if (const auto same = check_same_origin(request); !same.ok()) return error_response(same.error());
-  ClusterReader cluster(gateway_, kActionTimeout, caller.principal);
+  ClusterReader cluster(gateway_, is_change ? kActionTimeout : kApiTimeout, caller.principal);
   const auto document =
       post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body);
   if (!document.ok()) return error_response(document.error());
-  const std::lock_guard lock(mutex_);
-  cache_.clear();  // the caller's next page must show the change
+  if (is_change) {
+    const std::lock_guard lock(mutex_);
+    cache_.clear();  // the caller's next page must show the change
+  }
   return json_response(*document);
 }
 

@@ -10,10 +10,10 @@ import cluster as c
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def get(url, **headers):
-    """The status and the text. The status is 0 if nothing listens."""
+def get(url, body=None, **headers):
+    """The status and the text. The status is 0 if nothing listens. With a body, it is a POST."""
     try:
-        with DIRECT.open(urllib.request.Request(url, headers=headers), timeout=c.DEADLINE) as response:
+        with DIRECT.open(urllib.request.Request(url, body, headers), timeout=c.DEADLINE) as response:
             return response.status, response.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
@@ -24,6 +24,14 @@ def get(url, **headers):
 def api(k, broker, path, status=200):
     got, text = get(f"{k.http(broker)}/api/v1/{path}")
     c.require(got == status, f"/api/v1/{path}: status {got}, wanted {status}: {text[:500]}")
+    return json.loads(text)
+
+
+def post(k, broker, path, body, status=200, **headers):
+    headers = {"Content-Type": "application/json"} | headers
+    data = body if isinstance(body, bytes) else json.dumps(body).encode()
+    got, text = get(f"{k.http(broker)}/api/v1/{path}", data, **headers)
+    c.require(got == status, f"POST /api/v1/{path}: status {got}, wanted {status}: {text[:500]}")
     return json.loads(text)
 
 

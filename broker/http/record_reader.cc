@@ -1,0 +1,107 @@
+#include "broker/http/record_reader.h"
+
+#include <algorithm>
+
+#include "base/printable.h"
+#include "store/transactions.h"
+
+namespace strandlog::http {
+namespace {
+
+Json field_json(const std::optional<ByteView>& field, size_t limit, size_t& bytes) {
+  constexpr size_t kOverhead = 64;
+  if (!field) return {};
+  const std::string_view whole = text_of(*field);
+  const bool is_text = is_utf8(whole);
+  std::string_view shown = whole.substr(0, limit);
+  while (is_text && !is_utf8(shown)) shown.remove_suffix(1);  // not inside a character
+  bytes += shown.size() + kOverhead;
+  return {{"data", is_text ? std::string(shown) : base64(shown)},
+          {"encoding", is_text ? "utf8" : "base64"},
+          {"bytes", whole.size()},
+          {"truncated", shown.size() < whole.size()}};
+}
+
+}  // namespace
+
+Json record_json(const RecordView& record, size_t field_bytes, size_t& bytes) {
+  constexpr size_t kMaxHeaders = 64;
+  const size_t headers_end = bytes + 32 * field_bytes;
+  Json headers = Json::array();
+  std::vector<HeaderView> first;
+  const size_t header_count = decode_headers(record, kMaxHeaders, first);
+  for (const HeaderView& header : first) {
+    if (bytes >= headers_end) break;
+    headers.push_back({{"key", field_json(view_of(header.key), field_bytes, bytes)},
+                       {"value", field_json(header.value, field_bytes, bytes)}});
+  }
+  return {{"offset", record.offset.value},
+          {"timestamp_ms", record.timestamp_ms},
+          {"key", field_json(record.key, field_bytes, bytes)},
+          {"value", field_json(record.value, field_bytes, bytes)},
+          {"header_count", header_count},
+          {"headers", std::move(headers)}};
+}
+
+Result<void> RecordReader::fetch(uint32_t max_bytes) {
+  std::vector<Bytes> runs;
+  wire::FetchRequest request{0, 1, max_bytes, {{{topic_, partition_.partition}, next_, max_bytes}}};
+  request.reads_compacted = request.reads_large = true;
+  const auto fetched = cluster_.call<wire::FetchAnswer>(partition_.leader, request, &runs);
+  if (!fetched.ok() && fetched.error().code == Code::kTooLarge) {
+    return Error{Code::kTooLarge, "this batch is too large to forward: use the HTTP port of " +
+                                      broker::name_of(partition_.leader)};
+  }
+  if (!fetched.ok()) return fetched.error();
+  const auto& item = fetched->items.at(0);
+  if (item.error && item.log_start <= next_) return Error{item.error->code, item.error->text};
+  if (item.error && item.error->code == Code::kExpired) log_start_ = item.log_start;
+  if (item.error) skip_to(item.log_start, "error", item.error->text);
+  for (const Bytes& run : runs) {
+    for (ByteView rest = run.view(); !rest.empty() && visitor_.wants(next_);) {
+      ASSIGN(const EntryView entry, decode_entry(rest, partition_.group));
+      rest = rest.subspan(entry.whole.size());
+      visit_entry(entry);
+    }
+  }
+  return {};
+}
+
+void RecordReader::skip_to(Offset end, const char* kind, const std::string& text) {
+  visitor_.on_note({{"offset", next_.value}, {kind, text}});
+  next_ = end;
+}
+
+void RecordReader::visit_entry(const EntryView& entry) {
+  if (entry.header.kind == EntryKind::kCompacted) {
+    if (const auto batch = decode_batch_header(entry.body); batch.ok())
+      visit_batch(entry.body,
+                  batch->base_offset.plus(static_cast<uint64_t>(batch->last_offset_delta) + 1));
+    return;
+  }
+  const Offset end = entry.header.next_offset();
+  if (end <= next_) return;
+  if (entry.header.kind == EntryKind::kData) return visit_batch(entry.body, end);
+  if (entry.header.kind != EntryKind::kMarker)
+    return skip_to(end, "error", "these records were lost in a forced recovery");
+  const auto marker = store::Marker::decode(entry.body);
+  skip_to(end, "marker", marker && marker->commits ? "commit" : "abort");
+}
+
+void RecordReader::visit_batch(ByteView batch, Offset end) {
+  bool is_whole = true;
+  const auto visited =
+      visit_records(batch, kMaxUnpackedBytes, scratch_, [&](const RecordView& record) {
+        if (record.offset < next_) return true;
+        next_ = record.offset;
+        is_whole = visitor_.wants(next_);
+        if (!is_whole) return false;
+        visitor_.on_record(record);
+        next_ = next_.plus(1);
+        return true;
+      });
+  if (!visited.ok()) return skip_to(end, "error", visited.error().text);
+  if (is_whole) next_ = std::max(next_, end);
+}
+
+}  // namespace strandlog::http

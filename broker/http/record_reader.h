@@ -1,0 +1,59 @@
+// RecordReader: reads one partition forward for the JSON API.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/entry.h"
+#include "base/record_batch.h"
+#include "broker/http/cluster_reader.h"
+#include "broker/http/json.h"
+
+namespace strandlog::http {
+
+/// It includes the records of open and aborted transactions.
+class RecordReader {
+ public:
+  struct Visitor {
+    /// Asked before each record and note, with its offset.
+    std::function<bool(Offset)> wants;
+    std::function<void(const RecordView&)> on_record;
+    /// A marker, or a range that cannot be read.
+    std::function<void(Json)> on_note;
+  };
+
+  RecordReader(ClusterReader& cluster, const TopicId& topic, const Metadata::Partition& partition,
+               Offset from, Visitor visitor)
+      : cluster_(cluster),
+        topic_(topic),
+        partition_(partition),
+        next_(from),
+        visitor_(std::move(visitor)) {}
+
+  /// Visits the result of one fetch. kTooLarge if only the leader's HTTP port can read the batch.
+  Result<void> fetch(uint32_t max_bytes);
+  Offset next() const { return next_; }
+  /// As of the last fetch that began below it.
+  Offset log_start() const { return log_start_; }
+
+ private:
+  void visit_entry(const EntryView& entry);
+  void visit_batch(ByteView batch, Offset end);
+  void skip_to(Offset end, const char* kind, const std::string& text);
+
+  ClusterReader& cluster_;
+  TopicId topic_;
+  const Metadata::Partition& partition_;
+  Offset next_, log_start_;
+  Visitor visitor_;
+  std::vector<uint8_t> scratch_;
+};
+
+constexpr size_t kShownFieldBytes = 16u << 10;
+constexpr size_t kMaxUnpackedBytes = 16u << 20;
+
+/// Keys and values are cut at `field_bytes`. Adds about the size of the result to `bytes`.
+Json record_json(const RecordView& record, size_t field_bytes, size_t& bytes);
+
+}  // namespace strandlog::http

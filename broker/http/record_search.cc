@@ -1,0 +1,116 @@
+#include "broker/http/record_search.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "broker/http/body.h"
+
+namespace strandlog::http {
+namespace {
+
+constexpr std::chrono::milliseconds kSearchStepTime{300};
+constexpr size_t kMaxStepBytes = 1u << 20;   // of the matches in a response, and in a window
+constexpr size_t kMaxHeldBytes = 16u << 20;  // of the matches of all partitions
+constexpr uint32_t kSearchFetchBytes = 512u << 10;
+constexpr uint32_t kBrowseFetchBytes = 64u << 10;
+constexpr int kMaxFetchesPerWindow = 16;
+constexpr size_t kMaxSearchedHeaders = 1024;
+
+}  // namespace
+
+bool RecordFilter::matches(const RecordView& record) const {
+  const auto has = [this](const std::optional<ByteView>& field, const std::string& text) {
+    if (text.empty() || !field) return text.empty();
+    return is_exact ? text_of(*field) == text
+                    : memmem(field->data(), field->size(), text.data(), text.size()) != nullptr;
+  };
+  if (!has(record.key, key) || !has(record.value, value)) return false;
+  if (header_key.empty() && header_value.empty()) return true;
+  std::vector<HeaderView> headers;
+  decode_headers(record, kMaxSearchedHeaders, headers);
+  return std::ranges::any_of(headers, [&](const HeaderView& header) {
+    return has(view_of(header.key), header_key) && has(header.value, header_value);
+  });
+}
+
+// A window that takes too many fetches or has too many matches is dropped, and the next is smaller.
+Result<void> RecordSearch::read_window(Partition& partition) {
+  SearchRange& range = partition.unread;
+  const Offset first{range.to - std::min(range.window, range.to - range.from)}, end{range.to};
+  std::deque<Match> matches;
+  std::optional<int64_t> oldest_ms;
+  size_t bytes = 0, unreadable = 0;
+  const auto wants = [&](Offset next) {
+    return next < end && bytes < kMaxStepBytes && matches.size() < 2 * limit_;
+  };
+  const auto on_record = [&](const RecordView& record) {
+    const int64_t timestamp_ms = std::clamp<int64_t>(record.timestamp_ms, 0, Body::kMaxNumber);
+    if (!oldest_ms) oldest_ms = timestamp_ms;
+    if (!filter_.matches(record)) return;
+    Match& match = matches.emplace_back(Match{record.offset, timestamp_ms, 0, {}});
+    match.record = record_json(record, kShownFieldBytes, match.bytes);
+    match.record["partition"] = range.partition;
+    bytes += match.bytes;
+  };
+  RecordReader reader(
+      cluster_, topic_.id, topic_.partitions.at(range.partition), first,
+      {wants, on_record, [&](const Json& note) { unreadable += note.count("error"); }});
+  int fetches = 0;
+  bool is_too_large = false;
+  for (; wants(reader.next()) && fetches < kMaxFetchesPerWindow && !is_too_large; ++fetches) {
+    const auto fetched = reader.fetch(filter_.is_empty() ? kBrowseFetchBytes : kSearchFetchBytes);
+    is_too_large = !fetched.ok() && fetched.error().code == Code::kTooLarge;
+    if (!is_too_large) TRY(fetched);
+  }
+  range.from = std::max(range.from, reader.log_start().value);
+  if (reader.next() < end && range.window > 1) {
+    range.window = std::max<uint64_t>((end.value - first.value) / 4, 1);
+    return {};
+  }
+  if (reader.next() < end && !is_too_large)
+    return Error{Code::kStale,
+                 "the leader does not have offset " + std::to_string(first.value) + ": retry"};
+  if (fetches <= kMaxFetchesPerWindow / 4 && matches.size() <= limit_ / 2 &&
+      bytes < kMaxStepBytes / 4 && !is_too_large)
+    range.window = 2 * (end.value - first.value);
+  range.to = first.value;
+  range.timestamp_ms = oldest_ms.value_or(range.timestamp_ms);
+  partition.matches = std::move(matches);
+  held_bytes_ += bytes;
+  step_.unreadable += is_too_large ? 1 : unreadable;
+  return {};
+}
+
+Result<RecordSearch::Step> RecordSearch::step(const std::vector<SearchRange>& ranges) {
+  const auto deadline = Gateway::Clock::now() + kSearchStepTime;
+  std::vector<Partition> partitions(ranges.size());
+  std::multimap<int64_t, Partition*> by_time;
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    partitions[i].unread = ranges[i];
+    if (!partitions[i].is_done()) by_time.emplace(ranges[i].timestamp_ms, &partitions[i]);
+  }
+  bool may_read = true;
+  for (size_t bytes = 0;
+       !by_time.empty() && step_.records.size() < limit_ && bytes < kMaxStepBytes;) {
+    Partition& newest = *by_time.extract(std::prev(by_time.end())).mapped();
+    if (newest.matches.empty()) {
+      if (!may_read) break;
+      TRY(read_window(newest));
+      may_read = Gateway::Clock::now() < deadline && held_bytes_ < kMaxHeldBytes;
+    } else {
+      bytes += newest.matches.back().bytes;
+      step_.records.push_back(std::move(newest.matches.back().record));
+      newest.matches.pop_back();
+    }
+    if (!newest.is_done()) by_time.emplace(newest.newest_ms(), &newest);
+  }
+  for (const Partition& partition : partitions) {
+    if (partition.is_done()) continue;
+    SearchRange& rest = step_.rest.emplace_back(partition.unread);
+    rest.timestamp_ms = partition.newest_ms();
+    if (!partition.matches.empty()) rest.to = partition.matches.back().offset.value + 1;
+  }
+  return std::move(step_);
+}
+
+}  // namespace strandlog::http

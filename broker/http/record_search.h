@@ -1,0 +1,74 @@
+// RecordSearch: one step of a search through a topic's partitions, from the newest record back.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/http/record_reader.h"
+
+namespace strandlog::http {
+
+/// Each text that is not empty must occur in its field, or with `is_exact` equal it.
+struct RecordFilter {
+  std::string key, value, header_key, header_value;
+  bool is_exact = false;
+
+  bool is_empty() const { return (key + value + header_key + header_value).empty(); }
+  bool matches(const RecordView& record) const;
+};
+
+/// What is left to search in one partition. The client keeps it, so any broker can continue.
+struct SearchRange {
+  uint32_t partition = 0;
+  uint64_t from = 0, to = 0;
+  int64_t timestamp_ms = 0;  ///< no record of the range is taken to be newer
+  uint64_t window = 1;       ///< the offsets that the next read covers
+};
+
+/// A log can be read only forward, so it reads windows, each before the last. It always continues
+/// with the partition that has the newest timestamp. A step reads for about 300 ms.
+class RecordSearch {
+ public:
+  struct Step {
+    Json records = Json::array();
+    std::vector<SearchRange> rest = {};
+    uint64_t unreadable = 0;  ///< ranges of offsets
+  };
+
+  RecordSearch(ClusterReader& cluster, const Metadata::Topic& topic, RecordFilter filter,
+               size_t limit)
+      : cluster_(cluster), topic_(topic), filter_(std::move(filter)), limit_(limit) {}
+
+  /// Call it once.
+  Result<Step> step(const std::vector<SearchRange>& ranges);
+
+ private:
+  struct Match {
+    Offset offset;
+    int64_t timestamp_ms;
+    size_t bytes;
+    Json record;
+  };
+  struct Partition {
+    SearchRange unread;
+    std::deque<Match> matches = {};  ///< above `unread`; the newest is last
+
+    int64_t newest_ms() const {
+      return matches.empty() ? unread.timestamp_ms : matches.back().timestamp_ms;
+    }
+    bool is_done() const { return matches.empty() && unread.from >= unread.to; }
+  };
+
+  Result<void> read_window(Partition& partition);
+
+  ClusterReader& cluster_;
+  const Metadata::Topic& topic_;
+  const RecordFilter filter_;
+  const size_t limit_;
+  size_t held_bytes_ = 0;
+  Step step_;
+};
+
+}  // namespace strandlog::http
