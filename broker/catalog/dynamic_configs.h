@@ -33,7 +33,9 @@ class DynamicConfigs {
   /// A topic's own settings, completed with the dynamic defaults of this broker and of the cluster.
   SettingMap with_defaults(SettingMap settings, BrokerId broker) const;
   bool has_client_quotas() const {
-    return !rows_.empty() && rows_.rbegin()->first.kind >= Entity::Kind::kClient;
+    auto last = rows_.rbegin();
+    while (last != rows_.rend() && last->first.kind == Entity::Kind::kEndedSessions) ++last;
+    return last != rows_.rend() && last->first.kind >= Entity::Kind::kClient;
   }
 
  private:
