@@ -106,7 +106,7 @@ def every_page_needs_its_right():
                 [secure.request(k, path, tls=tls)[0] for tls in (True, False)] == [200, 200],
                 f"{path} is closed",
             )
-        statuses = [secure.request(k, "/metrics", secure.basic("reader", "guess"))[0] for _ in range(60)]
+        statuses = [secure.request(k, "/metrics", secure.basic("reader", f"guess{i}"))[0] for i in range(60)]
         c.require(set(statuses) == {401, 429}, f"guesses are not limited: {statuses}")
 
 
