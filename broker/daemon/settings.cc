@@ -29,11 +29,13 @@ bool is_wildcard(const std::string& host) {
 /// Returns what a start would bind.
 Result<std::vector<wire::HostPort>> check_listener(const OptionValues& values,
                                                    const std::string& name,
-                                                   const std::string& address) {
+                                                   const std::string& address,
+                                                   bool can_encrypt = true) {
   const auto ips = wire::local_addresses_of(wire::parse_host_port(address)->host);
   const bool is_private = ips.ok() && std::all_of(ips->begin(), ips->end(), is_loopback);
   const bool names_an_ip = wire::is_ip_address(wire::parse_host_port(address)->host);
-  const bool is_secure = values.has("security.dir") && values.text("security.mode") == "required";
+  const bool is_secure =
+      can_encrypt && values.has("security.dir") && values.text("security.mode") == "required";
   if (!is_private && (ips.ok() || names_an_ip) && !is_secure &&
       !values.flag("security.allow.plaintext")) {
     return located(values, name,
@@ -62,7 +64,9 @@ Result<void> check_addresses(const OptionValues& values, const KafkaConfig& kafk
   std::vector<std::pair<std::string, std::string>> wanted = {
       {"listen", values.text("listen")}, {"listen.peer", values.text("listen.peer")}};
   for (const KafkaEndpoint& listener : kafka.listeners) {
-    if (values.has("listen.kafka")) wanted.emplace_back("listen.kafka", listener.listen);
+    if (!values.has("listen.kafka")) continue;
+    if (!listener.offers_tls()) TRY(check_listener(values, "listen.kafka", listener.listen, false));
+    wanted.emplace_back("listen.kafka", listener.listen);
   }
   if (values.has("listen.http")) wanted.emplace_back("listen.http", values.text("listen.http"));
   for (const auto& [name, address] : wanted) {

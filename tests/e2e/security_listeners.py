@@ -58,7 +58,12 @@ def each_listener_enforces_its_protocol():
 def mistakes_in_the_lists_are_named():
     two = "--listen.kafka=A://127.0.0.1:1,B://127.0.0.1:2"
     with Daemons() as k:
+        make_keys(k)
+        del k.env["STRANDLOG_KEY_FILE"]
+        secured = f"--security.dir={secure.keys_of(k)}/broker-1"
         for wanted, *flags in (
+            ("security.allow.plaintext", secured, "--listen.kafka=PLAINTEXT://192.0.2.1:1"),
+            ("security.allow.plaintext", secured, "--listen.kafka=SASL_PLAINTEXT://192.0.2.1:1"),
             ("appears twice", "--listen.kafka=a://127.0.0.1:1,A://127.0.0.1:2"),
             ("needs a listener's name", "--listen.kafka=127.0.0.1:1,127.0.0.1:2"),
             ("its own port", "--listen.kafka=A://127.0.0.1:1,B://127.0.0.1:1"),
@@ -113,6 +118,7 @@ def clients_inside_and_outside_outlive_a_leader():
                 "--listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:SASL_SSL",
                 f"--listener.ssl.certificate.location=OUTSIDE:{pair}",
                 f"--listener.ssl.key.location=OUTSIDE:{pair}",
+                "--security.allow.plaintext=true",
                 "--group.initial.rebalance.delay.ms=0",
                 before=net.inside(n),
             )
