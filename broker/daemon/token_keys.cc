@@ -70,12 +70,15 @@ Result<void> TokenKeys::load() {
   const Time began = SystemClock().now();
   const auto text = settings_.is_url ? download() : read_text_file(settings_.location, "the file");
   auto keys = text.ok() ? wire::KeySet::parse(*text) : Result<wire::KeySet>(text.error());
+  const std::lock_guard lock(mutex_);
+  // A valid list without a usable key withdraws the keys that it had.
+  if (keys.ok() || (text.ok() && keys.error().code == Code::kNotFound)) {
+    keys_ = std::make_shared<const wire::KeySet>(keys.ok() ? *keys : wire::KeySet());
+    read_at_ = began;
+  }
   if (!keys.ok())
     return Error{Code::kInvalidArgument,
                  "sasl.oauthbearer.jwks.endpoint.url: " + keys.error().text};
-  const std::lock_guard lock(mutex_);
-  keys_ = std::make_shared<const wire::KeySet>(std::move(*keys));
-  read_at_ = began;
   return {};
 }
 
@@ -87,8 +90,7 @@ void TokenKeys::refresh() {
   for (bool was_loaded = true;;) {
     const auto loaded = load();
     if (!loaded.ok() && was_loaded)
-      LOG(kError, "cannot read the keys for tokens: keeping the old ones",
-          kv("why", loaded.error().text));
+      LOG(kError, "cannot read the keys for tokens", kv("why", loaded.error().text));
     if (loaded.ok() && !was_loaded) LOG(kInfo, "read the keys for tokens");
     was_loaded = loaded.ok();
     const std::chrono::milliseconds pause(!settings_.is_url ? 0

@@ -54,7 +54,9 @@ def bad_tokens_are_refused_with_their_cause():
         ):
             with connect(k) as connection:
                 response = log_in(connection, token)
-                same((response["error"], cause in response["message"].decode()), (AUTHENTICATION_FAILED, True))
+                same(
+                    (response["error"], cause in response["message"].decode()), (AUTHENTICATION_FAILED, True)
+                )
             same(http_status(k, token), 401)
         same(http_status(k, key.token()), 200)
         c.require("eyJ" not in secure.logs_of(k), "a token is in the log")
@@ -73,6 +75,9 @@ def keys_rotate_and_acls_apply_on_every_broker():
         same(http_status(k, old.token()), 401)
         issuer.is_down = True
         same((http_status(k, old.token()), http_status(k, new.token())), (503, 200))
+        issuer.keys, issuer.is_down = [], False
+        c.wait_for("the empty list is read", lambda: http_status(k, old.token()) == 401)
+        same(http_status(k, new.token()), 401)
 
 
 def a_session_ends_with_its_token_unless_it_is_renewed():

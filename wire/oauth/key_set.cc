@@ -107,7 +107,7 @@ Result<KeySet> KeySet::parse(std::string_view text) {
           {text_in(key, "kid"), text_in(key, "kty"), text_in(key, "alg"), std::move(jwk)});
   }
   if (set.keys_.empty())
-    return Error{Code::kInvalidArgument,
+    return Error{Code::kNotFound,
                  "it has no signing key of type EC, or RSA with at least 2048 bits"};
   return set;
 }

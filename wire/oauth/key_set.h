@@ -25,7 +25,7 @@ struct TokenClaims {
 /// Immutable, so any thread may use it.
 class KeySet {
  public:
-  /// Keeps the signing keys of type RSA, from 2048 bits, and EC. kInvalidArgument if there is none.
+  /// Keeps the signing keys of type RSA, from 2048 bits, and EC. kNotFound if there is none.
   static Result<KeySet> parse(std::string_view text);
 
   /// kNotFound if no key of the set has signed the token. kInvalidArgument for any other flaw.
