@@ -18,8 +18,15 @@ std::vector<const CatalogTopic*> deleted_last_first(const Catalog& catalog) {
 
 bool needs_its_space(const BrokerConfig& config, const wire::SpaceReport* space) {
   constexpr uint64_t kReserves = 15;
-  return space != nullptr && (space->disk_room <= kReserves * config.store.reserve_bytes ||
-                              (space->budget != 0 && space->used > space->budget));
+  return space != nullptr && space->disk_room <= kReserves * config.store.reserve_bytes;
+}
+
+/// Such a broker deletes live records unless it can move a replica, so it needs room on any broker.
+bool is_a_budget_exceeded(const PeerHealth& health) {
+  for (const auto& [broker, space] : health.spaces()) {
+    if (health.is_reachable(broker) && space.budget != 0 && space.used > space.budget) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -58,7 +65,7 @@ std::vector<ChangeDeletion> plan_purges(const BrokerConfig& config, const Catalo
   for (const CatalogTopic* topic : deleted_last_first(catalog)) {
     partitions += topic->partitions.size();
     if (partitions > kMaxDeletedPartitions || lifecycle.is_grace_over(topic->id) ||
-        std::ranges::any_of(topic->partitions, is_in_the_way))
+        is_a_budget_exceeded(health) || std::ranges::any_of(topic->partitions, is_in_the_way))
       purges.push_back({topic->id, ChangeDeletion::Step::kPurge, topic->deletion});
   }
   return purges;

@@ -9,6 +9,7 @@ import kafka_table as table
 import kafka_wire as wire
 import web
 from kafka_clients import kcat, same
+from kafka_topics import create
 
 DELETION_DISABLED = 73
 
@@ -70,11 +71,24 @@ def the_grace_period_ends():
         c.require(b"there is no deleted topic" in refusal, refusal)
 
 
+def a_broker_over_its_budget_gets_the_space_of_any_deleted_topic():
+    with c.Cluster(3, {"disk.budget": "16MiB", "segment.bytes": "1MiB"}) as k:
+        with wire.Connection(k, 1) as connection:
+            for name, broker in (("live", 1), ("t", 2)):
+                placed = {"partitions": -1, "assignments": [{"index": 0, "brokers": [broker]}]}
+                same(create(connection, name, {"cleanup.policy": "compact"}, **placed), 0)
+        k.on_cluster("topic", "delete", "t")
+        records = b"".join(b"%d:%s\n" % (n, b"x" * 10_000) for n in range(2000))
+        web.produce(k, "live", records, "-K", ":", "-z", "none")
+        k.tells(2, "topic-deleted", "topic-purged")
+
+
 if __name__ == "__main__":
     CASES = (
         a_setting_forbids_deletion,
         a_protected_topic_stays,
         an_undeleted_topic_has_its_records_offsets_and_transactions,
         the_grace_period_ends,
+        a_broker_over_its_budget_gets_the_space_of_any_deleted_topic,
     )
     c.main({case.__name__: case for case in CASES})
