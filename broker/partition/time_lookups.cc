@@ -162,16 +162,18 @@ bool TimeLookups::search_batch(Lookup& lookup, const EntryView& entry) const {
   std::vector<uint8_t> scratch;
   bool is_found = false;
   const auto visited =
-      visit_records(entry.body, config_.max_unpacked_bytes, scratch, [&](const RecordView& record) {
-        if (record.offset < lookup.position || record.timestamp_ms < least_ms) return true;
-        is_found = !wants_highest;
-        if (is_found) {
-          lookup.finish_item({}, record.offset, record.timestamp_ms);
-        } else {
-          lookup.highest = std::max(lookup.highest.value_or(0), record.timestamp_ms);
-        }
-        return !is_found;
-      });
+      visit_records(entry.body, std::max<uint64_t>(config_.max_unpacked_bytes, entry.body.size()),
+                    scratch, [&](const RecordView& record) {
+                      if (record.offset < lookup.position || record.timestamp_ms < least_ms)
+                        return true;
+                      is_found = !wants_highest;
+                      if (is_found) {
+                        lookup.finish_item({}, record.offset, record.timestamp_ms);
+                      } else {
+                        lookup.highest = std::max(lookup.highest.value_or(0), record.timestamp_ms);
+                      }
+                      return !is_found;
+                    });
   if (!visited.ok())
     lookup.finish_item(wire::WireError{visited.error().code, visited.error().text, {}, {}});
   return visited.ok() && !is_found;

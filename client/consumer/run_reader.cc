@@ -122,7 +122,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         position, out);
     return;
   }
-  auto records = read_records(body, max_unpacked_bytes_, scratch_);
+  // The largest batches exceed the limit without compression, and are in memory already.
+  auto records = read_records(body, std::max<uint64_t>(max_unpacked_bytes_, body.size()), scratch_);
   // The batch's own CRC is valid now, so the entry's follows without a second pass.
   if (!records.ok() || stored_body_crc(body) != header->body_crc) {
     const auto entry = decode_entry(whole, run_.group);
