@@ -224,7 +224,7 @@ const std::vector<BrokerSetting>& broker_settings() {
       {{.name = "http.anonymous.writes",
         .type = OptionType::kBool,
         .fallback = "false",
-        .help = "let the console and the JSON API make changes without a login, where the broker "
+        .help = "let the JSON API make changes without a login, where the broker "
                 "admits anonymous clients"},
        kReadByCode},
       {{.name = "http.metrics.open",
@@ -355,7 +355,7 @@ const std::vector<BrokerSetting>& broker_settings() {
         .type = OptionType::kDuration,
         .fallback = "10m",
         .min = 0,
-        .max = 30 * kDayMs,
+        .max = 3650 * kDayMs,
         .help = "how long a deleted topic can be undeleted, unless disk space is low"},
        reloadable<&BrokerConfig::delete_grace_ms>()},
       {bytes_option("restore.max.bytes.per.second", "0", 0, int64_t{1} << 40,

@@ -20,18 +20,20 @@ import secure
 from daemons import Daemons
 from kafka_configs import GROUP, alter
 from kafka_groups import fetch_offsets
+from kafka_limits import batch
 from kafka_topics import BROKER, create, described
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
 # The fixtures grow older, and must not expire.
 SETTINGS = ("--journal.file.bytes", "1MiB", "--journal.max.bytes", "20MiB", "--segment.bytes", "1MiB",
-            "--retention.ms", "-1", "--offsets.retention", "3650d")
+            "--retention.ms", "-1", "--offsets.retention", "3650d", "--delete.grace", "3650d")
 TOPIC_SETTINGS = {"max.message.bytes": "500000", "retention.ms": "-1"}
 RECORDS, TRIMMED, COMMITTED = 6000, 1000, 2500
 DELETED, ASSIGNMENT = 7, b"all partitions"
 STEP_KEYS = 3000
 KEYED = [b"k%d:v%d" % (i % 7, i) for i in range(50)]
 LARGE = [b"%d " % i + b"y" * 200_000 for i in range(8)]
+HUGE = b"z" * (12 << 20)
 
 
 def record(offset):
@@ -162,6 +164,20 @@ def check_dynamic_state(k):
         c.require(topics[0]["partitions"][0]["leader_epoch"] == 4, topics)
 
 
+def add_deleted_topic(k):
+    """Feature level 10: a deleted topic that can come back, with a batch above the former limit."""
+    k.on_cluster("topic", "create", "mistake", "--config=max.message.bytes=20000000")
+    with wire.Connection(k, 1) as connection:
+        c.require(connection.produce("mistake", batch(HUGE)) == (0, 0), "the large batch is refused")
+    k.on_cluster("topic", "delete", "mistake")
+
+
+def check_deleted_topic(k):
+    k.on_cluster("topic", "undelete", "mistake")
+    c.require(k.lines("mistake") == [HUGE], "the record of mistake differs")
+    k.on_cluster("topic", "delete", "mistake")
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -185,6 +201,7 @@ def make(programs, name):
         add_access_state(k)
         add_transaction_state(k)
         add_dynamic_state(k)
+        add_deleted_topic(k)
         add_unfinished_pass(k, programs)
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
@@ -197,6 +214,8 @@ def check_contents(k, appended, level):
     first_levels = {"__groups": 1, "__pinned": 9, "cut": 3, "keyed": 1, "large": 4, "long": 1,
                     "steps": 8, "table": 7}
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 10:
+        check_deleted_topic(k)
     if level >= 9:
         check_dynamic_state(k)
     if level >= 8:
