@@ -47,12 +47,13 @@ def bad_requests_cost_only_their_connection():
         good = batch(b"second")
         same(bystander.produce("t", good[:-1] + b"!"), (2, -1))
         same(bystander.produce("t", good[:30]), (87, -1))
+        same(bystander.produce("t", batch(b"fourth", producer=5, sequence=4)), (0, 1))
         same(bystander.produce("t", batch(b"x", producer=5, sequence=3)), (59, -1))
         forgotten = kafka_wire.produce("t", batch(b"x", producer=5, sequence=3), version=5)
         same(struct.unpack(">q", bystander.call(forgotten)[-12:-4]), (0,))  # Java needs the log start
         same(bystander.produce("__consumer_offsets", good)[1], -1)
-        same(bystander.produce("t", good), (0, 1))
-        same(kcat(k, "-C", "-t", "t", "-e"), "first\nsecond\n")
+        same(bystander.produce("t", good), (0, 2))
+        same(kcat(k, "-C", "-t", "t", "-e"), "first\nfourth\nsecond\n")
 
 
 def pipelined_produces_share_flushes_and_keep_their_order():

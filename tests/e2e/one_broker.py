@@ -94,7 +94,7 @@ def catalog_tables_are_kept_or_made_again():
 
 
 def log_verify_omits_a_deleted_replica():
-    with c.Cluster(brokers=1) as k:
+    with c.Cluster(brokers=1, settings={"delete.grace": "0s"}) as k:
         for topic in ("kept", "deleted"):
             k.on_cluster("topic", "create", topic)
         k.on_cluster("topic", "delete", "deleted")
