@@ -131,7 +131,7 @@ Result<std::string> read_password_file(const std::string& path, const std::strin
   const auto refused = [&](const char* why) { return Error{Code::kInvalidArgument, what + why}; };
   auto text = read_text_file(path, what);
   if (!text.ok())
-    return refused(": cannot read the file as text; give the path of a file in UTF-8 or UTF-16");
+    return refused(": cannot read the file as text; give a path to a file in UTF-8 or UTF-16");
   while (text->ends_with('\n')) text->pop_back();
   // Clients send passwords in UTF-8, so another encoding would store one that nobody can type.
   if (!is_utf8(*text) || text->find('\0') != std::string::npos)

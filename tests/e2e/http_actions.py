@@ -42,8 +42,9 @@ def actions_work_through_any_broker():
 
 def foreign_pages_and_anonymous_callers_change_nothing():
     with Daemons() as k:
-        # An interface's name is not known to be loopback, like the address in a container.
-        listen = (f"--listen.http=lo:{k.base + 2}", "--http.allowed.hosts=*.example.com")
+        # The broker takes this short form for a host name, which is not known to be loopback.
+        listen = [f"--listen.http=127.1:{k.base + 2}", "--http.allowed.hosts=*.example.com"]
+        listen.append("--security.allow.plaintext=true")
         k.start(1, *listen)
         k.wait_healthy()
         web.post(k, 1, "topics", {"topic": "t"}, 403)
@@ -74,7 +75,11 @@ def search(k, **body):
 def a_search_finds_each_match_once_and_in_order():
     dice = random.Random(62)
     records = [
-        {"timestamp": n, "key": f"k{dice.randrange(300)}", "value": f"v{n}" + "x" * int(9 ** dice.uniform(0, 4))}
+        {
+            "timestamp": n,
+            "key": f"k{dice.randrange(300)}",
+            "value": f"v{n}" + "x" * int(9 ** dice.uniform(0, 4)),
+        }
         for n in range(1, 4000)
     ]
     with c.Cluster() as k:

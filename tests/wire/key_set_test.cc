@@ -1,3 +1,4 @@
+// Which tokens a set of keys accepts.
 #include "wire/oauth/key_set.h"
 
 #include <gtest/gtest.h>

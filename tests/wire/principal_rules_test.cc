@@ -1,3 +1,4 @@
+// Rules that map the subject of a certificate to a user.
 #include "wire/stream/principal_rules.h"
 
 #include <gtest/gtest.h>
