@@ -50,15 +50,31 @@ std::string key_type_for(const std::string& algorithm) {
   return {};
 }
 
+/// Without padding. cjose's decoder aborts the process on a misplaced "=", so it gets nothing else.
+bool is_base64url(std::string_view text) {
+  constexpr std::string_view kAlphabet =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  return text.size() % 4 != 1 && text.find_first_not_of(kAlphabet) == std::string_view::npos;
+}
+
+bool has_jwt_form(std::string_view token) {
+  const size_t first = token.find('.'), last = token.rfind('.');
+  return first != last && first > 0 && last > first + 1 && is_base64url(token.substr(0, first)) &&
+         is_base64url(token.substr(first + 1, last - first - 1)) &&
+         is_base64url(token.substr(last + 1));
+}
+
 /// Null if it is unusable. cjose gets only the public members.
 std::shared_ptr<cjose_jwk_t> import_public_key(const json& key) {
   const bool is_rsa = text_in(key, "kty") == "RSA";
   if (!is_rsa && text_in(key, "kty") != "EC") return nullptr;
-  json members;
-  for (const char* name :
-       is_rsa ? std::vector{"kty", "n", "e"} : std::vector{"kty", "crv", "x", "y"}) {
-    if (text_in(key, name).empty()) return nullptr;
-    members[name] = text_in(key, name);
+  json members = {{"kty", text_in(key, "kty")}};
+  if (!is_rsa) members["crv"] = text_in(key, "crv");
+  for (const char* name : {is_rsa ? "n" : "x", is_rsa ? "e" : "y"}) {
+    std::string number = text_in(key, name);
+    while (number.ends_with('=')) number.pop_back();
+    if (number.empty() || !is_base64url(number)) return nullptr;
+    members[name] = number;
   }
   const std::string text = members.dump();
   cjose_jwk_t* imported = cjose_jwk_import(text.data(), text.size(), nullptr);
@@ -71,7 +87,7 @@ std::shared_ptr<cjose_jwk_t> import_public_key(const json& key) {
 json header_of(const std::string& token) {
   uint8_t* bytes = nullptr;
   size_t size = 0;
-  if (std::ranges::count(token, '.') != 2 ||
+  if (!has_jwt_form(token) ||
       !cjose_base64url_decode(token.data(), token.find('.'), &bytes, &size, nullptr))
     return {};
   json header = json::parse(text_of({bytes, size}), nullptr, false);
