@@ -137,7 +137,8 @@ def keys_and_certificates_rotate():
         (keys / "broker-1/tls.pem").write_text("damaged")
         c.wait_for("the damage is reported", lambda: "keeping the old ones" in secure.logs_of(k))
         c.require(len(served_certificates(k)) == 3, "a damaged file took the certificate away")
-        k.run("-s", k.server(1), "--key-file", admin, "health")
+        health = k.run("-s", k.server(1), "--key-file", admin, "health", code=11).stdout
+        c.require(b"cannot use its changed security files" in health, health)
 
 
 def a_plaintext_cluster_becomes_secure():
