@@ -192,7 +192,7 @@ def completion_completes():
 
     same(sorted(candidates("top")), ["top", "topic"])
     same(sorted(candidates("topic", "")), ["add-partitions", "compact", "create", "delete", "describe", "list",
-                                          "set", "set-replicas", "trim"])
+                                          "set", "set-replicas", "trim", "undelete"])
     holds("--partitions", candidates("topic", "create", "x", "--p"))
     holds("--server", candidates("topic", "list", "--s"))
     same(candidates("cluster", ""), ["init", "found", "balance"])
