@@ -32,6 +32,7 @@ def garbage_after_the_handshake(noise):
         "4 EiB announced": b"\x02" + struct.pack(">Q", 1 << 62) + noise.randbytes(1000),
         "2^64-1 announced": b"\x02" + b"\xff" * 8 + noise.randbytes(1000),
         "14 MiB announced": b"\x02" + struct.pack(">Q", 14 * MIB) + noise.randbytes(1000),
+        "68 MiB announced": b"\x02" + struct.pack(">Q", 68 * MIB) + noise.randbytes(1000),
         "an empty frame": frame(b""),
         "random control frames": b"".join(
             frame(noise.randbytes(noise.randrange(600))) for _ in range(500)),
@@ -60,7 +61,7 @@ def garbage_after_the_handshake(noise):
 
 # Not even a whole message of frames that could be answered.
 UNANSWERED = ("4 EiB announced", "2^64-1 announced", "14 MiB announced", "random commands",
-              "5000 frames in a message", "half a message")
+              "68 MiB announced", "5000 frames in a message", "half a message")
 
 
 def attack(port, must_answer, noise):
@@ -82,7 +83,8 @@ def attack(port, must_answer, noise):
         for name in (*asked, "a byte each 50 ms"):
             c.require(answered(held[name]), f"{name}: neither an answer nor a typed error")
     for name, connection in held.items():
-        announced = "announced" in name
+        # The peer port, which gives no answers, takes frames of up to 67 MiB.
+        announced = "announced" in name and (must_answer or name != "14 MiB announced")
         fate = connection.fate(2.0 if announced or name == "a truncated greeting" else 0.0)
         print(f"      {name}: {fate}", flush=True)
         c.require("closed" in fate or not announced, f"{name}: {fate}")
