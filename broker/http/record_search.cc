@@ -60,7 +60,7 @@ Result<void> RecordSearch::read_window(Partition& partition) {
   for (; wants(reader.next()) && fetches < kMaxFetchesPerWindow && !is_too_large; ++fetches) {
     const auto fetched = reader.fetch(filter_.is_empty() ? kBrowseFetchBytes : kSearchFetchBytes);
     is_too_large = !fetched.ok() && fetched.error().code == Code::kTooLarge;
-    if (!is_too_large) TRY(fetched);
+    if (!fetched.ok() && !is_too_large) return fetched.error();
   }
   range.from = std::max(range.from, reader.log_start().value);
   if (reader.next() < end && range.window > 1) {
