@@ -41,8 +41,10 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
     return;
   }
   context_.changed.insert(led.replica->spec.uid);
+  const auto counts = (*reader)->counts();
+  if (!counts && !request.resets) return;
   result.start = (*reader)->window().state().start();
-  result.counts = (*reader)->counts();
+  result.counts = counts.value_or(QueueCounts{});
   pending.steps[item] = {led.replica->spec.uid, led.queues->term(), led.queues->log().barrier()};
 }
 

@@ -54,10 +54,21 @@ void QueueReader::advance(const Replica& replica, size_t max_records) {
   }
   if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
   fill_window();
+  gaps_.advance(std::max(window_.cursor(), window_.state().end()), high_watermark_);
   const std::optional<Offset> dying = dead_letters_.advance();
   const auto wanted = dying ? RecordCache::Wanted{*dying, kShortReadBytes, true} : next_read();
   needs_read_ = wanted || wants_more();
   if (wanted) cache_.read(*wanted, window_.rule().reads_committed);
+}
+
+std::optional<QueueCounts> QueueReader::counts() const {
+  const auto skipped = gaps_.offsets();
+  if (!skipped) return std::nullopt;
+  QueueCounts counts = window_.counts(high_watermark_);
+  // The gaps include transaction markers that the queue may have passed since. It must not seem
+  // empty before it has read to the end.
+  if (*skipped > 0) counts.waiting = std::max(counts.waiting, *skipped + 1) - *skipped;
+  return counts;
 }
 
 bool QueueReader::is_full() const {

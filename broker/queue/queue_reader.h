@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/queue/dead_letters.h"
+#include "broker/queue/offset_gaps.h"
 
 namespace strandlog::broker {
 
@@ -36,7 +37,8 @@ class QueueReader {
   Taken take(DeliveryWindow::Member member, Budget& budget);
   /// A read may make more records available in a moment.
   bool is_reading() const { return needs_read_ || cache_.is_reading(); }
-  QueueCounts counts() const { return window_.counts(high_watermark_); }
+  /// Nothing while OffsetGaps is counting.
+  std::optional<QueueCounts> counts() const;
   /// The window is full, and keeps later records from workers that could take them.
   bool is_stalled() const {
     return window_.available().empty() && is_full() && window_.cursor() < end_;
@@ -60,6 +62,7 @@ class QueueReader {
   DeliveryWindow window_;
   RecordCache cache_;
   DeadLetters dead_letters_;
+  OffsetGaps gaps_{context_, spec_};
   Offset end_;  ///< of what the queue may read
   Offset high_watermark_;
   size_t max_records_ = 0;

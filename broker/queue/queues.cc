@@ -105,7 +105,7 @@ class QueueService final : public Queues {
     for (const auto& [uid, partition] : partitions_.all()) {
       for (const auto& [name, reader] : partition.readers()) {
         if (!reader.is_active) continue;
-        metrics.queues[name].add(reader.counts());
+        if (const auto counts = reader.counts()) metrics.queues[name].add(*counts);
         stalled += reader.is_stalled() ? 1 : 0;
       }
     }

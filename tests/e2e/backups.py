@@ -122,6 +122,10 @@ def a_deleted_topic_returns_as_it_was():
         kcat = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-X", "check.crcs=true", "-t", "again"]
         same(subprocess.check_output(kcat, timeout=c.DEADLINE), b"b\nc\nd\n")
         k.on_cluster("topic", "set", "t", "restore.id=1", code=2)
+        web.produce(k, "again", b"e")
+        k.on_cluster("queue", "create", "q", "--topic=again", "--from=start")
+        same(k.json("queue", "describe", "q")["waiting"], 4)  # without the two jumps
+        same(work(k, "q"), [b"b", b"c", b"d", b"e"])
 
 
 def old_records_do_not_expire_at_once():
