@@ -285,6 +285,11 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
   if (is_coordinated && !request.keys.empty())
     metadata = co_await describe_groups_topic(call.broker);
   const auto nodes = kafka_nodes(call.backend, metadata);
+  // After three errors in a row, which one election can cause, librdkafka stops looking for a
+  // group's coordinator, and its transaction hangs. It does retry after NOT_COORDINATOR. So this
+  // broker stands in for a missing leader, as the former leader does during Kafka's failover.
+  constexpr int16_t kLibrdkafkaVersion = 2;
+  const bool stands_in = request.key_type == kGroupKey && call.client.version == kLibrdkafkaVersion;
   kafka::FindCoordinatorResponse response;
   for (const std::string& key : request.keys) {
     auto& found = response.coordinators.emplace_back();
@@ -300,9 +305,11 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
     }
     const auto& partitions = metadata.topics.at(0).partitions;
     const auto count = static_cast<uint32_t>(partitions.size());
-    const auto node =
-        count == 0 ? nodes.end()
-                   : nodes.find(node_id(partitions[wire::partition_of_group(key, count)].leader));
+    auto node = count == 0
+                    ? nodes.end()
+                    : nodes.find(node_id(partitions[wire::partition_of_group(key, count)].leader));
+    if (node == nodes.end() && count > 0 && stands_in)
+      node = nodes.find(node_id(call.backend.config().id));
     if (node == nodes.end()) {
       found.error = ErrorCode::kCoordinatorNotAvailable;
     } else {

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Transactions on real brokers: isolation, fencing, timeouts, late batches and the commands."""
 
+import concurrent.futures
 import json
 import struct
 import subprocess
@@ -333,6 +334,33 @@ def metadata_lists_a_broker_that_has_just_died():
         c.require(len(listed_brokers()) == 3, "librdkafka would discard its coordinator")
 
 
+def send_offsets_outlasts_a_leaderless_coordinator():
+    """librdkafka gives up on FindCoordinator after three errors, and then waits for a new connection."""
+    with concurrent.futures.ThreadPoolExecutor() as pool, c.Cluster(5, {"balance.enable": "false"}) as k:
+        k.on_cluster("topic", "create", "t")
+        producer = new_producer(k)
+        c.wait_for("all coordinators are up", lambda: k.all_led("__groups"), quietly=True)
+        logs = k.partitions("__groups")
+
+        def brokers_of(name):
+            return {one["broker"] for one in logs[crc32c(name.encode()) % len(logs)]["replicas"]}
+
+        paused = set(range(1, 6)) - brokers_of("p")
+        group = next(name for name in map(str, range(100)) if paused < brokers_of(name))
+        consumer = confluent_kafka.Consumer({"group.id": group, "log_level": 0})
+        k.dev("pause", *paused)
+        with wire.Connection(k, min(brokers_of(group) - paused)) as raw:
+            c.wait_for("no leader", lambda: table.call(raw, "FindCoordinator", 3, key=group)["error"] == 15)
+            c.require(table.call(raw, "FindCoordinator", 2, key=group)["error"] == 0, "librdkafka would hang")
+        producer.begin_transaction()
+        offsets = [confluent_kafka.TopicPartition("t", 0, 0)]
+        sent = pool.submit(producer.send_offsets_to_transaction, offsets, consumer.consumer_group_metadata())
+        time.sleep(5)  # past the close that follows AddOffsetsToTxn
+        k.dev("resume", *paused)
+        sent.result(c.DEADLINE)  # a hanging call ignores its own timeout
+        producer.commit_transaction(c.DEADLINE)
+
+
 def a_killed_replay_repeats_nothing():
     with c.Cluster(1) as k:
         for topic in ("source", "t"):
@@ -371,6 +399,7 @@ if __name__ == "__main__":
         the_highest_timestamp_is_a_records,
         silence_after_add_offsets_closes_only_that_connection,
         metadata_lists_a_broker_that_has_just_died,
+        send_offsets_outlasts_a_leaderless_coordinator,
         a_killed_replay_repeats_nothing,
         bank.totals_hold_through_kills_and_a_wipe,
     )
