@@ -85,10 +85,11 @@ Result<void> Producing::produce() {
   if (!connected.ok()) return error_of(connected.error());
   auto producer = connected->producer(config_of(number_, is_patient()));
   if (!producer.ok()) return error_of(producer.error());
+  int64_t due = 0;  // in thousandths of a record
   for (auto next = Steady::now(); !load_.stop; next = std::max(next + kTick, Steady::now())) {
     std::this_thread::sleep_until(next);
     // What could not be sent in time is not made up for.
-    for (int64_t i = 0; i < load_.rate * kTick.count() / 1000; ++i) {
+    for (due += load_.rate * kTick.count(); due >= 1000; due -= 1000) {
       if (unanswered_ < load_.window) send_one(*producer);
     }
   }

@@ -69,6 +69,7 @@ class Run {
                     {record.offset, record.value.value_or("(no-value)"), true});
     }
     for (const client::ConsumerEvent& event : polled->events) {
+      if (event.error.code == client::Code::kUnreachable) continue;  // an outage of 30 s
       history_.seen(event.where.partition,
                     {event.offset,
                      std::string("(event:") + client::code_name(event.error.code) + ")", false});

@@ -19,15 +19,15 @@ CURL = ["curl", "-sf", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", 
 CURL += ["-Hx-amz-content-sha256: UNSIGNED-PAYLOAD"]
 
 
-def minio(work):
-    return ["minio", "server", f"--address=127.0.0.1:{PORT}", f"--certs-dir={work}/certs", work / "data"]
+def minio(work, host):
+    return ["minio", "server", f"--address={host}:{PORT}", f"--certs-dir={work}/certs", work / "data"]
 
 
-def seaweedfs(work):
+def seaweedfs(work, host):
     user = {"name": "test", "credentials": [{"accessKey": KEY, "secretKey": SECRET}], "actions": ["Admin"]}
     (work / "users.json").write_text(json.dumps({"identities": [user]}))
     ports = [f"-{name}.port={PORT + i}" for i, name in enumerate(("s3", "master", "volume", "filer"))]
-    flags = "-s3 -s3.port.iceberg=0 -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -volume.max=50"
+    flags = f"-s3 -s3.port.iceberg=0 -ip={host} -ip.bind={host} -master.telemetry=false -volume.max=50"
     return ["weed", "server", *flags.split(), *ports, f"-dir={work}", f"-s3.config={work}/users.json"]
 
 
@@ -54,9 +54,9 @@ class Server:
 
 
 @contextlib.contextmanager
-def serving(command):
+def serving(command, host="127.0.0.1"):
     """Yields the brokers' settings and the Server."""
-    endpoint = f"http://127.0.0.1:{PORT}"
+    endpoint = f"http://{host}:{PORT}"
     env = os.environ | {
         "MINIO_ROOT_USER": KEY,
         "MINIO_ROOT_PASSWORD": SECRET,
@@ -72,7 +72,7 @@ def serving(command):
             "archive.s3.endpoint": endpoint,
             "archive.s3.credentials.file": str(work / "keys"),
         }
-        server = Server(command(work), cwd=work, env=env, stdout=log, stderr=log)
+        server = Server(command(work, host), cwd=work, env=env, stdout=log, stderr=log)
         try:
             c.wait_for("the bucket exists", lambda: subprocess.call(create) == 0)
             yield settings, server

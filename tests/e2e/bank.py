@@ -23,6 +23,7 @@ import web
 TRANSFERS = int(os.environ.get("E2E_TRANSACTIONS", "4000"))
 WORKERS = 8
 LEDGER_PARTITIONS = 4
+LOGIN = "E2E_KAFKA_LOGIN"  # in the cluster's environment: further settings of librdkafka, as JSON
 
 
 def restore_total(settings, worker):
@@ -38,6 +39,7 @@ def restore_total(settings, worker):
 
 def work(servers, worker):
     common = {"bootstrap.servers": servers, "log_level": 0, "reconnect.backoff.max.ms": 500}
+    common |= json.loads(os.environ.get(LOGIN, "{}"))
     producer = confluent_kafka.Producer({**common, "transactional.id": f"bank-{worker}", "linger.ms": 0})
     producer.init_transactions()
     reading = {**common, "enable.auto.commit": False, "auto.offset.reset": "earliest"}
@@ -86,14 +88,17 @@ class Workers:
         self.processes[worker].wait()
         self.processes[worker] = self.start(worker)
 
+    def restart_failed(self):
+        for worker, process in enumerate(self.processes):
+            if process.poll() is not None:
+                self.exits += 1
+                self.processes[worker] = self.start(worker)
+
     def run_until(self, transfers):
         committed, changed = 0, time.monotonic()
         while committed < transfers:
             time.sleep(0.2)
-            for worker, process in enumerate(self.processes):
-                if process.poll() is not None:
-                    self.exits += 1
-                    self.processes[worker] = self.start(worker)
+            self.restart_failed()
             done = self.k.on_cluster("offsets", "get", "bank", "-o", "json", code=None)
             now = sum(one["offset"] for one in json.loads(done.stdout)) if done.returncode == 0 else 0
             if now > committed:
@@ -107,12 +112,13 @@ def check(k, transfers):
         expected.update([f"{number} {source} {-amount}", f"{number} {target} {amount}"])
     c.wait_for("no transaction is open", lambda: not k.json("txn", "list", "--open"), quietly=True)
     kcat = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-t", "ledger"]
+    kcat += [f"-X{name}={value}" for name, value in json.loads(k.env.get(LOGIN, "{}")).items()]
     for done in (k.on_cluster("cat", "ledger"), subprocess.run(kcat, check=True, capture_output=True)):
         ledger = collections.Counter(done.stdout.decode().splitlines())
         missing, extra = list(expected - ledger), list(ledger - expected)
         c.require(not missing and not extra, f"missing: {missing[:5]}; aborted or doubled: {extra[:5]}")
     k.on_cluster("topic", "compact", "totals")
-    totals = [f"{n} {sum(transfer[3] for transfer in transfers[n::WORKERS])}" for n in range(WORKERS)]
+    totals = [f"{n} {sum(one[3] for one in transfers if one[0] % WORKERS == n)}" for n in range(WORKERS)]
     found = sorted(k.on_cluster("cat", "totals", "-f", r"%p %v\n").stdout.decode().splitlines())
     c.require(found == totals, f"the totals are {found}, expected {totals}")
     stored = k.on_cluster("cat", "ledger", "--read-uncommitted").stdout.count(b"\n")

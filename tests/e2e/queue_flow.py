@@ -62,9 +62,9 @@ def produce(k, jobs):
     web.produce(k, "t", "".join(f"{job % KEYS}:{job}\n" for job in jobs).encode(), "-K", ":")
 
 
-def check(k, workers, is_ordered):
+def check(k, workers, is_ordered, count=JOBS, keys=KEYS):
     never = float("inf")
-    last_asked, first_received, deliveries = [0] * JOBS, [never] * (JOBS + KEYS), 0
+    last_asked, first_received, deliveries = [0] * count, [never] * (count + keys), 0
     for asked, received, *jobs in workers.lines("got"):
         deliveries += len(jobs)
         for job in jobs:
@@ -72,17 +72,17 @@ def check(k, workers, is_ordered):
             first_received[job] = min(first_received[job], received)
     dead = set(map(int, k.on_cluster("cat", "dead").stdout.split()))
     c.require(all(last_asked), "a job was never delivered")
-    c.require(dead == set(range(99, JOBS, 100)), f"{len(dead)} jobs are dead")
+    c.require(dead == set(range(99, count, 100)), f"{len(dead)} jobs are dead")
     confirmed = set()
     for at, *jobs in workers.lines("done"):
         c.require(confirmed.isdisjoint(jobs), "an accept was confirmed twice")
         c.require(all(last_asked[job] < at for job in jobs), "a job returned after its confirmed accept")
         confirmed.update(jobs)
-    overtaken = sum(first_received[job + KEYS] < last_asked[job] for job in range(JOBS))
+    overtaken = sum(first_received[job + keys] < last_asked[job] for job in range(count))
     c.require((overtaken == 0) == is_ordered, f"{overtaken} jobs came after a later one of their key")
     print(
-        f"   {JOBS} jobs in {deliveries} deliveries: {len(confirmed)} confirmed, {len(dead)} dead,"
-        f" {JOBS - len(confirmed) - len(dead)} accepted without a response; {overtaken} out of order"
+        f"   {count} jobs in {deliveries} deliveries: {len(confirmed)} confirmed, {len(dead)} dead,"
+        f" {count - len(confirmed) - len(dead)} accepted without a response; {overtaken} out of order"
     )
 
 
