@@ -3,7 +3,7 @@ if(NOT STRANDLOG_SANITIZE)
 endif()
 
 # Each folder's tests are one binary; added when the folder they test is built.
-foreach(folder base raft store wire broker client tools security sim e2e chaos tidy fuzz bench)
+foreach(folder base raft store wire broker client tools security sim e2e chaos soak tidy fuzz bench)
   if(STRANDLOG_ONLY AND NOT folder IN_LIST STRANDLOG_ONLY)
     continue()
   endif()

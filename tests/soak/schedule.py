@@ -1,0 +1,111 @@
+"""The soak's faults. Each begins on a healthy cluster, so no two destroy data at once."""
+
+import collections
+import contextlib
+import random
+import shutil
+import subprocess
+import time
+
+from testbed import ADDED, REMOVED, SURVIVOR
+
+
+class Schedule:
+    def __init__(self, k, seed, sleep):
+        self.k, self.sleep = k, sleep
+        self.chance = random.Random(seed)
+        self.counts = collections.Counter()
+        self.deck = [self.remove, self.wipe, self.add]  # early, so that the load can level off
+
+    def step(self):
+        if not self.deck:
+            self.deck = [self.kill, self.kill_majority, self.restart, self.pause, self.cut, self.cut_one_way]
+            self.deck += [self.wipe, self.stale_copy, self.full_disk]
+            self.chance.shuffle(self.deck)
+        fault = self.deck.pop()
+        outage = self.chance.choice([self.k.bucket.killed, self.k.bucket.paused, None, None, None])
+        names = [fault.__name__, *([f"bucket_{outage.__name__}"] if outage else [])]
+        self.counts.update(names)
+        print(time.strftime("%T", time.gmtime()), *names, flush=True)
+        with (outage or contextlib.nullcontext)():
+            fault()
+            self.sleep(self.chance.uniform(1, 10))
+        self.k.await_health()
+
+    def linger(self):
+        """Sometimes for longer than replace.after."""
+        self.sleep(self.chance.choice([0.2, 1, 3, 8, 32]))
+
+    def victims(self, count=1):
+        return self.chance.sample([broker for broker in self.k.members if broker != SURVIVOR], count)
+
+    @contextlib.contextmanager
+    def down(self, brokers, verb="kill"):
+        self.k.dev(verb, *brokers)
+        yield
+        self.linger()
+        self.k.dev("start", *brokers)
+
+    def kill(self, count=1, verb="kill"):
+        with self.down(self.victims(count), verb):
+            pass
+
+    def kill_majority(self):
+        self.kill(3)
+
+    def restart(self):
+        self.kill(verb="stop")
+
+    def pause(self):
+        broker = self.chance.choice(self.k.members)
+        self.k.pause(broker)
+        self.linger()
+        self.k.resume(broker)
+
+    def cut(self):
+        heal = self.k.net.isolate(self.chance.choice(self.k.members))
+        self.linger()
+        heal()
+
+    def cut_one_way(self):
+        heal = self.k.net.cut_one_way(*self.chance.sample(self.k.members, 2))
+        self.linger()
+        heal()
+
+    def wipe(self):
+        (broker,) = self.victims()
+        with self.down([broker]):
+            self.k.wipe(broker)
+        if self.chance.random() < 0.5:  # during the rebuild
+            self.sleep(self.chance.uniform(0.5, 3))
+            self.kill()
+
+    def stale_copy(self):
+        (broker,), copy = self.victims(), self.k.path("stale")
+        self.k.pause(broker)
+        self.sleep(0.2)  # until all its threads have stopped
+        subprocess.check_call(["cp", "-a", self.k.data(broker), copy])
+        self.k.resume(broker)
+        self.sleep(self.chance.uniform(3, 20))
+        with self.down([broker]):
+            self.k.wipe(broker)
+            subprocess.check_call(["cp", "-a", f"{copy}/.", self.k.data(broker)])
+        shutil.rmtree(copy)
+
+    def full_disk(self):
+        volume = self.k.volumes[self.victims()[0]]
+        volume.leave_free(self.chance.choice([10, 40, 66]) << 20)
+        self.sleep(self.chance.uniform(5, 30))
+        volume.leave_free(None)
+
+    def add(self):
+        self.k.run("security", "add-broker", str(self.k.keys), str(ADDED), self.k.net.address(ADDED))
+        self.k.start(ADDED)
+        self.k.members.append(ADDED)
+        self.sleep(15)
+
+    def remove(self):
+        self.k.on_cluster("broker", "remove", str(REMOVED), "--wait", "--wait-timeout=2m")
+        self.k.stop(REMOVED)
+        self.k.members.remove(REMOVED)
+        self.k.run("security", "remove-broker", str(self.k.keys), str(REMOVED))
