@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""tools/check-release, in a repository whose checks only record their calls."""
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+TOOLS = pathlib.Path(__file__).parents[2] / "tools"
+CHECK = """#!/bin/bash
+echo "${0##*/} $*" >>build/calls
+[[ ! -e build/${0##*/}.sh ]] || . "build/${0##*/}.sh"
+"""
+
+
+class CheckRelease(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ["build/strandlog-sim", *(f"tools/{one.name}" for one in TOOLS.iterdir())]:
+            self.write(name, CHECK).chmod(0o755)
+        shutil.copy(TOOLS / "check-release", self.root / "tools")
+        self.write("Makefile", "mutants test-packages:\n")
+        self.write(".gitignore", "/build*/\n")
+        self.git("init")
+        self.commit()
+
+    def write(self, name, text):
+        path = self.root / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text)
+        return path
+
+    def git(self, *words):
+        identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"]
+        subprocess.run(["git", *identity, *words], cwd=self.root, check=True, capture_output=True)
+
+    def commit(self):
+        self.git("add", ".")
+        self.git("commit", "--allow-empty", "-m", "Change")
+
+    def calls(self, *words, code=0):
+        calls = self.write("build/calls", "")
+        done = subprocess.run(
+            [self.root / "tools/check-release", *words], check=False, capture_output=True, text=True
+        )
+        self.assertEqual(done.returncode, code, done)
+        self.table = done.stdout
+        return calls.read_text().splitlines()
+
+    def test_it_runs_5000_different_seeds_and_nothing_twice(self):
+        ranges = [call.split()[-1].split("..") for call in self.calls() if "--seeds" in call]
+        self.assertEqual(len({n for first, last in ranges for n in range(int(first), int(last) + 1)}), 5000)
+        self.assertEqual(self.calls(), [])
+
+    def test_a_failed_check_repeats_with_its_seed(self):
+        fault = self.write("build/soak.sh", "exit 1")
+        soak = [call for call in self.calls(code=1) if call.startswith("soak")]
+        self.assertRegex(self.table, r"soak +FAILED")
+        fault.unlink()
+        self.commit()
+        self.assertEqual(self.calls("--since=HEAD^"), soak)
+        self.assertEqual(self.calls("--show", code=1), [])
+        self.assertRegex(self.table, r"lint +outdated .*\nsoak +passed")
+
+    def test_an_interrupted_run_continues(self):
+        fault = self.write("build/chaos.sh", "sleep 1; kill $PPID; sleep 100")
+        interrupted = self.calls(code=130)[-1]
+        fault.unlink()
+        self.assertEqual(self.calls()[0], interrupted)
+
+    def test_a_changed_tree_has_no_result(self):
+        self.write("build/lint.sh", "touch edited")
+        self.calls("lint", code=1)
+        self.assertEqual(self.calls("test", code=1), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
