@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 # C is enabled because Cap'n Proto's package check needs it.
-project(strandlog VERSION 0.2.0 LANGUAGES C CXX)
+project(strandlog VERSION 0.3.0 LANGUAGES C CXX)
 
 option(STRANDLOG_WERROR "Warnings are errors" OFF)
 option(STRANDLOG_FUZZ "Build the libFuzzer targets (clang only)" OFF)
