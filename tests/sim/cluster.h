@@ -239,6 +239,7 @@ class SimCluster {
   std::map<std::string, std::string> gone_;  ///< id → name, of topics whose deletion was confirmed
   std::vector<std::string> violations_;
   Figures figures_;
+  std::map<std::string, size_t> most_replicas_;  ///< by host
   std::function<void(SimBroker&)> supervisor_;
   bool was_read_ = false;  ///< whole, in the end
   bool trace_ = false;

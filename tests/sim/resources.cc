@@ -10,7 +10,7 @@ constexpr uint64_t kHeadBytes = 64u << 10;  // of a round, and of the file that 
 constexpr uint64_t kPage = 4u << 10;
 constexpr uint64_t kImagedBytes = 128;  // of one name on the disk, at most, on the average
 constexpr uint64_t kConfigurationBytes = 256;
-constexpr size_t kEndedSegments = 8;    // which wait for space or their flush; pieces of the store
+constexpr size_t kEndedSegments = 8;  // which wait for space or their flush; pieces of the store
 
 // What a message brings, as entries: a batch is about as long as an entry's header at least.
 uint64_t one_message(uint64_t longest) { return 2 * longest; }
@@ -61,7 +61,8 @@ std::vector<std::string> beyond_bounds(const wire::StatusAnswer& status,
   // One is being made, and some hold the image that frees others: where it hardly fits into one,
   // the next start on a full disk begins another. A file is as long as the longest round that it
   // ever held, an image of many segments perhaps.
-  const uint64_t image = longest_image(disk.most_names, told("replicas"));
+  const uint64_t image =
+      longest_image(disk.most_names, std::max<uint64_t>(disk.most_replicas, told("replicas")));
   const uint64_t files = store.journal_max_bytes / store.journal_file_bytes;
   const uint64_t of_images = image / store.journal_file_bytes + 1;
   compare(journal.files, "files of the journal", files + 1 + of_images);

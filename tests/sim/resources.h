@@ -15,6 +15,7 @@ namespace strandlog::sim {
 struct OnDisk {
   store::FakeDisk::Folder journal;
   size_t most_names = 0;  ///< files and directories, at a time
+  size_t most_replicas = 0;
 };
 
 /// I23: each figure that is beyond its bound, or that the broker does not tell; none when all is

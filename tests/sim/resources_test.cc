@@ -65,6 +65,8 @@ TEST(Resources, AFileOfTheJournalIsAsLongAsItBeginsOrAsTheLongestRoundOrImage) {
   EXPECT_EQ(beyond({}, crowded), 0u) << "an image tells of each of these";
   crowded.journal.longest = 2 * kFile;
   EXPECT_EQ(beyond({}, crowded), 1u);
+  crowded.most_replicas = 100;
+  EXPECT_EQ(beyond({}, crowded), 0u) << "a file keeps its size after the replicas have left";
 }
 
 TEST(Resources, FilesAreClosedAgain) {
