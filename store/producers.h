@@ -81,6 +81,8 @@ class ProducerTable {
     const auto found = producers_.find(producer);
     return found != producers_.end() && !found->second.batches.empty();
   }
+  /// Of its last entry. Requires a producer that the table has.
+  Index last_index_of(int64_t producer) const { return producers_.at(producer).written; }
 
   /// The log has grown by this data entry or marker.
   void add(const EntryHeader& header, ByteView body);

@@ -138,7 +138,12 @@ void set_produce_error(RefusedBatches& refused, const ProduceTarget& target,
   const auto earlier = refused.find(target.where);
   const bool is_behind = earlier != refused.end() && comes_before(earlier->second.batch, *batch);
   if (error.code == Code::kOutOfSequence || error.code == Code::kUnknownProducer) {
-    if (is_behind) target.answered->error = earlier->second.error;
+    if (is_behind) {
+      target.answered->error = earlier->second.error;
+    } else if (earlier != refused.end() && earlier->second.batch.producer == batch->producer &&
+               earlier->second.batch.epoch == batch->epoch) {
+      refused.erase(earlier);  // its retry has failed for good
+    }
   } else if (!is_behind && (is_retriable(error.code) || error.code == Code::kNotFound ||
                             error.code == Code::kFaulty)) {
     if (refused.size() >= kMaxRefusedBatches) refused.erase(refused.begin());

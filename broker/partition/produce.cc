@@ -10,6 +10,7 @@
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
 #include "broker/view/offset_jump.h"
+#include "store/terms.h"
 
 namespace strandlog::broker {
 namespace {
@@ -33,6 +34,26 @@ Error out_of_step(const store::ProducerBatch& batch, Code code, const std::strin
 
 bool is_out_of_step(Code code) {
   return code == Code::kOutOfSequence || code == Code::kFenced || code == Code::kUnknownProducer;
+}
+
+/// Whether clients may still be sending to a former leader.
+bool is_new_leader(const Replica& replica, Time now) {
+  constexpr int64_t kStaleMetadataMs = 600'000;  // twice the clients' default metadata.max.age.ms
+  return replica.group->term() != Term{1} && now < replica.elected_at.plus_ms(kStaleMetadataMs);
+}
+
+// librdkafka can send a batch to the new leader just before it requeues the one that the former
+// leader failed. Before version 2.3, it takes OUT_OF_ORDER_SEQUENCE_NUMBER for that batch as fatal.
+Error gap_error(const Replica& replica, const store::ProducerBatch& batch,
+                wire::EarlierBatches earlier, Time now) {
+  using enum wire::EarlierBatches;
+  const store::ReplicaState& log = *replica.stored;
+  if ((earlier == kPending || earlier == kNoneHere) && is_new_leader(replica, now) &&
+      store::term_of(log.terms, log.producers.last_index_of(batch.producer)) !=
+          replica.group->term())
+    return out_of_step(batch, Code::kBusy, "may have overtaken an earlier batch: retry");
+  return out_of_step(batch, Code::kOutOfSequence,
+                     "is out of sequence: earlier batches are missing");
 }
 
 }  // namespace
@@ -175,16 +196,13 @@ Result<void> Produce::prepare(const Replica& replica, const BatchHeader& header,
 Result<void> Produce::admit_unknown(const Replica& replica, const store::ProducerBatch& batch,
                                     wire::EarlierBatches earlier) const {
   using enum wire::EarlierBatches;
-  constexpr int64_t kStaleMetadataMs = 600'000;  // twice the clients' default metadata.max.age.ms
   const store::ReplicaState& log = *replica.stored;
   if (earlier == kRequired || log.producers.has_batch_of(batch.producer)) {
     return out_of_step(batch, Code::kUnknownProducer,
                        "follows batches that this partition no longer tracks");
   }
-  const bool is_first_leader = replica.group->term() == Term{1};
-  const bool is_only_known_leader =
-      is_first_leader || turn_.now >= replica.elected_at.plus_ms(kStaleMetadataMs);
-  if (earlier == kNoneAnywhere || (earlier == kNoneHere && is_only_known_leader)) return {};
+  if (earlier == kNoneAnywhere || (earlier == kNoneHere && !is_new_leader(replica, turn_.now)))
+    return {};
   return out_of_step(batch, Code::kBusy, "may have overtaken an earlier batch: retry");
 }
 
@@ -211,8 +229,7 @@ Result<bool> Produce::is_written(const wire::ProduceRequest::Item& item, const B
       break;
     case Verdict::kGap:
       if (is_mutant(Mutant::kGapAccepted)) return false;
-      return out_of_step(*batch.producer, Code::kOutOfSequence,
-                         "is out of sequence: earlier batches are missing");
+      return gap_error(replica, *batch.producer, item.earlier, turn_.now);
     case Verdict::kFenced:
       return out_of_step(*batch.producer, Code::kFenced,
                          "is fenced: the producer has since written with a newer epoch");

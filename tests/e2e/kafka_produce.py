@@ -32,6 +32,25 @@ def no_batch_overtakes_one_for_the_former_leader():
         same(k.on_cluster("cat", "t").stdout, b"5\n6\n")
 
 
+def a_gap_after_a_leader_change_is_retriable_once():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "t")
+        with wire.Connection(k, 1) as connection:
+            for producer in (7, 8):
+                same(connection.produce("t", batch(b"0", producer, 0))[0], 0)
+        k.dev("kill", 1)
+        k.dev("start", 1)
+        c.wait_for("a new term", lambda: k.all_led("t"))
+        with wire.Connection(k, 1) as connection:
+
+            def errors(producer, *sequences):
+                return [connection.produce("t", batch(b"%d" % n, producer, n))[0] for n in sequences]
+
+            same(errors(7, 2, 1, 2, 4), [RETRY, 0, 0, OUT_OF_ORDER])
+            same(errors(8, 2, 2, 3, 3), [RETRY, OUT_OF_ORDER] * 2)
+        same(k.on_cluster("cat", "t").stdout, b"0\n0\n1\n2\n")
+
+
 def send_file(k, value, key):
     pathlib.Path(k.path("value")).write_bytes(value)
     kcat(k, "-P", "-t", "t", "-k", key, "-X", "message.max.bytes=100000000", k.path("value"))
@@ -67,6 +86,7 @@ if __name__ == "__main__":
     CASES = (
         an_unknown_producer_begins_anywhere,
         no_batch_overtakes_one_for_the_former_leader,
+        a_gap_after_a_leader_change_is_retriable_once,
         a_value_of_64_mib_survives_compaction_and_a_rebuild,
         large_batches_wait_for_the_feature_level,
     )
