@@ -153,6 +153,17 @@ Task<bool> commit_all(Backend& backend, const kafka::OffsetCommitRequest& reques
   co_return true;
 }
 
+// After an error of the coordinator, librdkafka looks for the new one, but does not repeat its
+// OffsetFetch: the assigned partitions never start. It does repeat it for an unstable partition.
+// Other clients act on the group's error, and ignore the partitions.
+bool needs_retry_hint(ErrorCode group_error, int16_t version) {
+  constexpr int16_t kFirstVersionWithUnstableOffsets = 7;
+  return version >= kFirstVersionWithUnstableOffsets &&
+         (group_error == ErrorCode::kNotCoordinator ||
+          group_error == ErrorCode::kCoordinatorNotAvailable ||
+          group_error == ErrorCode::kCoordinatorLoadInProgress);
+}
+
 }  // namespace
 
 Task<kafka::OffsetCommitResponse> serve(const KafkaCall& call, kafka::OffsetCommitRequest request) {
@@ -265,6 +276,9 @@ Task<kafka::OffsetFetchResponse> serve(const KafkaCall& call, kafka::OffsetFetch
     if (group.error == ErrorCode::kNone || call.client.version < kFirstVersionWithGroupError) {
       answered.topics =
           committed_offsets(call.backend.catalog(), group, asked.topics, request.require_stable);
+    } else if (needs_retry_hint(group.error, call.client.version)) {
+      answered.topics = committed_offsets(
+          call.backend.catalog(), {ErrorCode::kUnstableOffsetCommit, {}}, asked.topics, false);
     }
     for (const auto& topic : answered.topics) {
       for (const auto& partition : topic.partitions)

@@ -352,6 +352,10 @@ def send_offsets_outlasts_a_leaderless_coordinator():
         with wire.Connection(k, min(brokers_of(group) - paused)) as raw:
             c.wait_for("no leader", lambda: table.call(raw, "FindCoordinator", 3, key=group)["error"] == 15)
             c.require(table.call(raw, "FindCoordinator", 2, key=group)["error"] == 0, "librdkafka would hang")
+        reading = {"group.id": group, "enable.partition.eof": True, "log_level": 0}
+        running = [one for n, one in enumerate(k.kafka_servers.split(","), 1) if n not in paused]
+        reader = confluent_kafka.Consumer(reading | {"bootstrap.servers": ",".join(running)})
+        reader.assign([confluent_kafka.TopicPartition("t", 0)])
         producer.begin_transaction()
         offsets = [confluent_kafka.TopicPartition("t", 0, 0)]
         sent = pool.submit(producer.send_offsets_to_transaction, offsets, consumer.consumer_group_metadata())
@@ -359,6 +363,9 @@ def send_offsets_outlasts_a_leaderless_coordinator():
         k.dev("resume", *paused)
         sent.result(c.DEADLINE)  # a hanging call ignores its own timeout
         producer.commit_transaction(c.DEADLINE)
+        event = reader.poll(c.DEADLINE).error()
+        c.require(event.code() == event._PARTITION_EOF, f"the consumer gave up on its offset: {event}")
+        reader.close()
 
 
 def a_killed_replay_repeats_nothing():
