@@ -1,5 +1,8 @@
 #include "store/bucket/download_buffers.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <mutex>
 
 namespace strandlog::store {
@@ -21,13 +24,25 @@ std::shared_ptr<SpareBuffers> spare_buffers() {
   return spares;
 }
 
+// malloc keeps freed memory for the thread that allocated it. Each of the many download threads
+// would stay at its own peak, which together is several times the cache's share of memory.budget.
+void delete_and_release_pages(std::vector<uint8_t>* used) {
+  constexpr size_t kMinReleasedBytes = 64u << 10;
+  const std::unique_ptr<std::vector<uint8_t>> owned(used);
+  const auto page = static_cast<size_t>(getpagesize());
+  void* begin = used->data();
+  size_t bytes = used->capacity();
+  if (std::align(page, kMinReleasedBytes, begin, bytes) != nullptr)
+    madvise(begin, bytes / page * page, MADV_DONTNEED);
+}
+
 }  // namespace
 
 std::shared_ptr<std::vector<uint8_t>> take_download_buffer(size_t bytes) {
   auto buffer = std::make_unique<std::vector<uint8_t>>();
   if (bytes < kMinReusedBytes || bytes > kMaxReusedBytes) {
     buffer->reserve(bytes);
-    return buffer;
+    return {buffer.release(), delete_and_release_pages};
   }
   auto spares = spare_buffers();
   if (const std::lock_guard lock(spares->mutex); !spares->buffers.empty()) {
