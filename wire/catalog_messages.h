@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "wire/common_messages.h"
+#include "wire/large_variant.h"
 #include "wire/security/messages.h"
 #include "wire/snapshot_part.h"
 
@@ -157,11 +158,12 @@ struct ChangeDeletion {
 
 using wire::SnapshotPart;
 
-using Command =
+using CommandVariant =
     std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
                  PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion>;
+using Command = LargeVariant<CommandVariant>;
 
 /// The topic that the command takes away from clients; null for other commands.
 inline const TopicId* deleted_by(const Command& command) {
@@ -238,8 +240,9 @@ struct ConfigRow {
   bool operator==(const ConfigRow&) const = default;
 };
 
-using Row = std::variant<TableHead, BrokerRow, TopicRow, PartitionRow, TombstoneRow, security::User,
-                         security::Acl, security::Quota, ConfigRow>;
+using RowVariant = std::variant<TableHead, BrokerRow, TopicRow, PartitionRow, TombstoneRow,
+                                security::User, security::Acl, security::Quota, ConfigRow>;
+using Row = LargeVariant<RowVariant>;
 
 }  // namespace catalog
 

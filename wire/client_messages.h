@@ -17,6 +17,7 @@
 #include "wire/backup/messages.h"
 #include "wire/common_messages.h"
 #include "wire/group_messages.h"
+#include "wire/large_variant.h"
 #include "wire/queue/messages.h"
 #include "wire/security/messages.h"
 
@@ -295,7 +296,7 @@ struct ReportSizesRequest {
   bool operator==(const ReportSizesRequest&) const = default;
 };
 
-using RequestBody = std::variant<
+using RequestVariant = std::variant<
     MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest, CreateTopicRequest,
     DeleteTopicRequest, DescribePartitionsRequest, StatusRequest, FoundRequest, AlterTopicRequest,
     TrimRequest, WantBrokerRequest, MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest,
@@ -306,6 +307,7 @@ using RequestBody = std::variant<
     DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest,
     QueueFetchRequest, QueueOffsetsRequest, QueueHeartbeatRequest, AlterQueueRequest,
     DescribeQueuesRequest, BackupRequest, BackupStepRequest>;
+using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {
   uint64_t id = 0;
@@ -422,8 +424,8 @@ struct ListOffsetsAnswer {
     TopicPartition where;
     std::optional<WireError> error;
     Offset start;
-    Offset end;             ///< the high watermark, confirmed by a quorum
-    uint64_t unstable = 0;  ///< offsets between the last stable offset and `end`
+    Offset end;                                ///< the high watermark, confirmed by a quorum
+    uint64_t unstable = 0;                     ///< offsets between the last stable offset and `end`
     Offset local_start = {}, remote_end = {};  ///< 0 without a remote log; never encoded
     Offset stable_end() const { return {end.value - unstable}; }
     bool operator==(const Item&) const = default;
@@ -614,7 +616,7 @@ struct BalanceAnswer {
   bool operator==(const BalanceAnswer&) const = default;
 };
 
-using AnswerBody =
+using AnswerVariant =
     std::variant<std::monostate, MetadataAnswer, ProduceAnswer, FetchAnswer, ListOffsetsAnswer,
                  CreateTopicAnswer, DeleteTopicAnswer, DescribePartitionsAnswer, StatusAnswer,
                  FoundAnswer, DoneAnswer, TrimAnswer, ProducerIdAnswer, GroupHeartbeatAnswer,
@@ -622,6 +624,7 @@ using AnswerBody =
                  BalanceAnswer, DescribeAccessAnswer, TransactionAnswer, DescribeTransactionsAnswer,
                  CountRecordsAnswer, QueueFetchAnswer, QueueOffsetsAnswer, QueueHeartbeatAnswer,
                  DescribeQueuesAnswer, BackupAnswer, BackupStepAnswer>;
+using AnswerBody = LargeVariant<AnswerVariant>;
 
 struct Answer {
   uint64_t id = 0;

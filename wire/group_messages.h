@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "wire/large_variant.h"
 #include "wire/snapshot_part.h"
 #include "wire/topic_partition.h"
 #include "wire/transaction/messages.h"
@@ -204,8 +205,9 @@ struct SetGeneration {
 };
 using wire::SnapshotPart;
 
-using Command = std::variant<Join, Leave, Give, Commit, Forget, SnapshotPart, SetGeneration,
-                             TransactionState, WriteMarkersRequest>;
+using CommandVariant = std::variant<Join, Leave, Give, Commit, Forget, SnapshotPart, SetGeneration,
+                                    TransactionState, WriteMarkersRequest>;
+using Command = LargeVariant<CommandVariant>;
 
 }  // namespace groups
 

@@ -19,7 +19,7 @@ constexpr uint64_t kFlushEvery = 1000;  // entries a crash makes a start apply a
 /// then replayed. A new kind of command counts by itself, since an older build skipped it.
 constexpr uint32_t kMeaning = 9;
 constexpr uint32_t kThisMachine =
-    kMeaning << 16 | static_cast<uint32_t>(std::variant_size_v<wire::catalog::Command>);
+    kMeaning << 16 | static_cast<uint32_t>(std::variant_size_v<wire::catalog::CommandVariant>);
 
 // ---------------------------------------------------------------------------------------- keys
 

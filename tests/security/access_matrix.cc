@@ -157,7 +157,7 @@ class Matrix : public testing::Test {
                       wire::partition_of_group(kSecretQueue, count)};
     [&]<class... Requests>(std::type_identity<std::variant<Requests...>>) {
       (add_native(cases.of(std::type_identity<Requests>())), ...);
-    }(std::type_identity<wire::RequestBody>());
+    }(std::type_identity<wire::RequestVariant>());
     kafka::AllRequests::for_each([&](auto type) { add_kafka(cases.of(type)); });
   }
 
