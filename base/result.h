@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "base/either.h"
 
 namespace strandlog {
 
@@ -127,23 +128,23 @@ struct Error {
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(T value)
-      : state_(std::in_place_index<0>, std::move(value)) {}  // NOLINT: implicit by design
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}  // NOLINT
+  Result(T value) : state_(std::move(value)) {}        // NOLINT: implicit by design
+  Result(const Error& error) : state_(error) {}        // NOLINT
+  Result(Error&& error) : state_(std::move(error)) {}  // NOLINT
 
-  bool ok() const { return state_.index() == 0; }
+  bool ok() const { return state_.has_value; }
   explicit operator bool() const { return ok(); }
   T& value() & {
     CHECK(ok());
-    return std::get<0>(state_);
+    return state_.value;
   }
   const T& value() const& {
     CHECK(ok());
-    return std::get<0>(state_);
+    return state_.value;
   }
   T&& value() && {
     CHECK(ok());
-    return std::get<0>(std::move(state_));
+    return std::move(state_.value);
   }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
@@ -151,18 +152,19 @@ class [[nodiscard]] Result {
   const T* operator->() const { return &value(); }
   const Error& error() const {
     CHECK(!ok());
-    return std::get<1>(state_);
+    return state_.error;
   }
 
  private:
-  std::variant<T, Error> state_;
+  Either<T, Error> state_;
 };
 
 template <>
 class [[nodiscard]] Result<void> {
  public:
   Result() = default;
-  Result(Error error) : error_(std::move(error)) {}  // NOLINT: implicit by design
+  [[gnu::noinline]] Result(const Error& error) : error_(error) {}  // NOLINT: implicit by design
+  [[gnu::noinline]] Result(Error&& error) : error_(std::move(error)) {}  // NOLINT
   bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
   const Error& error() const {

@@ -11,6 +11,7 @@ strandlog_test(base_test
     text_file_test.cc
     usable_cores_test.cc
     record_batch_test.cc
+    result_test.cc
     security_test.cc
   DEPS security base)
 target_compile_definitions(base_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
