@@ -60,7 +60,9 @@ strandlog_library(strandlog_tools
   COLD "^cli/(admin/|backup/|dev/|queue/|security/|completion|explain|help)"
   DEPS client store bucket security base)
 target_compile_options(strandlog_tools_cold PRIVATE ${STRANDLOG_COLDEST})
+set_target_properties(strandlog_tools_cold PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 add_executable(strandlog cli/main.cc)
+target_compile_options(strandlog PRIVATE ${STRANDLOG_COLDEST})
 target_link_libraries(strandlog PRIVATE strandlog_tools)
 
 if(TARGET GTest::gmock)  # the simulator is built from tests/sim
