@@ -94,6 +94,6 @@ def levels(samples):
     return statistics.median(samples[third:-third]), statistics.median(samples[-third:])
 
 
-def levels_off(samples):
+def levels_off(samples, tolerance=1.15):
     middle, last = levels(samples)
-    return last <= 1.15 * middle
+    return last <= tolerance * middle

@@ -5,7 +5,9 @@ import argparse
 import collections
 import os
 import pathlib
+import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -20,6 +22,9 @@ from testbed import SURVIVOR, Testbed
 from workloads import Workloads
 
 MIN_MINUTES, LEVEL_MINUTES = 3, 30  # until retention has run, and until the caches are full
+EXPIRY_MINUTES = 10
+STEADY = "MiB of memory, the broker that never restarts"  # it has little noise, and so a tighter limit
+MAX_QUARANTINED = 3
 
 
 class Usage:
@@ -34,15 +39,22 @@ class Usage:
             pids = [k.pid(broker) for broker in brokers]
             self.samples[f"MiB of memory, {name}"].append(sum(map(processes.resident_bytes, pids)) >> 20)
             self.samples[f"descriptors, {name}"].append(sum(len(os.listdir(f"/proc/{p}/fd")) for p in pids))
-        disks = [os.statvfs(k.data(broker)) for broker in k.members]
-        self.samples["MiB of disk"].append(sum((d.f_blocks - d.f_bfree) * d.f_frsize for d in disks) >> 20)
+        self.samples["MiB of disk"].append(sum(map(self.disk_bytes, k.members)) >> 20)
         print("   usage:", *(values[-1] for values in self.samples.values()))
+
+    def disk_bytes(self, broker):
+        """Quarantined stores depend on which faults are drawn, so their number is checked instead."""
+        lost, used = pathlib.Path(self.k.data(broker), "lost"), shutil.disk_usage(self.k.data(broker)).used
+        c.require(len(list(lost.glob("*"))) <= MAX_QUARANTINED, f"{lost} has too many stores")
+        words = subprocess.run(["du", "-sB1", lost], capture_output=True, check=False).stdout.split()
+        return used - (int(words[0]) if words else 0)
 
     def check(self):
         for name, values in self.samples.items():
             print("   {}: {:.0f}, then {:.0f}".format(name, *model.levels(values)))
         growing = [name for name, values in self.samples.items() if not model.levels_off(values)]
         c.require(not growing, f"these do not level off: {growing}")
+        c.require(model.levels_off(self.samples[STEADY], 1.05), f"this does not level off: {STEADY}")
 
 
 def run_faults(k, clients, usage, options):
@@ -54,12 +66,18 @@ def run_faults(k, clients, usage, options):
 
     schedule, until = Schedule(k, options.seed, sleep), time.monotonic() + 60 * options.minutes
     while time.monotonic() < until:
+        committed = clients.commit_idle_group()
         schedule.step()
         clients.await_progress()
         k.await_health()
+        clients.check_idle_group(committed)
         usage.sample()
         clients.kill_workers()
     print("   faults:", ", ".join(f"{count} {name}" for name, count in sorted(schedule.counts.items())))
+
+
+def native_records(k):
+    return set(k.on_cluster("cat", load.TOPIC, "-f", r"%p %o %v\n").stdout.splitlines())
 
 
 def soak(options):
@@ -68,23 +86,28 @@ def soak(options):
         with load.Load(k, 3, clients=2, rate=10) as native:
             k.on_cluster("topic", "set", load.TOPIC, *model.TIERED)
             native.flows()
+            first_point = k.json("backup", "create")["time"]
             run_faults(k, clients, usage, options)
+            if options.minutes >= EXPIRY_MINUTES:
+                c.require(k.points()[0]["time"] > first_point, "restore points do not expire")
+            k.keep_restore_points()
             native.flows()
-            under_load = clients.back_up()
+            native_early = native_records(k)
+            with clients.jobs_waiting():
+                under_load = clients.back_up()
             if options.plant:
                 k.on_cluster("topic", "trim", "events", "-p0", "--before=1", "--yes")
         clients.finish()
         last = clients.back_up()
-        native_records = sorted(k.on_cluster("cat", load.TOPIC, "-f", r"%p %o %v\n").stdout.splitlines())
+        native_all = native_records(k)
         k.dev("stop", *k.members)
         for broker in k.members:
             k.run("log", "verify", k.data(broker))
         archive = k.verify_archive()
-        for backup in (under_load, last):
+        for backup, confirmed in ((under_load, native_early), (last, native_all)):
             k.restore(archive, backup.point)
             clients.check_restored(backup)
-        restored = sorted(k.on_cluster("cat", load.TOPIC, "-f", r"%p %o %v\n").stdout.splitlines())
-        c.require(restored == native_records, "the native clients' records differ after the restore")
+            c.require(confirmed <= native_records(k) <= native_all, "the restore has other native records")
         if options.minutes >= LEVEL_MINUTES:
             usage.check()
 

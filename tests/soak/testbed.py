@@ -26,7 +26,6 @@ SETTINGS = {
     "replace.after": "25s",
     "balance.delay": "5s",
     "backup.interval": "15s",
-    "backup.retention": "2m",
     "delete.grace": "10s",
     "scrub.interval": "3m",
     "log.cleaner.backoff.ms": "5s",
@@ -54,6 +53,7 @@ class Testbed(apart.Apart):
         self.members = [broker for broker in self.all() if broker != ADDED]
         self.keys = secure.keys_of(self)
         self.inside = []
+        self.retention = "2m"
 
     def addresses(self, port):
         return ",".join(f"{self.net.address(broker)}:{port}" for broker in self.members)
@@ -98,6 +98,7 @@ class Testbed(apart.Apart):
     def arguments(self, broker):
         address = self.net.address(broker)
         settings = self.archive | {
+            "backup.retention": self.retention,
             "security.dir": self.keys / f"broker-{broker}",
             "listen.kafka": f"{address}:{KAFKA_PORT}",
             "listen.http": f"{address}:{HTTP_PORT}",
@@ -123,11 +124,25 @@ class Testbed(apart.Apart):
                 print((done.stdout + done.stderr).decode())
             raise
 
+    def keep_restore_points(self):
+        """The final checks take longer than backup.retention."""
+        self.retention = "1d"
+        for broker in self.members:
+            self.dev("stop", broker)
+            self.dev("start", broker)
+            self.await_health()
+
+    def archive_flags(self):
+        flags = [f"--{name}={value}" for name, value in self.archive.items() if ".s3." in name]
+        return ["--url", self.archive["archive.url"], *flags]
+
+    def points(self):
+        return sorted(self.json("backup", "list", *self.archive_flags()), key=lambda one: one["time"])
+
     def verify_archive(self):
         """Returns its ID."""
-        flags = [f"--{name}={value}" for name, value in self.archive.items() if ".s3." in name]
-        self.run("backup", "verify", "--url", self.archive["archive.url"], *flags)
-        return self.json("backup", "list", "--url", self.archive["archive.url"], *flags)[-1]["archive"]
+        self.run("backup", "verify", *self.archive_flags())
+        return self.points()[-1]["archive"]
 
     def restore(self, archive, point):
         """Replaces the cluster by three empty brokers."""

@@ -1,8 +1,12 @@
 """Runs the soak's clients, and compares a whole cluster with what they were told."""
 
+import contextlib
 import dataclasses
 import json
 import random
+import signal
+import subprocess
+import time
 
 import bank
 import cluster as c
@@ -48,6 +52,7 @@ class Backup:
     transfers: list
     accepted: set
     point: dict
+    delivered: set  # at most these jobs, by the time of the point
 
 
 class Workloads:
@@ -76,6 +81,30 @@ class Workloads:
     def kill_workers(self):
         self.bank.kill(self.chance.randrange(bank.WORKERS))
         self.queue.kill(self.chance.randrange(len(self.queue.running)))
+        self.abandon_jobs()
+
+    def abandon_jobs(self):
+        """This worker dies as it prints its first jobs. They count as never delivered unless they return."""
+        words = [f"{c.BIN}/queue_worker", self.k.servers, "q", "5"]
+        self.k.started.append(subprocess.Popen(words, stdout=subprocess.PIPE, env=self.k.env))
+        self.k.started[-1].stdout.close()
+
+    def commit_idle_group(self):
+        """No later commit hides the loss of this one."""
+        self.k.on_cluster("offsets", "set", "idle", EVENTS.name, "--to=end", "--yes")
+        return offsets(self.k, "idle", EVENTS.partitions)
+
+    def check_idle_group(self, committed):
+        same(offsets(self.k, "idle", EVENTS.partitions), committed)
+
+    @contextlib.contextmanager
+    def jobs_waiting(self):
+        for worker in self.queue.running:
+            worker.send_signal(signal.SIGSTOP)
+        time.sleep(3)
+        yield
+        for worker in range(len(self.queue.running)):
+            self.queue.kill(worker)
 
     def await_progress(self):
         """Clients catch up between faults, so one that is stuck is found near its cause."""
@@ -103,6 +132,7 @@ class Workloads:
             offsets(self.k, "bank", bank.WORKERS),
             {job for _, *jobs in self.queue.lines("done") for job in jobs},
             self.k.json("backup", "create"),
+            {job for _, _, *jobs in self.queue.lines("got") for job in jobs},
         )
 
     def finish(self):
@@ -124,7 +154,8 @@ class Workloads:
         self.check_that_features_ran()
 
     def check_that_features_ran(self):
-        for topic, field in (("events", "local_start"), ("ledger", "local_start"), ("recent", "start")):
+        moved = {"events": "local_start", "ledger": "local_start", "recent": "start", "expiring": "start"}
+        for topic, field in moved.items():
             logs = self.k.json("topic", "describe", topic)["partitions"]
             c.require(all(one[field] > 0 for one in logs), f"the {field} of {topic} has not moved")
         rows = self.k.on_cluster("cat", "table", "-f", r"%o\n").stdout.count(b"\n")
@@ -148,6 +179,7 @@ class Workloads:
         workers.run_until(0)
         workers.running[0].kill()
         again = {job for _, _, *jobs in workers.lines("got") for job in jobs}
+        c.require(stored - backup.delivered <= again <= stored, "the restore lost a waiting job")
         c.require(again.isdisjoint(backup.accepted), "an accepted job returned after the restore")
         dead = set(map(int, self.k.on_cluster("cat", "dead").stdout.split()))
         c.require(all(job in dead for job in stored if job % 100 == 99), "the restore lost a failing job")
