@@ -29,7 +29,8 @@ ENTRYPOINT = json.loads(re.search(r"^ENTRYPOINT (.*)", CONTAINERFILE, re.MULTILI
 
 def output(*command):
     if not shutil.which(command[0]):
-        raise c.Skipped(f"{command[0]} is not installed")
+        kind = c.Failed if os.environ.get("E2E_NEEDS_TOOLS") else c.Skipped
+        raise kind(f"{command[0]} is not installed")
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     c.require(done.returncode == 0, f"{command}: exit {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout + done.stderr
