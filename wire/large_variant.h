@@ -1,6 +1,7 @@
 // LargeVariant: a std::variant whose constructors, assignments and destructor are compiled once.
 #pragma once
 
+#include <cstddef>
 #include <type_traits>
 #include <variant>
 
