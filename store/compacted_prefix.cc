@@ -114,7 +114,7 @@ std::vector<uint8_t> CompactedPrefix::encode() const {
 }
 
 Result<CompactedPrefix> CompactedPrefix::decode(ByteView bytes) {
-  const Error malformed{Code::kCorruption, "malformed list of compacted entries"};
+  Error malformed{Code::kCorruption, "malformed list of compacted entries"};
   FieldReader reader(bytes);
   CompactedPrefix prefix;
   prefix.start = Offset{reader.varint()};

@@ -155,7 +155,7 @@ Result<std::string> ScramServer::finish(std::string_view client_final) const {
 }
 
 Result<BearerLogin> parse_bearer(std::string_view message) {
-  const Error malformed{Code::kInvalidArgument, "the OAUTHBEARER message is malformed"};
+  Error malformed{Code::kInvalidArgument, "the OAUTHBEARER message is malformed"};
   constexpr std::string_view kKey = "\1auth=", kScheme = "bearer ";
   const std::string_view header = message.substr(0, message.find('\1'));
   const size_t key = message.find(kKey);

@@ -70,7 +70,7 @@ Result<void> Uploader::cover(Replica& replica, const std::string& url,
   if (url != url_)
     return Error{Code::kConflict,
                  name_of(context_.config.id) + " does not have the controller's archive.url"};
-  const Error waiting{Code::kBusy, "it is being uploaded"};
+  Error waiting{Code::kBusy, "it is being uploaded"};
   if (!replica.group->committed_in_term()) return waiting;
   Log* log = log_of(replica);
   if (log == nullptr) return Error{Code::kExpired, "its topic is no longer archived"};

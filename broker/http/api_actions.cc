@@ -142,7 +142,7 @@ Result<Json> post_offsets(ClusterReader& cluster, const std::string& group,
   ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
   std::erase_if(topic.partitions, [&](const auto& one) { return only && one.partition != *only; });
   ASSIGN(const GroupDetails before, cluster.group(group));
-  const Error active{Code::kConflict, "the group has members: stop its consumers first"};
+  Error active{Code::kConflict, "the group has members: stop its consumers first"};
   if (!before.state.members.empty()) return active;
   wire::CommitOffsetsRequest request;
   request.commit.group = group;

@@ -28,7 +28,7 @@ Result<RecordFilter> filter_in(const Body& body) {
 /// A list with at most one row per partition. Each row has `width` numbers, the partition first.
 Result<std::vector<std::vector<uint64_t>>> rows_in(const Body& body, const std::string& name,
                                                    size_t width, size_t partitions) {
-  const Error invalid{Code::kInvalidArgument, name + " is not from a search of this topic"};
+  Error invalid{Code::kInvalidArgument, name + " is not from a search of this topic"};
   if (body[name].size() > partitions) return invalid;
   std::vector<std::vector<uint64_t>> rows;
   for (const Json& row : body[name]) {

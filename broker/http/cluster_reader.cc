@@ -215,7 +215,7 @@ Result<std::vector<GroupDetails>> ClusterReader::groups(
 }
 
 Result<GroupDetails> ClusterReader::group(const std::string& name) {
-  const Error missing{Code::kNotFound, "group \"" + name + "\" does not exist"};
+  Error missing{Code::kNotFound, "group \"" + name + "\" does not exist"};
   ASSIGN(const auto leaders, coordinators());
   if (leaders.empty()) return missing;
   const uint32_t partition = wire::partition_of_group(name, static_cast<uint32_t>(leaders.size()));

@@ -50,7 +50,7 @@ Result<std::string> Sessions::open(const broker::Login& login) {
 }
 
 Result<Sessions::Session> Sessions::verify(const std::string& token) {
-  const Error ended{Code::kDenied, "the session has ended: log in again"};
+  Error ended{Code::kDenied, "the session has ended: log in again"};
   if (token.size() <= kSignatureDigits + kSessionIdDigits) return ended;
   const auto user = security::from_hex(token.substr(kSignatureDigits + kSessionIdDigits));
   if (!user) return ended;

@@ -36,9 +36,9 @@ Result<std::vector<std::string>> Bucket::list(const std::string& url, const std:
 
 Result<std::string> normalize_archive_url(std::string url) {
   constexpr size_t kMaxUrlBytes = 600;  // S3 allows keys of 1024
-  const Error invalid{Code::kInvalidArgument,
-                      "an archive's URL must be s3://BUCKET[/PREFIX] or file:///PATH, of at most "
-                      "600 bytes, without credentials and without \".\" or \"..\" in its path"};
+  Error invalid{Code::kInvalidArgument,
+                "an archive's URL must be s3://BUCKET[/PREFIX] or file:///PATH, of at most "
+                "600 bytes, without credentials and without \".\" or \"..\" in its path"};
   while (url.ends_with('/')) url.pop_back();
   if (url.size() > kMaxUrlBytes || printable(url) != url) return invalid;
   for (const std::string_view scheme : {"s3://", "file:///", "discard://"}) {

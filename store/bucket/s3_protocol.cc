@@ -43,7 +43,7 @@ Error s3_error(long status, const std::string& code) {
 }
 
 Result<ObjectResponse> read_listing(const ObjectRequest& request, XmlTexts xml) {
-  const Error malformed{Code::kBusy, "the server sent a malformed listing"};
+  Error malformed{Code::kBusy, "the server sent a malformed listing"};
   ObjectResponse page;
   const std::string is_truncated = xml.first("/ListBucketResult/IsTruncated");
   if (is_truncated != "false") {
