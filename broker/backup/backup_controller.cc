@@ -156,6 +156,7 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
     for (const auto& name : std::span(names).last(std::min(names.size(), kMaxListedPoints)))
       answer.points.push_back({name.number, name.time_ms});
   }
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.Move): it evaluates the operand of co_return twice
   co_return wire::AnswerBody(std::move(answer));
 }
 
