@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "base/check.h"
-#include "base/either.h"
+#include "base/detail/either.h"
 
 namespace strandlog {
 

@@ -30,7 +30,7 @@ strandlog_library(wire SHAREABLE
     host_address.cc
     inbound_limits.cc
     incoming_links.cc
-    large_variant.cc
+    detail/large_variant.cc
     name_resolver.cc
     packing/packed_frames.cc
     backup/codec.cc

@@ -9,7 +9,7 @@
 
 #include "base/ids.h"
 #include "wire/common_messages.h"
-#include "wire/large_variant.h"
+#include "wire/detail/large_variant.h"
 #include "wire/security/messages.h"
 #include "wire/snapshot_part.h"
 

@@ -16,8 +16,8 @@
 #include "base/result.h"
 #include "wire/backup/messages.h"
 #include "wire/common_messages.h"
+#include "wire/detail/large_variant.h"
 #include "wire/group_messages.h"
-#include "wire/large_variant.h"
 #include "wire/queue/messages.h"
 #include "wire/security/messages.h"
 

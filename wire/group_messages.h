@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "wire/large_variant.h"
+#include "wire/detail/large_variant.h"
 #include "wire/snapshot_part.h"
 #include "wire/topic_partition.h"
 #include "wire/transaction/messages.h"

@@ -1,3 +1,4 @@
+// Result: ownership through copies, moves and assignments.
 #include "base/result.h"
 
 #include <gtest/gtest.h>

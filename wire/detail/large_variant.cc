@@ -1,4 +1,4 @@
-#include "wire/large_variant.h"
+#include "wire/detail/large_variant.h"
 
 #include <array>
 #include <memory>
