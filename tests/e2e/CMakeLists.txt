@@ -2,7 +2,7 @@
 # Sanitizers watch one run of everything; their builds are too slow for rows about amounts.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(STRANDLOG_SANITIZE)
-  set(rows sixty_seconds http_port security)
+  set(rows sixty_seconds http_port security kafka_threads security_oauth queues kafka_share backup_s3 tiering)
 else()
   foreach(source faults.cc slow_disk.cc)
     get_filename_component(preloaded ${source} NAME_WE)

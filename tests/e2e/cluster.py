@@ -4,6 +4,7 @@ Waiting is polling a condition under one generous deadline; the time taken is re
 asserted: tools/accept compares what was reported with the limits. Everything lives in one temporary
 directory and on 127.0.0.1.
 """
+import glob
 import json
 import os
 import random
@@ -141,6 +142,8 @@ class Cluster:
         for process in self.started:
             process.kill()  # does nothing to who has ended
         interrupted = isinstance(error, (KeyboardInterrupt, SystemExit))  # nobody will look at it
+        if error is None:
+            self.require_no_sanitizer_report()
         if error is None or interrupted:
             shutil.rmtree(self.work)
             return
@@ -150,6 +153,15 @@ class Cluster:
                 with open(log, errors="replace") as lines:
                     print(f"-- the end of {log}\n" + "".join(lines.readlines()[-20:]))
         print(f"kept: {self.work}", flush=True)
+
+    def require_no_sanitizer_report(self):
+        """A cluster outlives one broker, and leaks are reported only at exit, so read the logs."""
+        for log in glob.glob(os.path.join(self.dir, "broker-*.log")):
+            with open(log, errors="replace") as file:
+                text = file.read()
+            for marker in SANITIZERS:
+                if marker in text:
+                    raise Failed(f"{log}:\n{text[text.index(marker):][:8000]}")
 
     @property
     def tool(self):

@@ -23,6 +23,17 @@ class Skips(unittest.TestCase):
         self.assertIn("0 passed, 0 failed, 5 skipped", done.stdout)
 
 
+class Sanitizers(unittest.TestCase):
+    def test_a_report_in_a_brokers_log_fails_the_test(self):
+        k = c.Cluster()
+        self.addCleanup(k.forget, KeyboardInterrupt())
+        os.mkdir(k.dir)
+        with open(os.path.join(k.dir, "broker-2.log"), "w") as log:
+            log.write("stopped\n==7==ERROR: LeakSanitizer: detected memory leaks\n")
+        with self.assertRaisesRegex(c.Failed, "detected memory leaks"):
+            k.forget(None)
+
+
 class Loads(unittest.TestCase):
     def setUp(self):
         self.load = load.Load(mock.Mock(path=lambda name: "/nowhere/" + name, inside=[]), partitions=2)
