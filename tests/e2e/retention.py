@@ -85,7 +85,7 @@ def disks_keep_their_budget():
         c.require(k.partitions("small")[0]["start"] == 0, "the short one gave first")
         kept = [p["end"] - p["start"] for p in k.partitions("t")]
         print(f"   {kept} of {many['records']} records are kept", flush=True)
-        c.require(sum(kept) * 40 > budget / 4, "far more went than had to")
+        c.require(os.path.getsize(k.consume("t")) > budget / 4, "far more went than had to")
 
 
 def broker_that_leads_nothing_keeps_its_budget():
