@@ -23,6 +23,7 @@ MEGABYTES = int(os.environ.get("E2E_MEGABYTES", "64"))
 SECONDS = float(os.environ.get("E2E_SECONDS", "15"))
 DEADLINE = 120.0
 FIRST_PORT, LAST_PORT = map(int, os.environ.get("E2E_PORTS", "18000-30000").split("-"))
+POLL = os.environ.get("E2E_POLL_TIMEOUT", "1s")  # of one request in a polling loop
 EXIT_SKIPPED = 77  # what ctest takes for a test that could not be run
 SANITIZERS = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "WARNING: ThreadSanitizer",
               "runtime error:")
@@ -223,13 +224,13 @@ class Cluster:
 
     def counters(self, broker):
         """What `status` counts; empty while the broker does not answer."""
-        done = self.run("-s", self.server(broker), "--timeout", "1s", "status", "-o", "json",
+        done = self.run("-s", self.server(broker), "--timeout", POLL, "status", "-o", "json",
                         code=None)
         return json.loads(done.stdout)["counters"] if done.returncode == 0 else {}
 
     def events(self, broker):
         """Their names, oldest first; none while the broker does not answer."""
-        done = self.run("events", self.server(broker), "--timeout", "1s", "-o", "names", code=None)
+        done = self.run("events", self.server(broker), "--timeout", POLL, "-o", "names", code=None)
         return done.stdout.decode().split()
 
     def tells(self, broker, *names):
@@ -245,7 +246,7 @@ class Cluster:
 
         A paused broker must not hold up those who poll, so patience is short.
         """
-        done = self.on_cluster("--timeout", "1s", "topic", "describe", topic, "-o", "json",
+        done = self.on_cluster("--timeout", POLL, "topic", "describe", topic, "-o", "json",
                                code=None)
         return json.loads(done.stdout)["partitions"] if done.returncode == 0 else []
 
