@@ -134,5 +134,8 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_usage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/usage_test.py
   $<TARGET_FILE:strandlog-sim>)
 set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 1200)
+if(STRANDLOG_SANITIZE)
+  set_tests_properties(sim_test sim_seeds PROPERTIES TIMEOUT 7200)
+endif()
 set_tests_properties(sim_seeds PROPERTIES LABELS sim COST 900)
 set_tests_properties(sim_usage PROPERTIES LABELS sim)
