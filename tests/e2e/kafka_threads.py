@@ -24,7 +24,8 @@ def threads_have_names_and_the_loop_reports_its_busy_time():
 def workers_keep_the_order_and_the_rules():
     numbers = random.Random(1)
     values = [numbers.randbytes(numbers.choice((4, 4, 50_000))).hex().encode() for _ in range(300)]
-    with c.Cluster(3, {"worker.threads": "3"}) as k:
+    # One broker, because this producer is not idempotent: an election would make it repeat batches.
+    with c.Cluster(1, {"worker.threads": "3"}) as k:
         for codec in ("gzip", "snappy", "lz4", "zstd"):
             k.on_cluster("topic", "create", codec, "--config=cleanup.policy=compact")
             settings = {"compression.type": codec, "batch.num.messages": 1}

@@ -273,7 +273,7 @@ def a_wiped_broker_rejoins_with_its_users():
             "-s", k.servers, "--key-file", alice, "consume", "t", "--from", "start", stdout=subprocess.PIPE
         )
         c.require(holder.stdout.readline() == b"kept\n", "the first connection does not work")
-        second = ["-s", k.server(k.leader("t")), "--key-file", alice, "--timeout", "1s", "topic", "list"]
+        second = ["-s", k.server(k.leader("t")), "--key-file", alice, "--timeout", c.POLL, "topic", "list"]
         c.require(b"quota of 1 connections" in k.run(*second, code=4).stderr, "a second connection works")
         holder.kill()
         c.wait_for("the slot is free", lambda: k.run(*second, code=None).returncode == 0)
