@@ -2,6 +2,13 @@ if(NOT STRANDLOG_SANITIZE)
   add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)
 endif()
 
+# Simulations allocate so much that this saves a quarter of their time.
+add_library(fast_malloc INTERFACE)
+find_library(TCMALLOC NAMES libtcmalloc_minimal.so.4)
+if(TCMALLOC AND NOT STRANDLOG_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  target_link_libraries(fast_malloc INTERFACE ${TCMALLOC})
+endif()
+
 # Each folder's tests are one binary; added when the folder they test is built.
 foreach(folder base raft store wire broker client tools security sim e2e chaos soak tidy fuzz bench)
   if(STRANDLOG_ONLY AND NOT folder IN_LIST STRANDLOG_ONLY)

@@ -37,9 +37,8 @@ foreach(row ${rows})
     # Each client spends about a second reading symbols, to match libzmq's suppression.
     set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_POLL_TIMEOUT=8s)
   endif()
-  # One of these compiles, and the others mostly sleep.
-  if(NOT row MATCHES "^(embedded|retention|security_flow)$")
-    # tools/test allows three of these at once. They start before the tests that fill the gaps.
+  if(NOT row STREQUAL "embedded")  # it only compiles
+    # tools/test allows four of these at once. They start before the tests that fill the gaps.
     set_tests_properties(e2e_${row} PROPERTIES RESOURCE_GROUPS clusters:1 COST 2000)
   endif()
   set(port ${next})
@@ -48,7 +47,8 @@ endforeach()
 if(NOT STRANDLOG_SANITIZE)
   # The longest tests start first, so that none of them runs alone at the end.
   set_tests_properties(e2e_disk_faults e2e_hostile e2e_security_flow e2e_three_brokers e2e_recovery
-    e2e_command e2e_retention e2e_security PROPERTIES COST 3000)
+    e2e_command e2e_retention e2e_security e2e_backups e2e_tiering e2e_transactions
+    PROPERTIES COST 3000)
   set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 1800)
   # It measures a round trip with the broker and two clients busy, which takes both cores.
   set_tests_properties(e2e_request_costs PROPERTIES RUN_SERIAL ON COST 4000)

@@ -52,11 +52,7 @@ add_library(sim STATIC
   watch.cc
   workload.cc)
 target_link_libraries(sim PUBLIC strandlog_flags history fake_disk broker client store raft wire base)
-# The simulator allocates so much that this saves a quarter of its time.
-find_library(TCMALLOC NAMES libtcmalloc_minimal.so.4)
-if(TCMALLOC AND NOT STRANDLOG_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
-  target_link_libraries(sim PUBLIC ${TCMALLOC})
-endif()
+target_link_libraries(sim PUBLIC fast_malloc)
 
 strandlog_test(history_test SOURCES history_test.cc DEPS history)
 strandlog_test(sim_test

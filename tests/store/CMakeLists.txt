@@ -41,7 +41,7 @@ strandlog_test(store_test
     journal_format_test.cc
     compacted_prefix_test.cc
     transactions_test.cc
-  DEPS fake_disk store base)
+  DEPS fake_disk store base fast_malloc)
 target_compile_definitions(store_test PRIVATE
   STRANDLOG_STORE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 # In a larger batch, the names of two files collide.

@@ -1,7 +1,6 @@
 add_library(wire_samples STATIC samples.cc)
 target_include_directories(wire_samples PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(wire_samples PUBLIC wire)
-target_compile_options(wire_samples PRIVATE -O0)  # one long initializer
 
 strandlog_test(wire_test
   SOURCES
@@ -29,5 +28,4 @@ strandlog_test(wire_transport_test
   DEPS wire stream_server)
 
 strandlog_test(kafka_codec_test SOURCES kafka_codec_test.cc DEPS kafka_codec)
-target_compile_options(wire_samples PRIVATE ${STRANDLOG_COLD})
 target_compile_options(wire_samples PRIVATE ${STRANDLOG_COLDEST})
