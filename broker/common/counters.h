@@ -60,7 +60,7 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "On the controller: the age of the newest restore point."},
     {"backup_failing", "backup_failing",
      "1 on the controller if restore points fail or are overdue."},
-    {"backup_last_pause_us", "backup_last_pause_microseconds",
+    {"backup_last_pause_us", "backup_last_pause_seconds",
      "How long the last restore point held the commits of transactions here."},
     {"backup_restore_running", "backup_restore_running", "1 on the controller during a restore."},
     {"requests_malformed_total", "requests_malformed_total",

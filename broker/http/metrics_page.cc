@@ -24,8 +24,10 @@ constexpr size_t kMaxLagSeries = 200;
 constexpr const char* kOther = "__other";
 
 void add_status(MetricWriter& out, std::map<std::string, uint64_t> counters) {
-  for (const auto& [counter, name, help] : broker::kStatusMetrics)
-    out.add(name, help, counters[counter]);
+  for (const auto& [counter, name, help] : broker::kStatusMetrics) {
+    const double per_unit = std::string_view(counter).ends_with("_us") ? 1e6 : 1;
+    out.add(name, help, static_cast<double>(counters[counter]) / per_unit);
+  }
   out.add("clock_skew_seconds",
           "How far this broker's clock is from the cluster's, if that exceeds clock.max.skew.",
           static_cast<double>(counters["clock_skew_ms"]) / 1000);

@@ -99,6 +99,7 @@ def shipped_queries_name_real_metrics():
         names = {name.split("{")[0] for name in samples} | set(families)
         reference = pathlib.Path(c.ROOT, "docs/reference/metrics.md")
         listed = re.findall(r"^\| `(strandlog_\w+)` \| (\w+) ", reference.read_text(), re.MULTILINE)
+        c.require(not [name for name, _ in listed if re.search("_(milli|micro)", name)], "use base units")
         types = re.findall(r"^# TYPE (\S+) (\w+)", web.get(k.http(1) + "/metrics")[1], re.MULTILINE)
         c.require(set(types) <= set(listed), f"the reference lacks {set(types) - set(listed)}")
         for path in (
