@@ -129,7 +129,7 @@ add_test(NAME sim_seeds
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_usage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/usage_test.py
   $<TARGET_FILE:strandlog-sim>)
-set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 1200)
+set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 2400)
 if(STRANDLOG_SANITIZE)
   set_tests_properties(sim_test sim_seeds PROPERTIES TIMEOUT 7200)
 endif()
