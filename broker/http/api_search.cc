@@ -52,23 +52,37 @@ Result<std::vector<SearchRange>> continued_ranges(const Body& body, const Metada
   return ranges;
 }
 
+/// Updates the leaders in `topic` while some of the partitions have none that responds.
+Result<PartitionDetails> describe_logs(ClusterReader& cluster, Metadata::Topic& topic,
+                                       std::optional<int64_t> only, bool may_wait) {
+  while (true) {
+    std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
+    for (const auto& partition : topic.partitions) {
+      if (!only || partition.partition == *only)
+        led.push_back({partition.leader, {topic.id, partition.partition}});
+    }
+    PartitionDetails logs = cluster.describe(led);
+    if (logs.size() == led.size() || !may_wait || !cluster.wait_for_leader()) return logs;
+    ASSIGN(Metadata metadata, cluster.topic(topic.name));
+    if (metadata.topics.front().id == topic.id) topic = std::move(metadata.topics.front());
+  }
+}
+
 /// Adds `ends` and `unavailable` to the response.
 Result<std::vector<SearchRange>> first_ranges(const Body& body, ClusterReader& cluster,
-                                              const Metadata::Topic& topic, uint64_t window,
+                                              Metadata::Topic& topic, uint64_t window,
                                               Json& response) {
   ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
   ASSIGN(const auto since, rows_in(body, "since", 2, topic.partitions.size()));
   std::map<uint64_t, uint64_t> seen;
   for (const auto& row : since) seen[row[0]] = row[1];
-  std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
-  for (const auto& partition : topic.partitions) {
-    if (!only || partition.partition == *only)
-      led.push_back({partition.leader, {topic.id, partition.partition}});
-  }
-  const PartitionDetails logs = cluster.describe(led);
+  // A live tail does not wait: its next round reads what this one misses.
+  ASSIGN(const PartitionDetails logs, describe_logs(cluster, topic, only, since.empty()));
   std::vector<SearchRange> ranges;
   Json ends = Json::array(), unavailable = Json::array();
-  for (const auto& [leader, where] : led) {
+  for (const auto& partition : topic.partitions) {
+    if (only && partition.partition != *only) continue;
+    const wire::TopicPartition where{topic.id, partition.partition};
     uint64_t end = seen[where.partition];
     if (const auto log = logs.find(where); log != logs.end()) {
       const uint64_t from = std::max(end, log->second.start.value);
@@ -101,8 +115,8 @@ Result<Json> post_search(ClusterReader& cluster, const std::string& name, const 
   TRY(cluster.require(broker::Access::topic(security::Operation::kRead, name)));
   if (broker::is_internal_topic(name))
     return Error{Code::kDenied, "an internal topic has no records to search"};
-  ASSIGN(const Metadata metadata, cluster.topic(name));
-  const Metadata::Topic& topic = metadata.topics.front();
+  ASSIGN(Metadata metadata, cluster.topic(name));
+  Metadata::Topic& topic = metadata.topics.front();
   Json response = {{"topic", name}, {"id", topic.id.text()}};
   const uint64_t window =
       filter.is_empty() ? limit / topic.partitions.size() + 1 : kFirstSearchWindow;

@@ -14,6 +14,9 @@ constexpr uint32_t kPartitionsPerPage = 2048;
 constexpr size_t kPartitionsPerDescribe = 1024;
 constexpr size_t kGroupsPerDescribe = 16;
 
+constexpr std::chrono::milliseconds kLeaderWait{1000};
+constexpr std::chrono::milliseconds kLeaderRetryPause{25};
+
 /// Takes the items of one request for each broker out of `pending`.
 template <class Request, class Item>
 std::vector<Gateway::Call> next_calls(std::map<BrokerId, std::vector<Item>>& pending) {
@@ -92,6 +95,14 @@ Result<void> ClusterReader::change_catalog(wire::RequestBody request) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   return {};
+}
+
+bool ClusterReader::wait_for_leader() {
+  const auto now = Gateway::Clock::now();
+  if (!retries_until_) retries_until_ = now + kLeaderWait;
+  if (now >= *retries_until_) return false;
+  std::this_thread::sleep_for(kLeaderRetryPause);
+  return true;
 }
 
 Result<void> ClusterReader::require(const broker::Access& access) {

@@ -60,6 +60,9 @@ class ClusterReader {
   std::map<BrokerId, Gateway::Reply> call_brokers(const Metadata& metadata,
                                                   const wire::RequestBody& request);
 
+  /// Pauses before a retry, while a leadership moves. False from a second after the first pause.
+  bool wait_for_leader();
+
   /// For what is read from gateway() without a request. kDenied, with an audit event.
   Result<void> require(const broker::Access& access);
   Gateway& gateway() { return gateway_; }
@@ -93,6 +96,7 @@ class ClusterReader {
   std::chrono::milliseconds timeout_;
   broker::Principal principal_;
   std::vector<BrokerId> silent_;
+  std::optional<Gateway::Clock::time_point> retries_until_;
 };
 
 /// The only item of a response, unless it has an error.

@@ -86,6 +86,19 @@ Result<Json> call_endpoint(ClusterReader& cluster, const Target& target) {
   return no_such_page();
 }
 
+/// Runs `handler` again while a leadership moves. After kStale, a change may have been made.
+Result<Json> following_leaders(ClusterReader& cluster, bool is_change,
+                               const std::function<Result<Json>()>& handler) {
+  while (true) {
+    auto document = handler();
+    if (document.ok()) return document;
+    const Code code = document.error().code;
+    const bool has_moved =
+        code == Code::kNotLeader || code == Code::kNoLeader || (code == Code::kStale && !is_change);
+    if (!has_moved || !cluster.wait_for_leader()) return document;
+  }
+}
+
 }  // namespace
 
 Queue Routes::queue_of(const Request& request) const {
@@ -166,8 +179,9 @@ Response Routes::post(const Request& request, const Caller& caller) {
     return error_response({Code::kDenied, "changes need a login, or http.anonymous.writes=true"});
   if (const auto same = check_same_origin(request); !same.ok()) return error_response(same.error());
   ClusterReader cluster(gateway_, is_change ? kActionTimeout : kApiTimeout, caller.principal);
-  const auto document =
-      post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body);
+  const auto document = following_leaders(cluster, is_change, [&] {
+    return post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body);
+  });
   if (!document.ok()) return error_response(document.error());
   if (is_change) {
     const std::lock_guard lock(mutex_);
@@ -211,7 +225,8 @@ Response Routes::metrics() {
 
 Response Routes::api(const Target& target, const broker::Principal& principal) {
   ClusterReader cluster(gateway_, kApiTimeout, principal);
-  const auto document = call_endpoint(cluster, target);
+  const auto document =
+      following_leaders(cluster, false, [&] { return call_endpoint(cluster, target); });
   return document.ok() ? json_response(*document) : error_response(document.error());
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The JSON API's actions and search."""
 
+import concurrent.futures
 import json
 import random
 
@@ -103,10 +104,29 @@ def a_search_finds_each_match_once_and_in_order():
         c.require(len(found) == 1 and search(k, since=ends) == found, found)
 
 
+def requests_follow_a_leader_that_moves():
+    with c.Cluster(3, WRITES) as k, concurrent.futures.ThreadPoolExecutor() as pool:
+        k.on_cluster("topic", "create", "t", "-p", "1")
+        web.produce(k, "t", b"other\n" * 1000 + b"wanted\n")
+        k.on_cluster("offsets", "set", "g", "t", "--to", "start", "--yes")
+
+        def move():
+            for turn in range(30):
+                k.on_cluster("partition", "transfer-leader", "t/0", "--to", str(turn % 3 + 1))
+
+        moving = pool.submit(move)
+        while not moving.done():
+            c.require(len(search(k, value="wanted")) == 1, "the search skipped the partition")
+            c.require(web.api(k, 2, "topics/t/records?limit=1")["next"] == 1001, "the page is not the last")
+            web.post(k, 3, "groups/g/offsets", {"topic": "t", "to": "end", "dry_run": True})
+        moving.result()
+
+
 if __name__ == "__main__":
     CASES = (
         actions_work_through_any_broker,
         foreign_pages_and_anonymous_callers_change_nothing,
         a_search_finds_each_match_once_and_in_order,
+        requests_follow_a_leader_that_moves,
     )
     c.main({case.__name__: case for case in CASES})
