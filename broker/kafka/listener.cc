@@ -43,12 +43,16 @@ void KafkaListener::receive() {
   if (backend_.now() >= next_sweep_) sweep();
   size_t bytes = 0;
   size_t left = std::min(queue_.size(), kConnectionsPerTurn);
-  for (; left > 0 && bytes < kBytesPerTurn; --left) {
+  // Responses leave at the end of a turn. After a full turn, the next has only small requests, so
+  // that those which arrived meanwhile do not wait for a second large one.
+  const size_t budget = was_full_ ? 0 : kBytesPerTurn;
+  for (; left > 0 && bytes < budget; --left) {
     const StreamId stream = queue_.front();
     queue_.pop_front();
     bytes += start_requests(stream);
     shed_slow_senders();
   }
+  was_full_ = bytes >= kBytesPerTurn;
   // The others keep their places. A small request need not wait for the large ones before it.
   for (size_t i = 0; i < left; ++i) start_small_request(queue_[i]);
 }

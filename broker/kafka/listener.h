@@ -59,6 +59,7 @@ class KafkaListener {
   std::map<StreamId, Entry> connections_;
   KafkaConnection::Usage total_;
   bool was_ready_ = false;
+  bool was_full_ = false;  ///< the last turn reached its limit on bytes
   Time next_sweep_;
   Time next_log_;
 };
