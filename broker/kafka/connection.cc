@@ -17,6 +17,9 @@ constexpr size_t kDecodedBytesPerElement = 512;
 // An array element takes about as long to serve as this many bytes of records.
 constexpr size_t kTurnBytesPerElement = 128;
 
+// Records are not copied, so only they may make a request larger than this.
+uint64_t max_copied_bytes(const KafkaConfig& config) { return config.max_in_flight_bytes / 4; }
+
 constexpr std::optional<Traffic> traffic_of(int16_t api_key) {
   if (api_key == kafka::ProduceRequest::kApi.key) return Traffic::kProduce;
   if (api_key == kafka::FetchRequest::kApi.key || api_key == kafka::ShareFetchRequest::kApi.key)
@@ -136,9 +139,10 @@ Result<Task<KafkaConnection::Response>> KafkaConnection::start(const kafka::RawR
   Error error{Code::kUnsupported,
               "API key " + std::to_string(raw.header.key) + " is not supported"};
   std::optional<Task<Response>> started;
+  const size_t max_string_bytes = max_copied_bytes(backend_.config().kafka);
   kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
     if (raw.header.key != Request::kApi.key) return;
-    auto request = kafka::decode_request<Request>(raw, &elements);
+    auto request = kafka::decode_request<Request>(raw, &elements, max_string_bytes);
     if (request.ok()) {
       started.emplace(run(std::move(*request), raw.header, allowance));
     } else {
@@ -227,7 +231,7 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   if (!backend_.is_ready() || (!is_produce && !in_flight_.empty())) return {std::nullopt};
   TRY(login_.admit(next_->header.key));
   if (is_throttled()) return {std::nullopt};
-  if (const uint64_t limit = backend_.config().kafka.max_in_flight_bytes / 4;
+  if (const uint64_t limit = max_copied_bytes(backend_.config().kafka);
       !is_produce && next_->rest.size() > limit) {
     return Error{Code::kTooLarge, "only a Produce request can have more than " +
                                       std::to_string(limit) + " bytes with this memory.budget"};

@@ -77,6 +77,15 @@ TEST(KafkaCodec, RefusesCountsThatTheBytesOrTheLimitDoNotAllow) {
             Code::kUnsupported);
 }
 
+TEST(KafkaCodec, TheLimitOnStringsCountsAllNamesAndNoRecords) {
+  ProduceRequest request;
+  request.topics.push_back({"first", {{.records = {{Bytes::copy(std::string(100, 'r'))}}}}});
+  request.topics.push_back({"second", {}});
+  const auto raw = decode_header(Bytes::copy(payload(encode_request(request, 9, 1, "c"))));
+  EXPECT_TRUE(decode_request<ProduceRequest>(*raw, nullptr, 11).ok());
+  EXPECT_EQ(decode_request<ProduceRequest>(*raw, nullptr, 10).error().code, Code::kTooLarge);
+}
+
 TEST(KafkaCodec, EveryVersionOfEveryRequestNeedsAllItsBytes) {
   AllRequests::for_each([]<class Request>(std::type_identity<Request>) {
     for (int16_t version = Request::kApi.min_version; version <= Request::kApi.max_version;

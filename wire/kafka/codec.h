@@ -41,16 +41,18 @@ Result<Message> decode_with(Reader& reader) {
   return message;
 }
 
-/// `elements` gets the number of all array elements.
+/// `elements` gets the number of all array elements. `max_string_bytes` limits all strings
+/// together.
 template <class Request>
-Result<Request> decode_request(const RawRequest& raw, size_t* elements = nullptr) {
+Result<Request> decode_request(const RawRequest& raw, size_t* elements = nullptr,
+                               size_t max_string_bytes = SIZE_MAX) {
   constexpr Api api = Request::kApi;
   const int16_t version = raw.header.version;
   if (!api.serves(version)) {
     return Error{Code::kUnsupported, std::string(api.name) + " version " + std::to_string(version) +
                                          " is not supported"};
   }
-  Reader reader(raw.rest, version, api.is_flexible(version), api.max_elements);
+  Reader reader(raw.rest, version, api.is_flexible(version), api.max_elements, max_string_bytes);
   reader.tagged_fields();
   auto request = decode_with<Request>(reader);
   if (elements != nullptr) *elements = api.max_elements - reader.elements_left();

@@ -60,7 +60,10 @@ void Reader::field(Uuid& value) { std::ranges::copy(take(value.size()), value.be
 void Reader::field(std::optional<std::string>& value) {
   const auto size = length(sizeof(int16_t));
   if (size > size_t{INT16_MAX}) return fail(Code::kTooLarge, "a string has more than 32767 bytes");
-  if (size) value = text_of(take(*size));
+  if (!size) return;
+  if (*size > string_bytes_left_) return fail(Code::kTooLarge, "its strings have too many bytes");
+  string_bytes_left_ -= *size;
+  value = text_of(take(*size));
 }
 
 void Reader::field(std::string& value) {

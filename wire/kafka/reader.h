@@ -14,11 +14,13 @@ namespace strandlog::kafka {
 /// It allocates only for bytes that are present, and for at most `max_elements` array elements.
 class Reader {
  public:
-  Reader(Bytes input, int16_t version, bool is_flexible, uint32_t max_elements)
+  Reader(Bytes input, int16_t version, bool is_flexible, uint32_t max_elements,
+         size_t max_string_bytes = SIZE_MAX)
       : input_(std::move(input)),
         version_(version),
         is_flexible_(is_flexible),
-        elements_left_(max_elements) {}
+        elements_left_(max_elements),
+        string_bytes_left_(max_string_bytes) {}
 
   int16_t version() const { return version_; }
   /// kInvalidArgument or kTooLarge.
@@ -86,6 +88,7 @@ class Reader {
   int16_t version_;
   bool is_flexible_;
   size_t elements_left_;
+  size_t string_bytes_left_;
   std::optional<Error> error_;
 };
 
