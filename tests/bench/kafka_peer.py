@@ -20,6 +20,9 @@ import confluent_kafka
 import confluent_kafka.admin
 import peer_systems
 
+# Each new load makes the JVMs compile again, which takes CPU time from the system under test.
+WARM_UP_TURNS = 2
+
 
 def run_java(driver, servers, topic, seconds, megabytes_per_second=0, consumes=False):
     rate = int(megabytes_per_second * 1e6 / peer_systems.RECORD_BYTES)
@@ -66,9 +69,13 @@ def on_kafka(kafka, work, partitions=6):
     return figures
 
 
-def on_strandlog(directory, work, partitions=6):
+def on_strandlog(directory, work, partitions=6, programs=c.BIN):
     time.sleep(1)  # Kafka deletes its files in the background
-    with mock.patch.dict(os.environ, TMPDIR=directory), c.Cluster() as k:
+    with (
+        mock.patch.dict(os.environ, TMPDIR=directory),
+        mock.patch.object(c, "BIN", programs),
+        c.Cluster() as k,
+    ):
         k.on_cluster("topic", "create", "bench", "-p", str(partitions))
         return work(k.kafka_servers, "bench")
 
@@ -76,7 +83,8 @@ def on_strandlog(directory, work, partitions=6):
 def compare(title, systems, work, repetitions):
     """Prints the medians, and returns Kafka's throughput."""
     with contextlib.redirect_stdout(sys.stderr):
-        runs = [{name: system(work) for name, system in systems.items()} for _ in range(repetitions)]
+        turns = range(WARM_UP_TURNS + repetitions)
+        runs = [{name: system(work) for name, system in systems.items()} for _ in turns][WARM_UP_TURNS:]
     for figure in runs[0]["Kafka"]:
         kafkas = statistics.median(run["Kafka"][figure] for run in runs)
         for name in systems:
@@ -96,6 +104,7 @@ def main():
     parser.add_argument("--duration", type=int, default=5, help="seconds of each run (default 5)")
     parser.add_argument("--warm", type=int, default=300, help="least seconds of load on Kafka (default 300)")
     parser.add_argument("--also-in", nargs="+", default=[], metavar="DIR", help="more disks for Strandlog")
+    parser.add_argument("--baseline", metavar="DIR", help="an earlier build, to compare its latency")
     options = parser.parse_args()
     c.require(peer_systems.kafka_jars(), "Java or Kafka's jars are missing")
     command = peer_systems.java(str(pathlib.Path(__file__).with_name("Workload.java")))
@@ -109,13 +118,16 @@ def main():
         on_kafka(kafka, partial(java, seconds=max(options.warm, 1), megabytes_per_second=2, consumes=True))
         peer_systems.until_steady(lambda: on_kafka(kafka, java)["MB/s"])
         systems = {"Kafka": partial(on_kafka, kafka)}
-        for directory in (os.environ.get("TMPDIR", "/var/tmp"), *options.also_in):
+        disk = os.environ.get("TMPDIR", "/var/tmp")
+        for directory in (disk, *options.also_in):
             systems[f"Strandlog in {directory}"] = partial(on_strandlog, directory)
         run = partial(compare, systems=systems, repetitions=options.repetitions)
         print("| Load | System | Median | Over Kafka | Runs |\n|---|---|---|---|---|")
         run("Java producer", work=java)
         run("Idempotent librdkafka", work=partial(run_librdkafka, seconds=options.duration))
         highest = run("Java producer and consumer", work=partial(java, consumes=True))
+        if options.baseline:
+            systems[f"Baseline in {disk}"] = partial(on_strandlog, disk, programs=options.baseline)
         run(
             "End to end at half of Kafka's rate",
             work=partial(java, megabytes_per_second=highest / 2, consumes=True),
