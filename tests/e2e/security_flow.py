@@ -280,17 +280,20 @@ def the_clients_of_a_user_share_its_quota():
             k.launch(*user, "bench", "produce", "-t", topic, *size, stdout=subprocess.DEVNULL)
 
         def stored():
-            return [k.partitions(topic)[0]["bytes"] for topic in topics]
+            return [(k.partitions(topic)[0]["bytes"], time.monotonic()) for topic in topics]
 
         time.sleep(4)
         before = stored()
         time.sleep(2 * QUOTA_SECONDS)
-        gains = [after - earlier for after, earlier in zip(stored(), before, strict=True)]
+        rates = [
+            round((after - earlier) / (ended - began))
+            for (after, ended), (earlier, began) in zip(stored(), before, strict=True)
+        ]
         for load in loads:
             load.is_stopping = True
-        print(f"   bytes of each client: {gains}", flush=True)
-        c.require(min(gains) >= statistics.mean(gains) / 4, "a client starves")
-        c.require(0.8 <= sum(gains) / (2 * QUOTA_SECONDS) / (QUOTA // 4) <= 1.2, "the quota does not hold")
+        print(f"   bytes per second of each client: {rates}", flush=True)
+        c.require(min(rates) >= statistics.mean(rates) / 4, "a client starves")
+        c.require(0.8 <= sum(rates) / (QUOTA // 4) <= 1.2, "the quota does not hold")
 
 
 if __name__ == "__main__":
