@@ -245,3 +245,4 @@ add_executable(strandlogd
   daemon/worker_thread.cc)
 target_link_libraries(strandlogd PRIVATE broker bucket http oauth stream_server PkgConfig::CURL)
 target_compile_options(strandlogd PRIVATE ${STRANDLOG_COLDEST})
+strandlog_link_first(strandlogd store raft wire base broker)

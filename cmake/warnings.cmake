@@ -63,6 +63,15 @@ function(strandlog_library name)
   target_link_libraries(${name} PUBLIC strandlog_flags ${A_DEPS} PRIVATE ${A_PRIVATE_DEPS})
 endfunction()
 
+# strandlog_link_first(program library...): links the optimized objects of these libraries first.
+# The linker keeps the first copy of each template instance and inline function. Without this, hot code
+# would call the copies in the program's own objects, which are compiled with STRANDLOG_COLDEST.
+function(strandlog_link_first program)
+  foreach(library ${ARGN})
+    target_sources(${program} PRIVATE $<TARGET_OBJECTS:${library}>)
+  endforeach()
+endfunction()
+
 # strandlog_test(name SOURCES... DEPS...): one GoogleTest binary, registered with ctest as `unit`.
 function(strandlog_test name)
   cmake_parse_arguments(A "" "" "SOURCES;DEPS" ${ARGN})

@@ -64,6 +64,7 @@ set_target_properties(strandlog_tools_cold PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 add_executable(strandlog cli/main.cc)
 target_compile_options(strandlog PRIVATE ${STRANDLOG_COLDEST})
 target_link_libraries(strandlog PRIVATE strandlog_tools)
+strandlog_link_first(strandlog wire base client strandlog_tools)
 
 if(TARGET GTest::gmock)  # the simulator is built from tests/sim
   add_subdirectory(sim)

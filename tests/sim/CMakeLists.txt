@@ -111,6 +111,7 @@ strandlog_test(sim_test
     backup_test.cc
     tiering_test.cc
   DEPS sim)
+strandlog_link_first(sim_test store raft wire base broker client fake_disk sim)
 set_tests_properties(sim_test PROPERTIES LABELS sim COST 800)
 # A hundred seeds from the number in seed_base, which stays as it is, so that a seed that fails is
 # fixed and not left behind. Sanitizers are about thirty times slower.

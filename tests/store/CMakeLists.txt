@@ -42,6 +42,7 @@ strandlog_test(store_test
     compacted_prefix_test.cc
     transactions_test.cc
   DEPS fake_disk store base fast_malloc)
+strandlog_link_first(store_test store base fake_disk)
 target_compile_definitions(store_test PRIVATE
   STRANDLOG_STORE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 # In a larger batch, the names of two files collide.
