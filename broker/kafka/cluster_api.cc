@@ -210,6 +210,7 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     response.cluster_operations =
         cluster_operations(backend.security().authorizer, backend.principal());
   const std::set<BrokerId> alive = alive_brokers(metadata);
+  response.topics.reserve(response.topics.size() + metadata.topics.size());
   for (const auto& topic : metadata.topics) {
     auto& described = response.topics.emplace_back();
     described.name = translate_topic_name(topic.name);

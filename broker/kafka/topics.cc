@@ -23,6 +23,16 @@ void add_topics(Outcome<wire::MetadataAnswer>& outcome, std::span<const std::str
   for (const std::string& name : names)
     metadata.topics.push_back(failed_topic(name, Code::kNoLeader, outcome.error->text));
 }
+
+/// Sorts topics that consist of a few sorted runs.
+void merge_by_name(std::vector<wire::MetadataAnswer::Topic>& topics) {
+  const auto by_name = [](const auto& a, const auto& b) { return a.name < b.name; };
+  for (auto middle = topics.begin(); middle != topics.end();) {
+    const auto end = std::is_sorted_until(middle, topics.end(), by_name);
+    std::inplace_merge(topics.begin(), middle, end, by_name);
+    middle = end;
+  }
+}
 }  // namespace
 
 KafkaError controller_error(const wire::WireError& error, kafka::ErrorCode invalid,
@@ -42,6 +52,7 @@ Task<wire::MetadataAnswer> describe_topics(Backend& backend,
   wire::MetadataAnswer metadata = std::move(outcome.answer);
   if (!names) co_return metadata;
 
+  metadata.topics.reserve(names->size());
   std::vector<std::string> known, unknown;
   for (const std::string& name : *names) {
     if (backend.catalog().topic_named(name)) {
@@ -66,7 +77,7 @@ Task<wire::MetadataAnswer> describe_topics(Backend& backend,
     outcome = co_await confirmed;
     add_topics(outcome, chunk, metadata);
   }
-  std::ranges::sort(metadata.topics, {}, &wire::MetadataAnswer::Topic::name);
+  merge_by_name(metadata.topics);
   co_return metadata;
 }
 
