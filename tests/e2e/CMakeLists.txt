@@ -50,8 +50,11 @@ if(NOT STRANDLOG_SANITIZE)
     e2e_command e2e_retention e2e_security e2e_backups e2e_tiering e2e_transactions
     PROPERTIES COST 3000)
   set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 1800)
-  # It measures a round trip with the broker and two clients busy, which takes both cores.
-  set_tests_properties(e2e_request_costs PROPERTIES RUN_SERIAL ON COST 4000)
+  # As in tools/build, huge pages speed up the compiler.
+  set_property(TEST e2e_embedded e2e_installed APPEND PROPERTY ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  # It measures round trips, so it leaves only one of tools/test's six jobs free. That goes to sim_seeds,
+  # which has the lowest CPU priority.
+  set_tests_properties(e2e_request_costs PROPERTIES RESOURCE_GROUPS clusters:4 PROCESSORS 5 COST 4000)
 endif()
 
 add_test(NAME rows_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)

@@ -126,7 +126,7 @@ else()
 endif()
 # Simulated time does not depend on the CPU, so tests with real clocks get it first.
 add_test(NAME sim_seeds
-  COMMAND nice $<TARGET_FILE:strandlog-sim> run --seeds ${first}..${last} --jobs 2)
+  COMMAND nice -n 19 $<TARGET_FILE:strandlog-sim> run --seeds ${first}..${last} --jobs 2)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_usage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/usage_test.py
   $<TARGET_FILE:strandlog-sim>)
@@ -134,5 +134,5 @@ set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 2400)
 if(STRANDLOG_SANITIZE)
   set_tests_properties(sim_test sim_seeds PROPERTIES TIMEOUT 7200)
 endif()
-set_tests_properties(sim_seeds PROPERTIES LABELS sim COST 900)
+set_tests_properties(sim_seeds PROPERTIES LABELS sim COST 1100)
 set_tests_properties(sim_usage PROPERTIES LABELS sim)
