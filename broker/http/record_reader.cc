@@ -110,6 +110,10 @@ void RecordReader::visit_entry(const EntryView& entry) {
   if (end <= next_) return;
   if (entry.header.kind == EntryKind::kData)
     return visit_batch(entry.body, end, transaction_of(entry));
+  if (entry.header.kind == EntryKind::kLossMarker && text_of(entry.body) == kRestoreSeal) {
+    next_ = end;
+    return;
+  }
   if (entry.header.kind != EntryKind::kMarker)
     return skip_to(end, "error", "these records were lost in a forced recovery");
   const auto marker = store::Marker::decode(entry.body);

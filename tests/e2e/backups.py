@@ -117,6 +117,10 @@ def a_deleted_topic_returns_as_it_was():
         ends = [k.partitions(topic)[0]["end"] for topic in ("t", "twin")]
         c.require(10**9 < ends[0] < ends[1], f"an offset is used twice: {ends}")
         same(k.on_cluster("tail", "t", "-n", "2", "--follow=false").stdout, b"c\nd\n")
+        found = web.post(k, 1, "topics/t/search", {"value": "b"})
+        same(found["unreadable"], 0)
+        page = web.api(k, 1, "topics/t/records?offset=0")["records"]
+        same([one["offset"] for one in page], [1, 2, ends[0] - 1])
         k.on_cluster("backup", "create")
         k.on_cluster("backup", "restore-topic", "t", "--as=again")
         kcat = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-X", "check.crcs=true", "-t", "again"]
