@@ -5,6 +5,7 @@
 #include "broker/backup/archive_pins.h"
 #include "broker/backup/catalog_point.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/queue_registry.h"
 #include "broker/space/room.h"
 #include "wire/codec.h"
 
@@ -150,6 +151,20 @@ Async<> Restorer::restore_metadata(int64_t point_ms) {
     AWAIT_TRY(context_.call(restored.change(context_.catalog, target->id)));
   }
   if (row_.topic.empty()) AWAIT_TRY(replay_requests(true));
+  if (!row_.topic.empty()) AWAIT_TRY(subscribe_queues());
+  co_return {};
+}
+
+// A queue's coordinator would do this only when a worker connects. LogReplay must find the
+// subscription, or the queue would start over and repeat its accepted jobs.
+Async<> Restorer::subscribe_queues() {
+  const Catalog& catalog = context_.catalog;
+  const std::vector<std::string> queues = queue_names(catalog), topics(1, row_.new_name);
+  for (const std::string& queue : queues) {
+    if (!std::ranges::binary_search(topics_of_queue(catalog, queue), row_.new_name)) continue;
+    const auto command = plan_subscriptions(catalog, queue, topics);
+    if (command && check_subscriptions(catalog, *command).ok()) AWAIT_TRY(context_.call(*command));
+  }
   co_return {};
 }
 

@@ -19,6 +19,7 @@ class Restorer {
 
  private:
   Async<> restore_metadata(int64_t point_ms);
+  Async<> subscribe_queues();
   Async<> pin_remote_logs(store::PointName name);
   /// Either those that name topics by their IDs, or the others.
   Async<> replay_requests(bool with_topics);

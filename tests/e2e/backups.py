@@ -132,6 +132,21 @@ def a_deleted_topic_returns_as_it_was():
         same(work(k, "q"), [b"b", b"c", b"d", b"e"])
 
 
+def a_queue_continues_on_its_restored_topic():
+    with directory() as (_, settings), c.Cluster(1, settings) as k:
+        k.on_cluster("topic", "create", "t")
+        k.on_cluster("queue", "create", "q", "--topic=t")
+        web.produce(k, "t", b"done")
+        same(work(k, "q"), [b"done"])
+        web.produce(k, "t", b"waiting")
+        k.on_cluster("backup", "create")
+        k.on_cluster("topic", "delete", "t")
+        k.on_cluster("backup", "restore-topic", "t", "--as=copy")
+        k.on_cluster("backup", "restore-topic", "t")
+        web.produce(k, "t", b"new")
+        same(work(k, "q"), [b"waiting", b"new"])
+
+
 def old_records_do_not_expire_at_once():
     with directory() as (_, settings), c.Cluster(1, settings | {"retention.check.interval": "100ms"}) as k:
         k.on_cluster("topic", "create", "t", "--config=retention.ms=10000")
@@ -202,6 +217,7 @@ if __name__ == "__main__":
         the_bank_continues_after_all_disks_are_lost,
         users_queues_and_settings_return,
         a_deleted_topic_returns_as_it_was,
+        a_queue_continues_on_its_restored_topic,
         old_records_do_not_expire_at_once,
         compacted_keys_keep_their_age,
         a_restore_takes_no_room_from_other_topics,
