@@ -12,6 +12,9 @@ namespace {
 constexpr size_t kMaxUnansweredSends = 256;
 constexpr uint64_t kLongerEachTime = 16;
 constexpr uint64_t kLongAppend = 1u << 20;
+// A probe is repeated at every heartbeat, and sent once more if an empty append is answered first.
+// With a full append each time, a slow follower would be sent the same megabytes many times.
+constexpr uint64_t kProbeBytes = 64u << 10;
 
 }  // namespace
 
@@ -28,6 +31,10 @@ bool Progress::may_send(uint64_t window_bytes) const {
       return false;
   }
   return false;
+}
+
+uint64_t Progress::append_bytes(uint64_t most) const {
+  return std::min({takes_bytes_, most, pace_ == Pace::kProbe ? kProbeBytes : most});
 }
 
 void Progress::ask(const Send& send) {

@@ -54,7 +54,7 @@ class Progress {
   /// it has more than before. Then they get longer again, one after the other.
   void stalled();
   /// How long one append may be; `most` when nothing speaks against that.
-  uint64_t append_bytes(uint64_t most) const { return std::min(takes_bytes_, most); }
+  uint64_t append_bytes(uint64_t most) const;
   void to_snapshot(Index at_least);
   /// No snapshot is asked for before the next heartbeat.
   void pause() { paused_ = true; }

@@ -66,7 +66,7 @@ def a_grown_cluster_evens_out():
     cluster = c.Cluster(settings=QUICK)
     cluster.base = c.free_port_base(6)
     with cluster as k:
-        # Each move sends its first append twice, which would dominate with smaller partitions.
+        # Each move may send its first batch twice, which would dominate with smaller partitions.
         sizes = {"large": (8, 4 * c.MEGABYTES), "small": (10, c.MEGABYTES)}
         for topic, (partitions, megabytes) in sizes.items():
             k.on_cluster("topic", "create", topic, "-p", str(partitions))

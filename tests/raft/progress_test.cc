@@ -34,6 +34,16 @@ TEST(Progress, ProbeSendsOneAppendUntilItIsAnsweredOrAHeartbeatPasses) {  // cas
   EXPECT_EQ(progress.next(), Index{5});
 }
 
+TEST(Progress, ProbesAreShortBecauseTheyAreRepeated) {
+  Progress progress(BrokerId{2}, Index{5});
+  EXPECT_EQ(progress.append_bytes(4U << 20), 64U << 10);
+  EXPECT_EQ(progress.append_bytes(400), 400U);
+
+  progress.accepted(Index{4});
+
+  EXPECT_EQ(progress.append_bytes(4U << 20), 4U << 20);
+}
+
 TEST(Progress, AcceptedProbeStartsReplication) {
   Progress progress(BrokerId{2}, Index{5});
   progress.ask(send_of(4, 6));
