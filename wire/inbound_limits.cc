@@ -8,6 +8,10 @@ namespace {
 constexpr uint64_t kSmallBacklog = 64u << 10;
 // Heartbeats are read and never received; without this they would add up on an idle connection.
 constexpr uint64_t kMillisecondsPerHeartbeatByte = 32;
+// ZeroMQ needs 64 bytes for an empty frame of 2 bytes.
+constexpr uint64_t kMostMemoryPerByte = 32;
+// How long the memory of a closed connection may take to leave the process.
+constexpr uint64_t kReleaseMs = 10'000;
 }  // namespace
 
 const char* InboundLimits::exceeded_limit(Connection& connection, bool has_received,
@@ -24,6 +28,13 @@ const char* InboundLimits::exceeded_limit(Connection& connection, bool has_recei
   if (has_received || connection.backlog <= kSmallBacklog) {
     connection.resident_baseline = resident_when_drained_;
   }
+  // Otherwise each flood would start from the memory of the one before, and they would add up.
+  const bool may_be_flood =
+      !has_received && connection.backlog * kMostMemoryPerByte > options_.memory_growth_bytes;
+  if (may_be_flood && recent_close_) {
+    connection.resident_baseline =
+        std::min(connection.resident_baseline, recent_close_->resident_baseline);
+  }
   connection.resident_baseline = std::min(connection.resident_baseline, now.resident_bytes);
   const uint64_t growth = now.resident_bytes - connection.resident_baseline;
   const bool is_costly =
@@ -31,7 +42,19 @@ const char* InboundLimits::exceeded_limit(Connection& connection, bool has_recei
   return is_costly ? "memory used for a backlog" : nullptr;
 }
 
+void InboundLimits::remove_closed(int fd) {
+  const uint64_t baseline = connections_.at(fd).resident_baseline;
+  // A baseline that was only inherited does not start the period again: large messages would keep
+  // closing each other in a process that has grown for another reason.
+  if (!recent_close_ || baseline < recent_close_->resident_baseline) recent_close_ = {baseline, 0};
+  remove(fd);
+}
+
 std::vector<InboundLimits::Violation> InboundLimits::check(const Observation& now) {
+  if (recent_close_) {
+    recent_close_->age_ms += now.elapsed_ms;
+    if (recent_close_->age_ms >= kReleaseMs) recent_close_.reset();
+  }
   if (now.times_drained != times_drained_ || now.resident_bytes < resident_when_drained_) {
     resident_when_drained_ = now.resident_bytes;
   }
@@ -65,7 +88,7 @@ std::vector<InboundLimits::Violation> InboundLimits::check(const Observation& no
       total -= largest->backlog;
     }
   }
-  for (const Violation& violation : violations) remove(violation.fd);
+  for (const Violation& violation : violations) remove_closed(violation.fd);
   return violations;
 }
 

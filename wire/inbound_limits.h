@@ -52,10 +52,17 @@ class InboundLimits {
     std::optional<uint64_t> oversized_since = std::nullopt;  ///< a value of times_drained
   };
 
+  struct RecentClose {
+    uint64_t resident_baseline = 0;  ///< of the closed connection
+    uint64_t age_ms = 0;
+  };
+
+  void remove_closed(int fd);
   const char* exceeded_limit(Connection& connection, bool has_received, const Observation& now);
 
   Options options_;
   std::map<int, Connection> connections_;
+  std::optional<RecentClose> recent_close_;
   uint64_t times_drained_ = 0;
   uint64_t resident_when_drained_ = UINT64_MAX;
 };

@@ -106,6 +106,32 @@ TEST_F(InboundLimitsTest, TinyFramesAreFoundByTheMemoryTheyTake) {
   EXPECT_EQ(check(), "1 memory used for a backlog");
 }
 
+class AfterAClosedFloodTest : public InboundLimitsTest {
+ protected:
+  /// The memory of connection 1 is still in the process when connection 4 arrives.
+  AfterAClosedFloodTest() {
+    read_[1] = 5 * kMiB;
+    now_.resident_bytes += 160 * kMiB;
+    ++now_.times_drained;
+    EXPECT_EQ(check(), "1 memory used for a backlog");
+    limits_.add(4);
+  }
+};
+
+TEST_F(AfterAClosedFloodTest, TheNextFloodCannotStartFromItsMemory) {
+  read_[2] = kMiB;
+  read_[3] = 9 * kMiB;
+  now_.received[3] = kMiB;
+  read_[4] = 5 * kMiB;
+  EXPECT_EQ(check(), "4 memory used for a backlog");
+}
+
+TEST_F(AfterAClosedFloodTest, MemoryThatStaysIsNotHeldAgainstLaterMessages) {
+  now_.elapsed_ms = 10'000;
+  read_[4] = 5 * kMiB;
+  EXPECT_EQ(check(), "");
+}
+
 TEST_F(InboundLimitsTest, TheHeartbeatsOfAnIdleConnectionNeverAddUp) {
   now_.elapsed_ms = 3'600'000;
   for (int hour = 0; hour < 24 * 365; ++hour) {
