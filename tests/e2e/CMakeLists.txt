@@ -33,6 +33,7 @@ foreach(row ${rows})
   add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
   set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77
     ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR};E2E_PORTS=${port}-${next}")
+  set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_CORPUS_CACHE=${CMAKE_CURRENT_BINARY_DIR}/corpus)
   if(STRANDLOG_SANITIZE STREQUAL "thread")
     # Each client spends about a second reading symbols, to match libzmq's suppression.
     set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_POLL_TIMEOUT=8s)

@@ -17,6 +17,8 @@ import tempfile
 import time
 import traceback
 
+import corpus_cache
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.environ.get("STRANDLOG_BIN", os.path.join(ROOT, "build"))
 MEGABYTES = int(os.environ.get("E2E_MEGABYTES", "64"))
@@ -296,9 +298,7 @@ class Cluster:
 
     def corpus(self, megabytes=MEGABYTES):
         path = self.path("in")
-        with open(path, "wb") as out:
-            subprocess.run([os.path.join(ROOT, "tests/e2e/corpus"), f"{megabytes}M"], stdout=out,
-                           check=True)
+        corpus_cache.write(path, megabytes)
         return path
 
     def start_produce(self, topic, path, *more):
