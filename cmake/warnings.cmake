@@ -30,8 +30,7 @@ set(STRANDLOG_SHAREABLE POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidde
 
 # For code that no record passes through. A stack trace still names its functions.
 set(STRANDLOG_COLD $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
-# For code that runs once per command, page or startup, and for tests. It compiles up to a third
-# faster than -O1.
+# For code that runs once per command, page or startup. It compiles up to a third faster than -O1.
 set(STRANDLOG_COLDEST $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
 if(NOT STRANDLOG_SANITIZE)
   list(APPEND STRANDLOG_COLD $<$<CONFIG:RelWithDebInfo>:-g0>)
@@ -39,6 +38,12 @@ if(NOT STRANDLOG_SANITIZE)
 endif()
 # At -Og, GCC reports this falsely for std::optional.
 list(APPEND STRANDLOG_COLDEST $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# Most test cases take longer to compile than to run. The others add STRANDLOG_BUSY_TEST_CASES.
+set(STRANDLOG_TEST_CASES ${STRANDLOG_COLDEST})
+if(NOT STRANDLOG_SANITIZE)
+  list(APPEND STRANDLOG_TEST_CASES -O0)
+  set(STRANDLOG_BUSY_TEST_CASES "SHELL:-Og")  # without SHELL:, CMake drops a repeated option
+endif()
 
 # strandlog_library(name [SHAREABLE] SOURCES... [COLD regex] DEPS...): one static library per folder.
 # The sources that match COLD are compiled with STRANDLOG_COLD, in the target name_cold.
@@ -77,7 +82,7 @@ function(strandlog_test name)
   cmake_parse_arguments(A "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${A_SOURCES})
   target_link_libraries(${name} PRIVATE strandlog_flags ${A_DEPS} GTest::gmock GTest::gtest_main)
-  target_compile_options(${name} PRIVATE ${STRANDLOG_COLDEST})
+  target_compile_options(${name} PRIVATE ${STRANDLOG_TEST_CASES})
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 2400)  # under a sanitizer
 endfunction()

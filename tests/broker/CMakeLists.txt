@@ -72,3 +72,4 @@ add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)
 target_link_libraries(balance_plan_bench PRIVATE broker)
 # In a larger batch, the names of two files collide.
 set_target_properties(broker_test PROPERTIES UNITY_BUILD_BATCH_SIZE 20)
+strandlog_link_first(broker_test store raft wire base broker fake_disk)

@@ -111,6 +111,7 @@ strandlog_test(sim_test
     backup_test.cc
     tiering_test.cc
   DEPS sim)
+target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
 strandlog_link_first(sim_test store raft wire base broker client fake_disk sim)
 set_tests_properties(sim_test PROPERTIES LABELS sim COST 800)
 # A hundred seeds from the number in seed_base, which stays as it is, so that a seed that fails is
@@ -124,9 +125,10 @@ else()
   target_compile_definitions(sim_test PRIVATE SIM_SEEDS=4)
   math(EXPR last "${first} + 99")
 endif()
-# Simulated time does not depend on the CPU, so tests with real clocks get it first.
+# Simulated time does not depend on the CPU, so tests with real clocks get it first. With two jobs,
+# a core would idle while the slower one finishes.
 add_test(NAME sim_seeds
-  COMMAND nice -n 19 $<TARGET_FILE:strandlog-sim> run --seeds ${first}..${last} --jobs 2)
+  COMMAND nice -n 19 $<TARGET_FILE:strandlog-sim> run --seeds ${first}..${last} --jobs 4)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_usage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/usage_test.py
   $<TARGET_FILE:strandlog-sim>)
