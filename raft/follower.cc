@@ -30,6 +30,12 @@ bool is_well_formed(const Append& append, Term term) {
   return true;
 }
 
+/// Whether `append` agrees with `log` where they overlap, and has further entries.
+bool extends(const Append& append, const LogView& log) {
+  return append.last > log.last() && log.term_at(append.prev) == append.prev_term &&
+         !log.first_conflict(append.prev, append.last, append.runs);
+}
+
 }  // namespace
 
 void Group::Impl::tick_follower(Follower& follower, const Liveness& liveness) {
@@ -71,7 +77,9 @@ void Group::Impl::on_append(const Message& message, const Append& append) {
   if (follower == nullptr) return;
   follower->quiet = append.quiet;
   following_.read_round = std::max(following_.read_round, append.read_round);
-  if (append.prev < commit_) {
+  // The first append after a probe repeats the probe's entries, which may be committed by now. If
+  // it were ignored, the whole window behind it would be rejected.
+  if (append.prev < commit_ && !extends(append, log_)) {
     mark<"raft 4: an append begins below the commit">();
     // What is committed is in every leader's log. The rest of the message is not looked at: it
     // repeats what was sent before.

@@ -70,6 +70,19 @@ TEST(GroupAppend, PrevBelowCommitIsAnsweredByCommitAndTouchesNothing) {  // case
   EXPECT_EQ(group.group.term_at(Index{4}), Term{1});
 }
 
+TEST(GroupAppend, NewEntriesBehindACommittedPrefixAreAppended) {
+  GroupTester group({.log = {1, 1, 1}, .commit = 3});
+
+  group.receive(2, 2, append_of(1, 1, {1, 2, 2, 2}, 5));
+  EXPECT_EQ(group.group.last(), Index{3}) << "its entry 3 is not the committed one";
+  group.receive(2, 2, append_of(1, 0, {1, 1, 2, 2}, 5));
+  EXPECT_EQ(group.group.last(), Index{3}) << "nor is its entry 1";
+
+  EXPECT_THAT(group.receive(2, 2, append_of(1, 1, {1, 1, 2, 2}, 5)),
+              testing::Contains("write 4..5"));
+  EXPECT_EQ(group.group.commit(), Index{5});
+}
+
 TEST(GroupAppend, ConflictCutsTheLog) {  // case 5
   GroupTester group({.log = {1, 2, 2, 2}, .commit = 1});
 
