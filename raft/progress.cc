@@ -2,6 +2,7 @@
 #include "raft/progress.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/mark.h"
 
@@ -47,6 +48,7 @@ bool Progress::sent(Index last, uint64_t bytes) {
   if (!asked_) return false;
   const Send send = *asked_;
   asked_.reset();
+  if (!timed_out_.empty() && send.prev < timed_out_.back().last) resent_ = std::max(resent_, last);
   if (asked_void_ || last < send.prev || last > send.last) return false;
   if (last == send.prev) {
     paused_ = true;
@@ -85,7 +87,21 @@ bool Progress::accepted(Index match) {
     next_ = match_.plus(1);
   }
   next_ = std::max(next_, match_.plus(1));
+  if (grew && match_ > resent_) resume_timed_out();
   return grew;
+}
+
+// The follower has more than was sent again, so the first appends were slow and not lost. Sending
+// the rest again would slow it down further. If some are lost after all, they time out again.
+void Progress::resume_timed_out() {
+  std::vector<Sent> slow = std::exchange(timed_out_, {});
+  std::erase_if(slow, [&](const Sent& sent) { return sent.last <= match_; });
+  if (slow.empty()) return;
+  clear_flight();
+  flight_ = std::move(slow);
+  for (const Sent& sent : flight_) unanswered_bytes_ += sent.bytes;
+  next_ = flight_.back().last.plus(1);
+  if (late_) takes_bytes_ = std::max(takes_bytes_, late_->bytes);
 }
 
 void Progress::follow(Index commit) {
@@ -117,6 +133,7 @@ bool Progress::refused(Index prev, Index back) {
 }
 
 void Progress::to_probe(Index next) {
+  timed_out_.clear();
   clear_flight();
   pace_ = Pace::kProbe;
   told_commit = known_commit;
@@ -125,7 +142,10 @@ void Progress::to_probe(Index next) {
 
 void Progress::stalled() {
   if (!flight_.empty()) late_ = {flight_.back().last, takes_bytes_};
+  std::vector<Sent> unanswered = flight_;
   reprobe();
+  timed_out_ = std::move(unanswered);
+  resent_ = match_;
   takes_bytes_ = 1;
 }
 
@@ -142,6 +162,7 @@ void Progress::take_longer() {
 }
 
 void Progress::to_snapshot(Index at_least) {
+  timed_out_.clear();
   clear_flight();
   pace_ = Pace::kSnapshot;
   snapshot_index_ = at_least;

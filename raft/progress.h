@@ -89,6 +89,7 @@ class Progress {
 
   bool is_careful() const { return takes_bytes_ != kAnyLength; }
   void take_longer();
+  void resume_timed_out();
   void clear_flight();
 
   Pace pace_ = Pace::kProbe;
@@ -110,6 +111,8 @@ class Progress {
   std::optional<Send> asked_;
   bool asked_void_ = false;  ///< the pace changed since asked_: its answer moves nothing
   std::vector<Sent> flight_;
+  std::vector<Sent> timed_out_;  ///< flight_ at the last timeout; these may still arrive
+  Index resent_;                 ///< the last of their entries that was sent again
   uint64_t unanswered_bytes_ = 0;
 };
 

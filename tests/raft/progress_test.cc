@@ -71,6 +71,44 @@ TEST(Progress, WindowClosesAtItsBytesAndOpensByAnswers) {
   EXPECT_TRUE(progress.may_send(100));
 }
 
+/// Entries 5 to 16 are in flight, in four appends of 30 bytes.
+Progress with_four_appends() {
+  Progress progress = replicating(4);
+  for (uint64_t prev = 4; prev < 16; prev += 3) {
+    progress.ask(send_of(prev, 20));
+    progress.sent(Index{prev + 3}, 30);
+  }
+  return progress;
+}
+
+Progress probed_after_a_timeout() {
+  Progress progress = with_four_appends();
+  progress.stalled();
+  progress.ask(send_of(4, 20));
+  progress.sent(Index{5}, 10);
+  return progress;
+}
+
+TEST(Progress, AppendsThatWereOnlySlowAreNotSentAgain) {
+  Progress progress = probed_after_a_timeout();
+
+  progress.accepted(Index{7});
+
+  EXPECT_EQ(progress.next(), Index{17});
+  EXPECT_EQ(progress.unanswered_bytes(), 90U);
+  EXPECT_EQ(progress.append_bytes(400), 400U);
+  EXPECT_TRUE(progress.is_sound(Index{20}));
+}
+
+TEST(Progress, AppendsAreSentAgainIfOnlyTheProbeArrived) {
+  Progress progress = probed_after_a_timeout();
+
+  progress.accepted(Index{5});
+
+  EXPECT_EQ(progress.next(), Index{6});
+  EXPECT_EQ(progress.unanswered_bytes(), 0U);
+}
+
 TEST(Progress, AsksOneSendAtATime) {
   Progress progress = replicating(4);
   progress.ask(send_of(4, 9));
