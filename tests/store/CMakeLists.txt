@@ -42,10 +42,11 @@ strandlog_test(store_test
     compacted_prefix_test.cc
     transactions_test.cc
   DEPS fake_disk store base fast_malloc)
+strandlog_link_first(store_test store base fake_disk)
+target_compile_options(store_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
 target_compile_definitions(store_test PRIVATE
   STRANDLOG_STORE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 # In a larger batch, the names of two files collide.
 set_target_properties(store_test PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
 
 strandlog_test(archive_test SOURCES archive_test.cc bucket_test.cc remote_log_test.cc DEPS bucket)
-target_compile_options(store_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
