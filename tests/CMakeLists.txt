@@ -1,5 +1,12 @@
 if(NOT STRANDLOG_SANITIZE)
   add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)
+  # One batch per target parses the headers and instantiates their templates only once.
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX "-fuse-ld=gold;-Wl,--fatal-warnings" HAS_GOLD)
+  if(HAS_GOLD AND NOT CMAKE_CROSSCOMPILING)
+    add_link_options(-fuse-ld=gold)  # it links faster
+  endif()
 endif()
 
 # Simulations allocate so much that this saves a quarter of their time.

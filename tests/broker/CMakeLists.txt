@@ -70,6 +70,6 @@ strandlog_test(broker_test
 
 add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)
 target_link_libraries(balance_plan_bench PRIVATE broker)
-# In a larger batch, the names of two files collide.
-set_target_properties(broker_test PROPERTIES UNITY_BUILD_BATCH_SIZE 20)
+# In a unity batch, its kMiB would collide with that of the broker's settings.
+set_source_files_properties(replication/restore_pace_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 strandlog_link_first(broker_test store raft wire base broker fake_disk)

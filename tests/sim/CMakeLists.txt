@@ -99,7 +99,6 @@ strandlog_test(sim_test
     short_handed_test.cc
     slow_link_test.cc
     sim_test.cc
-    story.cc
     ${CMAKE_SOURCE_DIR}/tools/sim/cpu_limit.cc
     ${CMAKE_SOURCE_DIR}/tools/sim/marks.cc
     space_test.cc
@@ -110,6 +109,7 @@ strandlog_test(sim_test
     queue_test.cc
     backup_test.cc
     tiering_test.cc
+    story.cc  # last, because other files of its unity batch would shadow its constants
   DEPS sim)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
 strandlog_link_first(sim_test store raft wire base broker client fake_disk sim)

@@ -31,7 +31,6 @@ strandlog_test(store_test
     store_damage_test.cc
     store_direct_test.cc
     store_journal_test.cc
-    store_scale_test.cc
     store_segments_test.cc
     store_space_start_test.cc
     store_settled_test.cc
@@ -41,12 +40,11 @@ strandlog_test(store_test
     journal_format_test.cc
     compacted_prefix_test.cc
     transactions_test.cc
+    store_scale_test.cc  # last, because other files of its unity batch would shadow its constants
   DEPS fake_disk store base fast_malloc)
 strandlog_link_first(store_test store base fake_disk)
 target_compile_options(store_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
 target_compile_definitions(store_test PRIVATE
   STRANDLOG_STORE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
-# In a larger batch, the names of two files collide.
-set_target_properties(store_test PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
 
 strandlog_test(archive_test SOURCES archive_test.cc bucket_test.cc remote_log_test.cc DEPS bucket)

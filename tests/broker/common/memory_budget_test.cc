@@ -6,7 +6,7 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr uint64_t kMiB = 1u << 20;
+constexpr uint64_t kOneMiB = 1u << 20;
 
 BrokerConfig with_budget(uint64_t budget) {
   BrokerConfig config;
@@ -24,20 +24,20 @@ uint64_t sum_of_limits(const BrokerConfig& config) {
 }
 
 TEST(MemoryBudget, HoldsAllLimitsTogetherOnceTheFloorsAreSmallBesideIt) {
-  for (uint64_t budget = 640 * kMiB; budget <= 8192 * kMiB; budget += 128 * kMiB) {
+  for (uint64_t budget = 640 * kOneMiB; budget <= 8192 * kOneMiB; budget += 128 * kOneMiB) {
     EXPECT_LE(sum_of_limits(with_budget(budget)), budget);
   }
 }
 
 TEST(MemoryBudget, OfTheDefaultSizeLowersNoLimit) {
-  EXPECT_EQ(sum_of_limits(with_budget(4096 * kMiB)), sum_of_limits(BrokerConfig{}));
+  EXPECT_EQ(sum_of_limits(with_budget(4096 * kOneMiB)), sum_of_limits(BrokerConfig{}));
 }
 
 TEST(MemoryBudget, OfTheSmallestSizeLeavesRoomForTheLargestMessageAndForARebuild) {
   const BrokerConfig config = with_budget(kMinMemoryBudget);
 
-  EXPECT_GE(config.transport.unsent_per_link, 16 * kMiB);
-  EXPECT_GE(config.transport.unsent_to_clients / 4 * 3, 16 * kMiB);
+  EXPECT_GE(config.transport.unsent_per_link, 16 * kOneMiB);
+  EXPECT_GE(config.transport.unsent_to_clients / 4 * 3, 16 * kOneMiB);
   EXPECT_GE(config.rebuild_window_bytes, 2 * config.store.settled_bytes);
 }
 

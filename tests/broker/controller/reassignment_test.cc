@@ -40,7 +40,7 @@ TEST_F(Reassignment, RefusesBrokersThatCannotHoldTheReplicas) {
   EXPECT_EQ(refusal({kWhere, Action::kAssign, 0, {{9}}}), Code::kInvalidArgument);
   EXPECT_EQ(refusal({kWhere, Action::kSetCopies, 5}), Code::kInvalidArgument);
   EXPECT_EQ(refusal({kWhere, Action::kCancel}), Code::kConflict);
-  EXPECT_EQ(refusal({{orders(), 1}, Action::kHold}), Code::kNotFound);
+  EXPECT_EQ(refusal({{broker::orders(), 1}, Action::kHold}), Code::kNotFound);
   want(4, wire::Wanted::kDraining);
   EXPECT_EQ(refusal({kWhere, Action::kAssign, 0, {{4}}}), Code::kInvalidArgument);
 }
