@@ -18,6 +18,7 @@ add_library(sim STATIC
   cluster_looks.cc
   cluster_space.cc
   cluster_voters.cc
+  commit_rule.cc
   config_workload.cc
   disk.cc
   effects.cc
@@ -66,6 +67,7 @@ strandlog_test(sim_test
     bounds_test.cc
     broker_test.cc
     catalog_test.cc
+    commit_rule_test.cc
     compaction_test.cc
     config_test.cc
     coordinator_test.cc

@@ -290,9 +290,9 @@ void SimCluster::judge() {
   for (const auto& member : members_) {
     for (const std::string& trouble : member->troubles()) violated(trouble);
   }
-  for (const auto* seen :
-       {&watch_.violations(), &watch_.told().violations(), &watch_.acknowledged().violations(),
-        &watch_.registry().violations(), &catalogs_.violations()}) {
+  for (const auto* seen : {&watch_.violations(), &watch_.told().violations(),
+                           &watch_.acknowledged().violations(), &watch_.registry().violations(),
+                           &watch_.commit_rule().violations(), &catalogs_.violations()}) {
     for (const std::string& broken : *seen) violated(broken);
   }
 }

@@ -42,7 +42,7 @@ const std::vector<MutantRow>& all_mutants() {
       {Mutant::kCommitOlderTerm,
        "5",
        "entries of older terms commit by counting",
-       {"I15", kGivesUpCommitted, kCutsCommitted},
+       {"I47", "I15", kGivesUpCommitted, kCutsCommitted},
        "",
        Fault::kLeadersFall},
       {Mutant::kReadBeforeCommitInTerm, "6", "reads before a commit in the own term", {"I7"}},

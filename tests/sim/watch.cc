@@ -51,6 +51,7 @@ void Watch::saw_peer(const Sighting& sighting) {
   registry_.speaks(sighting, *message);
   using Kind = wire::RaftMessage::Kind;
   for (const wire::RaftMessage& raft : message->raft) {
+    commit_rule_.observe(raft);
     if (raft.frames > 0) busy_leader_ = sighting.from;
     if (raft.kind == Kind::kAppend && leads(raft.group, raft.term, raft.from)) {
       for (const auto& then : std::exchange(leaders_awaited_, {})) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tests/sim/acknowledged.h"
+#include "tests/sim/commit_rule.h"
 #include "tests/sim/network.h"
 #include "tests/sim/registry.h"
 #include "tests/sim/told.h"
@@ -59,6 +60,7 @@ class Watch {
   const std::optional<std::string>& busy_leader() const { return busy_leader_; }
   const std::vector<std::string>& violations() const { return violations_; }
   const Told& told() const { return told_; }
+  const CommitRule& commit_rule() const { return commit_rule_; }
   const Acknowledged& acknowledged() const { return acknowledged_; }
   Registry& registry() { return registry_; }
   const Registry& registry() const { return registry_; }
@@ -101,6 +103,7 @@ class Watch {
   };
   std::map<std::pair<uint64_t, uint64_t>, Asked> asked_;  ///< by connection and request
   Told told_;
+  CommitRule commit_rule_;
   Acknowledged acknowledged_;
   Registry registry_;
   uint64_t longest_message_ = 0;
