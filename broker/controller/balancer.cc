@@ -148,7 +148,9 @@ void Balancer::end_round(std::vector<BalanceStep> moves) {
   phase_ = Phase::kRunning;
   if (!moves_.empty() && !catalog_.is_balancing_paused() && !std::exchange(is_moving_, true))
     reporter_.tell(events::kBalanceBegun, {kv("moves", moves_.size())});
-  if (is_moving_ && moves_.empty() && waits_for_.empty() && catalog_.moving().empty()) {
+  has_just_finished_ =
+      is_moving_ && moves_.empty() && waits_for_.empty() && catalog_.moving().empty();
+  if (has_just_finished_) {
     is_moving_ = false;
     placed_.clear();
     evens_bytes_again_ = turn_.now.plus_ms(std::max(config_.balance.hold_ms, kMinBytesRestMs));
@@ -274,7 +276,8 @@ wire::BalanceAnswer Balancer::describe() const {
       answer.reason =
           "the last move to " + name_of(broker.id) + " was cancelled, and the next one waits";
   }
-  const bool has_work = is_moving_ || !answer.moves.empty() || !answer.transfers.empty();
+  const bool has_work =
+      is_moving_ || has_just_finished_ || !answer.moves.empty() || !answer.transfers.empty();
   answer.state = !answer.reason.empty() ? "waiting" : has_work ? "balancing" : "balanced";
   if (catalog_.is_balancing_paused()) answer.state = "paused";
   return answer;

@@ -73,6 +73,29 @@ TEST(Balance, AGrownClusterEvensOutWhileBrokersFail) {
   tell(a_cluster_grows, Mutant::kBalancerRemovesFirst);
 }
 
+TEST(Balance, NothingMovesAfterItReportsBalanced) {
+  tell([] {
+    Story story(6, balancing());
+    const auto want = [&](int32_t broker, wire::Wanted wanted) {
+      story.expect(story.cluster.admin().want_broker(broker, wanted).ok(),
+                   "a broker is not changed");
+    };
+    for (const int32_t broker : {4, 5, 6}) want(broker, wire::Wanted::kDraining);
+    story.cluster.create_topic(kWide, {72, 1});  // no leader transfers, which also count as work
+    // Broker 4 has received more than a sixth of the replicas when the other two join the run.
+    want(4, wire::Wanted::kActive);
+    for (int i = 0; i < 600 && balance_of(story).moves_started < 18; ++i) story.wait_ms(100);
+    for (const int32_t broker : {5, 6}) want(broker, wire::Wanted::kActive);
+    for (int i = 0; i < 1200 && balance_of(story).state != "balanced"; ++i) story.wait_ms(100);
+    const auto balanced = balance_of(story);
+    story.expect(balanced.state == "balanced", "it never reports balanced");
+    story.wait_ms(10'000);
+    story.expect(balance_of(story).moves_started == balanced.moves_started,
+                 "it moves more replicas");
+    return story.end();
+  });
+}
+
 TEST(Balance, ReplicasLeaveASharedRack) {
   tell([] {
     Story story(6, balancing(), 3);
