@@ -65,6 +65,7 @@ strandlog_library(bucket
   SOURCES
     bucket/buckets.cc
     bucket/credential_source.cc
+    bucket/curl_library.cc
     bucket/directory.cc
     bucket/download_buffers.cc
     bucket/http_client.cc
@@ -72,5 +73,6 @@ strandlog_library(bucket
     bucket/s3_settings.cc
     bucket/xml.cc
   DEPS archive
-  PRIVATE_DEPS security PkgConfig::CURL PkgConfig::EXPAT PkgConfig::JANSSON)
+  PRIVATE_DEPS security ${CMAKE_DL_LIBS} PkgConfig::EXPAT PkgConfig::JANSSON)
+target_include_directories(bucket SYSTEM PUBLIC ${CURL_INCLUDE_DIRS})  # it loads libcurl on first use
 target_compile_options(bucket PRIVATE ${STRANDLOG_COLD})

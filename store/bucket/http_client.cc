@@ -1,10 +1,9 @@
 #include "store/bucket/http_client.h"
 
-#include <curl/curl.h>
-
 #include <algorithm>
 
 #include "store/archive/object_store.h"
+#include "store/bucket/curl_library.h"
 #include "store/bucket/download_buffers.h"
 
 namespace strandlog::store {
@@ -13,6 +12,9 @@ namespace {
 constexpr long kConnectSeconds = 10, kStallSeconds = 30, kTransferSeconds = 600;
 constexpr long kStallBytesPerSecond = 1024;
 constexpr long kTransferBufferBytes = 512 << 10;
+
+// HttpClient::send has checked that it is loaded.
+const CurlLibrary& libcurl() { return *curl_library(); }
 
 struct Transfer {
   static size_t upload(char* out, size_t /*size*/, size_t room, Transfer* self) {
@@ -25,7 +27,7 @@ struct Transfer {
   }
   static size_t download(const char* piece, size_t /*size*/, size_t count, Transfer* self) {
     curl_off_t length = 0;
-    curl_easy_getinfo(self->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+    libcurl().easy_getinfo(self->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     const auto expected = static_cast<size_t>(std::max<curl_off_t>(length, 0));
     if (std::max(expected, self->received->size() + count) > kMaxObjectBytes) return 0;
     if (self->received->empty()) self->received = take_download_buffer(expected);
@@ -46,26 +48,26 @@ struct Transfer {
 
 void set_up(Transfer& transfer, const HttpClient::Request& request) {
   CURL* curl = transfer.curl;
-  curl_easy_setopt(curl, CURLOPT_URL, request.url.c_str());
-  curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
-  curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(curl, CURLOPT_USERAGENT, "strandlog");
-  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, kStallSeconds);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, kStallBytesPerSecond);
-  curl_easy_setopt(curl, CURLOPT_TIMEOUT, kTransferSeconds);
-  curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, kTransferBufferBytes);
-  curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, kTransferBufferBytes);
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, Transfer::download);
-  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
-  if (request.url.starts_with("http://")) curl_easy_setopt(curl, CURLOPT_PROXY, "");
+  libcurl().easy_setopt(curl, CURLOPT_URL, request.url.c_str());
+  libcurl().easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
+  libcurl().easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+  libcurl().easy_setopt(curl, CURLOPT_USERAGENT, "strandlog");
+  libcurl().easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+  libcurl().easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
+  libcurl().easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, kStallSeconds);
+  libcurl().easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, kStallBytesPerSecond);
+  libcurl().easy_setopt(curl, CURLOPT_TIMEOUT, kTransferSeconds);
+  libcurl().easy_setopt(curl, CURLOPT_BUFFERSIZE, kTransferBufferBytes);
+  libcurl().easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, kTransferBufferBytes);
+  libcurl().easy_setopt(curl, CURLOPT_WRITEFUNCTION, Transfer::download);
+  libcurl().easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
+  if (request.url.starts_with("http://")) libcurl().easy_setopt(curl, CURLOPT_PROXY, "");
   if (request.method != "PUT" && request.method != "POST") return;
-  curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
-  curl_easy_setopt(curl, CURLOPT_INFILESIZE_LARGE,
-                   static_cast<curl_off_t>(total_bytes(request.body)));
-  curl_easy_setopt(curl, CURLOPT_READFUNCTION, Transfer::upload);
-  curl_easy_setopt(curl, CURLOPT_READDATA, &transfer);
+  libcurl().easy_setopt(curl, CURLOPT_UPLOAD, 1L);
+  libcurl().easy_setopt(curl, CURLOPT_INFILESIZE_LARGE,
+                        static_cast<curl_off_t>(total_bytes(request.body)));
+  libcurl().easy_setopt(curl, CURLOPT_READFUNCTION, Transfer::upload);
+  libcurl().easy_setopt(curl, CURLOPT_READDATA, &transfer);
 }
 
 }  // namespace
@@ -87,37 +89,38 @@ std::string url_encode(std::string_view text, std::string_view keep) {
 
 std::shared_ptr<void> HttpClient::take_handle() {
   const std::lock_guard lock(mutex_);
-  if (idle_.empty()) return {curl_easy_init(), curl_easy_cleanup};
+  if (idle_.empty()) return {libcurl().easy_init(), libcurl().easy_cleanup};
   auto handle = std::move(idle_.back());
   idle_.pop_back();
   return handle;
 }
 
 Result<HttpClient::Response> HttpClient::send(const Request& request) {
+  if (!curl_library().ok()) return curl_library().error();
   auto handle = take_handle();
   CURL* curl = handle.get();
   Transfer transfer{curl, request.body};
   set_up(transfer, request);
-  curl_slist* headers = curl_slist_append(nullptr, "Expect:");
+  curl_slist* headers = libcurl().slist_append(nullptr, "Expect:");
   for (const auto& [name, value] : request.headers)
-    headers = curl_slist_append(headers, (name + ": ").append(value).c_str());
-  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-  curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-  curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, Transfer::should_stop);
-  curl_easy_setopt(curl, CURLOPT_XFERINFODATA, this);
-  if (!authorities_.empty()) curl_easy_setopt(curl, CURLOPT_CAINFO, authorities_.c_str());
+    headers = libcurl().slist_append(headers, (name + ": ").append(value).c_str());
+  libcurl().easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+  libcurl().easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+  libcurl().easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, Transfer::should_stop);
+  libcurl().easy_setopt(curl, CURLOPT_XFERINFODATA, this);
+  if (!authorities_.empty()) libcurl().easy_setopt(curl, CURLOPT_CAINFO, authorities_.c_str());
 
-  const CURLcode result = curl_easy_perform(curl);
+  const CURLcode result = libcurl().easy_perform(curl);
   Response response{.body = Bytes(transfer.received, *transfer.received)};
-  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &response.status);
+  libcurl().easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &response.status);
   if (curl_header* date = nullptr;
-      curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &date) == CURLHE_OK) {
-    if (const time_t seconds = curl_getdate(date->value, nullptr); seconds > 0)
+      libcurl().easy_header(curl, "Date", 0, CURLH_HEADER, -1, &date) == CURLHE_OK) {
+    if (const time_t seconds = libcurl().getdate(date->value, nullptr); seconds > 0)
       response.date_s = seconds;
   }
-  curl_easy_reset(curl);
-  curl_slist_free_all(headers);
-  if (result != CURLE_OK) return Error{Code::kUnreachable, curl_easy_strerror(result)};
+  libcurl().easy_reset(curl);
+  libcurl().slist_free_all(headers);
+  if (result != CURLE_OK) return Error{Code::kUnreachable, libcurl().easy_strerror(result)};
   const std::lock_guard lock(mutex_);
   idle_.push_back(std::move(handle));
   return response;

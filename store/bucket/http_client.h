@@ -32,6 +32,7 @@ class HttpClient {
   explicit HttpClient(std::string authorities) : authorities_(std::move(authorities)) {}
 
   /// kUnreachable, also after 10 s without a connection, 30 s below 1 KiB/s, or 10 minutes in all.
+  /// kUnsupported without libcurl.
   Result<Response> send(const Request& request);
   /// All requests end within about a second.
   void cancel() { is_cancelled_ = true; }

@@ -5,6 +5,7 @@
 #include <random>
 
 #include "store/bucket/buckets.h"
+#include "store/bucket/curl_library.h"
 #include "store/bucket/s3_protocol.h"
 
 namespace strandlog::store {
@@ -85,6 +86,14 @@ TEST(Bucket, AListingIsWholeOrAnError) {
   EXPECT_FALSE(
       s3_reply(kList, 200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>")
           .ok());
+}
+
+TEST(Bucket, AMissingOrOldLibcurlIsAnError) {
+  EXPECT_TRUE(curl_library().ok());
+  const Error missing = load_curl_library("libcurl.so.none").error();
+  EXPECT_EQ(missing.code, Code::kUnsupported);
+  EXPECT_THAT(missing.text, testing::HasSubstr("install libcurl"));
+  EXPECT_THAT(load_curl_library("libz.so.1").error().text, testing::HasSubstr("it has no curl_"));
 }
 
 TEST(Bucket, CredentialsAreThoseOfTheDefaultProfile) {

@@ -104,7 +104,7 @@ LIBRARIES = [
                                                  "wire/queue/codec.*", "wire/backup/codec.*"]),
     ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc", "wire/oauth/*.cc"]),
     ("cjose", r"cjose/.*", ["wire/oauth/key_set.cc"]),
-    ("libcurl", r"curl/.*", ["broker/daemon/token_keys.cc", "store/bucket/http_client.cc"]),
+    ("libcurl", r"curl/.*", ["broker/daemon/token_keys.cc", "store/bucket/curl_library.h"]),
     ("Expat", r"expat\.h", ["store/bucket/xml.cc"]),
     ("Jansson", r"jansson\.h", ["store/bucket/credential_source.cc"]),
     ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
@@ -125,6 +125,7 @@ SYSTEM_HEADERS = (
     r"(sys|linux|netinet|arpa|net)/\w+\.h|"
     r"(assert|ctype|errno|float|inttypes|limits|math|signal|std(arg|bool|def|int|io|lib)|string|time|"
     r"fcntl|unistd|poll|regex|pthread|sched|pwd|dirent|getopt|termios|spawn|glob|fenv|locale|"
+    r"dlfcn|ucontext|"
     r"cxxabi|execinfo|malloc|fnmatch|netdb|libgen|ftw|grp|syscall|\w*intrin|cpuid|arm_acle|iconv|langinfo)\.h"
 )
 
