@@ -22,6 +22,7 @@ add_library(sim STATIC
   config_workload.cc
   disk.cc
   effects.cc
+  fiber.cc
   group_history.cc
   injector.cc
   injector_disks.cc

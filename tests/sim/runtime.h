@@ -7,6 +7,7 @@
 
 #include "client/runtime/runtime.h"
 #include "tests/sim/client.h"
+#include "tests/sim/fiber.h"
 #include "tests/sim/program.h"
 
 namespace strandlog::sim {
@@ -39,7 +40,11 @@ class SimRuntime final : public client::Turns, public client::Runtime {
   Schedule& schedule_;
   SimClient& process_;
   Dice dice_;
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
   std::optional<Program> program_;
+#else
+  std::optional<Fiber> program_;
+#endif
   const std::function<bool()>* ready_ = nullptr;  ///< while the program waits …
   Time until_;                                    ///< … and how long at most
   bool is_so_ = false;                            ///< what it waited for; it is not asked again
