@@ -25,12 +25,15 @@ add_executable(queue_worker queue_worker.cc)
 target_link_libraries(queue_worker PRIVATE strandlog_flags client)
 set(port 11900)
 foreach(row ${rows})
-  math(EXPR next "${port} + 400")  # all must stay below 32768, where outgoing connections begin
-  set(python ${Python3_EXECUTABLE})
-  if(row MATCHES "^(kafka_|console|backup|tiering|balance|security|compaction|transactions|request_costs|upgrade_fixtures)")
-    set(python /usr/bin/python3)  # the one that has Debian's Kafka clients and Selenium
+  if(port GREATER 17010 AND port LESS 17600)
+    set(port 17600)  # e2e_manual runs the README's commands, whose brokers listen from 17400 on
   endif()
-  add_test(NAME e2e_${row} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
+  math(EXPR next "${port} + 390")
+  if(next GREATER 32768)
+    message(FATAL_ERROR "The ports of e2e_${row} reach those of outgoing connections")
+  endif()
+  # This Python has Debian's Kafka clients and Selenium.
+  add_test(NAME e2e_${row} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
   set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77
     ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR};E2E_PORTS=${port}-${next}")
   set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_CORPUS_CACHE=${CMAKE_CURRENT_BINARY_DIR}/corpus)
