@@ -1,12 +1,11 @@
 # Compiler flags, in one place.
 add_library(strandlog_flags INTERFACE)
 target_compile_features(strandlog_flags INTERFACE cxx_std_20)
-target_compile_options(strandlog_flags INTERFACE
-  -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wswitch-enum
-  -fno-strict-aliasing)
+set(STRANDLOG_WARNINGS -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wswitch-enum)
 if(STRANDLOG_WERROR)
-  target_compile_options(strandlog_flags INTERFACE -Werror)
+  list(APPEND STRANDLOG_WARNINGS -Werror)
 endif()
+target_compile_options(strandlog_flags INTERFACE ${STRANDLOG_WARNINGS} -fno-strict-aliasing)
 target_compile_definitions(strandlog_flags INTERFACE _GLIBCXX_ASSERTIONS)
 # GCC spends a fifth of its time collecting garbage. This lets its heap grow to 768 MiB first.
 target_compile_options(strandlog_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)

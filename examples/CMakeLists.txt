@@ -1,4 +1,4 @@
-# Programs a user copies: the public headers and the library, nothing else. Built with Strandlog, and
+# Programs a user copies: the public headers and the library, nothing else. Built by name, or
 # as a project of its own against an installed one: cmake -S examples -B build-examples
 cmake_minimum_required(VERSION 3.25)
 if(NOT TARGET strandlog::client)
@@ -13,5 +13,6 @@ foreach(source ${sources})
   if(TARGET strandlog_flags)
     target_link_libraries(${example} PRIVATE strandlog_flags)
     target_compile_options(${example} PRIVATE ${STRANDLOG_COLDEST})
+    set_target_properties(${example} PROPERTIES EXCLUDE_FROM_ALL ON)  # the test of the installation builds them
   endif()
 endforeach()

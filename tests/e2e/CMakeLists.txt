@@ -56,6 +56,8 @@ if(NOT STRANDLOG_SANITIZE)
   set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 1800)
   # As in tools/build, huge pages speed up the compiler.
   set_property(TEST e2e_embedded e2e_installed APPEND PROPERTY ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  list(JOIN STRANDLOG_WARNINGS " " warnings)
+  set_property(TEST e2e_installed APPEND PROPERTY ENVIRONMENT "E2E_WARNINGS=${warnings}")
   # It measures round trips, so it leaves only one of tools/test's six jobs free. That goes to sim_seeds,
   # which has the lowest CPU priority.
   set_tests_properties(e2e_request_costs PROPERTIES RESOURCE_GROUPS clusters:4 PROCESSORS 5 COST 4000)

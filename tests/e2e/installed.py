@@ -26,7 +26,8 @@ class Installed:
         self.first = k.servers.split(",")[0]
         run("cmake", "--install", c.BIN, "--prefix", self.prefix)
         self.build = k.path("outside")
-        run("cmake", "-S", EXAMPLES, "-B", self.build, f"-DCMAKE_PREFIX_PATH={self.prefix}")
+        run("cmake", "-S", EXAMPLES, "-B", self.build, f"-DCMAKE_PREFIX_PATH={self.prefix}",
+            f"-DCMAKE_CXX_FLAGS={os.environ.get('E2E_WARNINGS', '')}")
         run("cmake", "--build", self.build, "-j2")
         self.env = dict(k.env, PATH=f"{self.prefix}/bin:{os.environ['PATH']}")
 
