@@ -198,10 +198,11 @@ strandlog_library(broker
   COLD "^(backup|balance|catalog|cluster|controller|coordinator|repair|security)/|^common/.*settings|^api/topic_configs|^kafka/(a|c|g|login|m|o|q|r|s|t|u)"
   DEPS raft store archive wire kafka_codec security base
   PRIVATE_DEPS PkgConfig::RE2)
+target_compile_options(broker_cold PRIVATE ${STRANDLOG_NO_CLEANUPS})
 
 # A unity batch has related folders, because their headers take half of the time. The files that connect
-# the handlers have a batch of their own, so a handler's header reaches few others.
-set(wiring "^(shard|listeners|api/(append_queue|coordinators|dispatcher|partition_services|peer_listener|transaction_gate))")
+# the handlers share one batch, so a handler's header reaches few others.
+set(wiring "^(shard|listeners|partition/retention|api/(admin|append_queue|coordinators|dispatcher|partition_services|peer_|transaction_gate))")
 foreach(target broker broker_cold)
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.cc$")
@@ -216,7 +217,7 @@ foreach(target broker broker_cold)
       string(REGEX REPLACE "^(api|backup|common|security)$" coordinator batch ${batch})
     else()
       string(REGEX REPLACE "^(api|compaction|queue)$" partition batch ${batch})
-      string(REGEX REPLACE "^(common|space|view)$" replication batch ${batch})
+      string(REGEX REPLACE "^(common|replication|space|view)$" wiring batch ${batch})
     endif()
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})
   endforeach()

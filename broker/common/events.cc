@@ -22,7 +22,7 @@ std::string level_name(LogLevel level) {
   return level == LogLevel::kWarn ? "warn" : "info";
 }
 
-std::string counter_name(const EventKind& kind) {
+std::string counter_of_event(const EventKind& kind) {
   std::string name = "events_" + std::string(kind.name) + "_total";
   std::replace(name.begin(), name.end(), '-', '_');
   return name;
@@ -45,7 +45,7 @@ void Events::tell(int64_t wall_ms, const EventKind& kind, std::vector<LogField> 
     shrinking.bytes -= weight_of(shrinking.events.front().second);
     shrinking.events.pop_front();
   }
-  ++counters_[counter_name(kind)];
+  ++counters_[counter_of_event(kind)];
   if (kind.level < log_level()) return;
   fields.push_back(kv("event", kind.name));
   log_event(kind.level, kind.text, fields);
