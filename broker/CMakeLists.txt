@@ -244,6 +244,7 @@ add_executable(strandlogd
   daemon/settings.cc
   daemon/token_keys.cc
   daemon/worker_thread.cc)
-target_link_libraries(strandlogd PRIVATE broker bucket http oauth stream_server PkgConfig::CURL)
+# For the order of http and broker, see STRANDLOG_NO_CLEANUPS.
+target_link_libraries(strandlogd PRIVATE http broker bucket oauth stream_server PkgConfig::CURL)
 target_compile_options(strandlogd PRIVATE ${STRANDLOG_COLDEST})
 strandlog_link_first(strandlogd store raft wire base broker)

@@ -25,3 +25,10 @@ foreach(folder base raft store wire broker client tools security sim e2e chaos s
     add_subdirectory(${folder})
   endif()
 endforeach()
+
+foreach(target access_matrix broker_test client_test fake_disk history_test kafka_codec_test raft_test sim sim_test
+    store_test)
+  if(TARGET ${target})
+    target_compile_options(${target} PRIVATE ${STRANDLOG_NO_CLEANUPS})
+  endif()
+endforeach()

@@ -57,7 +57,7 @@ strandlog_library(strandlog_tools
     cli/security/security.cc
     cli/security/security_directory.cc
     cli/security/user.cc
-  COLD "^cli/(admin/|backup/|dev/|queue/|security/|completion|explain|help)"
+  COLD "^cli/(admin/|backup/|dev/|queue/|security/|completion|explain|help|frame/(ask|command|position|waiting)|records/(bookmark|last_records))"
   DEPS client store bucket security base)
 target_compile_options(strandlog_tools_cold PRIVATE ${STRANDLOG_COLDEST})
 set_target_properties(strandlog_tools_cold PROPERTIES UNITY_BUILD_BATCH_SIZE 0)

@@ -28,4 +28,4 @@ strandlog_test(wire_transport_test
   DEPS wire stream_server)
 
 strandlog_test(kafka_codec_test SOURCES kafka_codec_test.cc DEPS kafka_codec)
-target_compile_options(wire_samples PRIVATE ${STRANDLOG_COLDEST})
+target_compile_options(wire_samples PRIVATE ${STRANDLOG_TEST_CASES})

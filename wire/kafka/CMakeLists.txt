@@ -10,4 +10,4 @@ strandlog_library(kafka_codec
   DEPS base)
 target_include_directories(kafka_codec PUBLIC ${PROJECT_BINARY_DIR}/generated)
 # Records pass through as views, so even Produce and Fetch spend little time here.
-target_compile_options(kafka_codec PRIVATE ${STRANDLOG_COLD})
+target_compile_options(kafka_codec PRIVATE ${STRANDLOG_COLD} ${STRANDLOG_NO_CLEANUPS})
