@@ -30,7 +30,7 @@ set(STRANDLOG_SHAREABLE POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidde
 # For code that no record passes through. A stack trace still names its functions.
 set(STRANDLOG_COLD $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT STRANDLOG_SANITIZE)
-  # These passes take a tenth of its compile time. Other code needs them: they save it 4% of CPU time.
+  # These passes take a tenth of its compile time. Hot code keeps all passes (ADR 32).
   list(APPEND STRANDLOG_COLD --param=max-inline-insns-single=8 -fno-inline-functions-called-once -fno-ipa-modref
     -fno-thread-jumps -fno-tree-dominator-opts -fno-tree-pta -fstack-reuse=none -Wno-maybe-uninitialized)
 endif()

@@ -7,7 +7,7 @@
 
 namespace strandlog::store {
 
-/// libcurl needs about twenty other libraries. Linking it would double the startup time of every
+/// libcurl needs about twenty other libraries. Linking it would add half to the startup of every
 /// command, although few of them send an HTTP request.
 struct CurlLibrary {
   decltype(&curl_easy_init) easy_init = nullptr;
