@@ -41,7 +41,7 @@ struct Quota {
   bool operator==(const Quota&) const = default;
 };
 
-/// 1 to 128 bytes: letters, digits and "._-@+/".
+/// 1 to 128 bytes: letters, digits and "._-@+/:|".
 Result<void> check_user_name(std::string_view name);
 /// Kafka writes a user as "User:alice". Both forms give "alice".
 std::string without_principal_type(std::string_view principal);

@@ -166,13 +166,13 @@ const std::vector<BrokerSetting>& broker_settings() {
       {{.name = "ssl.certificate.location",
         .type = OptionType::kString,
         .unit = "FILE",
-        .help = "the certificate chain of the Kafka and HTTP ports, in PEM (default: tls.pem in "
-                "security.dir)"},
+        .help = "the certificate chain of the Kafka and HTTP ports, in PEM or DER (default: "
+                "tls.pem in security.dir)"},
        kReadByCode},
       {{.name = "ssl.key.location",
         .type = OptionType::kString,
         .unit = "FILE",
-        .help = "that certificate's key, in PEM (default: tls.key in security.dir)"},
+        .help = "that certificate's key, in PEM or DER (default: tls.key in security.dir)"},
        kReadByCode},
       {{.name = "ssl.ca.location",
         .type = OptionType::kString,

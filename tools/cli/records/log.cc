@@ -235,7 +235,6 @@ class PartOrder {
   int scans_ = 0;
 };
 
-/// A deleted topic's records, too, as long as they lie there.
 /// A directory can hold several topics of one name, because a deleted one stays for delete.grace.
 Result<TopicId> choose_topic(Invocation& invocation, const store::Inspection& inspection) {
   const std::string& name = invocation.positionals[1];
@@ -260,6 +259,7 @@ Result<TopicId> choose_topic(Invocation& invocation, const store::Inspection& in
   return newest;
 }
 
+/// A deleted topic's records, too, as long as they lie there.
 Result<Exit> cat_log(Invocation& invocation) {
   const std::string& topic = invocation.positionals[1];
   ASSIGN(const auto inspection, store::inspect_directory(invocation.positionals[0]));
