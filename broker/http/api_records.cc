@@ -13,6 +13,7 @@ constexpr uint64_t kMaxRecords = 500;
 constexpr size_t kMaxPageBytes = 256u << 10;  // a page ends after the record that reaches this
 constexpr uint32_t kFetchBytes = 256u << 10;
 constexpr int kMaxFetches = 8;
+constexpr int kMaxJumps = 3;  // of restores, that the newest page reaches back across
 
 struct Query {
   uint64_t partition = 0;
@@ -51,6 +52,31 @@ Result<Query> parse_query(const std::map<std::string, std::string>& parameters) 
   return query;
 }
 
+struct Page {
+  Json records = Json::array();
+  Offset next;
+  std::optional<Offset> before_jump;
+};
+
+Result<Page> read_page(ClusterReader& cluster, const TopicId& topic,
+                       const Metadata::Partition& partition, const Query& query, Offset from,
+                       Offset end) {
+  Json records = Json::array();
+  size_t bytes = 0;
+  const auto has_room = [&](Offset) {
+    return records.size() < query.limit && bytes < kMaxPageBytes;
+  };
+  const auto on_record = [&](const RecordView& record, const char* transaction) {
+    records.push_back(record_json(record, transaction, query.field_bytes, bytes));
+  };
+  RecordReader reader(cluster, topic, partition, from, {has_room, on_record, [&](Json note) {
+                                                          records.push_back(std::move(note));
+                                                        }});
+  for (int i = 0; i < kMaxFetches && has_room(reader.next()) && reader.next() < end; ++i)
+    TRY(reader.fetch(kFetchBytes));
+  return Page{std::move(records), reader.next(), reader.before_jump()};
+}
+
 }  // namespace
 
 Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
@@ -71,20 +97,17 @@ Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
            only_item(cluster.call<wire::OffsetsForTimesAnswer>(partition.leader, request)));
     from = found.offset;
   }
-  Json page = Json::array();
-  size_t bytes = 0;
-  const auto has_room = [&](Offset) { return page.size() < query.limit && bytes < kMaxPageBytes; };
-  RecordReader reader(cluster, where.topic, partition, std::min(std::max(from, log.start), log.end),
-                      {has_room,
-                       [&](const RecordView& record, const char* transaction) {
-                         page.push_back(record_json(record, transaction, query.field_bytes, bytes));
-                       },
-                       [&](Json note) { page.push_back(std::move(note)); }});
-  for (int i = 0; i < kMaxFetches && has_room(reader.next()) && reader.next() < log.end; ++i)
-    TRY(reader.fetch(kFetchBytes));
-  return Json{
-      {"topic", topic},       {"partition", partition.partition}, {"start", log.start.value},
-      {"end", log.end.value}, {"next", reader.next().value},      {"records", std::move(page)}};
+  const bool is_newest = !query.offset && !query.time;
+  Page page;
+  for (int jumps = 0; jumps <= kMaxJumps; ++jumps) {
+    from = std::min(std::max(from, log.start), log.end);
+    ASSIGN(page, read_page(cluster, where.topic, partition, query, from, log.end));
+    if (!is_newest || !page.before_jump || from == log.start) break;
+    from = *page.before_jump;
+  }
+  return Json{{"topic", topic},           {"partition", partition.partition},
+              {"start", log.start.value}, {"end", log.end.value},
+              {"next", page.next.value},  {"records", std::move(page.records)}};
 }
 
 }  // namespace strandlog::http

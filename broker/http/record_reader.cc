@@ -111,6 +111,8 @@ void RecordReader::visit_entry(const EntryView& entry) {
   if (entry.header.kind == EntryKind::kData)
     return visit_batch(entry.body, end, transaction_of(entry));
   if (entry.header.kind == EntryKind::kLossMarker && text_of(entry.body) == kRestoreSeal) {
+    if (const uint64_t begin = entry.header.base_offset.value; begin <= from_.value)
+      before_jump_ = Offset{begin - std::min(begin, end.value - from_.value)};
     next_ = end;
     return;
   }

@@ -121,12 +121,16 @@ def a_deleted_topic_returns_as_it_was():
         same(found["unreadable"], 0)
         page = web.api(k, 1, "topics/t/records?offset=0")["records"]
         same([one["offset"] for one in page], [1, 2, ends[0] - 1])
+        for limit in (1, 2, 3, 50):
+            same(web.api(k, 1, f"topics/t/records?limit={limit}")["records"], page[-limit:])
         k.on_cluster("backup", "create")
         k.on_cluster("backup", "restore-topic", "t", "--as=again")
         kcat = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-X", "check.crcs=true", "-t", "again"]
         same(subprocess.check_output(kcat, timeout=c.DEADLINE), b"b\nc\nd\n")
         k.on_cluster("topic", "set", "t", "restore.id=1", code=2)
         web.produce(k, "again", b"e")
+        page = web.api(k, 1, "topics/again/records?limit=3")["records"]
+        same([one["value"]["data"] for one in page], ["c", "d", "e"])
         k.on_cluster("queue", "create", "q", "--topic=again", "--from=start")
         same(k.json("queue", "describe", "q")["waiting"], 4)  # without the two jumps
         same(work(k, "q"), [b"b", b"c", b"d", b"e"])
