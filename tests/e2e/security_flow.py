@@ -135,9 +135,13 @@ def keys_and_certificates_rotate():
         k.on_cluster("--key-file", k.path("old/admin.key"), "topic", "list", code=5)
 
         (keys / "broker-1/tls.pem").write_text("damaged")
-        c.wait_for("the damage is reported", lambda: "keeping the old ones" in secure.logs_of(k))
+        # A broker also refuses its files for a second if it reads them in the middle of a renewal.
+        refusal = "keeping the old ones.*it has no certificate in PEM"
+        c.wait_for("the damage is reported", lambda: re.search(refusal, secure.logs_of(k)))
         c.require(len(served_certificates(k)) == 3, "a damaged file took the certificate away")
-        health = k.run("-s", k.server(1), "--key-file", admin, "health", code=11).stdout
+        ask = ("-s", k.server(1), "--key-file", admin, "health")
+        c.wait_for("health is degraded", lambda: k.run(*ask, code=None).returncode == 11)
+        health = k.run(*ask, code=11).stdout
         c.require(b"cannot use its changed security files" in health, health)
 
 
