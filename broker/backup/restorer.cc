@@ -148,7 +148,11 @@ Async<> Restorer::restore_metadata(int64_t point_ms) {
     const CatalogTopic* target = target_of(topic);
     if (target == nullptr) co_return Error{Code::kStale, "a topic was deleted"};
     const RestoredTopic restored{0, min_offset_after(topic, context_.turn.wall_ms - point_ms)};
-    AWAIT_TRY(context_.call(restored.change(context_.catalog, target->id)));
+    const TopicId id = target->id;
+    AWAIT_TRY(context_.call(restored.change(context_.catalog, id)));
+    std::vector<Offset> ends(topic.partitions.size());
+    std::ranges::transform(topic.partitions, ends.begin(), &store::PartitionPoint::end);
+    AWAIT_TRY(context_.call(plan_restored_ends(id, ends)));
   }
   if (row_.topic.empty()) AWAIT_TRY(replay_requests(true));
   if (!row_.topic.empty()) AWAIT_TRY(subscribe_queues());

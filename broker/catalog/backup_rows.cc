@@ -14,6 +14,8 @@ wire::ConfigEntity restored_entity(const TopicId& topic) {
   return backup_entity("topics-" + std::to_string(topic.bytes[0] % 16));
 }
 
+std::string ends_key(const TopicId& topic) { return topic.text() + ".ends"; }
+
 struct RowReader {
   std::string text(const char* key) const {
     const auto found = row.find(key);
@@ -100,12 +102,38 @@ wire::ChangeConfigs RestoredTopic::change(const Catalog& catalog, const TopicId&
                                                  std::to_string(min_offset.value)}}};
   SettingMap purged = catalog.configs().of(change.entity);
   for (const auto* topics : {&catalog.topics(), &catalog.deleted_topics()}) {
-    for (const auto& [id, other] : *topics) purged.erase(id.text());
+    for (const auto& [id, other] : *topics) {
+      purged.erase(id.text());
+      purged.erase(ends_key(id));
+    }
   }
   for (const auto& [id, value] : purged) {
     if (change.unset.size() < kMaxDroppedTopics) change.unset.push_back(id);
   }
   return change;
+}
+
+wire::ChangeConfigs plan_restored_ends(const TopicId& topic, const std::vector<Offset>& ends) {
+  constexpr size_t kMaxRecordedEnds = 2000;  // about 40 KiB at most
+  std::string text;
+  for (size_t i = 0; i < std::min(ends.size(), kMaxRecordedEnds); ++i)
+    text += std::to_string(ends[i].value) + ",";
+  return {restored_entity(topic), {{ends_key(topic), std::move(text)}}};
+}
+
+std::optional<Offset> restored_end(const Catalog& catalog, const TopicId& topic,
+                                   uint32_t partition) {
+  const SettingMap& row = catalog.configs().of(restored_entity(topic));
+  const auto found = row.find(ends_key(topic));
+  if (found == row.end()) return std::nullopt;
+  std::string_view rest = found->second;
+  for (uint32_t i = 0; i < partition; ++i) {
+    const size_t comma = rest.find(',');
+    if (comma == std::string_view::npos) return std::nullopt;
+    rest.remove_prefix(comma + 1);
+  }
+  const auto end = parse_decimal<uint64_t>(rest.substr(0, rest.find(',')));
+  return end ? std::optional(Offset{*end}) : std::nullopt;
 }
 
 }  // namespace strandlog::broker

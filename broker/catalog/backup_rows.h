@@ -55,6 +55,12 @@ struct RestoredTopic {
   wire::ChangeConfigs change(const Catalog& catalog, const TopicId& topic) const;
 };
 
+/// Records the end offsets of a restored topic's partitions, where their jumps begin.
+wire::ChangeConfigs plan_restored_ends(const TopicId& topic, const std::vector<Offset>& ends);
+/// Nothing if the topic was not restored, or the partition was added later.
+std::optional<Offset> restored_end(const Catalog& catalog, const TopicId& topic,
+                                   uint32_t partition);
+
 inline bool is_expiry_paused(const Catalog& catalog, const TopicId& topic, int64_t now_ms) {
   return RestoredTopic::of(catalog, topic).expiry_paused_until_ms > now_ms;
 }

@@ -7,6 +7,7 @@
 #include "broker/common/counters.h"
 #include "broker/partition/remote_reader.h"
 #include "broker/replication/entry_runs.h"
+#include "broker/view/offset_jump.h"
 
 namespace strandlog::broker {
 namespace {
@@ -192,6 +193,7 @@ bool Fetch::look(uint64_t id, size_t index) {
   if (!request.of_copy && !replica.leads()) return look_at_follower(id, index, replica);
   Offset start = replicas_.log_start(replica);
   if (item.asked.from < start) {
+    if (!request.of_copy && cross_dropped_jump(fetches_.at(id), item, replica)) return true;
     item.error =
         wire::WireError{Code::kExpired,
                         "offset " + std::to_string(item.asked.from.value) +
@@ -217,6 +219,20 @@ bool Fetch::look(uint64_t id, size_t index) {
     if (!item.end_confirmed && !item.confirming) confirm_end(id, index, replica);
   }
   return false;
+}
+
+bool Fetch::cross_dropped_jump(PendingFetch& pending, Item& item, const Replica& leader) {
+  auto seal = seal_for_dropped_jump(locator_.catalog(), leader, item.asked.from,
+                                    replicas_.log_start(leader));
+  if (!seal) return false;
+  item.prefix = nullptr;
+  item.is_remote = false;
+  item.found = {};
+  item.found.bytes = seal->size();
+  item.found.pieces.push_back(std::move(*seal));
+  held_bytes_ += item.found.bytes;
+  pending.taken += item.found.bytes;
+  return true;
 }
 
 bool Fetch::look_at_follower(uint64_t id, size_t index, Replica& replica) {

@@ -92,6 +92,8 @@ class Fetch {
   bool look_at_copy(uint64_t id, size_t index, Replica& replica);
   /// The same for a consumer in this follower's rack. Only the leader says that records are gone.
   bool look_at_follower(uint64_t id, size_t index, Replica& replica);
+  /// True if only a restore's jump lies between the item and the log start. It then has a seal.
+  bool cross_dropped_jump(PendingFetch& pending, Item& item, const Replica& leader);
   Offset end_of_copy(const Replica& replica) const;
   /// Nothing is behind what was found.
   bool is_end(const Replica& replica, const Item& item, const wire::FetchRequest& request) const;

@@ -1,6 +1,7 @@
 // The jump in a restored log's offsets.
 #pragma once
 
+#include "base/crc32c.h"
 #include "broker/catalog/backup_rows.h"
 #include "broker/replication/replicas.h"
 
@@ -19,6 +20,30 @@ inline Result<void> jump_to_min_offset(const Catalog& catalog, Replicas& replica
                          view_of(kRestoreSeal), 0));
   }
   return {};
+}
+
+/// For a read at `from`, which is below the log start: a restore seal that leads toward the start,
+/// if the log has dropped nothing from there on but the jump. Otherwise a consumer that has missed
+/// no record would be out of range, and its reset could skip the new records.
+inline std::optional<Bytes> seal_for_dropped_jump(const Catalog& catalog, const Replica& replica,
+                                                  Offset from, Offset start) {
+  const store::ReplicaSpec& spec = replica.spec;
+  if (start > RestoredTopic::of(catalog, spec.topic).min_offset) return std::nullopt;
+  const auto jump = restored_end(catalog, spec.topic, spec.partition);
+  if (!jump || from < *jump) return std::nullopt;
+  EntryHeader header;
+  header.kind = EntryKind::kLossMarker;
+  header.body_bytes = static_cast<uint32_t>(kRestoreSeal.size());
+  header.body_crc = crc32c(view_of(kRestoreSeal));
+  header.record_count =
+      static_cast<uint32_t>(std::min<uint64_t>(start.value - from.value, INT32_MAX));
+  header.index = replica.stored->start.index;
+  header.term = replica.stored->start.term;
+  header.base_offset = from;
+  std::vector<uint8_t> entry(kEntryHeaderBytes + kRestoreSeal.size());
+  encode_entry_header(header, spec.group, std::span(entry).first<kEntryHeaderBytes>());
+  std::ranges::copy(kRestoreSeal, entry.begin() + kEntryHeaderBytes);
+  return Bytes::take(std::move(entry));
 }
 
 }  // namespace strandlog::broker

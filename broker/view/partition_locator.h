@@ -23,6 +23,7 @@ class PartitionLocator {
                    Leaders& leaders)
       : self_(self), turn_(turn), replicas_(replicas), catalog_(catalog), leaders_(leaders) {}
 
+  const Catalog& catalog() const { return catalog_; }
   /// The local leader of a topic's partition. Clients are denied the catalog.
   Located leading(const wire::TopicPartition& where) const;
   /// Like leading(), but also finds the catalog and a topic that is being restored, to describe it

@@ -151,6 +151,39 @@ def a_queue_continues_on_its_restored_topic():
         same(work(k, "q"), [b"waiting", b"new"])
 
 
+def a_group_that_missed_nothing_crosses_a_deleted_jump():
+    with directory() as (_, settings), c.Cluster(1, settings) as k:
+        k.on_cluster("topic", "create", "source", "-p", "2")
+        web.produce(k, "source", b"other", "-p", "0")
+        web.produce(k, "source", b"a\nb", "-p", "1")
+        k.on_cluster("backup", "create")
+        k.on_cluster("backup", "restore-topic", "source", "--as=t")
+        offsets = {"current": 2, "behind": 1, "late": 2}
+        for group, offset in offsets.items():
+            k.on_cluster("offsets", "set", group, "t", "-p", "0", "--to=end", "--yes")
+            k.on_cluster("offsets", "set", group, "t", "-p", "1", f"--to={offset}", "--yes")
+        for value in (b"c", b"d"):
+            web.produce(k, "t", value, "-p", "1")
+        first_new = k.partitions("t")[1]["end"] - 2
+
+        def delete_below(offset):
+            k.on_cluster("topic", "trim", "t", "-p", "1", f"--before={offset}", "--yes")
+            c.wait_for("the trim is committed", lambda: k.partitions("t")[1]["start"] == offset)
+
+        def resume(group):
+            kcat = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-X", "check.crcs=true", "-t", "t"]
+            kcat += ["-p", "1", "-o", str(offsets[group])]
+            by_kafka = subprocess.check_output(kcat, timeout=c.DEADLINE)
+            native = k.on_cluster("consume", "t", "-g", group, "--to=end", code=None)
+            return by_kafka, native.returncode
+
+        delete_below(first_new)
+        same(resume("current"), (b"c\nd\n", 0))
+        same(resume("behind"), (b"", 7))  # it has missed "b"
+        delete_below(first_new + 1)
+        same(resume("late"), (b"", 7))  # it has missed "c"
+
+
 def old_records_do_not_expire_at_once():
     with directory() as (_, settings), c.Cluster(1, settings | {"retention.check.interval": "100ms"}) as k:
         k.on_cluster("topic", "create", "t", "--config=retention.ms=10000")
@@ -222,6 +255,7 @@ if __name__ == "__main__":
         users_queues_and_settings_return,
         a_deleted_topic_returns_as_it_was,
         a_queue_continues_on_its_restored_topic,
+        a_group_that_missed_nothing_crosses_a_deleted_jump,
         old_records_do_not_expire_at_once,
         compacted_keys_keep_their_age,
         a_restore_takes_no_room_from_other_topics,
