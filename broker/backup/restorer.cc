@@ -109,6 +109,7 @@ Async<> Restorer::run() {
       omit("topic " + topic.name + ": it had archive.enable=false");
     return topic.state != TopicState::kArchived;
   });
+  AWAIT_TRY(follow_moved_objects(name.archive.root));
   if (row_.phase == RestoreRow::Phase::kMetadata) {
     AWAIT_TRY(restore_metadata(name.time_ms));
     AWAIT_TRY(pin_remote_logs(name));
@@ -168,6 +169,28 @@ Async<> Restorer::subscribe_queues() {
     if (!std::ranges::binary_search(topics_of_queue(catalog, queue), row_.new_name)) continue;
     const auto command = plan_subscriptions(catalog, queue, topics);
     if (command && check_subscriptions(catalog, *command).ok()) AWAIT_TRY(context_.call(*command));
+  }
+  co_return {};
+}
+
+// A remote log names the URL that its objects were written to. After the archive has moved, only a
+// cluster with the new archive.url would find them. An outage of the old URL proves no move.
+Async<> Restorer::follow_moved_objects(std::string root) {
+  for (store::TopicPoint& topic : point_.topics) {
+    for (store::PartitionPoint& partition : topic.partitions) {
+      for (store::RemoteSource& source : partition.remote.sources) {
+        if (source.root == root) continue;
+        store::ObjectRequest list{store::ObjectRequest::Kind::kList, store::folder_url(source)};
+        auto listing = context_.send(list);
+        const auto old = co_await listing;
+        if (old.ok() ? !old->urls.empty() : old.error().code != Code::kNotFound) continue;
+        store::RemoteSource moved = source;
+        moved.root = root;
+        list.url = store::folder_url(moved);
+        AWAIT_ASSIGN(const store::ObjectResponse copy, context_.send(list));
+        if (!copy.urls.empty()) source = moved;
+      }
+    }
   }
   co_return {};
 }

@@ -162,6 +162,23 @@ def a_half_configured_archive_frees_nothing():
         same(kcat(k, "t"), [b"a"])
 
 
+def a_moved_archive_can_be_restored():
+    with directory() as (old, settings), directory() as (new, moved):
+        with c.Cluster(1, settings | FAST) as k:
+            create_tiered(k, "t")
+            web.produce(k, "t", b"a\nb")
+            await_eviction(k, "t")
+            k.dev("stop", 1)
+            for entry in old.iterdir():
+                entry.rename(new / entry.name)
+            k.env["STRANDLOG_ARCHIVE_URL"] = moved["archive.url"]
+            k.dev("start", 1)
+            k.on_cluster("backup", "create")
+        with c.Cluster(1) as k:
+            restore(k, moved)
+            same(kcat(k, "t"), [b"a", b"b"])
+
+
 def unsafe_configs_are_refused():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", f"--config={TIERED[0]}", code=2)
@@ -183,6 +200,7 @@ if __name__ == "__main__":
         the_bank_runs_from_the_archive,
         every_reader_crosses_the_boundary,
         a_half_configured_archive_frees_nothing,
+        a_moved_archive_can_be_restored,
         unsafe_configs_are_refused,
     )
     c.main({row.__name__: row for row in rows})
