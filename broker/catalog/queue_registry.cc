@@ -16,6 +16,12 @@ bool is_queue(const Catalog& catalog, const std::string& name) {
   return !catalog.configs().of(queue_entity(name)).empty();
 }
 
+bool is_redrive_group(const Catalog& catalog, const std::string& group) {
+  constexpr std::string_view kSuffix = ".redrive";
+  return group.ends_with(kSuffix) &&
+         is_queue(catalog, group.substr(0, group.size() - kSuffix.size()));
+}
+
 std::vector<std::string> queue_names(const Catalog& catalog) {
   const DynamicConfigs::Rows& rows = catalog.configs().rows();
   std::vector<std::string> names;

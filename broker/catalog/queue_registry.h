@@ -27,6 +27,8 @@ inline wire::ConfigEntity queue_entity(const std::string& queue) {
   return {wire::ConfigEntity::Kind::kQueue, queue};
 }
 bool is_queue(const Catalog& catalog, const std::string& name);
+/// Whether `queue redrive` keeps its position for an existing queue in this consumer group.
+bool is_redrive_group(const Catalog& catalog, const std::string& group);
 std::vector<std::string> queue_names(const Catalog& catalog);
 /// Sorted, and including those that have been deleted.
 std::vector<std::string> topics_of_queue(const Catalog& catalog, const std::string& queue);

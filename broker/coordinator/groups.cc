@@ -401,6 +401,7 @@ void Groups::forget_if_unused(Replica& replica, Partition& partition, const std:
   if (!turn_.clock.is_confirmed() || group.has_members() || !is_old ||
       partition.classic.contains(name) || partition.live[name].proposed != Index{})
     return;
+  if (is_redrive_group(catalog_, name)) return;  // the next redrive would repeat finished jobs
   auto proposed = propose(replica, wire::groups::Forget{name, group.used_ms});
   if (proposed.ok()) partition.live[name].proposed = *proposed;
 }

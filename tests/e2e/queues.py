@@ -108,6 +108,50 @@ def a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy():
         same(work(k, "q"), [large, b"small"])
 
 
+def the_redrive_position_outlives_other_groups():
+    with c.Cluster(1, {"offsets.retention": "1s"}) as k:
+        create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
+        web.produce(k, "q", b"job")
+        work(k, "q", "false")
+        same(k.json("queue", "redrive", "q")["redriven"], 1)
+        k.on_cluster("offsets", "set", "younger", "q", "--to=end", "--yes")
+
+        def groups():
+            return k.on_cluster("group", "list", "-o", "names").stdout.split()
+
+        c.wait_for("a younger group has expired", lambda: b"younger" not in groups())
+        same(k.json("queue", "redrive", "q")["redriven"], 0)
+        k.on_cluster("queue", "delete", "q")
+        c.wait_for("the position has expired", lambda: b"q.redrive" not in groups())
+
+
+def redrive_waits_for_a_deleted_topic():
+    with c.Cluster(1) as k:
+        create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead", partitions=2)
+        web.produce(k, "q", b"job", "-p", "1")
+        work(k, "q", "false")
+        k.on_cluster("topic", "delete", "q")
+        k.on_cluster("queue", "redrive", "q", code=6)
+        k.on_cluster("topic", "create", "q")
+        same(k.json("queue", "redrive", "q")["redriven"], 1)
+        same(work(k, "q", "cat; false"), [b"job"])
+        k.on_cluster("topic", "delete", "q")
+        k.on_cluster("queue", "redrive", "q", "--force", code=7)
+
+
+def redrive_takes_no_original_from_a_recreated_topic():
+    with c.Cluster(1) as k:
+        create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
+        k.on_cluster("topic", "set", "dead", "max.message.bytes=10000")
+        web.produce(k, "q", base64.b64encode(os.urandom(20_000)))  # its letter has no copy
+        work(k, "q", "false")
+        k.on_cluster("topic", "delete", "q")
+        k.on_cluster("topic", "create", "q")
+        web.produce(k, "q", b"unrelated")
+        k.on_cluster("queue", "redrive", "q", code=7)
+        same(work(k, "q"), [b"unrelated"])
+
+
 def a_running_job_outlives_its_leader():
     with c.Cluster() as k:
         create(k, "q", "--ordered")
@@ -179,6 +223,9 @@ if __name__ == "__main__":
         failed_jobs_are_retried_and_die_and_return,
         a_slow_job_keeps_its_lock_and_its_key,
         a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy,
+        the_redrive_position_outlives_other_groups,
+        redrive_waits_for_a_deleted_topic,
+        redrive_takes_no_original_from_a_recreated_topic,
         a_running_job_outlives_its_leader,
         an_undeleted_topic_keeps_its_progress,
         mistakes_change_nothing,

@@ -78,11 +78,16 @@ class Redrive {
   }
 
   /// For a letter without a copy of its record. Empty if the record is gone.
-  Result<Records> read_original(const client::TopicPartition& where, int64_t offset) {
+  Result<Records> read_original(const client::TopicPartition& where, int64_t offset,
+                                int64_t died_ms) {
     client::ConsumerConfig config;
     config.isolation_level = client::IsolationLevel::kReadUncommitted;
     config.max_partition_fetch_bytes = 4096;
     ASSIGN(auto consumer, lift(client_.consumer(config)));
+    // A record that is younger than the letter belongs to a new topic of the same name.
+    TRY(lift(consumer.assign({{where, client::Position::at_time(died_ms + 1)}})));
+    ASSIGN(const int64_t first_younger, lift(consumer.position(where)));
+    if (offset >= first_younger) return Records();
     TRY(lift(consumer.assign({{where, client::Position::at(offset)}})));
     int64_t next = offset;
     auto records = read(consumer, where, next, 1);
@@ -92,20 +97,35 @@ class Redrive {
     return records;
   }
 
+  /// Skipping is final, and a deleted topic can still return.
+  Result<void> check_skipping(const std::string& topic) {
+    // The queue's description omits the topics that this user may not see.
+    const auto found = client_.admin().find_topic(topic);
+    if (!found.ok() && found.error().code == client::Code::kDenied) return lifted(found.error());
+    if (invocation_.values.flag("force") || std::ranges::count(queue_.topics, topic) == 0)
+      return {};
+    return Error{Code::kConflict, "topic " + topic +
+                                      " is deleted: undelete or create it, or add --force to skip "
+                                      "its dead jobs permanently"};
+  }
+
   Result<void> send(client::ConsumedRecord letter) {
     const client::TopicPartition source{
         letter_field(letter, "topic"),
         parse_decimal<int32_t>(letter_field(letter, "partition")).value_or(-1)};
     const int64_t offset = parse_decimal<int64_t>(letter_field(letter, "offset")).value_or(-1);
+    const auto partitions = static_cast<int32_t>(std::ranges::count_if(
+        queue_.partitions, [&](const auto& one) { return one.first.topic == source.topic; }));
+    if (partitions == 0) TRY(check_skipping(source.topic));
     Records job;
-    if (queue_.partitions.contains(source) && offset >= 0) job.push_back(std::move(letter));
-    if (!job.empty() && !job[0].key && !job[0].value) {
-      ASSIGN(job, read_original(source, offset));
+    if (partitions > 0 && source.partition >= 0 && offset >= 0) {
+      if (letter.key || letter.value) {
+        job.push_back(std::move(letter));
+      } else if (source.partition < partitions) {
+        ASSIGN(job, read_original(source, offset, letter.timestamp_ms));
+      }
     }
     if (job.empty()) {
-      // The description omits the topics that this user may not see.
-      const auto topic = client_.admin().find_topic(source.topic);
-      if (!topic.ok() && topic.error().code == client::Code::kDenied) return lifted(topic.error());
       ++missing_;
       print_warning("job " + name_of(source) + "@" + std::to_string(offset) + " no longer exists");
       return {};
@@ -116,7 +136,7 @@ class Redrive {
     });
     headers.push_back({"strandlog-queue", source.topic + "/" + queue_.name});
     return lift(producer_.send({source.topic,
-                                source.partition,
+                                source.partition % partitions,
                                 std::move(job[0].key),
                                 std::move(job[0].value),
                                 std::move(headers),
@@ -170,14 +190,14 @@ Command queue_redrive_command() {
       .options =
           {{.name = "force",
             .type = OptionType::kBool,
-            .help =
-                "also in a compacted topic, where they replace the newer values of their keys"}},
+            .help = "also in a compacted topic, where they replace the newer values of their keys; "
+                    "and skip the jobs of a deleted topic"}},
       .positionals = {{.name = "NAME",
                        .help = "the queue; other queues of the topic skip these records"}},
       .examples = {"strandlog queue redrive mail"},
       .json = R"({"redriven","missing"})",
       .exits = asking({{Exit::kNotFound, "no such queue, or it has no dead-letter topic"},
-                       {Exit::kConflict, "the topic is compacted"},
+                       {Exit::kConflict, "the topic is compacted or deleted"},
                        {Exit::kPartial, "the records of some jobs no longer exist"}}),
       .handler = redrive_queue};
 }
