@@ -252,12 +252,24 @@ def copied_directory_waits_for_all_voters_or_the_operator():
         c.require(k.lines("t") == [b"one", b"two", b"three"], "records are missing")
 
 
+def a_development_cluster_starts_on_a_slow_disk():
+    k = c.Cluster(1, {"disk.stall": "10s"}, slow_disk=True)
+    with open(k.path("slow_disk"), "w") as out:
+        out.write("1100")  # milliseconds per flush
+    try:
+        k.__enter__()
+    finally:
+        os.remove(k.path("slow_disk"))
+        k.__exit__(None, None, None)
+
+
 ROWS = (sighup_stops_nothing, unread_log_stops_nothing, group_access_is_accepted,
         few_descriptors_are_enough, starts_without_fallocate, runs_on_a_processor_without_sse42,
         listens_on_a_name, deleted_partitions_free_their_memory, small_retention_bytes_frees_space,
         endless_messages_are_cut_off, floods_with_heartbeats_and_resets_abort_nothing,
         unknown_request_is_answered_with_its_id, wrong_clock_deletes_nothing_and_shows_in_health,
-        copied_directory_waits_for_all_voters_or_the_operator)
+        copied_directory_waits_for_all_voters_or_the_operator,
+        a_development_cluster_starts_on_a_slow_disk)
 
 if __name__ == "__main__":
     c.main({row.__name__: row for row in ROWS})

@@ -22,14 +22,15 @@ using std::chrono::milliseconds;
 constexpr milliseconds kReadyPatience{30000};
 constexpr milliseconds kStopPatience{40000};  // a broker that rescues its journal takes up to 33 s
 constexpr milliseconds kAskPatience{1000};
+constexpr milliseconds kInitTimeout{10000};  // each of its requests waits for a flush
 constexpr milliseconds kPause{5};
 constexpr size_t kMostFounders = 5;  // the others join by their seeds
 
-Result<client::Client> dev_client(const DevCluster& cluster) {
+Result<client::Client> dev_client(const DevCluster& cluster, milliseconds timeout = kAskPatience) {
   client::ClientConfig config;
   config.servers = cluster.endpoints();
-  config.request_timeout = kAskPatience;
-  config.connect_timeout = kAskPatience;
+  config.request_timeout = timeout;
+  config.connect_timeout = timeout;
   if (cluster.is_secure()) config.key_file = cluster.security_path() + "/admin.key";
   config.allow_plaintext = !cluster.is_secure();  // STRANDLOG_KEY_FILE may be for another cluster
   return lift(client::Client::connect(std::move(config)));
@@ -267,7 +268,8 @@ Result<Exit> up(Invocation& invocation) {
   if (all_unfounded(sentences) && static_cast<int>(brokers.size()) == cluster.size()) {
     auto founders = cluster.endpoints();
     founders.resize(std::min(founders.size(), kMostFounders));
-    TRY(lift(admin.found(founders)));
+    ASSIGN(auto founder, dev_client(cluster, kInitTimeout));
+    TRY(lift(founder.admin().found(founders)));
   }
   TRY(bringup.wait_ready(brokers));
   ASSIGN(const auto description, bringup.wait_registered(brokers));
