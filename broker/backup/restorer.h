@@ -26,8 +26,8 @@ class Restorer {
   Async<> replay(wire::RequestBody request);
   Async<> restore_records(std::string url);
   Async<> open_topic(const store::TopicPoint& source, int64_t point_ms);
-  /// Null unless it exists and waits for this restore. Deleting it takes it out of the restore.
   Async<> follow_moved_objects(std::string root);
+  /// Null unless it exists and waits for this restore. Deleting it takes it out of the restore.
   const CatalogTopic* target_of(const store::TopicPoint& source) const;
   void omit(const std::string& what);
 
