@@ -234,7 +234,8 @@ std::optional<uint32_t> ReplicaPlan::best_move(uint32_t from, uint32_t to) {
   const double bytes_gap = between.bytes / unit_bytes_ - kMinBytesGap;
   // A replica changes the gap by twice this much.
   const double unit = (1 / weights_[from] + 1 / weights_[to]) / 2;
-  if (!load_.brokers[to].has_room || (between.replicas <= unit && bytes_gap <= 0))
+  const bool may_even_bytes = options_.moves_for_bytes && bytes_gap > 0;
+  if (!load_.brokers[to].has_room || (between.replicas <= unit && !may_even_bytes))
     return std::nullopt;
   const double count_gain = (between.replicas - unit) / (mean_replicas_ * mean_replicas_);
   const double ideal = std::max(between.bytes, 0.0) / std::max(between.replicas, 2.0);
@@ -354,8 +355,9 @@ ReplicaPlan::Gap ReplicaPlan::gap(uint32_t from, uint32_t to) const {
 ReplicaPlan::Gap ReplicaPlan::deviation(uint32_t broker) const {
   const double weight = weights_[broker];
   const double replicas = std::abs(real(load_.brokers[broker].replicas) - weight * mean_replicas_);
+  const double bytes = std::abs(real(load_.brokers[broker].bytes) - weight * mean_bytes_);
   return {replicas < 1 ? 0 : replicas / (weight * mean_replicas_),
-          std::abs(real(load_.brokers[broker].bytes) - weight * mean_bytes_) / unit_bytes_};
+          options_.moves_for_bytes ? bytes / unit_bytes_ : 0};
 }
 
 }  // namespace strandlog::broker

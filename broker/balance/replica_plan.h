@@ -31,6 +31,8 @@ class ReplicaPlan {
     /// The plan evens out nothing unless some broker is further than this from the mean.
     double count_trigger = kTolerance;
     double bytes_trigger = kTolerance;
+    /// If false, the third part only makes moves that even out the counts.
+    bool moves_for_bytes = true;
     uint64_t min_mean_bytes = 1;
     /// Replicas that the third part leaves where they are, except as the smaller one of a swap.
     /// May be null.
@@ -89,7 +91,7 @@ class ReplicaPlan {
   double unit_bytes_ = 1;  ///< the mean, but at least Options::min_mean_bytes
   size_t work_ = 0;        ///< in this call of advance()
   uint32_t indexed_ = 0;
-  uint32_t shed_ = 0;  ///< brokers that the second part has looked at
+  uint32_t shed_ = 0;     ///< brokers that the second part has looked at
   uint32_t swapped_ = 0;  ///< brokers for which a swap was looked for
   std::vector<Candidates> candidates_;
   std::vector<uint32_t> topic_start_;            ///< by partition: the first one of its topic

@@ -1,7 +1,6 @@
 #include "broker/controller/balancer.h"
 
 #include <algorithm>
-#include <limits>
 #include <map>
 #include <set>
 #include <utility>
@@ -130,14 +129,13 @@ std::string Balancer::why_replicas_wait() const {
   return "";
 }
 
-// Retention makes sizes rise and fall. So bytes alone start a run at most once per balance.hold.
+// Retention makes sizes rise and fall, so a run that evens out bytes is followed by a rest. It can
+// leave the counts uneven, and so start another run at once. That run must not move for bytes.
 ReplicaPlan::Options Balancer::plan_options() const {
-  ReplicaPlan::Options options{.min_mean_bytes = config_.balance.min_mean_bytes,
+  ReplicaPlan::Options options{.moves_for_bytes = turn_.now >= evens_bytes_again_,
+                               .min_mean_bytes = config_.balance.min_mean_bytes,
                                .pinned = &placed_};
-  if (is_moving_) return options;
-  options.count_trigger = kTrigger;
-  options.bytes_trigger =
-      turn_.now < evens_bytes_again_ ? std::numeric_limits<double>::infinity() : kTrigger;
+  if (!is_moving_) options.count_trigger = options.bytes_trigger = kTrigger;
   return options;
 }
 
@@ -153,7 +151,8 @@ void Balancer::end_round(std::vector<BalanceStep> moves) {
   if (has_just_finished_) {
     is_moving_ = false;
     placed_.clear();
-    evens_bytes_again_ = turn_.now.plus_ms(std::max(config_.balance.hold_ms, kMinBytesRestMs));
+    if (turn_.now >= evens_bytes_again_)
+      evens_bytes_again_ = turn_.now.plus_ms(std::max(config_.balance.hold_ms, kMinBytesRestMs));
     reporter_.tell(events::kBalanceDone, {});
   }
   const auto sending_ms = static_cast<int64_t>(transfers_.size() / transfers_per_tick()) * kTickMs;

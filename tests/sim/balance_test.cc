@@ -96,6 +96,51 @@ TEST(Balance, NothingMovesAfterItReportsBalanced) {
   });
 }
 
+/// Rises with every move that makes the replica counts less even.
+uint64_t squared_counts(Story& story) {
+  uint64_t sum = 0;
+  for (const auto& broker : balance_of(story).brokers) sum += broker.replicas * broker.replicas;
+  return sum;
+}
+
+// Evening out bytes can leave the counts uneven. That must not end the rest after a series.
+TEST(Balance, ChangingSizesMoveNothingForBytesDuringTheRest) {
+  tell([] {
+    constexpr int kWidePartitions = 24;
+    broker::BrokerConfig config = balancing();
+    config.balance.min_mean_bytes = 64U << 10;
+    Story story(3, config);
+    story.cluster.create_topic(kWide, {kWidePartitions, 1});
+    const auto grow = [&](int partition, int records) {
+      for (int i = 0; i < records; ++i) {
+        story.expect(story.client.produce({kWide, partition}, kWidePartitions, 1000), "not sent");
+        story.wait_ms(2);
+      }
+    };
+    for (int partition = 0; partition < kWidePartitions; ++partition) grow(partition, 20);
+    grow(0, 400);
+    story.expect_soon([&] { return balance_of(story).moves_started > 0; }, "nothing moves");
+    story.expect_soon([&] { return balance_of(story).state == "balanced"; }, "it does not end");
+    story.expect(spread(story, &client::BalanceDescription::Broker::replicas) > 2,
+                 "the counts are even");
+
+    uint64_t before = squared_counts(story);
+    for (const int partition : {1, 2}) {
+      grow(partition, 700 * partition);
+      for (int look = 0; look < 12; ++look) {
+        story.wait_ms(1000);
+        const uint64_t now = squared_counts(story);
+        story.expect(now <= before, "a move made the counts less even");
+        before = now;
+      }
+    }
+    const uint64_t moves = balance_of(story).moves_started;
+    story.wait_ms(60'000);
+    story.expect(balance_of(story).moves_started > moves, "the rest does not end");
+    return story.end();
+  });
+}
+
 TEST(Balance, ReplicasLeaveASharedRack) {
   tell([] {
     Story story(6, balancing(), 3);
