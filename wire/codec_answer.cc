@@ -199,7 +199,7 @@ struct PutAnswer {
     put_uuid(answer.cluster, builder.getCluster());
     builder.setCatalogLeader(answer.catalog_leader.value);
     builder.setFeatureLevel(answer.feature_level);
-    if (!answer.continue_after.empty()) builder.setContinueAfter(answer.continue_after);
+    if (!answer.continue_after.empty()) builder.setContinueAfter(text_ptr(answer.continue_after));
     builder.setMayHideTopics(answer.may_hide_topics);
     builder.setCatalogIndex(answer.catalog_index);
     put_all(answer.brokers, builder.initBrokers(count_of(answer.brokers)));

@@ -56,7 +56,7 @@ struct PutRequest {
     builder.setAll(request.all);
     builder.setComplete(request.complete);
     builder.setPagePartitions(request.page_partitions);
-    if (!request.after.empty()) builder.setAfter(request.after);
+    if (!request.after.empty()) builder.setAfter(text_ptr(request.after));
     builder.setPartitions(request.partitions);
   }
   void operator()(const ProduceRequest& request) {

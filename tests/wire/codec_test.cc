@@ -34,6 +34,16 @@ TEST(Codec, EveryStructComesBackAsItWas) {
   expect_round_trip(sample_remembered_stores(), decode_remembered_stores);
 }
 
+TEST(Codec, KeepsANulByteInAMetadataCursor) {
+  const std::string cursor("a\0b", 3);
+  Request request;
+  request.body.emplace<MetadataRequest>().after = cursor;
+  expect_round_trip(std::vector{request}, decode_request);
+  Answer answer;
+  answer.body.emplace<MetadataAnswer>().continue_after = cursor;
+  expect_round_trip(std::vector{answer}, decode_answer);
+}
+
 TEST(Codec, TellsWhatIsRottenAndWhatIsSentToBeMended) {
   PeerMessage message = sample_peer_messages().back();
   message.raft.front().rotten = true;
