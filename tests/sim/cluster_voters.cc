@@ -108,6 +108,14 @@ std::string SimCluster::damage_left() {
   return out;
 }
 
+// An inspection lists no replica if recovery fails.
+static bool can_replay_journal(SimBroker& broker) {
+  store::FakeDisk image = broker.disk();
+  image.end_process(0);
+  const auto seen = store::inspect(image, broker.store_id());
+  return seen.ok() && !seen->replicas.empty();
+}
+
 void SimCluster::expect_redundancy() {
   auto not_whole = [this] {
     std::string out;
@@ -122,8 +130,9 @@ void SimCluster::expect_redundancy() {
   for (int64_t ms = 0; !not_whole().empty(); ms += kLookEveryMs, run_ms(kLookEveryMs)) {
     // A running broker does not read its journal, and rewrites it at most hourly (ADR 37).
     for (const auto& broker : brokers_) {
-      if (!broker->has_unread_rot() ||
-          !not_whole().starts_with("; " + broker->host() + " has damage in journal"))
+      if (!broker->has_unread_rot()) continue;
+      if (!not_whole().starts_with("; " + broker->host() + " has damage in journal") &&
+          can_replay_journal(*broker))
         continue;
       note("restart " + broker->host() + ", so that it reads its journal");
       broker->kill();
