@@ -117,6 +117,24 @@ Offset min_offset_after(const store::TopicPoint& topic, int64_t age_ms) {
                           static_cast<uint64_t>(std::clamp<int64_t>(age_ms, 0, kMaxAgeMs)));
 }
 
+Result<std::string> with_offsets_past_jumps(
+    std::string_view encoded, const Catalog& catalog,
+    const std::map<wire::TopicPartition, store::PartitionPoint*>& partitions) {
+  ASSIGN(wire::Request request, wire::decode_request(view_of(encoded)));
+  auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&request.body);
+  if (offsets == nullptr) return std::string(encoded);
+  for (wire::CommittedOffset& one : offsets->commit.items) {
+    const auto partition = partitions.find(one.where);
+    if (partition == partitions.end()) continue;
+    const Offset target =
+        std::min(partition->second->end, RestoredTopic::of(catalog, one.where.topic).min_offset);
+    if (one.offset >= target) continue;
+    const auto jump = restored_end(catalog, one.where.topic, one.where.partition);
+    if (jump && one.offset >= *jump) one.offset = target;
+  }
+  return std::string(wire::encode(request).text());
+}
+
 wire::RequestBody with_new_topics(wire::RequestBody request,
                                   const std::map<TopicId, TopicId>& new_ids) {
   if (auto* queue = std::get_if<wire::ChangeConfigs>(&request))

@@ -19,6 +19,12 @@ wire::CreateTopicRequest plan_restored_topic(const store::TopicPoint& topic,
 /// Above all offsets that the source or an earlier restore can have used since the restore point,
 /// at a million records per second and partition.
 Offset min_offset_after(const store::TopicPoint& topic, int64_t age_ms);
+/// Moves the offsets of an encoded commit that are in a restore's jump to the jump's end, if the
+/// partition has reached it. The next restore records only its own jump, so such a group would be
+/// out of range once the earlier seal is deleted, although it has missed no record.
+Result<std::string> with_offsets_past_jumps(
+    std::string_view encoded, const Catalog& catalog,
+    const std::map<wire::TopicPartition, store::PartitionPoint*>& partitions);
 /// A queue or a commit with the new IDs of the topics.
 wire::RequestBody with_new_topics(wire::RequestBody request,
                                   const std::map<TopicId, TopicId>& new_ids);

@@ -101,12 +101,18 @@ Async<> PointWriter::cut_while_held(Items& coordinators) {
 }
 
 Async<> PointWriter::collect_offsets(Items coordinators) {
+  const bool has_jumps = std::ranges::any_of(
+      point_.topics, [](const store::TopicPoint& topic) { return topic.min_offset != Offset{}; });
   for (const wire::BackupItem& coordinator : coordinators) {
     Items page(1, {coordinator.where});
     for (; page.front().number < coordinator.number; ++page.front().number) {
       AWAIT_ASSIGN(const Items read, ask_all(Step::kOffsets, page));
-      for (store::FieldReader reader(view_of(read.front().data)); reader.ok() && reader.left() > 0;)
-        point_.requests.emplace_back(text_of(reader.blob()));
+      store::FieldReader reader(view_of(read.front().data));
+      while (reader.ok() && reader.left() > 0) {
+        std::string& commit = point_.requests.emplace_back(text_of(reader.blob()));
+        if (!has_jumps) continue;
+        CO_ASSIGN(commit, with_offsets_past_jumps(commit, context_.catalog, partitions_));
+      }
     }
   }
   co_return {};

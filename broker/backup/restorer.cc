@@ -153,7 +153,8 @@ Async<> Restorer::restore_metadata(int64_t point_ms) {
     AWAIT_TRY(context_.call(restored.change(context_.catalog, id)));
     std::vector<Offset> ends(topic.partitions.size());
     std::ranges::transform(topic.partitions, ends.begin(), &store::PartitionPoint::end);
-    AWAIT_TRY(context_.call(plan_restored_ends(id, ends)));
+    const std::vector<wire::ChangeConfigs> changes = plan_restored_ends(id, ends);
+    for (const wire::ChangeConfigs& change : changes) AWAIT_TRY(context_.call(change));
   }
   if (row_.topic.empty()) AWAIT_TRY(replay_requests(true));
   if (!row_.topic.empty()) AWAIT_TRY(subscribe_queues());

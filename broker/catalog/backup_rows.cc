@@ -14,7 +14,13 @@ wire::ConfigEntity restored_entity(const TopicId& topic) {
   return backup_entity("topics-" + std::to_string(topic.bytes[0] % 16));
 }
 
-std::string ends_key(const TopicId& topic) { return topic.text() + ".ends"; }
+constexpr size_t kEndsPerList = 2000;  // about 40 KiB at most
+
+// The key of the list that has this partition's restored end.
+std::string ends_key(const TopicId& topic, size_t partition) {
+  const size_t list = partition / kEndsPerList;
+  return topic.text() + ".ends" + (list == 0 ? "" : std::to_string(list));
+}
 
 struct RowReader {
   std::string text(const char* key) const {
@@ -104,7 +110,8 @@ wire::ChangeConfigs RestoredTopic::change(const Catalog& catalog, const TopicId&
   for (const auto* topics : {&catalog.topics(), &catalog.deleted_topics()}) {
     for (const auto& [id, other] : *topics) {
       purged.erase(id.text());
-      purged.erase(ends_key(id));
+      for (size_t first = 0; first < other.partitions.size(); first += kEndsPerList)
+        purged.erase(ends_key(id, first));
     }
   }
   for (const auto& [id, value] : purged) {
@@ -113,21 +120,25 @@ wire::ChangeConfigs RestoredTopic::change(const Catalog& catalog, const TopicId&
   return change;
 }
 
-wire::ChangeConfigs plan_restored_ends(const TopicId& topic, const std::vector<Offset>& ends) {
-  constexpr size_t kMaxRecordedEnds = 2000;  // about 40 KiB at most
-  std::string text;
-  for (size_t i = 0; i < std::min(ends.size(), kMaxRecordedEnds); ++i)
-    text += std::to_string(ends[i].value) + ",";
-  return {restored_entity(topic), {{ends_key(topic), std::move(text)}}};
+std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,
+                                                    const std::vector<Offset>& ends) {
+  std::vector<wire::ChangeConfigs> changes;
+  for (size_t first = 0; first < ends.size(); first += kEndsPerList) {
+    std::string text;
+    for (size_t i = first; i < std::min(ends.size(), first + kEndsPerList); ++i)
+      text += std::to_string(ends[i].value) + ",";
+    changes.push_back({restored_entity(topic), {{ends_key(topic, first), std::move(text)}}});
+  }
+  return changes;
 }
 
 std::optional<Offset> restored_end(const Catalog& catalog, const TopicId& topic,
                                    uint32_t partition) {
   const SettingMap& row = catalog.configs().of(restored_entity(topic));
-  const auto found = row.find(ends_key(topic));
+  const auto found = row.find(ends_key(topic, partition));
   if (found == row.end()) return std::nullopt;
   std::string_view rest = found->second;
-  for (uint32_t i = 0; i < partition; ++i) {
+  for (uint32_t i = 0; i < partition % kEndsPerList; ++i) {
     const size_t comma = rest.find(',');
     if (comma == std::string_view::npos) return std::nullopt;
     rest.remove_prefix(comma + 1);

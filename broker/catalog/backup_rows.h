@@ -56,7 +56,8 @@ struct RestoredTopic {
 };
 
 /// Records the end offsets of a restored topic's partitions, where their jumps begin.
-wire::ChangeConfigs plan_restored_ends(const TopicId& topic, const std::vector<Offset>& ends);
+std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,
+                                                    const std::vector<Offset>& ends);
 /// Nothing if the topic was not restored, or the partition was added later.
 std::optional<Offset> restored_end(const Catalog& catalog, const TopicId& topic,
                                    uint32_t partition);

@@ -151,6 +151,16 @@ def a_queue_continues_on_its_restored_topic():
         same(work(k, "q"), [b"waiting", b"new"])
 
 
+def trim(k, partition, offset):
+    k.on_cluster("topic", "trim", "t", "-p", str(partition), f"--before={offset}", "--yes")
+    c.wait_for("the trim is committed", lambda: k.partitions("t")[partition]["start"] == offset)
+
+
+def read_by_kafka(k, partition, offset):
+    kcat = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-X", "check.crcs=true", "-t", "t"]
+    return subprocess.check_output([*kcat, "-p", str(partition), "-o", str(offset)], timeout=c.DEADLINE)
+
+
 def a_group_that_missed_nothing_crosses_a_deleted_jump():
     with directory() as (_, settings), c.Cluster(1, settings) as k:
         k.on_cluster("topic", "create", "source", "-p", "2")
@@ -166,22 +176,51 @@ def a_group_that_missed_nothing_crosses_a_deleted_jump():
             web.produce(k, "t", value, "-p", "1")
         first_new = k.partitions("t")[1]["end"] - 2
 
-        def delete_below(offset):
-            k.on_cluster("topic", "trim", "t", "-p", "1", f"--before={offset}", "--yes")
-            c.wait_for("the trim is committed", lambda: k.partitions("t")[1]["start"] == offset)
-
         def resume(group):
-            kcat = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-X", "check.crcs=true", "-t", "t"]
-            kcat += ["-p", "1", "-o", str(offsets[group])]
-            by_kafka = subprocess.check_output(kcat, timeout=c.DEADLINE)
             native = k.on_cluster("consume", "t", "-g", group, "--to=end", code=None)
-            return by_kafka, native.returncode
+            return read_by_kafka(k, 1, offsets[group]), native.returncode
 
-        delete_below(first_new)
+        trim(k, 1, first_new)
         same(resume("current"), (b"c\nd\n", 0))
         same(resume("behind"), (b"", 7))  # it has missed "b"
-        delete_below(first_new + 1)
+        trim(k, 1, first_new + 1)
         same(resume("late"), (b"", 7))  # it has missed "c"
+
+
+def a_deleted_jump_is_crossed_in_a_large_topic():
+    last = 2000  # the first partition of the catalog's second list of restored ends
+    with directory() as (_, settings), c.Cluster(1, settings) as k:
+        k.on_cluster("topic", "create", "source", "-p", str(last + 1))
+        web.produce(k, "source", b"a\nb", "-p", str(last))
+        k.on_cluster("backup", "create")
+        k.on_cluster("backup", "restore-topic", "source", "--as=t")
+        web.produce(k, "t", b"c", "-p", str(last))
+        trim(k, last, k.partitions("t")[last]["end"] - 1)
+        same([read_by_kafka(k, last, offset) for offset in (2, 1)], [b"c\n", b""])
+
+
+def a_group_keeps_its_place_through_two_restores():
+    with directory() as (_, settings):
+        with c.Cluster(1, settings) as k:
+            k.on_cluster("topic", "create", "source", "-p", "2")
+            for partition in "01":
+                web.produce(k, "source", b"a\nb", "-p", partition)
+            k.on_cluster("backup", "create")
+            k.on_cluster("backup", "restore-topic", "source", "--as=t")
+            k.on_cluster("offsets", "set", "current", "t", "--to=end", "--yes")
+            k.on_cluster("offsets", "set", "behind", "t", "--to=1", "--yes")
+            web.produce(k, "t", b"c", "-p", "0")
+            first_new = k.partitions("t")[0]["end"] - 1
+            trim(k, 0, first_new)
+            k.on_cluster("backup", "create")
+        with c.Cluster(1, settings) as k:
+            restore(k, settings)
+            current, behind = (
+                {one["partition"]: one["offset"] for one in k.json("offsets", "get", group)}
+                for group in ("current", "behind")
+            )
+            same(read_by_kafka(k, 0, current[0]), b"c\n")
+            same((current, behind), ({0: first_new, 1: 2}, {0: 1, 1: 1}))
 
 
 def old_records_do_not_expire_at_once():
@@ -256,6 +295,8 @@ if __name__ == "__main__":
         a_deleted_topic_returns_as_it_was,
         a_queue_continues_on_its_restored_topic,
         a_group_that_missed_nothing_crosses_a_deleted_jump,
+        a_deleted_jump_is_crossed_in_a_large_topic,
+        a_group_keeps_its_place_through_two_restores,
         old_records_do_not_expire_at_once,
         compacted_keys_keep_their_age,
         a_restore_takes_no_room_from_other_topics,
