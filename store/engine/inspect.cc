@@ -262,6 +262,7 @@ Result<Inspection> Inspector::run() {
   if (recovered.ok()) {
     for (const auto& [uid, log] : table_.logs) TRY(look_at_replica(log));
   } else {
+    out_.is_replayable = false;
     add_damage(kJournalDirectory, 0, Uid{}, Index{}, recovered.error().text);
   }
   return std::move(out_);

@@ -134,7 +134,7 @@ void SimCluster::check_vote(const VoteSeen& seen) {
     if (!held.ok()) return violated(seen.host + " cannot be inspected: " + held.error().text);
     expect_as_told(*broker, *held);
     // No broker starts on a journal that cannot be replayed, so no vote is forgotten.
-    if (broker->has_unread_rot() && held->replicas.empty()) return;
+    if (broker->has_unread_rot() && !held->is_replayable) return;
     bool durable = std::any_of(
         held->replicas.begin(), held->replicas.end(), [&](const store::InspectedReplica& replica) {
           if (replica.spec.uid != seen.voter) return false;

@@ -87,13 +87,17 @@ bool SimCluster::is_listener_ahead(const wire::TopicPartition& where) const {
   });
 }
 
+static Result<store::Inspection> inspect_copy_of_disk(SimBroker& broker) {
+  store::FakeDisk image = broker.disk();
+  image.end_process(0);
+  return store::inspect(image, broker.store_id());
+}
+
 std::string SimCluster::damage_left() {
   std::string out;
   for (const auto& broker : brokers_) {
     if (broker->is_whole()) continue;
-    store::FakeDisk image = broker->disk();
-    image.end_process(0);
-    auto seen = store::inspect(image, broker->store_id());
+    auto seen = inspect_copy_of_disk(*broker);
     if (!seen.ok()) return broker->host() + " cannot be inspected: " + seen.error().text;
     for (const auto& damage : seen->damage) {
       const bool in_journal = damage.file.starts_with("journal");
@@ -108,12 +112,9 @@ std::string SimCluster::damage_left() {
   return out;
 }
 
-// An inspection lists no replica if recovery fails.
 static bool can_replay_journal(SimBroker& broker) {
-  store::FakeDisk image = broker.disk();
-  image.end_process(0);
-  const auto seen = store::inspect(image, broker.store_id());
-  return seen.ok() && !seen->replicas.empty();
+  const auto seen = inspect_copy_of_disk(broker);
+  return seen.ok() && seen->is_replayable;
 }
 
 void SimCluster::expect_redundancy() {

@@ -111,6 +111,24 @@ TEST(Inspect, NamesFilePositionAndIndexOfADamagedEntry) {
   EXPECT_EQ(inspected->replicas[1].batches, 1u);
 }
 
+TEST(Inspect, ReportsAJournalAsReplayableExactlyIfTheStoreOpens) {
+  Stopped stopped;
+  std::string path;
+  const uint64_t end = last_round(stopped.disk, &path).position;
+  std::set<bool> outcomes;
+  for (uint64_t at = 0; at < end; at += 512) {
+    FakeDisk disk = stopped.disk;
+    for (uint64_t byte = at; byte < end; byte += 7) disk.flip(path, byte);
+
+    const auto inspected = inspect(disk, test_store_id());
+
+    if (!inspected.ok()) continue;
+    EXPECT_EQ(inspected->is_replayable, ModelledStore(disk, small_journal()).open(6).ok()) << at;
+    outcomes.insert(inspected->is_replayable);
+  }
+  EXPECT_EQ(outcomes.size(), 2u);
+}
+
 TEST(Inspect, CountsATornLastRoundAsTornAndNotAsDamage) {
   Stopped stopped;
   std::string path;
