@@ -231,6 +231,7 @@ add_executable(strandlogd
   daemon/cached_pid.cc
   daemon/daemon_options.cc
   daemon/directory_labels.cc
+  daemon/heap_trimmer.cc
   daemon/job_threads.cc
   daemon/kafka_listeners.cc
   daemon/lost_space.cc

@@ -20,6 +20,7 @@
 #include "broker/common/counters.h"
 #include "broker/daemon/bucket_threads.h"
 #include "broker/daemon/directory_labels.h"
+#include "broker/daemon/heap_trimmer.h"
 #include "broker/daemon/lost_space.h"
 #include "broker/daemon/ports.h"
 #include "broker/daemon/runtime_settings.h"
@@ -182,8 +183,8 @@ void allow_many_files() {
 
 // Requests and frames are allocated and freed at the rate of the traffic. With glibc's thresholds,
 // the kernel would take their pages back, and clear them again for the next ones.
-// Each arena then stays at its own peak. So there are only about as many as busy threads, and not
-// one for each of the dozens of threads that mostly wait.
+// Each arena then stays at its own peak until HeapTrimmer runs. So there are only about as many as
+// busy threads, and not one for each of the dozens of threads that mostly wait.
 void keep_freed_memory(const BrokerConfig& config) {
   const uint32_t arenas = std::max(4U, 2 + config.worker_threads + config.network_threads);
   mallopt(M_ARENA_MAX, static_cast<int>(arenas));
@@ -318,6 +319,7 @@ int run(const std::vector<std::string>& arguments, const OptionValues& values,
   sigprocmask(SIG_BLOCK, &stop_signals, nullptr);  // before any thread: all inherit it
   signal(SIGPIPE, SIG_IGN);
   log_in_background();
+  const HeapTrimmer heap_trimmer;
   umask(077);  // RocksDB asks for 0644
   int signals = signalfd(-1, &stop_signals, SFD_NONBLOCK | SFD_CLOEXEC);
 

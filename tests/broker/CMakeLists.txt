@@ -39,6 +39,8 @@ strandlog_test(broker_test
     coordinator/groups_test.cc
     coordinator/transaction_rules_test.cc
     coordinator/offset_records_test.cc
+    daemon/heap_trimmer_test.cc
+    ${PROJECT_SOURCE_DIR}/broker/daemon/heap_trimmer.cc
     kafka/fetch_session_test.cc
     kafka/late_requests_test.cc
     partition/batch_scan_test.cc
