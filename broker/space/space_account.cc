@@ -10,7 +10,8 @@ namespace strandlog::broker {
 namespace {
 constexpr int64_t kUpdateAccountMs = 50;
 constexpr int64_t kCountLogsMs = 1000;
-constexpr size_t kMaxOwnClaims = 1000;  // further copies wait for their turn
+constexpr int64_t kLogsCountedPerMs = 10;  // on average: a count walks all replicas
+constexpr size_t kMaxOwnClaims = 1000;     // further copies wait for their turn
 
 bool is_for_compaction(const wire::SpaceClaim& claim) {
   return claim.purpose == SpacePurpose::kCompaction;
@@ -52,7 +53,8 @@ void SpaceAccount::update() {
   report.verdicts = received_claims(report.claims);
   // What a copy has written moves from its reservation to `used`, so both are taken together.
   if (turn_.now >= next_count_ || !std::ranges::all_of(report.verdicts, is_for_compaction)) {
-    next_count_ = turn_.now.plus_ms(kCountLogsMs);
+    next_count_ =
+        turn_.now.plus_ms(std::max(kCountLogsMs, std::ssize(replicas_.all()) / kLogsCountedPerMs));
     used_ = 0;
     for (const auto& [uid, replica] : replicas_.all()) used_ += replica.stored->bytes;
   }
