@@ -1,4 +1,4 @@
-// HeapTrimmer: returns the free pages of the heap to the system at an interval.
+// HeapTrimmer: lets malloc keep freed memory, and returns it to the system at an interval.
 #pragma once
 
 #include <chrono>
@@ -7,8 +7,12 @@
 
 namespace strandlog::broker {
 
-/// glibc shrinks an arena only from its end. Without this, a few long-lived allocations keep the
-/// pages of every burst resident, and the process grows with each new peak.
+/// Requests and frames are allocated and freed at the rate of the traffic. With glibc's thresholds,
+/// the kernel would take their pages back, and clear them again for the next ones. With higher
+/// thresholds alone, each arena would stay at its peak, and the process would grow with each new
+/// one.
+///
+/// The thresholds belong to the process, so it has at most one HeapTrimmer.
 class HeapTrimmer {
  public:
   /// A trim locks one arena at a time, and pages that are used again must be cleared again.

@@ -181,15 +181,11 @@ void allow_many_files() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// Requests and frames are allocated and freed at the rate of the traffic. With glibc's thresholds,
-// the kernel would take their pages back, and clear them again for the next ones.
-// Each arena then stays at its own peak until HeapTrimmer runs. So there are only about as many as
-// busy threads, and not one for each of the dozens of threads that mostly wait.
-void keep_freed_memory(const BrokerConfig& config) {
+// Each arena keeps free memory (see HeapTrimmer). So there are only about as many as busy threads,
+// and not one for each of the dozens of threads that mostly wait.
+void limit_malloc_arenas(const BrokerConfig& config) {
   const uint32_t arenas = std::max(4U, 2 + config.worker_threads + config.network_threads);
   mallopt(M_ARENA_MAX, static_cast<int>(arenas));
-  mallopt(M_MMAP_THRESHOLD, 4 << 20);
-  mallopt(M_TRIM_THRESHOLD, 16 << 20);
 }
 
 Result<void> listen_for_http(http::Port& port, const Settings& settings) {
@@ -310,7 +306,7 @@ bool set_aside(const Settings& settings, const Error& why, Events& told) {
 int run(const std::vector<std::string>& arguments, const OptionValues& values,
         const Settings& settings, SecurityFiles* files, TokenKeys* tokens) {
   allow_many_files();
-  keep_freed_memory(settings.broker);
+  limit_malloc_arenas(settings.broker);
   sigset_t stop_signals;
   sigemptyset(&stop_signals);
   sigaddset(&stop_signals, SIGTERM);

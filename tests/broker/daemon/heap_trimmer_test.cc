@@ -13,30 +13,60 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr size_t kBlockBytes = 64 << 10;  // below the threshold for mmap
+
 int64_t resident_mib() {
   int64_t size_pages = 0, resident_pages = 0;
   std::ifstream("/proc/self/statm") >> size_pages >> resident_pages;
   return resident_pages * ::sysconf(_SC_PAGESIZE) >> 20;
 }
 
-TEST(HeapTrimmer, ReturnsFreePagesBetweenLiveAllocations) {
+std::vector<std::string> allocate_mib(size_t mib) {
+  return {(mib << 20) / kBlockBytes, std::string(kBlockBytes, 'x')};
+}
+
+// Keeps allocating and freeing a little, as a broker's threads do.
+bool shrinks_below(int64_t mib) {
+  const auto deadline = std::chrono::steady_clock::now() + 30s;
+  while (resident_mib() >= mib) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
+    const auto traffic = allocate_mib(1);
+    std::this_thread::sleep_for(1ms);
+  }
+  return true;
+}
+
+class HeapTrimmerTest : public testing::Test {
+ protected:
+  void SetUp() override {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-  GTEST_SKIP() << "sanitizers replace malloc";
+    GTEST_SKIP() << "sanitizers replace malloc";
 #endif
-  // 64 MiB in blocks below malloc's threshold for mmap. One block in 32 stays.
-  std::vector<std::string> blocks(1024, std::string(64 << 10, 'x'));
+  }
+};
+
+TEST_F(HeapTrimmerTest, ReturnsFreePagesBetweenLiveAllocations) {
+  std::vector<std::string> blocks = allocate_mib(64);
   for (size_t i = 0; i < blocks.size(); ++i) {
     if (i % 32 != 31) std::string().swap(blocks[i]);
   }
   const int64_t untrimmed = resident_mib();
-  const auto has_shrunk = [untrimmed] { return resident_mib() < untrimmed - 32; };
 
-  const HeapTrimmer trimmer(1ms);
-  const auto deadline = std::chrono::steady_clock::now() + 30s;
-  while (!has_shrunk() && std::chrono::steady_clock::now() < deadline)
-    std::this_thread::sleep_for(1ms);
+  const HeapTrimmer trimmer(30ms);
 
-  EXPECT_TRUE(has_shrunk()) << resident_mib() << " of " << untrimmed << " MiB are resident";
+  EXPECT_TRUE(shrinks_below(untrimmed - 32));
+}
+
+TEST_F(HeapTrimmerTest, ReturnsTheFreeEndOfAnotherThreadsArena) {
+  const HeapTrimmer trimmer(30ms);
+  std::thread([] {
+    std::vector<std::string> burst = allocate_mib(12);  // below the threshold for trimming
+    const int64_t peak = resident_mib();
+
+    burst.clear();
+
+    EXPECT_TRUE(shrinks_below(peak - 6));
+  }).join();
 }
 
 }  // namespace
