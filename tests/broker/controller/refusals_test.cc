@@ -16,6 +16,15 @@ int64_t minutes_until_it_may_be_tried(const Refusals& refusals, Time now) {
   return minutes;
 }
 
+// Each attempt begins when the last pause has ended. Returns the time of the last failure.
+Time fail_repeatedly(Refusals& refusals, Time now, int attempts) {
+  for (int i = 0; i < attempts; ++i) {
+    while (refusals.holds(now, kBroker)) now = now.plus_ms(1'000);
+    refusals.add(now, kNewcomer, kBroker);
+  }
+  return now;
+}
+
 TEST(Refusals, WhereNothingWasGivenUpNothingIsHeldBack) {
   Refusals refusals;
   refusals.look(Time{}, {kNewcomer});
@@ -33,8 +42,23 @@ TEST(Refusals, ShortCopiesAreRepeatedAfterSecondsThenMinutes) {
   EXPECT_FALSE(refusals.holds(now.plus_ms(5'000), kBroker));
   EXPECT_FALSE(refusals.holds(now, BrokerId{5}));
 
-  for (int i = 0; i < 20; ++i) refusals.add(now, kNewcomer, kBroker);
+  now = fail_repeatedly(refusals, now, 20);
   EXPECT_EQ(minutes_until_it_may_be_tried(refusals, now), 10);
+}
+
+TEST(Refusals, CopiesThatFailTogetherCountAsOneAttempt) {
+  Refusals refusals;
+  Time now{};
+  for (const int64_t pause_ms : {5'000, 10'000}) {
+    for (uint64_t copy = 1; copy <= 4; ++copy) {
+      now = now.plus_ms(100);
+      refusals.add(now, Uid{copy}, kBroker);
+    }
+
+    EXPECT_TRUE(refusals.holds(now.plus_ms(pause_ms - 1), kBroker));
+    now = now.plus_ms(pause_ms);
+    EXPECT_FALSE(refusals.holds(now, kBroker));
+  }
 }
 
 TEST(Refusals, APauseIsFourTimesAsLongAsTheCopyThatWasInVain) {
@@ -68,7 +92,7 @@ TEST(Refusals, NoPauseIsLongerThanSixHours) {
 TEST(Refusals, ARefusalIsForgottenWhenNothingCameForLong) {
   Refusals refusals;
   Time now{};
-  for (int i = 0; i < 20; ++i) refusals.add(now, kNewcomer, kBroker);
+  now = fail_repeatedly(refusals, now, 20);
   now = now.plus_ms(30 * kMinute);
   refusals.look(now, {});
 
