@@ -1,3 +1,4 @@
+// HeapTrimmer returns freed memory to the system, wherever it lies in an arena.
 #include "broker/daemon/heap_trimmer.h"
 
 #include <gtest/gtest.h>
