@@ -22,11 +22,13 @@ void Refusals::look(Time now, const std::set<Uid>& newcomers) {
 
 void Refusals::add(Time now, Uid newcomer, BrokerId broker) {
   // Copies that ran together also fail together. Only a failure after the pause is a new attempt.
-  const int64_t factor = holds(now, broker) ? 1 : 2;
+  const bool is_new_attempt = !holds(now, broker);
   Refusal& last = refusals_[broker];
   auto since = coming_.find(newcomer);
   const int64_t copied_ms = since == coming_.end() ? 0 : (now.us - since->second.us) / 1000;
-  const int64_t longer_ms = std::clamp(factor * last.pause_ms, kFirstPauseMs, kLongestPauseMs);
+  const int64_t longer_ms = is_new_attempt
+                                ? std::clamp(2 * last.pause_ms, kFirstPauseMs, kLongestPauseMs)
+                                : last.pause_ms;
   last = {now, std::min(std::max(longer_ms, kPausePerCopy * copied_ms), kLongestOfAllMs)};
 }
 

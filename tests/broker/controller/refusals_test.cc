@@ -80,6 +80,17 @@ TEST(Refusals, APauseIsFourTimesAsLongAsTheCopyThatWasInVain) {
   }
 }
 
+TEST(Refusals, AShortCopyDoesNotShortenThePauseAfterALongOne) {
+  Refusals refusals;
+  refusals.look(Time{}, {kNewcomer});
+  const Time now = Time{}.plus_ms(33 * kMinute);
+  refusals.add(now, kNewcomer, kBroker);
+
+  refusals.add(now, Uid{10}, kBroker);
+
+  EXPECT_EQ(minutes_until_it_may_be_tried(refusals, now), 4 * 33);
+}
+
 TEST(Refusals, NoPauseIsLongerThanSixHours) {
   Refusals refusals;
   refusals.look(Time{}, {kNewcomer});
