@@ -25,6 +25,28 @@ class SpaceAccountTest : public BrokerOne {
     account_.update();
     return reservation_of(catalog_, health_, BrokerId{1}, Uid{replica}, is_for_compaction);
   }
+  uint64_t used_after(int64_t ms) {
+    turn_.now = turn_.now.plus_ms(ms);
+    account_.update();
+    return health_.space(BrokerId{1})->used;
+  }
+  void add_replicas(uint64_t count) {
+    for (uint64_t n = 0; n < count; ++n) {
+      store::ReplicaSpec spec{Uid{1000 + n}, {}, spec_.topic, "t", 0, 0};
+      store_le(spec.group.bytes.data() + 8, spec.uid.value);
+      wire::Configuration members;
+      members.voters.push_back({spec.uid, BrokerId{1}, store_of(1)});
+      store_->make(spec, wire::encode(members));
+      replicas_.open(spec.uid, true);
+    }
+    write();
+  }
+  /// Returns the bytes that the log grew by. The replica must be the leader.
+  uint64_t append_entry() {
+    EXPECT_TRUE(replicas_.propose(replica(), EntryKind::kNoop, 0, ByteView(), 0).ok());
+    write();
+    return kEntryHeaderBytes;
+  }
 
   SpaceAccount account_{config_, self_,    turn_,   *store_, replicas_,
                         peers_,  catalog_, health_, metrics_};
@@ -57,6 +79,31 @@ TEST_F(SpaceAccountTest, CompactionNeedsRoomOnTheDiskAlone) {
   claim(3, 21, SpacePurpose::kCompaction, 300);
   EXPECT_EQ(verdict(20, true), Reservation::kGranted);
   EXPECT_EQ(verdict(21, true), Reservation::kRefused);
+}
+
+TEST_F(SpaceAccountTest, CountsTheLogsOnceASecond) {
+  elect();
+  const uint64_t before = used_after(0);
+  const uint64_t added = append_entry();
+  EXPECT_EQ(used_after(900), before);
+  EXPECT_EQ(used_after(100), before + added);
+}
+
+TEST_F(SpaceAccountTest, CountsVeryManyLogsLessOften) {
+  elect();
+  add_replicas(12'000);
+  const uint64_t before = used_after(0);
+  const uint64_t added = append_entry();
+  EXPECT_EQ(used_after(1100), before);
+  EXPECT_EQ(used_after(100), before + added);
+}
+
+TEST_F(SpaceAccountTest, CountsTheLogsBeforeItDecidesOnACopy) {
+  elect();
+  const uint64_t before = used_after(0);
+  const uint64_t added = append_entry();
+  claim(2, 20, SpacePurpose::kMove, 1);
+  EXPECT_EQ(used_after(1), before + added);
 }
 
 }  // namespace
