@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/endian.h"
 #include "tests/broker/broker_one.h"
 
 namespace strandlog::broker {
