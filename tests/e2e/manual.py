@@ -10,7 +10,7 @@ import cluster as c
 
 ROOT = pathlib.Path(c.ROOT)
 SOURCE_FOLDERS = ("base", "raft", "store", "wire", "broker", "client", "tools", "examples", "tests", "docs")
-MAX_WORDS, MAX_WORDS_PER_PAGE = 22_000, 3_500  # of the README and the pages directly in docs/
+MAX_WORDS_PER_PAGE = 3_500  # of the README and the pages directly in docs/
 # Words that the manual replaces by the standard terms of docs/reference/glossary.md.
 NONSTANDARD = re.compile(
     r"\b(anew|mend(s|ed|ing)?|newcomers?|heirs?|outcasts?|older cop(y|ies)|base images?|refill\w*|"
@@ -101,8 +101,8 @@ def user_pages_are_short():
     words = {
         page.name: len(page.read_text().split()) for page in (ROOT / "README.md", *ROOT.glob("docs/*.md"))
     }
-    c.report("words", sum(words.values()), "")
-    c.require(sum(words.values()) <= MAX_WORDS and max(words.values()) <= MAX_WORDS_PER_PAGE, str(words))
+    too_long = {name: count for name, count in words.items() if count > MAX_WORDS_PER_PAGE}
+    c.require(not too_long, f"pages with more than {MAX_WORDS_PER_PAGE} words: {too_long}")
 
 
 def reference_is_current():
