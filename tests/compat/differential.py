@@ -5,7 +5,7 @@
 
 Every valid request goes out in every version. Then each of its fields gets other values, one at a
 time, in the newest version and in one that the seed chooses; a flag in all. Every difference must be a
-row of the table in docs/KAFKA.md, and every row must occur.
+row of the table in docs/reference/kafka-clients.md, and every row must occur.
 """
 
 import argparse
@@ -145,7 +145,7 @@ def compare(both, apis, seed):
 
 def listed_differences():
     """Rows of (APIs, fields of the request, fields of the response). An empty cell matches anything."""
-    page = pathlib.Path(c.ROOT, "docs/KAFKA.md").read_text()
+    page = pathlib.Path(c.ROOT, "docs/reference/kafka-clients.md").read_text()
     section = page.split("### Responses that differ")[1].split("\n#")[0]
     rows = [line.split("|")[1:4] for line in section.splitlines() if line.startswith("| ")][1:]
     return [
