@@ -23,19 +23,11 @@ add_executable(bank_worker bank_worker.cc)
 target_link_libraries(bank_worker PRIVATE strandlog_flags client)
 add_executable(queue_worker queue_worker.cc)
 target_link_libraries(queue_worker PRIVATE strandlog_flags client)
-set(port 11900)
 foreach(row ${rows})
-  if(port GREATER 17010 AND port LESS 17600)
-    set(port 17600)  # e2e_manual runs the README's commands, whose brokers listen from 17400 on
-  endif()
-  math(EXPR next "${port} + 390")
-  if(next GREATER 32768)
-    message(FATAL_ERROR "The ports of e2e_${row} reach those of outgoing connections")
-  endif()
   # This Python has Debian's Kafka clients and Selenium.
   add_test(NAME e2e_${row} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
   set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77
-    ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR};E2E_PORTS=${port}-${next}")
+    ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR}")
   set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_CORPUS_CACHE=${CMAKE_CURRENT_BINARY_DIR}/corpus)
   if(STRANDLOG_SANITIZE STREQUAL "thread")
     # Each client spends about a second reading symbols, to match libzmq's suppression.
@@ -45,7 +37,6 @@ foreach(row ${rows})
     # tools/test allows four of these at once. They start before the tests that fill the gaps.
     set_tests_properties(e2e_${row} PROPERTIES RESOURCE_GROUPS clusters:1 COST 2000)
   endif()
-  set(port ${next})
 endforeach()
 
 if(NOT STRANDLOG_SANITIZE)

@@ -7,10 +7,8 @@ directory and on 127.0.0.1.
 import glob
 import json
 import os
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -18,13 +16,13 @@ import time
 import traceback
 
 import corpus_cache
+import ports
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.environ.get("STRANDLOG_BIN", os.path.join(ROOT, "build"))
 MEGABYTES = int(os.environ.get("E2E_MEGABYTES", "64"))
 SECONDS = float(os.environ.get("E2E_SECONDS", "15"))
 DEADLINE = 120.0
-FIRST_PORT, LAST_PORT = map(int, os.environ.get("E2E_PORTS", "18000-30000").split("-"))
 POLL = os.environ.get("E2E_POLL_TIMEOUT", "1s")  # of one request in a polling loop
 EXIT_SKIPPED = 77  # what ctest takes for a test that could not be run
 SANITIZERS = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "WARNING: ThreadSanitizer",
@@ -77,23 +75,8 @@ def wait_for(what, condition, deadline=DEADLINE, limit=None, began=None, quietly
 
 
 def free_port_base(brokers):
-    for _ in range(1000):
-        base = random.randrange(FIRST_PORT, LAST_PORT - 190, 10)
-        ports = [base + lane + 10 * i for lane in (0, 1, 2, 100) for i in range(brokers)]
-        sockets = []
-        try:
-            for port in ports:
-                s = socket.socket()
-                s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # as the brokers' own
-                sockets.append(s)
-                s.bind(("127.0.0.1", port))
-            return base
-        except OSError:
-            continue
-        finally:
-            for s in sockets:
-                s.close()
-    raise Failed(f"no free ports between {FIRST_PORT} and {LAST_PORT}")
+    require(100 + 10 * brokers <= ports.BLOCK_PORTS, f"a block of ports is too small for {brokers} brokers")
+    return wait_for("a block of ports is free", ports.lease, quietly=True)
 
 
 class Cluster:
@@ -144,6 +127,7 @@ class Cluster:
         """Removes the directory, or shows where it is and how the logs end."""
         for process in self.started:
             process.kill()  # does nothing to who has ended
+        ports.release(self.base)
         interrupted = isinstance(error, (KeyboardInterrupt, SystemExit))  # nobody will look at it
         if error is None:
             self.require_no_sanitizer_report()
