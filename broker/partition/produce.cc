@@ -155,7 +155,9 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
                                                         const std::vector<Bytes>& frames,
                                                         size_t first) {
   unpacked_before_item_ = unpacked_;
-  BatchRule rule{.max_bytes = config_.max_message_bytes, .compares_crcs = !item.may_encode_again};
+  BatchRule rule{.max_bytes = config_.max_message_bytes,
+                 .compares_crcs = !item.may_encode_again,
+                 .accepts_append_time_mark = !item.may_encode_again};
   if (const CatalogTopic* topic = catalog_.topic(replica.spec.topic)) {
     const SettingMap settings = catalog_.settings_of(*topic, config_.id);
     rule.max_bytes = max_message_bytes_of(settings).value_or(config_.max_message_bytes);
@@ -173,7 +175,8 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
 // Lookups by time rely on the highest timestamp in the header.
 Result<void> Produce::prepare(const Replica& replica, const BatchHeader& header,
                               const BatchRule& rule, Batch& batch) {
-  if (!rule.uses_append_time && (header.attributes & BatchHeader::kLogAppendTime) != 0)
+  if (!rule.uses_append_time && !rule.accepts_append_time_mark &&
+      (header.attributes & BatchHeader::kLogAppendTime) != 0)
     return Error{Code::kCorruptBatch, "only the broker can mark a batch as LogAppendTime"};
   ASSIGN(int64_t timestamp_ms, check_records(header, batch.bytes, rule.records));
   if (rule.uses_append_time) {

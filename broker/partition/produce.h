@@ -124,6 +124,8 @@ class Produce {
     RecordRule records = {};
     bool uses_append_time = false;
     bool compares_crcs = true;
+    /// Wire version 1 lets a producer mark its batch as LogAppendTime. Kafka does not.
+    bool accepts_append_time_mark = true;
   };
   /// An item whose batch does not fit what this leader has.
   struct Doubted {

@@ -419,11 +419,6 @@ TEST_F(ProduceTest, AStoredBatchPassesALimitThatWasLoweredSince) {
   EXPECT_EQ(outcome(), "too-large");
 }
 
-TEST_F(ProduceTest, AProducerCannotClaimTheBrokersTime) {
-  send_numbered(1, {Bytes::take(with_max_timestamp(numbered(0), 5, true))});
-  EXPECT_EQ(outcome(), "corrupt-batch");
-}
-
 TEST_F(ProduceTest, AWrongHighestTimestampIsCorrected) {
   send_numbered(1, {Bytes::take(with_max_timestamp(numbered(0), 5, false))});
   EXPECT_EQ(outcome(), "0");
@@ -431,6 +426,15 @@ TEST_F(ProduceTest, AWrongHighestTimestampIsCorrected) {
   ASSERT_TRUE(store_->read({kAlone, Offset{0}, Index{UINT64_MAX}}, 1, read).value());
   const ByteView stored = read.pieces.at(0).view().subspan(kEntryHeaderBytes);
   EXPECT_EQ(decode_batch_header(stored)->max_timestamp_ms, 0);
+}
+
+TEST_F(ProduceTest, OnlyKafkaProducersCannotMarkABatchAsLogAppendTime) {
+  const Bytes marked = Bytes::take(with_max_timestamp(numbered(0), 5, true));
+
+  send_numbered(1, {marked}, true);
+  EXPECT_EQ(outcome(), "corrupt-batch");
+  send_numbered(2, {marked});
+  EXPECT_EQ(outcome(), "0");
 }
 
 }  // namespace
