@@ -72,6 +72,8 @@ ClassicGroup* Groups::find_classic(const std::string& name, bool creates, ErrorC
 
 void Groups::handle(const kafka::JoinGroupRequest& request, const KafkaClient& client,
                     KafkaReply<kafka::JoinGroupRequest> reply) {
+  if (request.group.empty())
+    return reply({.error = ErrorCode::kInvalidGroupId, .member_id = request.member_id});
   if (request.session_timeout_ms < config_.kafka.min_session_ms ||
       request.session_timeout_ms > config_.kafka.max_session_ms) {
     return reply({.error = ErrorCode::kInvalidSessionTimeout});
