@@ -4,6 +4,7 @@
 
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
+#include "broker/common/broker_settings.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/topic_config_table.h"
 
@@ -38,9 +39,15 @@ Result<void> check_config(EntityKind kind, const std::string& name, const std::s
     return check_topic_settings({{std::string(for_topics->name), value}});
   const DynamicConfig* row = find_dynamic_config(kind, name);
   if (!row && kind == EntityKind::kBroker) {
-    return Error{Code::kUnsupported, name +
-                                         " is not dynamic: change the setting in each broker's "
-                                         "file, and send the broker SIGHUP or restart it"};
+    const auto& settings = broker_settings();
+    const auto setting = std::ranges::find_if(settings, [&](const BrokerSetting& one) {
+      return one.option.name == name || (!name.empty() && one.kafka.name == name);
+    });
+    if (setting == settings.end())
+      return Error{Code::kUnsupported, name + " is not a setting of Strandlog"};
+    return Error{Code::kUnsupported,
+                 name + " is not dynamic: change " + std::string(setting->option.name) +
+                     " in each broker's file, and send the broker SIGHUP or restart it"};
   }
   if (!row) return Error{Code::kInvalidArgument, name + " is not supported"};
   return check_dynamic_value(*row, value);
