@@ -42,7 +42,17 @@ void Group::Impl::hurry_timer() {
   timeout_ticks_ = std::min(timeout_ticks_, timer_ticks_ + static_cast<uint32_t>(delay));
 }
 
+void Group::Impl::campaign_first() {
+  if (term() != Term{}) return;
+  eager_ticks_ = config_.election_ticks;
+  campaign(false);
+}
+
 void Group::Impl::tick_election() {
+  if (eager_ticks_ > 0 && term() == Term{}) {
+    --eager_ticks_;
+    return campaign(false);
+  }
   ++timer_ticks_;
   // Nobody else could be heard from; but a campaign whose vote is being written goes on.
   const bool at_once = is_sole_voter() && std::holds_alternative<Follower>(role_);

@@ -195,6 +195,7 @@ void Group::read_index(uint64_t token) { impl_->read_index(token); }
 Result<void> Group::transfer_to(Uid target) { return impl_->transfer_to(target); }
 void Group::peer_down(BrokerId broker) { impl_->peer_down(broker); }
 void Group::peer_up(BrokerId broker, bool new_boot) { impl_->peer_up(broker, new_boot); }
+void Group::campaign_first() { impl_->campaign_first(); }
 void Group::wake() { impl_->wake(); }
 void Group::set_active(bool active) { impl_->set_active(active); }
 void Group::go_on_with(const std::vector<Member>& left) { impl_->go_on_with(left); }

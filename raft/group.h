@@ -194,6 +194,9 @@ class Group {
   void wake();
   /// While false: neither campaigns nor votes nor acks (creation not yet confirmed). True at first.
   void set_active(bool active);
+  /// For the preferred leader of a new group, which has no leader to wait for: campaigns now, and
+  /// at each tick of one election timeout, because the other voters may not be active yet.
+  void campaign_first();
   /// An operator's last resort where a majority is gone for good: only these members are left, and
   /// count from now on. All of them together elect the one whose log reaches furthest; it marks the
   /// loss in the log and makes a configuration of them. The caller vouches that none of the others

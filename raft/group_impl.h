@@ -82,6 +82,8 @@ class Group::Impl {
   Status status() const;
   // invariants.cc
   std::vector<std::string> broken_invariants() const;
+  // election.cc
+  void campaign_first();
   // step.cc: the term rule and the dispatch.
   void step(const Message& message);
   // change.cc
@@ -227,6 +229,7 @@ class Group::Impl {
   uint32_t vain_terms_ = 0;   ///< begun since a leader was known
   uint32_t timer_ticks_ = 0;  ///< election timer; stands still in a leader
   uint32_t timeout_ticks_ = 0;
+  uint32_t eager_ticks_ = 0;  ///< left of campaign_first()
   Index taken_commit_;
   Output out_;
 };

@@ -142,6 +142,7 @@ void ReplicaLifecycle::reconcile_replica(const store::ReplicaSpec& spec,
   if (found->second.life == store::Life::kMade && may_speak && !found->second.fault) {
     store_.set_life(spec.uid, store::Life::kLive);
     replicas_.activate(spec.uid);
+    if (partition.replicas.front().uid == spec.uid) replicas_.campaign_first(spec.uid);
   }
 }
 

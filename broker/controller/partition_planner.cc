@@ -34,6 +34,20 @@ std::map<BrokerId, std::string> PartitionPlanner::racks() const {
   return racks;
 }
 
+std::map<BrokerId, uint64_t> PartitionPlanner::leader_counts() const {
+  std::map<BrokerId, uint64_t> counts;
+  for (const auto& [id, topic] : catalog_.topics()) {
+    for (const CatalogPartition& partition : topic.partitions) {
+      if (const wire::LeaderNotice* leader = locator_.leader_of(partition.group)) {
+        ++counts[leader->broker];
+      } else if (!partition.replicas.empty()) {
+        ++counts[partition.replicas.front().broker];
+      }
+    }
+  }
+  return counts;
+}
+
 // One partition on these brokers under uids from `uid` on.
 wire::catalog::CreateTopic::Partition PartitionPlanner::numbered(
     const std::vector<BrokerId>& chosen, Uid uid, uint64_t creation) {
@@ -79,7 +93,8 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::pla
                                   " brokers that are reachable now, out of " +
                                   std::to_string(active) + ": retry when the others are back"};
   }
-  ASSIGN(auto places, place(live, count, at_first, racks()));
+  const auto leaders = at_first > 1 ? leader_counts() : std::map<BrokerId, uint64_t>();
+  ASSIGN(auto places, place(live, count, at_first, racks(), leaders));
   return number_all(places, copies);
 }
 

@@ -7,6 +7,7 @@
 #include "base/env.h"
 #include "broker/catalog/catalog.h"
 #include "broker/common/config.h"
+#include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
 
 namespace strandlog::broker {
@@ -16,8 +17,8 @@ namespace strandlog::broker {
 class PartitionPlanner {
  public:
   PartitionPlanner(const BrokerConfig& config, Random& random, const Catalog& catalog,
-                   const PeerHealth& health)
-      : config_(config), random_(random), catalog_(catalog), health_(health) {}
+                   const PeerHealth& health, const PartitionLocator& locator)
+      : config_(config), random_(random), catalog_(catalog), health_(health), locator_(locator) {}
 
   /// The brokers that accept replicas, each with the number of replicas that it has.
   std::map<BrokerId, uint64_t> live_brokers() const;
@@ -35,6 +36,8 @@ class PartitionPlanner {
       const wire::ReplicaAssignments& assignments);
 
  private:
+  /// A partition without a leader counts for its preferred one.
+  std::map<BrokerId, uint64_t> leader_counts() const;
   Result<void> check_partition_limit(size_t count) const;
   std::vector<wire::catalog::CreateTopic::Partition> number_all(
       const wire::ReplicaAssignments& places, uint32_t copies);
@@ -43,6 +46,7 @@ class PartitionPlanner {
   Random& random_;
   const Catalog& catalog_;
   const PeerHealth& health_;
+  const PartitionLocator& locator_;
 };
 
 }  // namespace strandlog::broker

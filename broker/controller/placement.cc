@@ -22,7 +22,8 @@ void alternate_racks(std::vector<BrokerId>& order, const std::map<BrokerId, std:
 
 Result<std::vector<std::vector<BrokerId>>> place(std::map<BrokerId, uint64_t> load,
                                                  uint32_t partitions, uint32_t replication,
-                                                 const std::map<BrokerId, std::string>& racks) {
+                                                 const std::map<BrokerId, std::string>& racks,
+                                                 std::map<BrokerId, uint64_t> leaders) {
   if (replication == 0 || replication > load.size()) {
     return Error{
         Code::kInvalidArgument,
@@ -40,7 +41,7 @@ Result<std::vector<std::vector<BrokerId>>> place(std::map<BrokerId, uint64_t> lo
     if (!racks.empty()) alternate_racks(order, racks);
     order.resize(replication);
     auto first = std::min_element(order.begin(), order.end(), [&](BrokerId a, BrokerId b) {
-      return preferred[a] < preferred[b];
+      return std::pair(preferred[a], leaders[a]) < std::pair(preferred[b], leaders[b]);
     });
     std::iter_swap(order.begin(), first);
     ++preferred[order.front()];

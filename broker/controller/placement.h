@@ -13,10 +13,12 @@ namespace strandlog::broker {
 /// For each partition, `replication` distinct brokers out of `load` (broker → replicas it has
 /// now), in as many different `racks` as possible and
 /// otherwise the least loaded first; the first one of each partition is its preferred leader
-/// and these rotate. kInvalidArgument with both numbers when there are too few brokers.
+/// and these rotate, beginning with the brokers that have the fewest `leaders`.
+/// kInvalidArgument with both numbers when there are too few brokers.
 Result<std::vector<std::vector<BrokerId>>> place(std::map<BrokerId, uint64_t> load,
                                                  uint32_t partitions, uint32_t replication,
-                                                 const std::map<BrokerId, std::string>& racks = {});
+                                                 const std::map<BrokerId, std::string>& racks = {},
+                                                 std::map<BrokerId, uint64_t> leaders = {});
 
 /// With how many replicas a partition begins that is to have `copies` where so many brokers take
 /// one: with one on each of them, if that is a majority of `copies`; what is acknowledged is then

@@ -72,6 +72,13 @@ void Replicas::activate(Uid uid) {
   if (replica && replica->group) replica->group->set_active(!replica->is_held);
 }
 
+void Replicas::campaign_first(Uid uid) {
+  Replica* replica = find(uid);
+  if (!replica || !replica->group) return;
+  replica->group->campaign_first();
+  host_.touch(uid);
+}
+
 void Replicas::set_held(Uid uid, bool is_held) {
   Replica* replica = find(uid);
   if (!replica || !replica->group) return;

@@ -127,6 +127,8 @@ class Replicas {
   /// Starts the raft group of a replica that the store holds. `active`: it may vote and ack.
   void open(Uid uid, bool active);
   void activate(Uid uid);
+  /// As raft::Group::campaign_first().
+  void campaign_first(Uid uid);
   /// While held, the replica neither votes nor acknowledges, whether it is active or not.
   void set_held(Uid uid, bool is_held);
   /// Stops the group; the store's part is the caller's.

@@ -238,5 +238,21 @@ TEST(Balance, TheReplicationFactorRisesAndFalls) {
   });
 }
 
+TEST(Balance, NewTopicsBeginWithEvenLeadersAndWaitForNoTimer) {
+  Story story;
+  std::map<size_t, int> leaders;
+  ++leaders[story.leader(0)];
+  ++leaders[story.leader(1)];
+  for (int i = 0; i < 16; ++i) {
+    const std::string name = "new" + std::to_string(i);
+    const Time began = story.cluster.schedule().now();
+    story.cluster.create_topic(name, {1, 3});
+    EXPECT_LT(story.cluster.schedule().now().us - began.us, 600'000);
+    ++leaders[static_cast<size_t>(
+        story.cluster.admin().describe_topic(name)->partitions.at(0).leader.value())];
+  }
+  EXPECT_EQ(leaders, (std::map<size_t, int>{{1, 6}, {2, 6}, {3, 6}}));
+}
+
 }  // namespace
 }  // namespace strandlog::sim

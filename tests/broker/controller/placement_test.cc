@@ -68,5 +68,15 @@ TEST(Placement, UsesEveryRackBeforeOneTwice) {
   }
 }
 
+TEST(Placement, PrefersLeadersOnBrokersThatLeadLeast) {
+  const BrokerId a{1}, b{2}, c{3};
+
+  const auto places = place({{a, 0}, {b, 0}, {c, 0}}, 3, 3, {}, {{a, 9}, {b, 5}, {c, 0}});
+
+  EXPECT_EQ(places->at(0).front(), c);
+  EXPECT_EQ(places->at(1).front(), b);
+  EXPECT_EQ(places->at(2).front(), a);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
