@@ -7,6 +7,7 @@
 #include "tools/cli/admin/health.h"
 #include "tools/cli/backup/restoring.h"
 #include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/cluster_ready.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/waiting.h"
 
@@ -28,8 +29,21 @@ Result<client::Initialization> initialize(const Invocation& invocation, client::
   return client::Initialization{true, std::move(cluster)};
 }
 
+// An existing cluster may have a broker that stays down.
+Step readiness_step(client::Admin& admin, const client::Initialization& result) {
+  if (result.was_needed &&
+      !std::ranges::all_of(result.cluster.brokers, &client::BrokerDescription::alive))
+    return {false, "waiting for the brokers to reach each other"};
+  const std::string why = why_features_wait(admin, result.cluster);
+  return {why.empty(), why};
+}
+
 Result<Step> initialization_step(const Invocation& invocation, client::Admin& admin,
                                  client::Initialization& result) {
+  if (!result.cluster.cluster.empty()) {
+    ASSIGN(result.cluster, lift(admin.describe_cluster()));
+    return readiness_step(admin, result);
+  }
   auto attempt = initialize(invocation, admin);
   // Another run of this command may have been a moment earlier. The next attempt joins it.
   if (!attempt.ok() && attempt.error().code == Code::kConflict &&
@@ -37,11 +51,11 @@ Result<Step> initialization_step(const Invocation& invocation, client::Admin& ad
     attempt = initialize(invocation, admin);
   if (!attempt.ok()) return attempt.error();
   result = {result.was_needed || attempt->was_needed, std::move(attempt->cluster)};
-  return Step{result.cluster.catalog_leader != 0, "waiting for a controller"};
+  return readiness_step(admin, result);
 }
 
 OptionTable initialization_options() {
-  OptionTable options = waiting_options("wait until the brokers respond and have a controller");
+  OptionTable options = waiting_options("wait until the brokers respond and every feature works");
   options.insert(options.begin(),
                  {.name = "if-needed",
                   .type = OptionType::kBool,

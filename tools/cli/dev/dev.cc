@@ -11,6 +11,7 @@
 #include "tools/cli/dev/dev_copies.h"
 #include "tools/cli/dev/dev_settings.h"
 #include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/cluster_ready.h"
 #include "tools/cli/frame/interrupt.h"
 
 namespace strandlog::tools {
@@ -139,7 +140,7 @@ class Bringup {
               cluster->brokers.begin(), cluster->brokers.end(),
               [&](const auto& known) { return known.broker == wanted && known.alive; });
         });
-        if (all) return cluster;
+        if (all && why_features_wait(admin_, *cluster).empty()) return cluster;
       }
       TRY(still_waiting(brokers.front(), cluster.ok() ? "not yet registered with the controller"
                                                       : cluster.error().text));
