@@ -75,6 +75,7 @@ enum class Mutant {
   kRemoteLogForgetsAborts,
   kExpiryIgnoresRemoteLogs,
   kExpiryIgnoresPins,
+  kHeardMeansInSync,
 };
 
 #ifdef STRANDLOG_MUTANTS

@@ -78,9 +78,11 @@ void Host::for_groups_with(BrokerId broker, Call call) {
   }
 }
 
-void Host::heard(BrokerId broker, BootId boot, uint64_t leaderships_lost) {
+void Host::heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo) {
   Session& session = sessions_[broker];
   if (session.echo_ticks > 0 && session.boot == boot) return;
+  heard_until_[broker] = ticks_ + silence_ticks_;
+  if (!is_echo && !session.alive) return;
   const bool is_known = session.boot != BootId{};
   const bool new_boot = is_known && session.boot != boot;
   const bool begins = !session.alive || new_boot;
@@ -89,7 +91,7 @@ void Host::heard(BrokerId broker, BootId boot, uint64_t leaderships_lost) {
   const bool lost_some = leaderships_lost > lost_before;
   session = Session{.boot = boot,
                     .alive = true,
-                    .silent_ticks = 0,
+                    .silent_ticks = is_echo ? 0 : session.silent_ticks,
                     .leaderships_lost = std::max(lost_before, leaderships_lost)};
   if (begins) {
     for_groups_with(broker, [&](Group& group) { group.peer_up(broker, new_boot); });
@@ -100,6 +102,11 @@ void Host::heard(BrokerId broker, BootId boot, uint64_t leaderships_lost) {
   });
 }
 
+bool Host::is_heard(BrokerId broker) const {
+  const auto until = heard_until_.find(broker);
+  return until != heard_until_.end() && ticks_ < until->second;
+}
+
 bool Host::is_late(BrokerId broker, BootId boot, uint64_t leaderships_lost) const {
   auto session = sessions_.find(broker);
   if (session == sessions_.end()) return false;
@@ -107,6 +114,7 @@ bool Host::is_late(BrokerId broker, BootId boot, uint64_t leaderships_lost) cons
 }
 
 void Host::disconnected(BrokerId broker) {
+  heard_until_.erase(broker);
   auto session = sessions_.find(broker);
   if (session == sessions_.end() || !session->second.alive) return;
   session->second.alive = false;

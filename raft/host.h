@@ -32,7 +32,11 @@ class Host : public Liveness {
 
   /// Anything at all arrived from `broker`. `leaderships_lost` is the sender's count of step-downs:
   /// when it grew, a StepDown may have been lost and every group led there is woken.
-  void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost);
+  /// `is_echo`: it shows that the sender has received a newer message of ours. Only that begins or
+  /// extends a session, because a broker that can send but not receive replicates nothing.
+  void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo = true);
+  /// Its process runs, even if it receives nothing from here.
+  bool is_heard(BrokerId broker) const;
   /// Whether `broker` has told a higher count since, or speaks in another boot now: what came with
   /// these is late, and a silence it announces may be that of a leader which has stepped down.
   bool is_late(BrokerId broker, BootId boot, uint64_t leaderships_lost) const;
@@ -101,6 +105,7 @@ class Host : public Liveness {
   std::deque<std::pair<uint64_t, Uid>> unchecked_losses_;  ///< by tick
   uint64_t stirred_for_ = 0;  ///< leaderships_lost_ when the other leaders last spoke because of it
   std::map<BrokerId, Session> sessions_;
+  std::map<BrokerId, uint64_t> heard_until_;  ///< in ticks
   std::map<Uid, Local> groups_;
   std::unordered_map<uint64_t, Local*> by_uid_;  // order never escapes
   std::vector<Local*> touched_;

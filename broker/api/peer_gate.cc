@@ -53,7 +53,7 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   }
   std::string why;
   Peers::Verdict verdict = Peers::Verdict::kRefused;
-  bool is_heard = replicas_.alive(message.from);
+  bool is_heard = replicas_.is_heard(message.from);
   const auto level = check_feature_level(catalog_.feature_level(), message.supported_level);
   if (!level.ok()) {
     why = level.error().text + ": upgrade it";
@@ -106,7 +106,7 @@ bool PeerGate::is_doubled(const wire::PeerMessage& second) {
   const std::pair key{second.from, second.store};
   const Time now = turn_.now;
   const bool is_own = second.from == self_.address.broker;
-  if (is_own || (replicas_.alive(second.from) && peers_.is_another_boot(second))) {
+  if (is_own || (replicas_.is_heard(second.from) && peers_.is_another_boot(second))) {
     if (doubled_.size() >= Peers::kMostPeers) doubled_.clear();
     const Second first_time{second.boot_id, now, now, {}};
     Second& one = doubled_.try_emplace(key, first_time).first->second;
@@ -188,7 +188,7 @@ const wire::RegisterReport* PeerGate::introduction(const wire::PeerMessage& mess
   bool consistent = report && report->address.broker == message.from &&
                     report->address.store == message.store &&
                     report->boot_epoch == message.boot_epoch;
-  bool free = is_current_store(message) || !replicas_.alive(message.from);
+  bool free = is_current_store(message) || !replicas_.is_heard(message.from);
   return consistent && free && check_address(report->address).ok() ? &*report : nullptr;
 }
 

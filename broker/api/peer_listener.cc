@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/mutant.h"
 #include "broker/api/append_queue.h"
 #include "broker/common/counters.h"
 #include "broker/controller/cluster_services.h"
@@ -100,7 +101,8 @@ void PeerListener::on_member(const wire::PeerMessage& message) {
   // The controller may be at an address that only the other brokers know.
   if (!control_.leader()) control_.follower().ask_for_news(message.from);
   health_.observe(message);
-  replicas_.heard(message.from, message.boot_id, message.leaderships_lost);
+  replicas_.heard(message.from, message.boot_id, message.leaderships_lost,
+                  peers_.take_echo(message.from) || is_mutant(Mutant::kHeardMeansInSync));
   if (was_alive || !replicas_.alive(message.from)) return;
   // Another process may have given another address in the sender's name. The sender's own
   // registration counts first, then the catalog.

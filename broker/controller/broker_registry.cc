@@ -24,7 +24,7 @@ void BrokerRegistry::on_registration(const wire::RegisterReport& report) {
     if (current && !lacks_software) return;
     // Another disk claims this broker's place: not while the old one is still heard from.
     bool other_store = found->second.address.store != report.address.store;
-    if (other_store && !own && replicas_.alive(report.address.broker)) return;
+    if (other_store && !own && replicas_.is_heard(report.address.broker)) return;
   } else if (brokers.size() >= Peers::kMostPeers) {
     return;
   }

@@ -295,6 +295,11 @@ Time Peers::lived_at(BrokerId broker) const {
   return found == peers_.end() ? Time{} : found->second.lived_at;
 }
 
+bool Peers::take_echo(BrokerId broker) {
+  Peer& peer = peers_.at(broker);
+  return std::exchange(peer.taken_echo, peer.lived_at) != peer.lived_at;
+}
+
 void Peers::remind(LinkId link, const wire::PeerMessage& refused, const ClusterId& cluster,
                    Place place) {
   if (!remembered_.contains(refused.store) && place == Place::kKept) return;

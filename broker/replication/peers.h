@@ -94,6 +94,8 @@ class Peers {
   /// When the process that speaks for this broker was alive for certain, by the clock here: it
   /// heard what was sent then.
   Time lived_at(BrokerId broker) const;
+  /// True if lived_at() has changed since the last call.
+  bool take_echo(BrokerId broker);
   /// The sender is who it says it is, with its broker's present store: its boot and its durable
   /// round are remembered, and anything older is refused from now on.
   void trust(const wire::PeerMessage& message);
@@ -142,6 +144,7 @@ class Peers {
     BootId boot_id;         ///< last heard; nil until then
     Time sent_at;           ///< by that boot's clock: its newest message here
     Time lived_at;          ///< by the clock here; see lived_at()
+    Time taken_echo;
     bool reads_packed_frames = false;
     bool compared = false;  ///< all that this boot remembers of our store is here
     wire::FoundingState founding = wire::FoundingState::kFounded;

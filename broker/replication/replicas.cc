@@ -208,8 +208,8 @@ void Replicas::go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left
   host_.touch(uid);
 }
 
-void Replicas::heard(BrokerId broker, BootId boot, uint64_t leaderships_lost) {
-  host_.heard(broker, boot, leaderships_lost);
+void Replicas::heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo) {
+  host_.heard(broker, boot, leaderships_lost, is_echo);
 }
 
 void Replicas::disconnected(BrokerId broker) { host_.disconnected(broker); }

@@ -168,7 +168,8 @@ class Replicas {
   /// As raft::Group::go_on_with().
   void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left);
 
-  void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost);
+  void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo = true);
+  bool is_heard(BrokerId broker) const { return host_.is_heard(broker); }
   bool is_late(BrokerId broker, BootId boot, uint64_t leaderships_lost) const {
     return host_.is_late(broker, boot, leaderships_lost);
   }
