@@ -26,7 +26,7 @@ struct HealthFacts {
   struct Partitions {
     uint64_t total = 0;
     uint64_t leaderless = 0;
-    uint64_t under_replicated = 0;  ///< a replica is lost, faulty or offline
+    uint64_t under_replicated = 0;  ///< a replica is missing or not in sync
   };
 
   std::vector<Broker> brokers;
@@ -39,10 +39,10 @@ struct HealthFacts {
   int32_t broker_to_stop = 0;
 };
 
-/// A replica is in service unless it is lost, faulty or unreachable; it may lag. `listed` are the
+/// `listed` are the
 /// partition's replicas, without the target of a move, and `wanted` is its replication factor.
-constexpr bool is_under_replicated(size_t in_service, size_t listed, size_t wanted) {
-  return in_service < listed || listed < wanted;
+constexpr bool is_under_replicated(size_t in_sync, size_t listed, size_t wanted) {
+  return in_sync < listed || listed < wanted;
 }
 
 enum class HealthState { kHealthy, kDegraded, kUnavailable };

@@ -49,7 +49,9 @@ constexpr uint32_t kLevelQueues = 11;
 constexpr uint32_t kLevelBackups = 12;
 /// Tiered storage: log starts with a remote log, and pins in the archive.
 constexpr uint32_t kLevelTiering = 13;
-constexpr uint32_t kSupportedFeatureLevel = 13;
+/// A leader that supports this level reports a replica as behind only when it is out of sync.
+constexpr uint32_t kLevelInSync = 14;
+constexpr uint32_t kSupportedFeatureLevel = 14;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -212,6 +212,8 @@ std::optional<Term> Group::term_at(Index index) const { return impl_->log().term
 const Membership& Group::membership() const { return impl_->membership(); }
 bool Group::quiet() const { return impl_->quiet(); }
 bool Group::committed_in_term() const { return impl_->committed_in_term(); }
+std::vector<Uid> Group::out_of_sync() const { return impl_->out_of_sync(); }
+uint64_t Group::in_sync_version() const { return impl_->in_sync_version(); }
 Status Group::status() const { return impl_->status(); }
 std::vector<std::string> Group::broken_invariants() const { return impl_->broken_invariants(); }
 

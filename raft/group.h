@@ -34,6 +34,7 @@ struct GroupConfig {
   /// flushed the less often.
   uint64_t catch_up_window_bytes = 32u << 20;
   uint64_t max_append_bytes = 1u << 20;  ///< one Send asks for at most this much
+  uint32_t max_lag_ticks = 600;          ///< see Group::out_of_sync()
 };
 
 struct HardState {
@@ -230,6 +231,11 @@ class Group {
   /// True once a leader has committed an entry of its own term: from then on its ends are
   /// authoritative.
   bool committed_in_term() const;
+  /// Of a leader: the members that are unreachable, or lack an entry that was committed
+  /// `max_lag_ticks` ago. A member that returns stays listed until it has caught up.
+  std::vector<Uid> out_of_sync() const;
+  /// Rises when a member falls out of sync or catches up.
+  uint64_t in_sync_version() const;
   Status status() const;
   /// Every broken invariant in words, empty when all hold (thesis figure 3.2 and our own rules).
   std::vector<std::string> broken_invariants() const;

@@ -111,6 +111,8 @@ class Group::Impl {
   bool committed_in_term() const;
   const HardState& hard() const { return hard_; }
   Index commit() const { return commit_; }
+  std::vector<Uid> out_of_sync() const;
+  uint64_t in_sync_version() const { return in_sync_version_; }
   const LogView& log() const { return log_; }
   const Membership& membership() const { return memberships_.current(); }
 
@@ -189,6 +191,7 @@ class Group::Impl {
   void tick_busy(Leader& leader, const Liveness& liveness);
   bool is_settled(const Leader& leader, const Liveness& liveness) const;
   void maybe_commit();
+  void measure_lag(Progress& progress);
   /// Ends being quiet and tells everybody.
   void stir(Leader& leader);
   void leave_quiet(Leader& leader);
@@ -231,6 +234,7 @@ class Group::Impl {
   uint32_t timeout_ticks_ = 0;
   uint32_t eager_ticks_ = 0;  ///< left of campaign_first()
   Index taken_commit_;
+  uint64_t in_sync_version_ = 0;
   Output out_;
 };
 

@@ -215,7 +215,9 @@ std::vector<GroupOutput> Host::take() {
   for (Local* local : touched_) {
     local->is_touched = false;
     Output output = take(*local);
-    if (!output.empty() || output.commit != local->taken_commit) {
+    const uint64_t version = local->group->in_sync_version();
+    if (std::exchange(local->taken_in_sync_version, version) != version || !output.empty() ||
+        output.commit != local->taken_commit) {
       local->taken_commit = output.commit;
       outputs.push_back({.uid = local->uid, .output = std::move(output)});
     }

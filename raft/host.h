@@ -60,7 +60,7 @@ class Host : public Liveness {
   /// After any call on a group itself (propose, sent, persisted, …): it may have something to take.
   void touch(Uid uid);
   /// The outputs of every touched group, by uid; those with nothing to carry out and an unchanged
-  /// commit are left out.
+  /// commit and in_sync_version() are left out.
   std::vector<GroupOutput> take();
   /// The same of one group, whatever it has. The uid must be known.
   Output take(Uid uid);
@@ -80,6 +80,7 @@ class Host : public Liveness {
   struct Local {
     std::unique_ptr<Group> group;
     Index taken_commit;
+    uint64_t taken_in_sync_version = 0;
     Uid uid;
     bool is_touched = false, is_awake = false;
     bool is_listed = false;  ///< in awake_

@@ -23,6 +23,11 @@ void Group::Impl::become_leader() {
   role_ = Leader{};
   memberships_.let_newcomers_listen(self());
   match_followers();  // the no-op is the first they are sent
+  // The voters get time to respond, so that an election does not look like a loss of replicas.
+  for (auto& [uid, progress] : leading()->followers) {
+    progress.was_in_sync = membership().is_voter(uid);
+    if (progress.was_in_sync) progress.assume_in_sync(2 * config_.election_ticks);
+  }
   // Entries of older terms commit only through one of this term (thesis 3.6.2).
   const Index noop = append_own();
   leading()->noop = noop;
@@ -104,6 +109,7 @@ void Group::Impl::tick_busy(Leader& leader, const Liveness& liveness) {
   for (auto& [uid, progress] : leader.followers) {
     progress.reachable = liveness.alive(progress.broker);
     progress.tick();
+    measure_lag(progress);
     // Lost without trace, or a disk slower than an election: ask again what is there. Where others
     // commit without it, it may take longer for much: its disk writes other logs, too.
     const uint64_t windows = progress.unanswered_bytes() / config_.window_bytes;
@@ -154,6 +160,21 @@ void Group::Impl::stir(Leader& leader) {
   if (std::exchange(leader.is_steady, false)) tell_all(leader);
 }
 
+void Group::Impl::measure_lag(Progress& progress) {
+  progress.measure_lag(std::max(commit_, leading()->noop), config_.max_lag_ticks);
+  if (std::exchange(progress.was_in_sync, progress.is_in_sync()) != progress.is_in_sync())
+    ++in_sync_version_;
+}
+
+std::vector<Uid> Group::Impl::out_of_sync() const {
+  std::vector<Uid> members;
+  if (leading() == nullptr || is_mutant(Mutant::kHeardMeansInSync)) return members;
+  for (const auto& [uid, progress] : leading()->followers) {
+    if (!progress.is_in_sync()) members.push_back(uid);
+  }
+  return members;
+}
+
 void Group::Impl::maybe_commit() {
   const Leader& leader = *leading();
   const Index reached = committed_index(membership(), [&](Uid uid) {
@@ -182,6 +203,7 @@ void Group::Impl::on_append_answer(const Message& message, const AppendAnswer& a
   if (answer.accepted) {
     if (progress.accepted(answer.match)) maybe_commit();
     progress.follow(commit_);
+    measure_lag(progress);
   } else {
     on_refusal(progress, answer);
   }

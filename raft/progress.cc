@@ -111,6 +111,21 @@ void Progress::follow(Index commit) {
   round_ticks_ = 0;
 }
 
+void Progress::measure_lag(Index commit, uint32_t max_lag_ticks) {
+  if (!reachable) return assume_in_sync(0);
+  if (match_ == Index{}) return;
+  if (match_ >= commit) return assume_in_sync(max_lag_ticks);
+  if (lag_target_ && match_ < *lag_target_) return;
+  if (lag_target_) in_sync_ticks_ = max_lag_ticks - std::min(max_lag_ticks, lag_target_ticks_);
+  lag_target_ = commit;
+  lag_target_ticks_ = 0;
+}
+
+void Progress::assume_in_sync(uint32_t ticks) {
+  in_sync_ticks_ = ticks;
+  lag_target_.reset();
+}
+
 bool Progress::refused(Index prev, Index back) {
   if (prev <= match_) {
     mark<"raft 5: a refusal of the past">();
@@ -175,6 +190,7 @@ void Progress::forget_match() {
   told_commit = Index{};
   known_commit = Index{};
   goal_.reset();
+  assume_in_sync(0);
   last_round_ticks_ = kNever;
 }
 
@@ -196,6 +212,8 @@ void Progress::tick() {
   ++silent_ticks;
   commits_told = 0;
   if (goal_) ++round_ticks_;
+  if (lag_target_) ++lag_target_ticks_;
+  if (in_sync_ticks_ > 0) --in_sync_ticks_;
   if (!flight_.empty()) ++stalled_ticks_;
 }
 

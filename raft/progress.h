@@ -44,6 +44,12 @@ class Progress {
   void follow(Index commit);
   /// Whether its last round of catching up took less than this, and the one under way so far.
   bool keeps_up(uint32_t ticks) const { return last_round_ticks_ < ticks && round_ticks_ < ticks; }
+  /// It has everything that was committed `max_lag_ticks` ago, and has shown that in this session.
+  bool is_in_sync() const { return in_sync_ticks_ > 0; }
+  /// Call it after each answer and tick.
+  void measure_lag(Index commit, uint32_t max_lag_ticks);
+  /// It counts as in sync for this long, unless measure_lag() extends that.
+  void assume_in_sync(uint32_t ticks);
   /// Where a refusal of `prev` leads, in words of our own log: `back` is where it fits next.
   /// False when the refusal is stale.
   bool refused(Index prev, Index back);
@@ -72,6 +78,7 @@ class Progress {
   bool told_quiet = false;    ///< the last append told it to rely on the session
   uint32_t silent_ticks = 0;  ///< since its last answer; counts while the group is not quiet
   bool reachable = true;      ///< its broker's session stands
+  bool was_in_sync = false;   ///< as of Group::in_sync_version()
   Index told_commit;          ///< highest commit sent to it that it could take
   uint32_t commits_told = 0;  ///< in this tick, by appends that had nothing else to say
   Index known_commit;         ///< as its answers say
@@ -108,6 +115,9 @@ class Progress {
   std::optional<Index> goal_;  ///< of the round under way
   uint32_t round_ticks_ = 0;
   uint32_t last_round_ticks_ = kNever;
+  uint32_t in_sync_ticks_ = 0;
+  std::optional<Index> lag_target_;  ///< an earlier commit index
+  uint32_t lag_target_ticks_ = 0;    ///< its age
   std::optional<Send> asked_;
   bool asked_void_ = false;  ///< the pace changed since asked_: its answer moves nothing
   std::vector<Sent> flight_;

@@ -49,6 +49,7 @@ static void put(const MetadataAnswer::Replica& replica,
   builder.setUid(replica.uid.value);
   builder.setLost(replica.lost);
   builder.setFaulty(replica.faulty);
+  builder.setOutOfSync(replica.out_of_sync);
 }
 
 static void put(const MetadataAnswer::Move& move, schema::MetadataAnswer::Move::Builder builder) {
@@ -325,7 +326,11 @@ static MetadataAnswer::Broker get(schema::MetadataAnswer::Broker::Reader reader,
 }
 
 static MetadataAnswer::Replica get(schema::MetadataAnswer::Replica::Reader reader, Reading&) {
-  return {{reader.getBroker()}, {reader.getUid()}, reader.getLost(), reader.getFaulty()};
+  return {{reader.getBroker()},
+          {reader.getUid()},
+          reader.getLost(),
+          reader.getFaulty(),
+          reader.getOutOfSync()};
 }
 
 static MetadataAnswer::Move get(schema::MetadataAnswer::Move::Reader reader, Reading&) {

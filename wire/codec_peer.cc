@@ -32,11 +32,18 @@ static void put(const RaftMessage& message, schema::RaftMessage::Builder builder
   builder.setFrames(message.frames);
 }
 
+template <class Number>
+static void put_ids(const std::vector<Number>& ids, capnp::List<uint64_t>::Builder list) {
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, ids[i].value);
+}
+
 static void put(const LeaderNotice& notice, schema::LeaderNotice::Builder builder) {
   put_uuid(notice.group, builder.getGroup());
   builder.setTerm(notice.term.value);
   builder.setLeader(notice.leader.value);
   builder.setBroker(notice.broker.value);
+  if (!notice.out_of_sync.empty())
+    put_ids(notice.out_of_sync, builder.initOutOfSync(count_of(notice.out_of_sync)));
 }
 
 static void put(const ReplicaReport& report, schema::ReplicaReport::Builder builder) {
@@ -56,10 +63,6 @@ static void put(const CatalogEntries& entries, schema::CatalogEntries::Builder b
   builder.setFirst(entries.first.value);
   builder.setCommit(entries.commit.value);
   builder.setFrames(entries.frames);
-}
-
-static void put(const std::vector<Uid>& uids, capnp::List<uint64_t>::Builder list) {
-  for (unsigned i = 0; i < list.size(); ++i) list.set(i, uids[i].value);
 }
 
 static void put_sender(const PeerMessage& message, schema::PeerMessage::Builder root) {
@@ -123,11 +126,20 @@ static RaftMessage get(schema::RaftMessage::Reader reader, Reading& reading) {
   return message;
 }
 
-static LeaderNotice get(schema::LeaderNotice::Reader reader, Reading&) {
+template <class Number>
+static std::vector<Number> get_ids(capnp::List<uint64_t>::Reader list, Reading& reading) {
+  std::vector<Number> ids;
+  if (!reading.admit(list.size())) return ids;
+  for (const uint64_t id : list) ids.push_back({id});
+  return ids;
+}
+
+static LeaderNotice get(schema::LeaderNotice::Reader reader, Reading& reading) {
   return {get_uuid<GroupId>(reader.getGroup()),
           {reader.getTerm()},
           {reader.getLeader()},
-          {reader.getBroker()}};
+          {reader.getBroker()},
+          get_ids<Uid>(reader.getOutOfSync(), reading)};
 }
 
 static ReplicaReport get(schema::ReplicaReport::Reader reader, Reading&) {
@@ -145,13 +157,6 @@ static RegisterReport get(schema::RegisterReport::Reader reader, Reading& readin
 
 static CatalogEntries get(schema::CatalogEntries::Reader reader, Reading&) {
   return {{reader.getFirst()}, {reader.getCommit()}, reader.getFrames()};
-}
-
-static std::vector<Uid> get(capnp::List<uint64_t>::Reader list, Reading& reading) {
-  std::vector<Uid> uids;
-  if (!reading.admit(list.size())) return uids;
-  for (uint64_t uid : list) uids.push_back({uid});
-  return uids;
 }
 
 static PeerMessage get_sender(schema::PeerMessage::Reader root, Reading& reading) {
@@ -247,7 +252,7 @@ Bytes encode(const PeerMessage& message) {
   if (!message.response.empty()) root.setResponse(data_ptr(message.response));
   if (message.faulty) {
     auto condition = root.initCondition();
-    put(*message.faulty, condition.initFaulty(count_of(*message.faulty)));
+    put_ids(*message.faulty, condition.initFaulty(count_of(*message.faulty)));
     put_all(message.damaged, condition.initDamaged(count_of(message.damaged)));
     put_all(message.lacking, condition.initLacking(count_of(message.lacking)));
     condition.setFull(message.full);
@@ -276,7 +281,7 @@ Result<PeerMessage> decode_peer_message(ByteView frame) {
         message.request = Reading::data(root.getRequest());
         message.response = Reading::data(root.getResponse());
         if (root.hasCondition()) {
-          message.faulty = get(root.getCondition().getFaulty(), reading);
+          message.faulty = get_ids<Uid>(root.getCondition().getFaulty(), reading);
           message.damaged = reading.all(root.getCondition().getDamaged());
           message.lacking = reading.all(root.getCondition().getLacking());
           message.full = root.getCondition().getFull();

@@ -51,6 +51,7 @@ struct LeaderNotice {
   Term term;
   Uid leader;  ///< 0: stepped down, nobody known
   BrokerId broker;
+  std::vector<Uid> out_of_sync = {};  ///< see raft::Group; versions up to 0.3.0 send none
   bool operator==(const LeaderNotice&) const = default;
 };
 

@@ -212,8 +212,7 @@ wire::MetadataAnswer::Partition Admin::describe(uint32_t number,
     described.term = leader->term;
   }
   for (const auto& replica : partition.replicas) {
-    described.replicas.push_back(
-        {replica.broker, replica.uid, catalog_.is_lost(replica), health_.is_faulty(replica)});
+    described.replicas.push_back(health_.describe(replica, leader));
   }
   if (const auto& move = partition.move) {
     bool made = partition.made.contains(move->to.uid);
@@ -274,6 +273,7 @@ std::vector<wire::DescribePartitionsAnswer::Replica> Admin::conditions(
   using Condition = wire::ReplicaCondition;
   std::vector<wire::DescribePartitionsAnswer::Replica> out;
   raft::Status status = replica.group->status();
+  const std::vector<Uid> out_of_sync = replica.group->out_of_sync();
   const std::vector<store::LogPiece> pieces = store_.pieces(replica.spec.uid);
   std::vector<wire::CatalogReplica> all = partition.replicas;
   if (partition.move && partition.move->to.uid != Uid{}) all.push_back(partition.move->to);
@@ -292,7 +292,8 @@ std::vector<wire::DescribePartitionsAnswer::Replica> Admin::conditions(
       } else if (health_.is_faulty(member)) {
         described.condition = Condition::kFaulty;
       } else if (replicas_.alive(member.broker)) {
-        described.condition = peer.match >= status.commit ? Condition::kInSync : Condition::kBehind;
+        described.condition = std::ranges::count(out_of_sync, member.uid) == 0 ? Condition::kInSync
+                                                                               : Condition::kBehind;
       }
     }
     described.bytes = bytes_up_to(described.match, status.start, pieces);

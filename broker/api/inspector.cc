@@ -55,7 +55,7 @@ void Inspector::add(PartitionSurvey& survey, const CatalogTopic* topic,
       survey.leaderless += is_lost && partition.replicas.size() < 3 ? 0 : 1;
     } else if (is_lost) {
       ++survey.rebuilding;
-    } else if (!local->is_caught_up()) {
+    } else if (!local->is_caught_up() || health_.describe(*voter, notice).out_of_sync) {
       ++survey.lagging;
     }
   }
@@ -69,11 +69,11 @@ void Inspector::add(PartitionSurvey& survey, const CatalogTopic* topic,
 
 void Inspector::add_led(PartitionSurvey& survey, const CatalogPartition& partition,
                         const Replica& leader) const {
-  const auto in_service = std::ranges::count_if(partition.replicas, [this](const auto& replica) {
-    return health_.is_reachable(replica.broker) && !catalog_.is_lost(replica) &&
-           !health_.is_faulty(replica);
+  const wire::LeaderNotice* notice = locator_.leader_of(partition.group);
+  const auto in_sync = std::ranges::count_if(partition.replicas, [&](const auto& replica) {
+    return health_.describe(replica, notice).is_in_sync(health_.is_reachable(replica.broker));
   });
-  if (is_under_replicated(static_cast<size_t>(in_service), partition.replicas.size(),
+  if (is_under_replicated(static_cast<size_t>(in_sync), partition.replicas.size(),
                           partition.copies))
     ++survey.under_replicated;
   if (!partition.move || partition.move->cancelled || partition.move->to.uid == Uid{}) return;

@@ -66,6 +66,7 @@ void PartitionServices::on_event(const ReplicaEvent& event, const Replica* repli
       fetch.advanced(event.uid);
       break;
     case Kind::kLeaderChanged:
+    case Kind::kInSyncChanged:
       break;
     case Kind::kReadReady:
       fetch.on_read_index(event.read);

@@ -32,6 +32,7 @@ class Leaders {
     const wire::LeaderNotice* known = find(notice.group);
     if (known && known->term == notice.term && known->leader == notice.leader) {
       heard_at_[notice.group] = now;
+      known_[notice.group].out_of_sync = notice.out_of_sync;
     }
   }
   /// When its present leader last said that it leads; long ago if it never did.

@@ -27,7 +27,12 @@ void LeaderAnnouncer::announce_leader(Uid uid) {
     if (!known || known->term > notice.term || known->broker != self_.address.broker) return;
     notice.broker = self_.address.broker;
   }
-  leaders_.learn(notice);
+  if (replica->group && replica->leads()) {
+    notice.out_of_sync = replica->group->out_of_sync();
+    leaders_.hear(notice, turn_.now);
+  } else {
+    leaders_.learn(notice);
+  }
   if (notice.broker == self_.address.broker) notices_.push_back(notice);
 }
 

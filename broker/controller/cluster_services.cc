@@ -70,6 +70,7 @@ void ClusterServices::on_event(const ReplicaEvent& event, const Replica* replica
       announcer.announce_leader(event.uid);
       break;
     case Kind::kLeaderChanged:
+    case Kind::kInSyncChanged:
       announcer.announce_leader(event.uid);
       break;
     case Kind::kReadReady:

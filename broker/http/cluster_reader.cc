@@ -39,11 +39,11 @@ bool is_alive(const Metadata& metadata, BrokerId broker) {
 }
 
 bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition) {
-  const auto in_service =
+  const auto in_sync =
       std::ranges::count_if(partition.replicas, [&](const Metadata::Replica& replica) {
-        return !replica.lost && !replica.faulty && is_alive(metadata, replica.broker);
+        return replica.is_in_sync(is_alive(metadata, replica.broker));
       });
-  return strandlog::is_under_replicated(static_cast<size_t>(in_service), partition.replicas.size(),
+  return strandlog::is_under_replicated(static_cast<size_t>(in_sync), partition.replicas.size(),
                                         partition.copies);
 }
 

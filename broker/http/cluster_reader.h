@@ -109,7 +109,7 @@ Result<typename Answer::Item> only_item(const Result<Answer>& answer) {
 }
 
 bool is_alive(const Metadata& metadata, BrokerId broker);
-/// A replica is missing, lost, out of service or unreachable.
+/// A replica is missing or not in sync.
 bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition);
 
 }  // namespace strandlog::http

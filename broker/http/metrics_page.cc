@@ -80,7 +80,7 @@ void add_cluster(MetricWriter& out, const BrokerSurvey& survey, std::atomic<bool
   out.add("offline_partitions", "Partitions of the cluster whose leader this broker cannot reach.",
           found.offline);
   out.add("under_replicated_partitions",
-          "Partitions led by this broker with a replica that is missing, lost or unreachable.",
+          "Partitions led by this broker with a replica that is missing or not in sync.",
           found.under_replicated);
   out.add("replicas_lagging", "Replicas on this broker that are catching up.", found.lagging);
   out.add("replicas_rebuilding", "Replicas that this broker has lost and is rebuilding.",

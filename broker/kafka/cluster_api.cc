@@ -84,7 +84,6 @@ ErrorCode topic_error(Code code) {
   return code == Code::kInvalidArgument ? ErrorCode::kInvalidTopic : ErrorCode::kLeaderNotAvailable;
 }
 
-// Only a leader knows how far its followers are. Every broker knows which replicas are in service.
 kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::Partition& partition,
                                                    const std::map<int32_t, KafkaNode>& nodes,
                                                    const std::set<BrokerId>& alive) {
@@ -93,7 +92,9 @@ kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::P
   for (const auto& replica : ordered_replicas(partition)) {
     const bool serves = alive.contains(replica.broker) && !replica.lost && !replica.faulty;
     described.replicas.push_back(node_id(replica.broker));
-    (serves ? described.isr : described.offline).push_back(node_id(replica.broker));
+    if (!serves) described.offline.push_back(node_id(replica.broker));
+    if (replica.is_in_sync(alive.contains(replica.broker)))
+      described.isr.push_back(node_id(replica.broker));
   }
   // In Kafka a new partition has a leader at once, and KafkaJS fails a whole response for one
   // partition without. A replica stands in until the first election ends, and clients retry there.

@@ -316,7 +316,7 @@ void Replicas::step_down_all() {
   for (const auto& [uid, replica] : replicas_) step_down(uid);
 }
 
-std::vector<raft::Member> Replicas::followers_in_sync(const Replica& replica) const {
+std::vector<raft::Member> Replicas::caught_up_followers(const Replica& replica) const {
   std::vector<raft::Member> followers;
   const raft::Status status = replica.group->status();
   for (const auto& peer : status.peers) {
@@ -516,6 +516,9 @@ void Replicas::trim_committed() {
 }
 
 void Replicas::note_leader(Replica& replica) {
+  const uint64_t version = replica.group->in_sync_version();
+  if (std::exchange(replica.in_sync_version, version) != version)
+    events_.push_back({ReplicaEvent::Kind::kInSyncChanged, replica.spec.uid, {}});
   std::pair<Uid, Term> now{replica.group->leader(), replica.group->term()};
   auto& known = replica.known_leader;
   if (known == now) return;

@@ -37,6 +37,7 @@ struct Replica {
   raft::Group* group = nullptr;                 ///< owned by the host; null while faulty
   const store::ReplicaState* stored = nullptr;  ///< owned by the store
   std::pair<Uid, Term> known_leader;            ///< as of the last kLeaderChanged
+  uint64_t in_sync_version = 0;                 ///< as of the last kInSyncChanged
   Index commit;
   Index leader_commit;    ///< the highest that a leader has sent to this process
   Offset high_watermark;  ///< after the last committed record, as far as known here
@@ -108,6 +109,7 @@ struct ReplicaEvent {
     kLeads,      ///< won an election
     kLostLeadership,
     kLeaderChanged,  ///< the known leader of its group is another one now
+    kInSyncChanged,  ///< of a leader: raft::Group::out_of_sync() has changed
     kReadReady       ///< a read_index() token came back
   };
   Kind kind;
@@ -188,7 +190,7 @@ class Replicas {
   void step_down(Uid uid);
   void step_down_all();
   /// For a leader: the voters on reachable brokers that are at most kMaxLagEntries behind.
-  std::vector<raft::Member> followers_in_sync(const Replica& replica) const;
+  std::vector<raft::Member> caught_up_followers(const Replica& replica) const;
   /// Starts handing a leadership to another voter; as raft::Group::transfer_to().
   Result<void> transfer(Replica& replica, Uid target);
   /// Starts handing every leadership to a voter on a live broker that may lead, and has all that is

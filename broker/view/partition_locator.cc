@@ -85,7 +85,7 @@ PartitionLocator::Located PartitionLocator::serving(const wire::TopicPartition& 
 const wire::BrokerAddress* PartitionLocator::follower_in(const Replica& leader,
                                                          const std::string& rack) const {
   if (rack.empty() || rack == self_.software.rack) return nullptr;
-  for (const raft::Member& follower : replicas_.followers_in_sync(leader)) {
+  for (const raft::Member& follower : replicas_.caught_up_followers(leader)) {
     if (catalog_.rack(follower.broker) == rack &&
         catalog_.wanted(follower.broker) == wire::Wanted::kActive &&
         !catalog_.is_lost({follower.uid, follower.broker, follower.store}))

@@ -111,6 +111,12 @@ std::optional<wire::Software> PeerHealth::running_software(BrokerId broker) cons
   return reported->second;
 }
 
+wire::MetadataAnswer::Replica PeerHealth::describe(const wire::CatalogReplica& replica,
+                                                   const wire::LeaderNotice* leader) const {
+  return {replica.broker, replica.uid, catalog_.is_lost(replica), is_faulty(replica),
+          leader != nullptr && std::ranges::count(leader->out_of_sync, replica.uid) > 0};
+}
+
 bool PeerHealth::is_faulty(const wire::CatalogReplica& replica) const {
   const auto* told =
       told_of(self_.address.broker, replica.broker, replicas_.faulty(), faulty_elsewhere_);

@@ -69,6 +69,9 @@ class PeerHealth {
   }
 
   // ---- replicas
+  /// `leader` is that of its partition, or null.
+  wire::MetadataAnswer::Replica describe(const wire::CatalogReplica& replica,
+                                         const wire::LeaderNotice* leader) const;
   /// The replica is out of service.
   bool is_faulty(const wire::CatalogReplica& replica) const;
   /// The replica is in service, but has corrupt entries.

@@ -203,5 +203,34 @@ TEST(Progress, ForgetsMatchOfARestartedFollowerAndProbesThere) {
   EXPECT_EQ(progress.pace(), Pace::kProbe);
 }
 
+TEST(Progress, IsInSyncWhileItHasWhatWasCommittedALimitAgo) {
+  for (const uint64_t lag : {3u, 11u}) {
+    Progress progress(BrokerId{2}, Index{1});
+    EXPECT_FALSE(progress.is_in_sync());
+    progress.assume_in_sync(10);
+    for (uint64_t tick = 1; tick < 50; ++tick) {  // one entry per tick
+      progress.tick();
+      progress.accepted(Index{tick});
+      progress.measure_lag(Index{tick + lag}, 10);
+      EXPECT_EQ(progress.is_in_sync(), lag == 3 || tick < 10) << lag << " " << tick;
+    }
+  }
+}
+
+TEST(Progress, IsOutOfSyncAfterAnAbsenceUntilItHasCaughtUp) {
+  Progress progress(BrokerId{2}, Index{1});
+  progress.accepted(Index{5});
+  progress.measure_lag(Index{5}, 10);
+  progress.reachable = false;
+  progress.measure_lag(Index{5}, 10);
+  progress.reachable = true;
+
+  progress.measure_lag(Index{6}, 10);
+  EXPECT_FALSE(progress.is_in_sync());
+  progress.accepted(Index{6});
+  progress.measure_lag(Index{7}, 10);
+  EXPECT_TRUE(progress.is_in_sync());
+}
+
 }  // namespace
 }  // namespace strandlog::raft

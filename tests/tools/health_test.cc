@@ -109,7 +109,7 @@ TEST(Health, IsDegradedWhenTheCatalogsOwnGroupLacksAReplica) {
 TEST(Health, NamesWhatWouldHaveNoMajorityWithoutABroker) {
   auto findings = well();
   findings.in_danger.broker = 2;
-  findings.in_danger.add(topic_on({"in_sync", "in_sync", "behind"}), 2);
+  findings.in_danger.add(topic_on({"in_sync", "in_sync", "in_sync"}), 2);
   findings.in_danger.add(topic_on({"offline"}), 2);  // it has no part in it
   EXPECT_EQ(judge(findings).exit, Exit::kDone);
   EXPECT_EQ(judge(findings).document["without_majority"], Json::array());
@@ -127,9 +127,9 @@ TEST(Health, DoesNotCountAReplicaOnAFullDiskTowardTheMajority) {
   auto findings = well();
   findings.statuses.at(3)->counters["disk_full"] = 1;
 
-  findings.in_danger.add(topic_on({"in_sync", "in_sync", "behind"}), 3, findings.statuses);
+  findings.in_danger.add(topic_on({"in_sync", "in_sync", "in_sync"}), 3, findings.statuses);
   EXPECT_THAT(findings.in_danger.partitions, IsEmpty());
-  findings.in_danger.add(topic_on({"in_sync", "in_sync", "behind"}), 2, findings.statuses);
+  findings.in_danger.add(topic_on({"in_sync", "in_sync", "in_sync"}), 2, findings.statuses);
   EXPECT_THAT(findings.in_danger.partitions, ElementsAre("t/0"));
 }
 
@@ -142,6 +142,14 @@ TEST(Health, IsUnavailableWithoutLeadersWhateverElseIsWrong) {
   findings.cluster.catalog_leader = 0;
   EXPECT_EQ(judge(findings).state(), "unavailable");
   EXPECT_EQ(unavailable("why").document["reasons"], Json::array({"why"}));
+}
+
+TEST(Health, DoesNotCountAReplicaThatIsBehind) {
+  const auto topic = topic_on({"in_sync", "in_sync", "behind"});
+  InDanger danger;
+  danger.add(topic, 2);
+  EXPECT_THAT(danger.partitions, ElementsAre("t/0"));
+  EXPECT_TRUE(is_under_replicated(topic.partitions.at(0)));
 }
 
 }  // namespace

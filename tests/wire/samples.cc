@@ -381,7 +381,7 @@ std::vector<PeerMessage> sample_peer_messages() {
   for (int kind = 0; kind <= 7; ++kind)
     full.raft.push_back(raft(static_cast<RaftMessage::Kind>(kind)));
   full.raft.emplace_back();
-  full.leaders = {{uuid<GroupId>(1), {2}, {3}, {4}}, {}};
+  full.leaders = {{uuid<GroupId>(1), {2}, {3}, {4}, {Uid{5}}}, {}};
   full.replicas = {{{1}, uuid<StoreId>(2), 3, true}, {}};
   full.members = {{{uuid<TopicId>(1), 2}, 3, {4}, replicas(30), {5}}, {}};
   full.catalog_fetch = CatalogFetch{{11}};

@@ -6,9 +6,7 @@
 namespace strandlog::tools {
 namespace {
 
-bool is_in_step(const client::ReplicaDescription& replica) {
-  return replica.state == "in_sync" || replica.state == "behind";
-}
+bool is_in_step(const client::ReplicaDescription& replica) { return replica.state == "in_sync"; }
 
 bool has_full_disk(const Statuses& statuses, int32_t broker) {
   const auto status = statuses.find(broker);
