@@ -193,6 +193,7 @@ strandlog_library(broker
     space/space_account.cc
     view/partition_locator.cc
     view/peer_health.cc
+    view/peer_links.cc
     listeners.cc
     shard.cc
   COLD "^(backup|balance|catalog|cluster|controller|coordinator|repair|security)/|^common/.*settings|^api/topic_configs|^kafka/(a|c|g|login|m|o|q|r|s|t|u)"

@@ -264,6 +264,7 @@ void Shard::send() {
   announcement.crowded = health_.is_crowded(self_.address.broker);
   announcement.longest_log = health_.longest_log(self_.address.broker);
   announcement.space = health_.space(self_.address.broker);
+  announcement.links = &health_.links().own_report();
   for (Uid uid : replicas_.faulty()) {
     if (announcement.faulty.size() < kMostFaultyTold) announcement.faulty.push_back(uid);
   }
@@ -340,6 +341,8 @@ void Shard::begin_stop() {
   if (stop_deadline_) return;
   stop_deadline_ = clock_.now().plus_ms(kStopPatienceMs);
   broker_state_.is_stopping = true;
+  health_.links().begin_stop();
+  peers_.speak_now();
   LOG(kInfo, "stopping: transferring leaderships");
 }
 

@@ -116,7 +116,7 @@ class Shard {
   Replicas replicas_{config_, store_, peers_, random_};
   EventReporter reporter_{turn_, store_, events_};
   PeerHealth health_{self_, replicas_, catalog_};
-  PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_};
+  PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_, health_.links()};
   InternalClient client_;
   const ShardContext context_{config_,      self_,    broker_state_, catalog_, leaders_,  health_,
                               state_store_, turn_,    random_,       store_,   replicas_, peers_,

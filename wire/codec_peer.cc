@@ -88,6 +88,7 @@ static void put_sender(const PeerMessage& message, schema::PeerMessage::Builder 
   root.setTaken(message.taken);
   root.setReadsPackedFrames(message.reads_packed_frames);
   root.setHasPackedFrames(message.has_packed_frames);
+  root.setRequestFor(message.request_for.value);
   root.setLeadershipsLost(message.leaderships_lost);
   root.setSupportedLevel(message.supported_level);
   root.setOwnWallMs(message.clocks.own_ms);
@@ -182,6 +183,7 @@ static PeerMessage get_sender(schema::PeerMessage::Reader root, Reading& reading
   message.taken = root.getTaken();
   message.reads_packed_frames = root.getReadsPackedFrames();
   message.has_packed_frames = root.getHasPackedFrames();
+  message.request_for = {root.getRequestFor()};
   message.leaderships_lost = root.getLeadershipsLost();
   message.supported_level = root.getSupportedLevel();
   message.clocks = {root.getOwnWallMs(), root.getConfirmedWallMs()};
@@ -259,6 +261,11 @@ Bytes encode(const PeerMessage& message) {
     condition.setCrowded(message.crowded);
     if (message.longest_log) condition.setLongestLog(std::max<uint64_t>(*message.longest_log, 1));
     if (message.space) put(*message.space, condition.initSpace());
+    if (message.links) {
+      auto links = condition.initLinks();
+      put_ids(message.links->reachable, links.initReachable(count_of(message.links->reachable)));
+      links.setStopping(message.links->is_stopping);
+    }
   }
   return frame.finish();
 }
@@ -289,6 +296,11 @@ Result<PeerMessage> decode_peer_message(ByteView frame) {
           if (uint64_t bytes = root.getCondition().getLongestLog()) message.longest_log = bytes;
           if (root.getCondition().hasSpace())
             message.space = get(root.getCondition().getSpace(), reading);
+          if (root.getCondition().hasLinks()) {
+            const auto links = root.getCondition().getLinks();
+            message.links =
+                LinkReport{get_ids<BrokerId>(links.getReachable(), reading), links.getStopping()};
+          }
         }
         return message;
       });

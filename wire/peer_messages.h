@@ -140,6 +140,13 @@ struct SpaceReport {
   bool operator==(const SpaceReport&) const = default;
 };
 
+/// Whom the sender reaches. It lets brokers tell a broken link from a broker that is down.
+struct LinkReport {
+  std::vector<BrokerId> reachable = {};  ///< sorted
+  bool is_stopping = false;              ///< a clean stop has begun
+  bool operator==(const LinkReport&) const = default;
+};
+
 /// One message between brokers: who speaks, then everything this turn has for that peer.
 struct PeerMessage {
   uint16_t version = kWireVersion;
@@ -187,6 +194,10 @@ struct PeerMessage {
   std::string response = {};
   bool reads_packed_frames = false;  ///< the sender does
   bool has_packed_frames = false;
+  std::optional<LinkReport> links = {};  ///< with `faulty`; versions up to 0.3.0 send none
+  /// Not 0: the receiver passes `request` on to this broker. Only for a receiver that sends
+  /// `links`.
+  BrokerId request_for = {};
   bool operator==(const PeerMessage&) const = default;
 };
 

@@ -153,14 +153,14 @@ void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
   answer.catalog_index = catalog_.applied().value;
   answer.feature_level = catalog_.feature_level();
   if (control_.follower().begun()) {
-    if (const auto* leader = locator_.leader_of(control_.follower().group())) {
+    if (const auto* leader = locator_.serving_leader_of(control_.follower().group())) {
       answer.catalog_leader = leader->broker;
     }
   }
   for (const auto& [id, broker] : catalog_.brokers()) {
     // With a new disk it is not yet whom the catalog means.
     bool is_self = id == self_.address.broker && broker.address.store == self_.address.store;
-    bool alive = is_self || replicas_.alive(id);
+    bool alive = is_self || replicas_.alive(id) || health_.links().relays().contains(id);
     bool crowded = health_.is_crowded(id);
     answer.brokers.push_back({broker.address, alive, broker.wanted, crowded,
                               health_.running_software(id).value_or(broker.software)});
@@ -204,7 +204,7 @@ wire::MetadataAnswer::Partition Admin::describe(uint32_t number,
   described.partition = number;
   described.group = partition.group;
   described.created = partition.created;
-  const auto* leader = locator_.leader_of(partition.group);
+  const auto* leader = locator_.serving_leader_of(partition.group);
   const auto* leads = leader ? partition.find(leader->leader) : nullptr;
   // Its broker may be back with another disk, and nobody have followed it yet.
   if (leader && !(leads && catalog_.is_lost(*leads))) {

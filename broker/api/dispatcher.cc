@@ -49,7 +49,10 @@ bool Dispatcher::is_backlogged(const wire::TopicPartition& where) const {
   return partitions_.appends.is_backlogged(where);
 }
 
-const wire::LeaderNotice* Dispatcher::controller() const { return cluster_.control.leader(); }
+const wire::LeaderNotice* Dispatcher::controller() const {
+  const CatalogFollower& follower = cluster_.control.follower();
+  return follower.begun() ? locator().serving_leader_of(follower.group()) : nullptr;
+}
 
 void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
                           const std::vector<Bytes>& frames) {

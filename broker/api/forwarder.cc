@@ -9,7 +9,9 @@ namespace strandlog::broker {
 
 void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request request,
                         const std::vector<Bytes>& frames) {
-  if (!health_.is_reachable(broker))
+  const std::optional<BrokerId> next = health_.links().route_to(broker);
+  const bool was_relayed = to.responder == this;
+  if (!next || (was_relayed && next != broker))
     return to.fail(Code::kStale, name_of(broker) + " is unreachable");
   if (waiting_.size() >= kMaxWaiting)
     return to.fail(Code::kBusy, "10000 requests are already waiting for other brokers: retry");
@@ -21,8 +23,8 @@ void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request reques
   const Bytes frame = wire::encode(request);
   if (frame.size() > kMaxBytes)
     return to.fail(Code::kTooLarge, "a forwarded request can have at most 3 MiB");
-  waiting_[request.id] = {to, broker, turn_.now.plus_ms(request.deadline_ms)};
-  peers_.request(broker, std::string(frame.text()));
+  waiting_[request.id] = {to, *next, turn_.now.plus_ms(request.deadline_ms)};
+  peers_.request(*next, std::string(frame.text()), next == broker ? BrokerId{} : broker);
 }
 
 void Forwarder::on_message(const wire::PeerMessage& message) {
@@ -37,7 +39,11 @@ void Forwarder::on_message(const wire::PeerMessage& message) {
           to.principal = Principal::served(caller->user, caller->host, caller->is_external);
         if (!caller->batch.empty()) frames.push_back(Bytes::copy(view_of(caller->batch)));
       }
-      dispatcher_.dispatch(to, std::move(*request), frames);
+      if (message.request_for == BrokerId{}) {
+        dispatcher_.dispatch(to, std::move(*request), frames);
+      } else {
+        forward(message.request_for, to, std::move(*request), frames);
+      }
     } else {
       to.fail(request.error().code, request.error().text);
     }

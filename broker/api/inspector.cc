@@ -42,7 +42,7 @@ bool Inspector::advance(PartitionSurvey& survey) const {
 // A partition that is still being created has lost nothing.
 void Inspector::add(PartitionSurvey& survey, const CatalogTopic* topic,
                     const CatalogPartition& partition) const {
-  const wire::LeaderNotice* notice = locator_.leader_of(partition.group);
+  const wire::LeaderNotice* notice = locator_.serving_leader_of(partition.group);
   const Replica* replica = replicas_.find(partition.group);
   if (replica && replica->group) survey.log_bytes += replica->stored->bytes;
   if (!partition.created) return;

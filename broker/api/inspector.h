@@ -71,7 +71,7 @@ class Inspector {
   }
   /// Of a partition that exists; 0 if it has no reachable leader.
   BrokerId leader_of(const wire::TopicPartition& where) const {
-    const wire::LeaderNotice* notice = locator_.leader_of(catalog_.partition(where)->group);
+    const wire::LeaderNotice* notice = locator_.serving_leader_of(catalog_.partition(where)->group);
     return notice ? notice->broker : BrokerId{};
   }
   /// Adds the next kPartitionsPerStep partitions. True after the last one.

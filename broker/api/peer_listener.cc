@@ -131,10 +131,20 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
     }
   }
   for (const auto& notice : message.leaders) locator_.hear_of_leader(notice);
+  if (!message.leaders.empty()) relay_notices(message);
   for (const auto& report : message.replicas) control_.on_report(report);
   for (const auto& members : message.members) control_.on_members(members);
   if (message.catalog_fetch) control_.on_fetch(message.from, *message.catalog_fetch);
   take_catalog_entries(message, frames, used);
+}
+
+// Only the sender's own notices go on, so that none can circle.
+void PeerListener::relay_notices(const wire::PeerMessage& message) {
+  for (const BrokerId peer : health_.links().peers_without(message.from)) {
+    std::vector<wire::LeaderNotice> own = message.leaders;
+    std::erase_if(own, [&](const auto& notice) { return notice.broker != message.from; });
+    peers_.leaders(peer, std::move(own));
+  }
 }
 
 // Its broker may have another disk since this catalog was last heard of. Only the catalog can tell,

@@ -29,6 +29,7 @@ class PeerListener {
  private:
   void on_member(const wire::PeerMessage& message);
   void route_contents(const wire::PeerMessage& message, const std::vector<Bytes>& frames);
+  void relay_notices(const wire::PeerMessage& message);
   void learn_from_stranger(const wire::PeerMessage& message, const std::vector<Bytes>& frames);
   void take_catalog_entries(const wire::PeerMessage& message, const std::vector<Bytes>& frames,
                             size_t used);

@@ -111,9 +111,12 @@ void Peers::members(BrokerId to, wire::GroupMembers members) {
 }
 
 // On the bulk lane, because a long one must not delay a heartbeat.
-void Peers::request(BrokerId to, std::string frame) {
+void Peers::request(BrokerId to, std::string frame, BrokerId pass_on_to) {
   auto found = peers_.find(to);
-  if (found != peers_.end()) found->second.forward_boxes.emplace_back().request = std::move(frame);
+  if (found == peers_.end()) return;
+  Outbox& box = found->second.forward_boxes.emplace_back();
+  box.request = std::move(frame);
+  box.request_for = pass_on_to;
 }
 
 void Peers::response(BrokerId to, std::string frame) {
@@ -175,6 +178,7 @@ void Peers::transmit(LinkId link, wire::PeerMessage message, Outbox box) {
   message.catalog_fetch = box.catalog_fetch;
   message.catalog_entries = box.catalog_entries;
   message.request = std::move(box.request);
+  message.request_for = box.request_for;
   message.response = std::move(box.response);
   if (!transport_.send(link, Message{wire::encode(message), std::move(box.frames)})) ++dropped_;
 }
@@ -208,6 +212,7 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
         message.crowded = announcement.crowded;
         message.longest_log = announcement.longest_log;
         if (announcement.space != nullptr) message.space = *announcement.space;
+        if (announcement.links != nullptr) message.links = *announcement.links;
         // Who was down while we moved looks for us where we were, and the catalog that would tell
         // it may be led from here.
         message.registration = own_claim(announcement);

@@ -55,6 +55,7 @@ class Peers {
     wire::WallClocks clocks = {};
     wire::CatalogReport catalog = {};
     const wire::SpaceReport* space = nullptr;
+    const wire::LinkReport* links = nullptr;
   };
 
   // ---- outbox of this turn
@@ -70,7 +71,7 @@ class Peers {
   void catalog_fetch(BrokerId to, Index after);
   void catalog_entries(BrokerId to, wire::CatalogEntries entries, std::vector<Bytes> frames);
   /// An encoded Request or Answer, in a message of its own. It may be lost like any message.
-  void request(BrokerId to, std::string frame);
+  void request(BrokerId to, std::string frame, BrokerId pass_on_to = {});
   void response(BrokerId to, std::string frame);
   /// What the next announcement says is news: nobody waits for a heartbeat.
   void speak_now() {
@@ -132,6 +133,7 @@ class Peers {
     std::vector<Bytes> frames;
     size_t bytes = 0;
     std::string request, response;
+    BrokerId request_for;
     bool empty() const {
       return raft.empty() && leaders.empty() && replicas.empty() && members.empty() &&
              !catalog_fetch && !catalog_entries;

@@ -95,7 +95,7 @@ const wire::BrokerAddress* PartitionLocator::follower_in(const Replica& leader,
 }
 
 wire::WireError PartitionLocator::not_leader(const GroupId& group, const std::string& what) const {
-  const wire::LeaderNotice* notice = leader_of(group);
+  const wire::LeaderNotice* notice = serving_leader_of(group);
   if (notice && notice->broker != self_.address.broker) {
     auto broker = catalog_.brokers().find(notice->broker);
     if (broker != catalog_.brokers().end()) {

@@ -8,6 +8,7 @@
 #include "broker/common/turn.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
+#include "broker/view/peer_links.h"
 
 namespace strandlog::broker {
 
@@ -20,8 +21,13 @@ class PartitionLocator {
   };
 
   PartitionLocator(const Self& self, const Turn& turn, Replicas& replicas, const Catalog& catalog,
-                   Leaders& leaders)
-      : self_(self), turn_(turn), replicas_(replicas), catalog_(catalog), leaders_(leaders) {}
+                   Leaders& leaders, const PeerLinks& links)
+      : self_(self),
+        turn_(turn),
+        replicas_(replicas),
+        catalog_(catalog),
+        leaders_(leaders),
+        links_(links) {}
 
   const Catalog& catalog() const { return catalog_; }
   /// The local leader of a topic's partition. Clients are denied the catalog.
@@ -44,10 +50,16 @@ class PartitionLocator {
     const bool is_local = notice && notice->broker == self_.address.broker;
     return notice && (is_local || replicas_.alive(notice->broker)) ? notice : nullptr;
   }
+  /// Like leader_of(), but also a leader that only a relay reaches. For clients and for forwarded
+  /// requests.
+  const wire::LeaderNotice* serving_leader_of(const GroupId& group) const {
+    const wire::LeaderNotice* notice = leaders_.find(group);
+    return notice && links_.route_to(notice->broker) ? notice : nullptr;
+  }
   /// The same for a partition.
   std::optional<BrokerId> broker_leading(const wire::TopicPartition& where) const {
     const CatalogPartition* partition = catalog_.stored_partition(where);
-    const wire::LeaderNotice* leader = partition ? leader_of(partition->group) : nullptr;
+    const wire::LeaderNotice* leader = partition ? serving_leader_of(partition->group) : nullptr;
     return leader ? std::optional(leader->broker) : std::nullopt;
   }
   /// The same for a consumer group or a transactional ID.
@@ -72,6 +84,7 @@ class PartitionLocator {
   Replicas& replicas_;
   const Catalog& catalog_;
   Leaders& leaders_;
+  const PeerLinks& links_;
 };
 
 }  // namespace strandlog::broker

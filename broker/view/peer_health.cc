@@ -35,6 +35,7 @@ const wire::DamagedEntries* around(const Damaged* told, Uid uid, Index index) {
 
 void PeerHealth::observe(const wire::PeerMessage& message) {
   if (!message.faulty) return;
+  links_.observe(message.from, message.links);
   faulty_elsewhere_[message.from] = {message.faulty->begin(), message.faulty->end()};
   damaged_elsewhere_[message.from] = {message.damaged.begin(), message.damaged.end()};
   lacking_elsewhere_[message.from] = message.lacking;
@@ -66,6 +67,7 @@ const wire::SpaceReport* PeerHealth::space(BrokerId broker) const {
 
 void PeerHealth::watch_brokers(Time now) {
   watched_at_ = now;
+  links_.update(now);
   for (const auto& [id, broker] : catalog_.brokers()) {
     Time& at = reachable_at_.try_emplace(id, now).first->second;
     if (is_reachable(id)) at = now;

@@ -9,6 +9,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
+#include "broker/view/peer_links.h"
 
 namespace strandlog::broker {
 
@@ -43,6 +44,8 @@ class PeerHealth {
   void watch_brokers(Time now);
 
   // ---- brokers
+  PeerLinks& links() { return links_; }
+  const PeerLinks& links() const { return links_; }
   /// True for this broker, too.
   bool is_reachable(BrokerId broker) const {
     return broker == self_.address.broker || replicas_.alive(broker);
@@ -94,6 +97,7 @@ class PeerHealth {
   const Self& self_;
   Replicas& replicas_;
   const Catalog& catalog_;
+  PeerLinks links_{self_, replicas_, catalog_};
   std::map<BrokerId, std::set<Uid>> faulty_elsewhere_;
   std::map<BrokerId, Damaged> damaged_elsewhere_;
   std::map<BrokerId, std::vector<wire::DamagedEntries>> lacking_elsewhere_;

@@ -227,7 +227,7 @@ class BrokerOne : public testing::Test {
   BrokerState broker_state_;
   EventReporter reporter_{turn_, *store_, broker_events_};
   PeerHealth health_{self_, replicas_, catalog_};
-  PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_};
+  PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_, health_.links()};
 
  private:
   std::unique_ptr<store::Store> opened(const store::StoreOptions& options) {

@@ -370,6 +370,8 @@ std::vector<PeerMessage> sample_peer_messages() {
                 {{BrokerId{9}, Uid{10}, SpaceClaim::Purpose::kCompaction, 11, true}}};
   full.catalog = {Index{13}, true};
   full.request = "request";
+  full.request_for = {3};
+  full.links = LinkReport{{BrokerId{1}, BrokerId{3}}, true};
   full.response = "response";
   full.to_store = uuid<StoreId>(7);
   full.to_boot = {8};
