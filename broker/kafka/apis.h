@@ -31,6 +31,8 @@ struct KafkaCall {
   /// Of the connection. A produce sets it while its appends have not started.
   bool& is_held_back;
   bool is_pipelined;  ///< earlier requests of the connection were in progress when it started
+  /// Of the connection. An adapter sets it to make the client choose a broker again.
+  bool& closes_after_response;
 };
 
 // The listener calls serve() for every type in kafka::AllRequests, so an API in the table without

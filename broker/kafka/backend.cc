@@ -23,6 +23,13 @@ bool Backend::is_ready() const {
          (!config_.security.is_on() || security_.authenticator.knows_all_users());
 }
 
+bool Backend::may_be_cut_off() const {
+  constexpr int64_t kElectionMs = 2000;
+  return !has_controller() && std::ranges::any_of(catalog_.brokers(), [this](const auto& broker) {
+    return health_.unreachable_ms(broker.first) >= kElectionMs;
+  });
+}
+
 Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Time deadline,
                                      std::vector<Bytes> frames) {
   Scheduler::Pending<Untyped> response(scheduler(), deadline.plus_ms(kResponseGraceMs));

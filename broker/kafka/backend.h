@@ -97,6 +97,9 @@ class Backend {
     return dispatcher_.locator().broker_leading(where);
   }
   bool has_controller() const { return dispatcher_.controller() != nullptr; }
+  /// This broker has lost peers and the controller. It cannot tell whether the others are down, or
+  /// are working without it.
+  bool may_be_cut_off() const;
   /// Has no deadline of its own: the group's timeouts bound the wait.
   template <class Request>
   Task<typename Request::Response> call_classic(Request request, KafkaClient client) {

@@ -111,6 +111,21 @@ kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::P
   return described;
 }
 
+// Clients keep asking a broker for as long as its connection works. So a broker that may be cut off
+// closes the connection after a response that leaves the client waiting. It does respond first,
+// because it may be the only broker that runs.
+void send_elsewhere_if_cut_off(const KafkaCall& call) {
+  if (call.backend.may_be_cut_off()) call.closes_after_response = true;
+}
+
+bool lacks_leader(const kafka::MetadataResponse::Topic& topic) {
+  return topic.error == ErrorCode::kLeaderNotAvailable ||
+         topic.error == ErrorCode::kUnknownTopicId ||
+         std::ranges::any_of(topic.partitions, [](const auto& partition) {
+           return partition.error == ErrorCode::kLeaderNotAvailable;
+         });
+}
+
 // KIP-1242: a client whose metadata has led it to another broker or cluster must bootstrap again.
 ErrorCode check_destination(const Backend& backend, const kafka::ApiVersionsRequest& request) {
   if (request.cluster_id.has_value() != (request.node_id != -1)) return ErrorCode::kInvalidRequest;
@@ -224,6 +239,7 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     for (const auto& partition : topic.partitions)
       described.partitions.push_back(kafka_partition(partition, nodes, alive));
   }
+  if (std::ranges::any_of(response.topics, lacks_leader)) send_elsewhere_if_cut_off(call);
   co_return response;
 }
 
@@ -310,6 +326,7 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
     auto node = count == 0
                     ? nodes.end()
                     : nodes.find(node_id(partitions[wire::partition_of_group(key, count)].leader));
+    if (node == nodes.end()) send_elsewhere_if_cut_off(call);
     if (node == nodes.end() && count > 0 && stands_in)
       node = nodes.find(node_id(call.backend.config().id));
     if (node == nodes.end()) {

@@ -74,7 +74,8 @@ KafkaCall KafkaConnection::call_for(const kafka::RequestHeader& header, Allowanc
           allowance.is_short_of_memory,
           allowance.may_wait_long,
           is_held_back_,
-          !in_flight_.empty()};
+          !in_flight_.empty(),
+          closes_after_response_};
 }
 
 void KafkaConnection::on_served(std::string_view api, Time arrived) {
@@ -196,7 +197,8 @@ bool KafkaConnection::is_throttled() {
 }
 
 bool KafkaConnection::may_read(Allowance allowance) const {
-  if (is_held_back_ || login_.has_failed() || stream_.unsent_bytes() > kMaxUnsentBytes)
+  if (is_held_back_ || closes_after_response_ || login_.has_failed() ||
+      stream_.unsent_bytes() > kMaxUnsentBytes)
     return false;
   if (in_flight_.empty()) return true;
   return in_flight_.back().is_produce && allowance.may_pipeline &&
@@ -266,6 +268,8 @@ Result<void> KafkaConnection::flush() {
     stream_.send(std::move(pieces), backend_.now());
   }
   TRY(stream_.flush(backend_.now()));
+  if (closes_after_response_ && in_flight_.empty() && stream_.unsent_bytes() == 0)
+    return Error{Code::kClosed, "this broker may be cut off from its cluster"};
   return login_.has_failed() ? login_.check() : Result<void>();
 }
 

@@ -159,6 +159,7 @@ std::map<int32_t, KafkaNode> all_kafka_nodes(const Backend& client,
 std::map<int32_t, KafkaNode> recent_kafka_nodes(const Backend& client,
                                                 const wire::MetadataAnswer& metadata) {
   constexpr int64_t kListDeadBrokerMs = 30'000;
+  if (client.may_be_cut_off()) return all_kafka_nodes(client, metadata);
   return nodes_if(client, metadata, [&](BrokerId broker) {
     return client.health().unreachable_ms(broker) < kListDeadBrokerMs;
   });

@@ -55,7 +55,8 @@ struct KafkaNode {
 /// The reachable brokers that have the listener of the client's connection, by ID.
 std::map<int32_t, KafkaNode> kafka_nodes(const Backend& client,
                                          const wire::MetadataAnswer& metadata);
-/// The same, and those that became unreachable a short while ago.
+/// The same, and those that became unreachable a short while ago. All, if this broker may be cut
+/// off.
 std::map<int32_t, KafkaNode> recent_kafka_nodes(const Backend& client,
                                                 const wire::MetadataAnswer& metadata);
 /// Reachable or not.

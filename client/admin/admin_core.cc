@@ -323,6 +323,10 @@ Result<ClusterDescription> AdminCore::describe_cluster() {
   wire::MetadataRequest request = about_all();
   request.complete = false;
   auto answer = metadata(request);
+  // A wiped broker knows no brokers until there is a controller. Each retry goes to the next one.
+  constexpr int kRetries = 16;
+  for (int i = 0; i < kRetries && answer.ok() && answer->brokers.empty(); ++i)
+    answer = metadata(request);
   if (!answer.ok()) return answer.error();
   if (answer->catalog_leader != BrokerId{}) return cluster_of(*answer);
   // One that nobody hears, or that has just begun, takes the others for silent: they may know more.

@@ -118,6 +118,9 @@ void AnyBroker::on_reply(uint64_t id, Reply reply) {
   }
   inquiry.heard = true;
   if (!reply.answer.error) {
+    // A broker without a controller may be cut off, so the next request goes to another one.
+    const auto* metadata = std::get_if<wire::MetadataAnswer>(&reply.answer.body);
+    if (metadata != nullptr && metadata->catalog_leader == BrokerId{}) next_server();
     bool repeated = inquiry.repeated;
     finish(id, AnyReply{std::nullopt, std::move(reply.answer), repeated});
     return;
