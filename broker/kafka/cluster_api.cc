@@ -144,6 +144,32 @@ std::set<BrokerId> alive_brokers(const wire::MetadataAnswer& metadata) {
   return alive;
 }
 
+/// The leader of a key's partition is being elected, and no broker's failure is the cause.
+bool is_electing(const wire::MetadataAnswer& metadata, const std::vector<std::string>& keys) {
+  const auto& partitions = metadata.topics.at(0).partitions;
+  const auto count = static_cast<uint32_t>(partitions.size());
+  const std::set<BrokerId> alive = alive_brokers(metadata);
+  return count > 0 && std::ranges::any_of(keys, [&](const std::string& key) {
+           const auto& partition = partitions[wire::partition_of_group(key, count)];
+           return partition.leader == BrokerId{} &&
+                  std::ranges::all_of(partition.replicas, [&](const auto& replica) {
+                    return replica.is_in_sync(alive.contains(replica.broker));
+                  });
+         });
+}
+
+/// Waits for such elections, because librdkafka fails a commit that reaches the wrong broker.
+Task<wire::MetadataAnswer> describe_coordinators(Backend& backend,
+                                                 const std::vector<std::string>& keys) {
+  const Time deadline = backend.now().plus_ms(kAutoCreationMs);
+  for (;;) {
+    wire::MetadataAnswer metadata = co_await describe_groups_topic(backend);
+    if (!is_electing(metadata, keys)) co_return metadata;
+    const bool may_retry = co_await backend.pause(deadline);
+    if (!may_retry) co_return metadata;
+  }
+}
+
 /// Kafka's names of the topics from the cursor on, and of one more than `limit` partitions need.
 std::set<std::string> page_of_topics(const Backend& backend,
                                      const kafka::DescribeTopicPartitionsRequest& request,
@@ -301,7 +327,7 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
   if (call.client.version < kFirstVersionWithKeys) request.keys = {request.key};
   wire::MetadataAnswer metadata;
   if (is_coordinated && !request.keys.empty())
-    metadata = co_await describe_groups_topic(call.broker);
+    metadata = co_await describe_coordinators(call.broker, request.keys);
   const auto nodes = kafka_nodes(call.backend, metadata);
   // After three errors in a row, which one election can cause, librdkafka stops looking for a
   // group's coordinator, and its transaction hangs. It does retry after NOT_COORDINATOR. So this
