@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The manual: the README's commands work, links lead somewhere, pages are short and current."""
+"""The manual: its commands work, links lead somewhere, pages are short and current."""
 
 import os
 import pathlib
@@ -7,6 +7,7 @@ import re
 import subprocess
 
 import cluster as c
+import tutorial
 
 ROOT = pathlib.Path(c.ROOT)
 SOURCE_FOLDERS = ("base", "raft", "store", "wire", "broker", "client", "tools", "examples", "tests", "docs")
@@ -70,6 +71,14 @@ def queue_commands_work():
     c.require({"ann@example.com", "nobody"} <= set(output.split()) and "returned 1 job" in output, output)
 
 
+def tutorial_works():
+    tutorial.follow("docs/TUTORIAL.md")
+
+
+def tiering_and_a_drill_work():
+    tutorial.follow("docs/TIERED_STORAGE.md")
+
+
 def links_are_alive():
     dead = []
     for page in pages():
@@ -125,6 +134,8 @@ if __name__ == "__main__":
             for row in (
                 readme_commands_work,
                 queue_commands_work,
+                tutorial_works,
+                tiering_and_a_drill_work,
                 links_are_alive,
                 named_pages_exist,
                 user_pages_are_short,
