@@ -87,6 +87,9 @@ Result<TopicSummary> Admin::find_topic(const std::string& name) {
 Result<TopicDescription> Admin::describe_topic(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_topic(name);
 }
+Result<std::vector<TopicDescription>> Admin::describe_topics() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_topics();
+}
 Result<ClusterDescription> Admin::describe_cluster() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_cluster();
 }

@@ -7,6 +7,7 @@ strandlog_library(strandlog_tools
     cli/admin/events.cc
     cli/admin/group.cc
     cli/admin/health.cc
+    cli/admin/health_survey.cc
     cli/admin/losses.cc
     cli/admin/offsets.cc
     cli/admin/partition.cc

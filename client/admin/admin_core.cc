@@ -271,28 +271,46 @@ Result<TopicSummary> AdminCore::find_topic(const std::string& name) {
 }
 
 Result<TopicDescription> AdminCore::describe_topic(const std::string& name) {
-  TopicDescription out;
+  auto described = describe_topics(about_topic(name));
+  if (!described.ok()) return described.error();
+  return std::move(described->front());
+}
+
+Result<std::vector<TopicDescription>> AdminCore::describe_topics() {
+  return describe_topics(about_all());
+}
+
+Result<std::vector<TopicDescription>> AdminCore::describe_topics(
+    const wire::MetadataRequest& request) {
+  std::vector<TopicDescription> out;
   for (int round = 0; round < kDescribeRounds; ++round) {
     if (round > 0) port_.pause(kTopicPollMs);
-    auto answer = metadata(about_topic(name));
+    auto answer = metadata(request);
     if (!answer.ok()) return answer.error();
-    if (answer->topics.empty() || answer->topics.front().error) {
-      return no_topic(name, *answer);
+    if (!request.all && (answer->topics.empty() || answer->topics.front().error)) {
+      return no_topic(request.topics.front(), *answer);
     }
-    const auto& topic = answer->topics.front();
-    out = outline(topic);
-    std::set<BrokerId> alive = alive_brokers(*answer);
+    out.clear();
+    std::map<TopicId, size_t> places;
     std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
-    for (const auto& partition : topic.partitions) {
-      if (partition.leader == BrokerId{}) continue;
-      led.push_back({partition.leader, {topic.id, partition.partition}});
+    for (const auto& topic : answer->topics) {
+      places[topic.id] = out.size();
+      out.push_back(outline(topic));
+      for (const auto& partition : topic.partitions) {
+        if (partition.leader == BrokerId{}) continue;
+        led.push_back({partition.leader, {topic.id, partition.partition}});
+      }
     }
+    const std::set<BrokerId> alive = alive_brokers(*answer);
     size_t described = 0;
     for (const auto& item : ask_brokers(*answer, led)) {
-      if (item.error || item.where.partition >= out.partitions.size()) continue;
+      const auto place = places.find(item.where.topic);
+      const uint32_t number = item.where.partition;
+      if (item.error || place == places.end() || number >= out[place->second].partitions.size())
+        continue;
       ++described;
-      fill(item, topic.partitions[item.where.partition].leader, alive,
-           out.partitions[item.where.partition]);
+      fill(item, answer->topics[place->second].partitions[number].leader, alive,
+           out[place->second].partitions[number]);
     }
     if (described == led.size()) break;
   }
@@ -304,16 +322,21 @@ std::vector<wire::DescribePartitionsAnswer::Item> AdminCore::ask_brokers(
     const std::vector<std::pair<BrokerId, wire::TopicPartition>>& of_each) {
   std::vector<wire::DescribePartitionsAnswer::Item> out;
   for (const auto& broker : metadata.brokers) {
-    wire::DescribePartitionsRequest request;
+    constexpr size_t kPartitionsPerRequest = 4096;
+    std::vector<wire::DescribePartitionsRequest> requests;
     for (const auto& [asked, where] : of_each) {
-      if (asked == broker.address.broker) request.items.push_back(where);
+      if (asked != broker.address.broker || !broker.alive) continue;
+      if (requests.empty() || requests.back().items.size() == kPartitionsPerRequest)
+        requests.emplace_back();
+      requests.back().items.push_back(where);
     }
-    if (request.items.empty() || !broker.alive) continue;
     const std::string& address = broker.address.client_address;
-    auto told = body_of<wire::DescribePartitionsAnswer>(
-        port_.call(address, std::move(request), timeouts_.request_ms), address);
-    if (!told.ok()) continue;
-    for (auto& item : told->items) out.push_back(std::move(item));
+    for (auto& request : requests) {
+      auto told = body_of<wire::DescribePartitionsAnswer>(
+          port_.call(address, std::move(request), timeouts_.request_ms), address);
+      if (!told.ok()) break;
+      for (auto& item : told->items) out.push_back(std::move(item));
+    }
   }
   return out;
 }

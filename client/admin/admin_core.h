@@ -31,6 +31,7 @@ class AdminCore {
   Result<std::vector<TopicSummary>> list_topics();
   Result<TopicSummary> find_topic(const std::string& name);
   Result<TopicDescription> describe_topic(const std::string& name);
+  Result<std::vector<TopicDescription>> describe_topics();
   Result<ClusterDescription> describe_cluster();
   Result<BrokerDetails> describe_broker(int32_t broker);
   Result<void> want_broker(int32_t broker, wire::Wanted wanted);
@@ -64,6 +65,7 @@ class AdminCore {
 
  private:
   Result<wire::MetadataAnswer> metadata(wire::MetadataRequest request);
+  Result<std::vector<TopicDescription>> describe_topics(const wire::MetadataRequest& request);
   /// What descriptions of groups need beside the groups.
   struct Topics {
     std::map<TopicId, std::string> names;

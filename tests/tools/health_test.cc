@@ -152,5 +152,13 @@ TEST(Health, DoesNotCountAReplicaThatIsBehind) {
   EXPECT_TRUE(is_under_replicated(topic.partitions.at(0)));
 }
 
+TEST(Health, AStopMustLeaveMinInSyncReplicas) {
+  auto topic = topic_on({"in_sync", "in_sync", "in_sync"});
+  topic.settings["min.insync.replicas"] = "3";
+  InDanger danger;
+  danger.add(topic, 2);
+  EXPECT_THAT(danger.partitions, ElementsAre("t/0"));
+}
+
 }  // namespace
 }  // namespace strandlog::tools

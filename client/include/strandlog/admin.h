@@ -317,6 +317,8 @@ class STRANDLOG_API Admin {
   Result<TopicSummary> find_topic(const std::string& name);
   /// Asks each partition's leader; without a leader its fields are empty and replicas offline.
   Result<TopicDescription> describe_topic(const std::string& name);
+  /// The same for all topics, sorted by name, with one request per few thousand partitions.
+  Result<std::vector<TopicDescription>> describe_topics();
   Result<ClusterDescription> describe_cluster();
   /// kNotFound when the cluster has no such broker (any more).
   Result<BrokerDetails> describe_broker(int32_t broker);

@@ -4,7 +4,7 @@
 
 #include "base/printable.h"
 #include "tools/cli/admin/broker.h"
-#include "tools/cli/admin/health.h"
+#include "tools/cli/admin/health_survey.h"
 #include "tools/cli/backup/restoring.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/cluster_ready.h"
@@ -178,55 +178,34 @@ Result<Exit> show_status(Invocation& invocation) {
   return Exit::kDone;
 }
 
-constexpr int kMostSilentAsked = 3;
-
-Statuses ask_brokers(client::Admin& admin, const client::ClusterDescription& cluster) {
-  Statuses statuses;
-  int silent = 0;
-  for (const auto& broker : cluster.brokers) {
-    if (!broker.alive && ++silent > kMostSilentAsked) continue;
-    const auto patience = broker.alive ? std::nullopt : std::optional(kSilentPatience);
-    statuses.emplace(broker.broker, admin.broker_status(broker.address, patience));
+class AdminSource : public HealthSource {
+ public:
+  explicit AdminSource(client::Admin& admin) : admin_(admin) {}
+  client::Result<client::ClusterDescription> describe_cluster() override {
+    return admin_.describe_cluster();
   }
-  return statuses;
-}
+  client::Result<client::BrokerStatus> broker_status(
+      const client::BrokerDescription& broker) override {
+    return admin_.broker_status(broker.address,
+                                broker.alive ? std::nullopt : std::optional(kSilentPatience));
+  }
+  client::Result<std::vector<client::TopicDescription>> describe_topics() override {
+    return admin_.describe_topics();
+  }
+  client::Result<client::TopicDescription> describe_catalog() override {
+    return admin_.describe_topic("__catalog");
+  }
+  void pause(int64_t ms) override { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); }
+
+ private:
+  client::Admin& admin_;
+};
 
 /// `if_stop`: what it would be without this broker.
 Result<Health> measure(client::Admin& admin, const std::optional<int32_t>& if_stop) {
-  HealthFindings findings;
-  ASSIGN(findings.cluster, lift(admin.describe_cluster()));
-  TRY(require_all_topics(findings.cluster));
-  findings.statuses = ask_brokers(admin, findings.cluster);
-  for (const auto& [broker, status] : findings.statuses) {
-    if (!status.ok() && status.error().code == client::Code::kDenied) return lifted(status.error());
-  }
-  if (if_stop) {
-    ASSIGN(const auto known, lift(admin.describe_broker(*if_stop)));
-    findings.in_danger.broker = known.broker.broker;
-  }
-  if (findings.cluster.catalog_leader == 0) {
-    findings.unlisted = "listing all topics requires a controller";
-    return judge(findings);
-  }
-  const auto topics = lift(admin.list_topics());
-  if (!topics.ok()) {
-    findings.unlisted = topics.error().text;
-    return judge(findings);
-  }
-  for (const auto& topic : *topics) {
-    const auto described = lift(admin.describe_topic(topic.name));
-    // Deleted since it was listed.
-    if (!described.ok() && described.error().code == Code::kNotFound) continue;
-    if (!described.ok()) return described.error();
-    findings.partitions.add(*described);
-    if (if_stop) findings.in_danger.add(*described, *if_stop, findings.statuses);
-  }
-  // What its brokers know of it needs no leader; a broker that does not say is no bad news.
-  if (const auto catalog = admin.describe_topic("__catalog"); catalog.ok()) {
-    findings.catalog.add(*catalog);
-    if (if_stop) findings.in_danger.add(*catalog, *if_stop, findings.statuses);
-  }
-  return judge(findings);
+  if (if_stop) TRY(lift(admin.describe_broker(*if_stop)));
+  AdminSource source(admin);
+  return survey_health(source, if_stop);
 }
 
 /// A broker may not have heard yet of a leader elected just now: bad news is looked at again.

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/decimal.h"
+
 namespace strandlog::tools {
 namespace {
 
@@ -55,6 +57,9 @@ void PartitionCounts::add(const client::TopicDescription& topic) {
 
 void InDanger::add(const client::TopicDescription& topic, int32_t without,
                    const Statuses& statuses) {
+  const auto setting = topic.settings.find("min.insync.replicas");
+  const size_t min_in_sync =
+      setting == topic.settings.end() ? 0 : parse_decimal<size_t>(setting->second).value_or(0);
   for (const auto& partition : topic.partitions) {
     const auto& all = partition.replicas;
     const auto left = std::count_if(all.begin(), all.end(), [&](const auto& replica) {
@@ -63,7 +68,8 @@ void InDanger::add(const client::TopicDescription& topic, int32_t without,
     });
     const bool has_one = std::any_of(
         all.begin(), all.end(), [&](const auto& replica) { return replica.broker == without; });
-    if (has_one && static_cast<size_t>(left) < all.size() / 2 + 1)
+    const size_t needed = std::max(all.size() / 2 + 1, std::min(min_in_sync, all.size()));
+    if (has_one && static_cast<size_t>(left) < needed)
       partitions.push_back(topic.name + "/" + std::to_string(partition.partition));
   }
 }

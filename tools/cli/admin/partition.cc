@@ -37,16 +37,12 @@ Result<Exit> list_partitions(Invocation& invocation) {
   const bool missing = invocation.values.flag("under-replicated");
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
-  const auto topics = lift(admin.list_topics());
+  const auto topics = lift(admin.describe_topics());
   if (!topics.ok()) return explained(invocation, topics.error(), "partition list");
   Report report{.document = Json::array()};
   Table table = new_table();
   for (const auto& topic : *topics) {
-    const auto described = lift(admin.describe_topic(topic.name));
-    // Deleted since it was listed.
-    if (!described.ok() && described.error().code == Code::kNotFound) continue;
-    if (!described.ok()) return explained(invocation, described.error(), "partition list");
-    for (const auto& partition : described->partitions) {
+    for (const auto& partition : topic.partitions) {
       const bool wanted = (!leaderless && !missing) || (leaderless && !partition.leader) ||
                           (missing && is_under_replicated(partition));
       if (wanted) add_partition(report, table, topic.name, partition);

@@ -1,0 +1,115 @@
+#include "tools/cli/admin/health_survey.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+
+#include "base/mutant.h"
+#include "base/version.h"
+#include "tools/cli/frame/ask.h"
+
+namespace strandlog::tools {
+namespace {
+
+using DescribedTopics = std::vector<client::TopicDescription>;
+
+constexpr int kMostSilentAsked = 3;
+constexpr int kCatchUpChecks = 10;
+constexpr int64_t kCatchUpPauseMs = 300;
+
+Statuses ask_brokers(HealthSource& source, const client::ClusterDescription& cluster) {
+  Statuses statuses;
+  int silent = 0;
+  for (const auto& broker : cluster.brokers) {
+    if (broker.alive || ++silent <= kMostSilentAsked)
+      statuses.emplace(broker.broker, source.broker_status(broker));
+  }
+  return statuses;
+}
+
+template <class Visit>
+void for_each_replica(DescribedTopics& topics, const Visit& visit) {
+  for (auto& topic : topics) {
+    for (auto& partition : topic.partitions) {
+      for (auto& replica : partition.replicas) visit(partition, replica);
+    }
+  }
+}
+
+/// With the catalog. An older leader reports "behind" for one missing entry, which means nothing.
+Result<DescribedTopics> describe_everything(HealthSource& source,
+                                            const client::ClusterDescription& cluster) {
+  ASSIGN(DescribedTopics topics, lift(source.describe_topics()));
+  if (auto catalog = source.describe_catalog(); catalog.ok()) topics.push_back(std::move(*catalog));
+  std::set<std::optional<int32_t>> older;
+  for (const auto& broker : cluster.brokers) {
+    if (broker.supported_feature_level < kLevelInSync) older.emplace(broker.broker);
+  }
+  for_each_replica(topics, [&](const auto& partition, auto& replica) {
+    if (replica.state == "behind" && older.contains(partition.leader)) replica.state = "in_sync";
+  });
+  return topics;
+}
+
+uint64_t commit_index_of(const client::PartitionDescription& partition) {
+  std::vector<uint64_t> matches(partition.replicas.size());
+  std::ranges::transform(partition.replicas, matches.begin(), &client::ReplicaDescription::match);
+  std::ranges::sort(matches, std::greater());
+  return matches.at(matches.size() / 2);
+}
+
+// A replica that is in sync may have fallen behind a moment ago, by more than it can soon make up.
+// Writes would wait for it. So it counts only once it has what was committed at the first check.
+Result<InDanger> check_stop(HealthSource& source, const HealthFindings& findings,
+                            DescribedTopics topics, int32_t broker) {
+  const auto in_danger = [&] {
+    InDanger found{broker, {}};
+    for (const auto& topic : topics) found.add(topic, broker, findings.statuses);
+    return found;
+  };
+  std::map<uint64_t, uint64_t> targets;  // by replica
+  for (int checks = 1;; ++checks) {
+    InDanger found = in_danger();
+    if (!found.partitions.empty() || is_mutant(Mutant::kHeardMeansInSync)) return found;
+    for_each_replica(topics, [&](const auto& partition, auto& replica) {
+      if (replica.match <
+          targets.try_emplace(replica.uid, commit_index_of(partition)).first->second)
+        replica.state = "behind";
+    });
+    found = in_danger();
+    if (found.partitions.empty() || checks == kCatchUpChecks) return found;
+    source.pause(kCatchUpPauseMs);
+    ASSIGN(topics, describe_everything(source, findings.cluster));
+  }
+}
+
+}  // namespace
+
+Result<Health> survey_health(HealthSource& source, std::optional<int32_t> if_stop) {
+  HealthFindings findings;
+  ASSIGN(findings.cluster, lift(source.describe_cluster()));
+  TRY(require_all_topics(findings.cluster));
+  findings.statuses = ask_brokers(source, findings.cluster);
+  for (const auto& [broker, status] : findings.statuses) {
+    if (!status.ok() && status.error().code == client::Code::kDenied) return lifted(status.error());
+  }
+  findings.in_danger.broker = if_stop;
+  if (findings.cluster.catalog_leader == 0) {
+    findings.unlisted = "listing all topics requires a controller";
+    return judge(findings);
+  }
+  auto topics = describe_everything(source, findings.cluster);
+  if (!topics.ok()) {
+    findings.unlisted = topics.error().text;
+    return judge(findings);
+  }
+  for (const auto& topic : *topics)
+    (topic.name == "__catalog" ? findings.catalog : findings.partitions).add(topic);
+  if (if_stop) {
+    ASSIGN(findings.in_danger, check_stop(source, findings, std::move(*topics), *if_stop));
+  }
+  return judge(findings);
+}
+
+}  // namespace strandlog::tools
