@@ -1,5 +1,8 @@
 #include "base/health.h"
 
+#include <algorithm>
+
+#include "base/mutant.h"
 #include "base/quantity_text.h"
 
 namespace strandlog {
@@ -23,67 +26,111 @@ uint64_t counter(const HealthFacts::Status& status, const std::string& name, uin
   return found == status.counters.end() ? otherwise : found->second;
 }
 
-bool judge_disk(HealthVerdict& health, const std::string& who, const HealthFacts::Status& status) {
-  const uint64_t free = counter(status, "disk_free_bytes", UINT64_MAX);
-  const std::string left = free == UINT64_MAX ? "" : " (" + human_bytes(free) + " free)";
-  if (const uint64_t stalls = counter(status, "disk_stalls_recent", 0); stalls > 0)
-    worsen(
-        health, HealthState::kDegraded,
-        who + " has a slow disk: " + counted(stalls, "stall") + " made it give up its leaderships");
-  if (counter(status, "budget_deletions_recent", 0) > 0)
-    worsen(health, HealthState::kDegraded,
-           who +
-               " has deleted records for disk.budget in the last 5 minutes: see the budget-deleted "
-               "events");
-  if (const uint64_t over = counter(status, "disk_over_budget_bytes", 0); over > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " exceeds its disk.budget by " + human_bytes(over) +
-               ", and waits for the balancer to move replicas");
-  if (const uint64_t waiting = counter(status, "compactions_without_room", 0); waiting > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " cannot compact " + counted(waiting, "partition") +
-               " for lack of disk space: see the compaction-failed events");
-  if (const uint64_t failing = counter(status, "archive_failing_partitions", 0); failing > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " cannot archive " + counted(failing, "partition") +
-               ": see the archive-failed events");
-  if (const uint64_t failing = counter(status, "tiered_failing_partitions", 0); failing > 0)
-    worsen(
-        health, HealthState::kDegraded,
-        who + " cannot tier " + counted(failing, "partition") + ": see the tiering-failed events");
-  if (const uint64_t damaged = counter(status, "tiered_corrupt_partitions", 0); damaged > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " has found missing or corrupt objects of " + counted(damaged, "partition") +
-               ": see the remote-object-corrupt events");
-  if (counter(status, "backup_failing", 0) > 0)
-    worsen(health, HealthState::kDegraded,
-           "backups fail or are overdue: see `strandlog backup status`");
-  if (counter(status, "backup_restore_running", 0) > 0)
-    worsen(health, HealthState::kDegraded, "a restore is running: see `strandlog backup status`");
-  if (counter(status, "disk_full", 0) > 0) {
-    worsen(health, HealthState::kDegraded, who + " rejects writes: its disk is full" + left);
-    return true;
-  }
-  if (free < kLittleSpace)
-    worsen(health, HealthState::kDegraded, who + " is almost out of disk space" + left);
-  return free < kLittleSpace;
-}
+/// Collects the conditions whose counters are above 0.
+class CounterRules {
+ public:
+  explicit CounterRules(const HealthFacts::Status& status) : status_(status) {}
 
-void judge_certificates(HealthVerdict& health, const std::string& who,
-                        const HealthFacts::Status& status) {
-  if (const uint64_t stage = counter(status, "tls_certificate_expiring", 0); stage > 0)
-    worsen(
-        health, HealthState::kDegraded,
-        who + " has a certificate in its chain that " + (stage > 1 ? "expired" : "expires") +
-            " on " +
-            utc_text(static_cast<int64_t>(counter(status, "tls_certificate_expiry_seconds", 0))));
-  if (counter(status, "security_files_refused", 0) > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " cannot use its changed security files, and would not restart: see its log");
-  if (counter(status, "oauth_keys_missing", 0) > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " has no OAuth keys, and refuses every token: see its log");
-}
+  std::vector<Condition> apply() && {
+    check_replicas();
+    check_security();
+    check_archive();
+    check_disk();
+    return std::move(found_);
+  }
+
+ private:
+  uint64_t count(const char* name) const { return counter(status_, name, 0); }
+  void add(const ConditionKind& kind, const std::string& cause) {
+    found_.push_back(Condition::of(kind, cause));
+  }
+
+  void check_replicas() {
+    if (const uint64_t faulty = count("replicas_faulty"))
+      add(condition_kind("replicas-faulty"),
+          "has " + std::to_string(faulty) + " replicas out of service: corrupt data");
+    if (const uint64_t damaged = count("replicas_damaged"))
+      add(condition_kind("replicas-corrupt"),
+          "has " + std::to_string(damaged) +
+              " replicas with corrupt entries: the broker repairs them if another replica has "
+              "those entries");
+    if (const uint64_t skew_ms = count("clock_skew_ms"))
+      add(condition_kind("clock-skew"),
+          "has clock skew: its clock differs from the other brokers' by " +
+              std::to_string(skew_ms / 1000) + " s");
+    if (const uint64_t waiting = count("partitions_without_room"))
+      add(condition_kind("replicas-without-room"),
+          "reports that no broker has room for a new replica of " + counted(waiting, "partition") +
+              ": see the move-without-room events");
+    if (count("replicas_held_as_copies") > 0)
+      add(condition_kind("directory-copied"), "is not ready: " + status_.state);
+    if (count("stopped_at_unsupported_entry") > 0)
+      add(condition_kind("unsupported-entry"), "is not ready: " + status_.state);
+  }
+
+  void check_security() {
+    if (const uint64_t stage = count("tls_certificate_expiring"))
+      add(condition_kind("certificate-expiring"),
+          std::string("has a certificate in its chain that ") +
+              (stage > 1 ? "expired" : "expires") + " on " +
+              utc_text(static_cast<int64_t>(count("tls_certificate_expiry_seconds"))));
+    if (count("security_files_refused") > 0)
+      add(condition_kind("security-files-refused"),
+          "cannot use its changed security files, and would not restart: see its log");
+    if (count("oauth_keys_missing") > 0)
+      add(condition_kind("oauth-keys-missing"),
+          "has no OAuth keys, and refuses every token: see its log");
+  }
+
+  void check_archive() {
+    if (const uint64_t failing = count("archive_failing_partitions"))
+      add(condition_kind("archive-failing"),
+          "cannot archive " + counted(failing, "partition") + ": see the archive-failed events");
+    if (const uint64_t failing = count("tiered_failing_partitions"))
+      add(condition_kind("tiering-failing"),
+          "cannot tier " + counted(failing, "partition") + ": see the tiering-failed events");
+    if (const uint64_t damaged = count("tiered_corrupt_partitions"))
+      add(condition_kind("remote-objects-corrupt"), "has found missing or corrupt objects of " +
+                                                        counted(damaged, "partition") +
+                                                        ": see the remote-object-corrupt events");
+    if (count("backup_failing") > 0)
+      add(condition_kind("backup-failing"),
+          "reports that backups fail or are overdue: see `strandlog backup status`");
+    if (count("backup_restore_running") > 0)
+      add(condition_kind("restore-running"),
+          "reports that a restore is running: see `strandlog backup status`");
+  }
+
+  void check_disk() {
+    if (const uint64_t stalls = count("disk_stalls_recent"))
+      add(condition_kind("disk-slow"),
+          "has a slow disk: " + counted(stalls, "stall") + " made it give up its leaderships");
+    if (count("budget_deletions_recent") > 0)
+      add(condition_kind("budget-deleting"),
+          "has deleted records for disk.budget in the last 5 minutes: see the budget-deleted "
+          "events");
+    if (const uint64_t over = count("disk_over_budget_bytes"))
+      add(condition_kind("budget-exceeded"), "exceeds its disk.budget by " + human_bytes(over) +
+                                                 ", and waits for the balancer to move replicas");
+    if (const uint64_t waiting = count("compactions_without_room"))
+      add(condition_kind("compaction-without-room"),
+          "cannot compact " + counted(waiting, "partition") +
+              " for lack of disk space: see the compaction-failed events");
+    if (const uint64_t failing = count("compactions_failing"))
+      add(condition_kind("compaction-failing"),
+          "cannot compact " + counted(failing, "partition") + ": see the compaction-failed events");
+    const uint64_t free = counter(status_, "disk_free_bytes", UINT64_MAX);
+    const std::string left = free == UINT64_MAX ? "" : " (" + human_bytes(free) + " free)";
+    if (count("disk_full") > 0) {
+      add(condition_kind("disk-full"), "rejects writes: its disk is full" + left);
+    } else if (free < kLittleSpace) {
+      add(condition_kind("disk-almost-full"), "is almost out of disk space" + left);
+    }
+  }
+
+  const HealthFacts::Status& status_;
+  std::vector<Condition> found_;
+};
 
 /// Adds what one living broker says; true when its disk is full.
 bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
@@ -93,27 +140,16 @@ bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
     worsen(health, HealthState::kDegraded, who + " does not respond: " + status.error().text);
     return false;
   }
-  if (const uint64_t faulty = counter(*status, "replicas_faulty", 0); faulty > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " has " + std::to_string(faulty) + " replicas out of service: corrupt data");
-  if (const uint64_t damaged = counter(*status, "replicas_damaged", 0); damaged > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " has " + std::to_string(damaged) +
-               " replicas with corrupt entries: the broker repairs them if another replica has "
-               "those entries; see docs/TROUBLESHOOTING.md");
-  if (const uint64_t skew_ms = counter(*status, "clock_skew_ms", 0); skew_ms > 0)
-    worsen(health, HealthState::kDegraded,
-           who + " has clock skew: its clock differs from the other brokers' by " +
-               std::to_string(skew_ms / 1000) + " s");
-  if (const uint64_t waiting = counter(*status, "partitions_without_room", 0); waiting > 0)
-    worsen(health, HealthState::kDegraded,
-           "no broker has room for a new replica of " + counted(waiting, "partition") +
-               ": see the move-without-room events");
-  if (counter(*status, "replicas_held_as_copies", 0) > 0 ||
-      counter(*status, "stopped_at_unsupported_entry", 0) > 0)
+  if (status->state.starts_with("starting") && !is_mutant(Mutant::kHeardMeansInSync))
     worsen(health, HealthState::kDegraded, who + " is not ready: " + status->state);
-  judge_certificates(health, who, *status);
-  return judge_disk(health, who, *status);
+  bool is_full = false;
+  for (const Condition& condition : conditions_in(*status)) {
+    std::string reason = who;
+    reason.append(" ").append(condition.cause).append(" [").append(condition.runbook).append("]");
+    worsen(health, HealthState::kDegraded, std::move(reason));
+    is_full |= condition.name == "disk-full" || condition.name == "disk-almost-full";
+  }
+  return is_full;
 }
 
 void judge_partitions(HealthVerdict& health, const HealthFacts::Partitions& counts) {
@@ -140,6 +176,14 @@ void judge_danger(HealthVerdict& health, const HealthFacts& facts) {
 }
 
 }  // namespace
+
+std::vector<Condition> conditions_in(const HealthFacts::Status& status) {
+  std::vector<Condition> all = CounterRules(status).apply();
+  for (const Condition& reported : status.conditions) {
+    if (std::ranges::count(all, reported.name, &Condition::name) == 0) all.push_back(reported);
+  }
+  return all;
+}
 
 HealthVerdict judge_health(const HealthFacts& facts) {
   HealthVerdict health;

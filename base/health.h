@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/conditions/kinds.h"
 #include "base/result.h"
 
 namespace strandlog {
@@ -16,6 +17,7 @@ struct HealthFacts {
   struct Status {
     std::string state;
     std::map<std::string, uint64_t> counters;
+    std::vector<Condition> conditions = {};  ///< versions up to 0.3.0 report none
   };
   struct Broker {
     int32_t id = 0;
@@ -44,6 +46,9 @@ struct HealthFacts {
 constexpr bool is_under_replicated(size_t in_sync, size_t listed, size_t wanted) {
   return in_sync < listed || listed < wanted;
 }
+
+/// The conditions that a broker's counters show, and then the others that it reports.
+std::vector<Condition> conditions_in(const HealthFacts::Status& status);
 
 enum class HealthState { kHealthy, kDegraded, kUnavailable };
 

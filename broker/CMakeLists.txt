@@ -60,6 +60,7 @@ strandlog_library(broker
     common/address.cc
     common/broker_settings.cc
     common/cluster_clock.cc
+    common/conditions.cc
     common/event_reporter.cc
     common/events.cc
     common/internal_client.cc

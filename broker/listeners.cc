@@ -10,7 +10,7 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
                      Coordinators& coordinators, RepairServices& repair)
     : admin(context.self, context.turn, context.broker_state, context.store, context.replicas,
             context.catalog, context.locator, context.health, context.metrics, events,
-            cluster.control, cluster.copy_guard),
+            cluster.control, cluster.copy_guard, context.reporter.conditions()),
       dispatcher(context, security, admin, cluster, partitions, coordinators),
       forwarder(context.self, context.turn, context.peers, context.health, dispatcher),
       inspector(context.config, context.self, context.broker_state, context.replicas,
@@ -41,6 +41,7 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
 void Listeners::tick() {
   gate.look_for_silent_brokers();
   forwarder.expire();
+  admin.tick();
 }
 
 void Listeners::on_event(const ReplicaEvent& event, const Replica* replica) {

@@ -76,6 +76,8 @@ class Shard {
   Security& security() { return security_; }
   /// Every part reads this object. Only a reload of settings or keys may change it, between turns.
   BrokerConfig& config() { return config_; }
+  /// For faults of the process around the event loop.
+  Conditions& conditions() { return reporter_.conditions(); }
   /// For figures of the process that `status` shows beside the shard's own.
   void set_counter(const std::string& name, uint64_t value) { metrics_.counters[name] = value; }
 

@@ -78,6 +78,20 @@ def events() -> list[Event]:
     return [Event(match[1], match[2].lower()) for match in found]
 
 
+@dataclass(order=True)
+class Condition:
+    name: str
+    runbook: str
+    meaning: str
+
+
+def conditions() -> list[Condition]:
+    rows = block_after(r"kConditionKinds\[\] = \{", source("base/conditions/kinds.h"), "kConditionKinds")
+    found = find(rf'\{{"([a-z-]+)",\s*"([^"]+)",\s*({STRINGS})', rows, "the conditions")
+    require_count(len(found), rows.count('{"'), "conditions")
+    return sorted(Condition(match[1], match[2], joined(match[3])) for match in found)
+
+
 @dataclass
 class Metric:
     name: str

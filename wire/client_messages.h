@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/conditions/condition.h"
 #include "base/ids.h"
 #include "base/record_batch.h"
 #include "base/result.h"
@@ -549,6 +550,7 @@ struct StatusAnswer {
     bool operator==(const Histogram&) const = default;
   };
   std::map<std::string, Histogram> histograms;
+  std::vector<Condition> conditions = {};
   bool operator==(const StatusAnswer&) const = default;
 };
 

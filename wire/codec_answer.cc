@@ -43,6 +43,12 @@ static void put(const MetadataAnswer::Broker& broker,
   put(broker.software, builder.initSoftware());
 }
 
+static void put(const Condition& condition, schema::StatusAnswer::Condition::Builder builder) {
+  builder.setName(text_ptr(condition.name));
+  builder.setCause(text_ptr(condition.cause));
+  builder.setRunbook(text_ptr(condition.runbook));
+}
+
 static void put(const MetadataAnswer::Replica& replica,
                 schema::MetadataAnswer::Replica::Builder builder) {
   builder.setBroker(replica.broker.value);
@@ -240,6 +246,9 @@ struct PutAnswer {
     builder.setState(text_ptr(answer.state));
     builder.setBootEpoch(answer.boot_epoch.value);
     unsigned i = 0;
+    auto conditions = builder.initConditions(count_of(answer.conditions));
+    for (const auto& condition : answer.conditions) put(condition, conditions[i++]);
+    i = 0;
     auto counters = builder.initCounters(count_of(answer.counters));
     for (const auto& counter : answer.counters) put(counter, counters[i++]);
     i = 0;
@@ -461,8 +470,14 @@ static CreateTopicAnswer get(schema::CreateTopicAnswer::Reader reader, Reading&)
   return {get_uuid<TopicId>(reader.getTopic()), reader.getCatalogIndex(), reader.getReplication()};
 }
 
+static Condition get(schema::StatusAnswer::Condition::Reader reader, Reading& reading) {
+  return {reading.text(reader.getName()), reading.text(reader.getCause()),
+          reading.text(reader.getRunbook())};
+}
+
 static StatusAnswer get(schema::StatusAnswer::Reader reader, Reading& reading) {
   StatusAnswer answer;
+  answer.conditions = reading.all(reader.getConditions());
   answer.broker = {reader.getBroker()};
   answer.store = get_uuid<StoreId>(reader.getStore());
   answer.cluster = get_uuid<ClusterId>(reader.getCluster());

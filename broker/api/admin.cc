@@ -270,7 +270,7 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
 
 std::vector<wire::DescribePartitionsAnswer::Replica> Admin::conditions(
     const Replica& replica, const CatalogPartition& partition) const {
-  using Condition = wire::ReplicaCondition;
+  using State = wire::ReplicaCondition;
   std::vector<wire::DescribePartitionsAnswer::Replica> out;
   raft::Status status = replica.group->status();
   const std::vector<Uid> out_of_sync = replica.group->out_of_sync();
@@ -279,21 +279,21 @@ std::vector<wire::DescribePartitionsAnswer::Replica> Admin::conditions(
   if (partition.move && partition.move->to.uid != Uid{}) all.push_back(partition.move->to);
   for (const auto& member : all) {
     wire::DescribePartitionsAnswer::Replica described{
-        member.broker, member.uid, Condition::kOffline, {}};
+        member.broker, member.uid, State::kOffline, {}};
     if (member.uid == replica.spec.uid) {
-      described.condition = Condition::kInSync;
+      described.condition = State::kInSync;
       described.match = status.durable;
     }
     for (const auto& peer : status.peers) {
       if (peer.member.uid != member.uid) continue;
       described.match = peer.match;
       if (catalog_.is_lost(member)) {
-        described.condition = Condition::kLost;
+        described.condition = State::kLost;
       } else if (health_.is_faulty(member)) {
-        described.condition = Condition::kFaulty;
+        described.condition = State::kFaulty;
       } else if (replicas_.alive(member.broker)) {
-        described.condition = std::ranges::count(out_of_sync, member.uid) == 0 ? Condition::kInSync
-                                                                               : Condition::kBehind;
+        described.condition =
+            std::ranges::count(out_of_sync, member.uid) == 0 ? State::kInSync : State::kBehind;
       }
     }
     described.bytes = bytes_up_to(described.match, status.start, pieces);
@@ -344,7 +344,19 @@ void Admin::handle(const ReplyTo& to, const wire::EventsRequest& request) {
   to.answer(std::move(answer));
 }
 
-void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
+void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) { to.answer(status()); }
+
+void Admin::tick() {
+  constexpr int64_t kCheckConditionsMs = 5000;
+  for (const auto& [broker, relay] : health_.links().relays())
+    conditions_.raise(condition_kind("peer-link-broken"),
+                      "cannot reach " + name_of(broker) + ", although " + name_of(relay) + " can");
+  if (turn_.now < next_check_) return;
+  // At the first tick, the other parts have not set their counters yet.
+  if (std::exchange(next_check_, turn_.now.plus_ms(kCheckConditionsMs)) != Time{}) status();
+}
+
+wire::StatusAnswer Admin::status() {
   wire::StatusAnswer answer;
   answer.broker = self_.address.broker;
   answer.store = self_.address.store;
@@ -400,7 +412,8 @@ void Admin::handle(const ReplyTo& to, const wire::StatusRequest&) {
     answer.histograms[name] = {h.count(),        h.sum(),           h.quantile(0.5),
                                h.quantile(0.99), h.quantile(0.999), h.max()};
   }
-  to.answer(std::move(answer));
+  answer.conditions = conditions_.update({answer.state, answer.counters});
+  return answer;
 }
 
 }  // namespace strandlog::broker

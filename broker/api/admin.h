@@ -8,6 +8,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/cluster/copy_guard.h"
 #include "broker/common/broker_state.h"
+#include "broker/common/conditions.h"
 #include "broker/common/events.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
@@ -26,7 +27,7 @@ class Admin {
   Admin(const Self& self, const Turn& turn, const BrokerState& broker_state, store::Store& store,
         Replicas& replicas, const Catalog& catalog, const PartitionLocator& locator,
         const PeerHealth& health, Metrics& metrics, const Events& events, ControlPlane& control,
-        const CopyGuard& copy_guard)
+        const CopyGuard& copy_guard, Conditions& conditions)
       : self_(self),
         turn_(turn),
         broker_state_(broker_state),
@@ -38,7 +39,8 @@ class Admin {
         metrics_(metrics),
         events_(events),
         control_(control),
-        copy_guard_(copy_guard) {}
+        copy_guard_(copy_guard),
+        conditions_(conditions) {}
 
   /// kTooLarge when it names more than wire::kMaxTopicsAsked topics.
   void handle(const ReplyTo& to, const wire::MetadataRequest& request, uint32_t deadline_ms,
@@ -46,11 +48,14 @@ class Admin {
   void handle(const ReplyTo& to, const wire::DescribePartitionsRequest& request);
   void handle(const ReplyTo& to, const wire::StatusRequest& request);
   void handle(const ReplyTo& to, const wire::EventsRequest& request);
+  /// Updates the conditions every few seconds, so that their events do not wait for a request.
+  void tick();
   /// One sentence; "ready" when the broker can serve.
   std::string state() const;
   wire::DescribePartitionsAnswer::Item describe(const wire::TopicPartition& where) const;
 
  private:
+  wire::StatusAnswer status();
   wire::MetadataAnswer::Topic describe(const CatalogTopic& topic) const;
   wire::MetadataAnswer::Partition describe(uint32_t number,
                                            const CatalogPartition& partition) const;
@@ -77,6 +82,8 @@ class Admin {
   const Events& events_;
   ControlPlane& control_;
   const CopyGuard& copy_guard_;
+  Conditions& conditions_;
+  Time next_check_;
 };
 
 }  // namespace strandlog::broker

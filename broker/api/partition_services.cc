@@ -8,7 +8,8 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
                                      Worker* worker, JobPool* pool, store::ObjectStore* objects)
     : producer_ids(context.self, context.catalog),
       produce(context.config, producer_ids, context.turn, context.store, context.replicas,
-              context.catalog, context.locator, context.health, context.metrics),
+              context.catalog, context.locator, context.health, context.metrics,
+              context.reporter.conditions()),
       appends(context.config, context.turn, context.broker_state, context.store, context.replicas,
               context.metrics, produce, pool),
       remote(context, objects),

@@ -106,6 +106,8 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Times that retention or a request has moved the start of a log."},
     {"compaction_steps_total", "compaction_steps_total",
      "Steps of compaction that this broker has finished."},
+    {"compactions_failing", "compactions_failing",
+     "Partitions led by this broker whose last three compaction passes have failed."},
     {"compactions_without_room", "compactions_without_room",
      "Partitions led here whose compaction waits for disk space."},
     {"compactions_total", "compactions_total", "Compaction passes that this broker has finished."},

@@ -165,6 +165,12 @@ constexpr EventKind kDeadLetterTooLarge{
 constexpr EventKind kDeadLetterFailed{"dead-letter-failed", LogLevel::kWarn,
                                       "cannot write to a dead-letter topic: the records wait"};
 
+// ---- conditions
+constexpr EventKind kConditionRaised{"condition-raised", LogLevel::kWarn,
+                                     "this broker needs attention"};
+constexpr EventKind kConditionCleared{"condition-cleared", LogLevel::kInfo,
+                                      "a condition has ended"};
+
 // ---- audit
 constexpr EventKind kLoginFailed{"login-failed", LogLevel::kWarn,
                                  "a client or peer failed to authenticate"};

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/common/conditions.h"
 #include "broker/common/events.h"
 #include "broker/common/turn.h"
 #include "store/store.h"
@@ -20,11 +21,14 @@ class EventReporter {
   }
   /// Adds the partition and uid of a replica in this broker's store.
   void tell_of(Uid uid, const EventKind& kind, std::vector<LogField> fields);
+  /// For faults that last.
+  Conditions& conditions() { return conditions_; }
 
  private:
   const Turn& turn_;
   store::Store& store_;
   Events& events_;
+  Conditions conditions_{turn_, events_};
 };
 
 }  // namespace strandlog::broker

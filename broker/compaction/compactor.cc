@@ -99,6 +99,10 @@ void Compactor::look_around() {
     });
     context_.metrics.counters[counter_name("compactions_without_room")] = static_cast<uint64_t>(
         std::ranges::count_if(known_, [](const auto& entry) { return entry.second.lacks_room; }));
+    context_.metrics.counters[counter_name("compactions_failing")] =
+        static_cast<uint64_t>(std::ranges::count_if(known_, [](const auto& entry) {
+          return entry.second.failures >= 3 && !entry.second.lacks_room;
+        }));
     if (now >= suspended_until_) suspended_.reset();
   }
   looking_.step(now, context_.replicas.all(), [&](Uid uid, const Replica& replica) {

@@ -65,6 +65,8 @@ wire::catalog::CreateTopic::Partition PartitionPlanner::numbered(
 Result<void> PartitionPlanner::check_partition_limit(size_t count) const {
   const size_t existing = catalog_.partition_count();
   if (existing + count > config_.max_cluster_partitions) {
+    conditions_.raise(condition_kind("partition-limit"),
+                      "refuses new partitions: the cluster has reached max.partitions");
     return Error{Code::kBusy,
                  "partition limit: the cluster has " + std::to_string(existing) +
                      " partitions and can have at most " +

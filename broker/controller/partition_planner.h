@@ -6,6 +6,7 @@
 
 #include "base/env.h"
 #include "broker/catalog/catalog.h"
+#include "broker/common/conditions.h"
 #include "broker/common/config.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
@@ -17,8 +18,14 @@ namespace strandlog::broker {
 class PartitionPlanner {
  public:
   PartitionPlanner(const BrokerConfig& config, Random& random, const Catalog& catalog,
-                   const PeerHealth& health, const PartitionLocator& locator)
-      : config_(config), random_(random), catalog_(catalog), health_(health), locator_(locator) {}
+                   const PeerHealth& health, const PartitionLocator& locator,
+                   Conditions& conditions)
+      : config_(config),
+        random_(random),
+        catalog_(catalog),
+        health_(health),
+        locator_(locator),
+        conditions_(conditions) {}
 
   /// The brokers that accept replicas, each with the number of replicas that it has.
   std::map<BrokerId, uint64_t> live_brokers() const;
@@ -47,6 +54,7 @@ class PartitionPlanner {
   const Catalog& catalog_;
   const PeerHealth& health_;
   const PartitionLocator& locator_;
+  Conditions& conditions_;
 };
 
 }  // namespace strandlog::broker

@@ -21,7 +21,7 @@ HealthFacts health_facts(ClusterReader& cluster, const Metadata& metadata) {
     if (!broker.alive) continue;
     const Gateway::Reply& reply = statuses.at(broker.address.broker);
     if (const auto* status = std::get_if<wire::StatusAnswer>(&reply.answer)) {
-      added.status = HealthFacts::Status{status->state, status->counters};
+      added.status = HealthFacts::Status{status->state, status->counters, status->conditions};
     } else if (reply.error) {
       added.status = Error{reply.error->code, reply.error->text};
     }

@@ -44,6 +44,15 @@ void add_status(MetricWriter& out, std::map<std::string, uint64_t> counters) {
   }
 }
 
+void add_conditions(MetricWriter& out, const std::vector<Condition>& current) {
+  for (const ConditionKind& kind : kConditionKinds) {
+    const Condition one = Condition::of(kind, "");
+    out.add("condition", "1 while the broker has this lasting fault.",
+            static_cast<double>(std::ranges::count(current, one.name, &Condition::name)),
+            {{"condition", one.name}, {"runbook", one.runbook}});
+  }
+}
+
 void add_durations(MetricWriter& out, Metrics& metrics) {
   for (const auto& [key, requests] : metrics.requests) {
     const MetricWriter::Labels labels = {{"protocol", std::string(key.first)},
@@ -192,6 +201,7 @@ Result<std::string> metrics_page(Gateway& gateway, std::atomic<bool>& was_ready)
   add_cluster(out, survey, was_ready);
   add_durations(out, metrics);
   add_status(out, std::move(status.counters));
+  add_conditions(out, status.conditions);
   add_topic_sizes(out, survey.partitions);
   add_lag(out, gateway, survey);
   add_queues(out, metrics);

@@ -12,6 +12,7 @@
 #include "base/record_batch.h"
 #include "broker/catalog/catalog.h"
 #include "broker/common/batch_scan.h"
+#include "broker/common/conditions.h"
 #include "broker/common/config.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
@@ -30,7 +31,8 @@ class Produce {
  public:
   Produce(const BrokerConfig& config, ProducerIds& producer_ids, const Turn& turn,
           store::Store& store, Replicas& replicas, const Catalog& catalog,
-          const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics)
+          const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics,
+          Conditions& conditions)
       : config_(config),
         producer_ids_(producer_ids),
         turn_(turn),
@@ -39,7 +41,8 @@ class Produce {
         catalog_(catalog),
         locator_(locator),
         health_(health),
-        metrics_(metrics) {}
+        metrics_(metrics),
+        conditions_(conditions) {}
 
   /// Each item succeeds or fails as a whole; a batch that is refused changes nothing.
   void handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
@@ -185,6 +188,7 @@ class Produce {
   const PartitionLocator& locator_;
   const PeerHealth& health_;
   Metrics& metrics_;
+  Conditions& conditions_;
   Fence fence_;
   std::map<Uid, Waiters> waiters_;
   std::set<Uid> replicating_;            ///< those that may have `replicated` waiters

@@ -41,18 +41,23 @@ Result<void> Produce::check_transaction(const Replica& replica,
                                              std::to_string(open->second.epoch) +
                                              " in the partition: see `strandlog help txn abort`"};
   }
+  const auto at_limit = [&](const std::string& why) {
+    conditions_.raise(condition_kind("transaction-limit"),
+                      "refuses transactions in " + replica.spec.topic_name + "/" +
+                          std::to_string(replica.spec.partition) + ": " + why);
+    return Error{Code::kBusy, why};
+  };
   if (transactions.open().size() >= store::TransactionTable::kMaxOpen)
-    return Error{Code::kBusy,
-                 "4096 transactions are open in this partition, which is the limit: retry"};
+    return at_limit("4096 transactions are open in this partition, which is the limit: retry");
   if (transactions.aborted_count() >= store::TransactionTable::kMaxAborted) {
-    return Error{Code::kBusy,
-                 "this partition holds 500000 aborted transactions, which is the limit: "
-                 "lower the topic's retention"};
+    return at_limit(
+        "this partition holds 500000 aborted transactions, which is the limit: "
+        "lower the topic's retention");
   }
   if (transactions.aborted_count() >= kFewAborted && aborted_in_all(store_) >= kMaxAbortedInAll) {
-    return Error{Code::kBusy,
-                 "this broker holds 2000000 aborted transactions, which is the limit: "
-                 "lower the topic's retention"};
+    return at_limit(
+        "this broker holds 2000000 aborted transactions, which is the limit: "
+        "lower the topic's retention");
   }
   return {};
 }

@@ -153,6 +153,8 @@ void RemoteCache::finish(Pool& pool, Slot& slot, const Result<store::ObjectRespo
   pool.bytes -= slot.bytes;
   ++slot.failures;
   ++context_.metrics.counters[counter_name("tiered_read_errors_total")];
+  context_.reporter.conditions().raise(condition_kind("remote-reads-failing"),
+                                       "cannot read from the archive: " + response.error().text);
   if (context_.turn.now < next_event_) return;
   next_event_ = context_.turn.now.plus_ms(kReadEventMs);
   context_.reporter.tell(events::kRemoteReadFailed, {kv("why", response.error().text)});

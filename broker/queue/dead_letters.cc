@@ -124,6 +124,9 @@ void DeadLetters::finish(const Result<void>& result) {
     form_ = tried == Form::kMany ? Form::kOne : Form::kWithoutRecord;
   } else {
     try_again_ = context_.turn.now.plus_ms(kWriteAgainMs);
+    context_.reporter.conditions().raise(
+        condition_kind("dead-letters-failing"),
+        "cannot write the dead letters of queue \"" + queue_ + "\": " + result.error().text);
     if (++failures_ % kFailuresPerReport != kFirstReportedFailure) return;
     context_.reporter.tell_of(spec_.uid, events::kDeadLetterFailed,
                               {kv("queue", queue_), kv("topic", window_.rule().dead_letter_topic),

@@ -390,6 +390,8 @@ Result<BrokerStatus> AdminCore::broker_status(const std::string& address) {
   }
   out.boot_epoch = answer->boot_epoch.value;
   out.counters = answer->counters;
+  for (const auto& [name, cause, runbook] : answer->conditions)
+    out.conditions.push_back({name, cause, runbook});
   for (const auto& [name, h] : answer->histograms) {
     out.histograms[name] = {h.count, h.sum, h.p50, h.p99, h.p999, h.max};
   }

@@ -12,6 +12,15 @@ groups:
           summary: "A broker is unreachable"
           description: "Start it. After replace.after, its replicas are rebuilt on other brokers."
 
+      - alert: StrandlogCondition
+        expr: strandlog_condition == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has the condition {{ $labels.condition }}"
+          description: "Run strandlog health for the cause, and see {{ $labels.runbook }}."
+
       - alert: StrandlogScrapeFailing
         expr: up{job=~".*strandlog.*"} == 0
         for: 2m

@@ -12,6 +12,7 @@ strandlog_test(broker_test
     cluster/leader_transfers_test.cc
     common/broker_settings_test.cc
     common/cluster_clock_test.cc
+    common/conditions_test.cc
     common/events_test.cc
     common/internal_client_test.cc
     common/kafka_errors_test.cc

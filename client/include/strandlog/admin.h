@@ -250,12 +250,20 @@ struct Histogram {
   uint64_t count = 0, sum = 0, p50 = 0, p99 = 0, p999 = 0, max = 0;
 };
 
+/// A lasting fault of a broker (docs/reference/conditions.md).
+struct BrokerCondition {
+  std::string name;   ///< stable: "disk-full"
+  std::string cause;  ///< for people
+  std::string runbook;
+};
+
 struct BrokerStatus {
   int32_t broker = 0;
   std::string address, store, cluster, version, state, founding;
   uint64_t boot_epoch = 0;
   std::map<std::string, uint64_t> counters;
   std::map<std::string, Histogram> histograms;
+  std::vector<BrokerCondition> conditions = {};
 };
 
 /// Something that happened to a broker's directory, disk or replicas (docs/reference/events.md).

@@ -62,8 +62,19 @@ class AdminTest : public BrokerOne {
   store::MemoryStateStore state_;
   ControlPlane control_{context_with(state_)};
   CopyGuard copy_guard_{BrokerId{1}, replicas_, catalog_};
-  Admin admin_{self_,    turn_,   broker_state_, *store_,        replicas_, catalog_,
-               locator_, health_, metrics_,      broker_events_, control_,  copy_guard_};
+  Admin admin_{self_,
+               turn_,
+               broker_state_,
+               *store_,
+               replicas_,
+               catalog_,
+               locator_,
+               health_,
+               metrics_,
+               broker_events_,
+               control_,
+               copy_guard_,
+               reporter_.conditions()};
 };
 
 TEST_F(AdminTest, ATopicDoesNotExistOnceAMajorityHasSaidThatThisBrokerLeads) {

@@ -98,8 +98,8 @@ class ProduceTest : public BrokerOne {
   }
 
   ProducerIds producer_ids_{self_, catalog_};
-  Produce produce_{config_,  producer_ids_, turn_,   *store_, replicas_,
-                   catalog_, locator_,      health_, metrics_};
+  Produce produce_{config_,  producer_ids_, turn_,   *store_,  replicas_,
+                   catalog_, locator_,      health_, metrics_, reporter_.conditions()};
 };
 
 class MinInSyncTest : public ProduceTest {

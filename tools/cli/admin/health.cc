@@ -25,7 +25,10 @@ HealthFacts facts_of(const HealthFindings& findings) {
     if (asked == findings.statuses.end()) continue;
     const auto& status = asked->second;
     if (status.ok()) {
-      facts.brokers.back().status = HealthFacts::Status{status->state, status->counters};
+      HealthFacts::Status reported{status->state, status->counters};
+      for (const auto& [name, cause, runbook] : status->conditions)
+        reported.conditions.push_back({name, cause, runbook});
+      facts.brokers.back().status = std::move(reported);
     } else {
       facts.brokers.back().status = Error{Code::kUnreachable, status.error().text};
     }

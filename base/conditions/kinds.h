@@ -1,0 +1,81 @@
+// The table of conditions: lasting faults of a broker. Each row gives a fault its events, a reason
+// in `health`, a metric and a runbook. The names are a contract.
+#pragma once
+
+#include "base/conditions/condition.h"
+
+namespace strandlog {
+
+inline constexpr ConditionKind kConditionKinds[] = {
+    {"transaction-limit", "HEALTH.md#a-limit-is-reached",
+     "A partition refuses transactions, because it holds too many open or aborted ones", 60'000},
+    {"archive-failing", "reference/backups.md#alerts", "Uploads to the archive fail"},
+    {"backup-failing", "reference/backups.md#alerts", "Restore points fail or are overdue"},
+    {"broker-id-conflict", "TROUBLESHOOTING.md#two-brokers-have-the-same-id",
+     "Two processes run with one broker ID", 3000},
+    {"budget-deleting", "TROUBLESHOOTING.md#a-broker-exceeds-its-disk-budget",
+     "The disk budget has deleted records in the last 5 minutes"},
+    {"budget-exceeded", "TROUBLESHOOTING.md#a-broker-exceeds-its-disk-budget",
+     "The broker is above its disk budget, and waits for the balancer"},
+    {"certificate-expiring", "HEALTH.md#a-certificate-expires",
+     "A certificate expires soon, or has expired"},
+    {"clock-skew", "TROUBLESHOOTING.md#a-clock-is-wrong",
+     "The clock differs from the other brokers' clocks"},
+    {"compaction-failing", "TROUBLESHOOTING.md#compaction-fails",
+     "Compaction of a partition has failed three times in a row"},
+    {"compaction-without-room", "TROUBLESHOOTING.md#compaction-fails",
+     "Compaction lacks disk space"},
+    {"connections-refused", "HEALTH.md#a-limit-is-reached",
+     "The broker refuses connections because of a limit", 30'000},
+    {"dead-letters-failing", "QUEUES.md#alerts", "A queue cannot write to its dead-letter topic",
+     10'000, 10'000},
+    {"directory-copied", "TROUBLESHOOTING.md#a-data-directory-was-copied",
+     "Replicas of a copied data directory do not vote yet"},
+    {"disk-almost-full", "TROUBLESHOOTING.md#a-disk-is-full", "The disk has less than 64 MiB free"},
+    {"disk-full", "TROUBLESHOOTING.md#a-disk-is-full", "The broker rejects writes"},
+    {"disk-slow", "TROUBLESHOOTING.md#a-disk-stalls",
+     "The disk has stalled in the last 20 seconds"},
+    {"group-limit", "HEALTH.md#a-limit-is-reached",
+     "A consumer group is refused because of its size", 60'000},
+    {"internal-replicas-missing", "HEALTH.md#a-replica-is-out-of-sync",
+     "The cluster has grown, and its internal logs do not have three replicas yet"},
+    {"oauth-keys-missing", "HEALTH.md#oauth-keys-are-missing-or-stale",
+     "The broker has no OAuth key, and refuses every token"},
+    {"oauth-keys-stale", "HEALTH.md#oauth-keys-are-missing-or-stale",
+     "The OAuth keys could not be read for 30 seconds", 2000, 30'000},
+    {"partition-limit", "HEALTH.md#a-limit-is-reached",
+     "New partitions have been refused for a minute", 300'000, 60'000},
+    {"peer-link-broken", "HEALTH.md#a-link-between-brokers-is-broken",
+     "The broker cannot reach a broker that others reach", 500},
+    {"remote-objects-corrupt", "reference/tiered-storage.md#monitoring",
+     "Objects of a tiered partition are missing or corrupt"},
+    {"remote-reads-failing", "reference/tiered-storage.md#monitoring",
+     "Downloads from the archive have failed for 30 seconds", 30'000, 30'000},
+    {"replicas-corrupt", "TROUBLESHOOTING.md#a-file-is-corrupt", "Replicas have corrupt entries"},
+    {"replicas-faulty", "TROUBLESHOOTING.md#a-file-is-corrupt", "Replicas are out of service"},
+    {"replicas-without-room", "TROUBLESHOOTING.md#a-new-replica-does-not-fit",
+     "No broker has room for a new replica"},
+    {"restore-running", "BACKUPS.md", "A restore from a backup is running"},
+    {"security-files-refused", "HEALTH.md#a-certificate-expires",
+     "The broker cannot use its changed key or certificate files"},
+    {"snapshot-failing", "HEALTH.md#an-internal-log-keeps-growing",
+     "An internal log could not take a snapshot for a minute", 30'000, 60'000},
+    {"tiering-failing", "reference/tiered-storage.md#monitoring",
+     "Partitions cannot move their records to the archive"},
+    {"transactional-ids-full", "HEALTH.md#a-limit-is-reached",
+     "New transactional IDs are refused, because all stored ones are in use", 60'000},
+    {"unsupported-entry", "UPGRADING.md#a-broker-is-too-old",
+     "The broker is too old for a committed entry"},
+};
+
+/// Declared only: the call stops the compiler.
+const ConditionKind& condition_is_not_in_the_table();
+
+consteval const ConditionKind& condition_kind(std::string_view name) {
+  for (const ConditionKind& kind : kConditionKinds) {
+    if (kind.name == name) return kind;
+  }
+  return condition_is_not_in_the_table();
+}
+
+}  // namespace strandlog
