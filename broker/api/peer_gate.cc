@@ -93,6 +93,11 @@ void PeerGate::refuse(LinkId link, const wire::PeerMessage& message, const std::
   if (broker_state_.cluster.is_nil()) return;
   if (!message.cluster.is_nil() && message.cluster != broker_state_.cluster) return;
   bool is_second = is_doubled(message);
+  if (is_second)
+    reporter_.conditions().raise(
+        condition_kind("broker-id-conflict"),
+        "refuses a second process with the ID of " + name_of(message.from) +
+            (message.registration ? ", at " + message.registration->address.client_address : ""));
   bool released = message.outcast && control_.can_spare(message.from, message.store, is_second);
   auto place = released ? Peers::Place::kReleased : Peers::Place::kKept;
   if (!message.outcast && is_second && !is_current_store(message)) place = Peers::Place::kTaken;
