@@ -177,6 +177,8 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Changed key and certificate files that the broker cannot use."},
     {"oauth_keys_missing", "oauth_keys_missing",
      "1 if OAuth is on, but the broker has no key of the provider and refuses every token."},
+    {"oauth_keys_age_seconds", "oauth_keys_age_seconds",
+     "Time since the broker last read the provider's keys."},
     {"log_lines_dropped_total", "log_lines_dropped_total",
      "Log lines that were dropped because stderr was too slow."},
     {"feature_level", "feature_level", "The cluster's feature level."},

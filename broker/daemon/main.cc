@@ -105,8 +105,14 @@ void publish_process_counters(Shard& shard, const store::PosixDisk& disk, const 
   shard.set_counter(counter_name("log_lines_dropped_total"), dropped_log_lines());
   shard.set_counter(counter_name("idle_files_closed_total"), disk.idle_files_closed());
   shard.set_counter(counter_name("http_connections"), process.http.connections());
-  if (process.tokens != nullptr)
-    shard.set_counter(counter_name("oauth_keys_missing"), process.tokens->has_keys() ? 0 : 1);
+  if (process.tokens == nullptr) return;
+  shard.set_counter(counter_name("oauth_keys_missing"), process.tokens->has_keys() ? 0 : 1);
+  const auto [age_ms, failure] = process.tokens->freshness();
+  shard.set_counter(counter_name("oauth_keys_age_seconds"), static_cast<uint64_t>(age_ms / 1000));
+  if (!failure.empty() && process.tokens->has_keys())
+    shard.conditions().raise(
+        condition_kind("oauth-keys-stale"),
+        "cannot refresh its OAuth keys, and refuses tokens with a new key: " + failure);
 }
 
 void reload(Process& process, Shard& shard) {

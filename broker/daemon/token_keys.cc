@@ -71,6 +71,7 @@ Result<void> TokenKeys::load() {
   const auto text = settings_.is_url ? download() : read_text_file(settings_.location, "the file");
   auto keys = text.ok() ? wire::KeySet::parse(*text) : Result<wire::KeySet>(text.error());
   const std::lock_guard lock(mutex_);
+  failure_ = keys.ok() ? "" : keys.error().text;
   // A valid list without a usable key withdraws the keys that it had.
   if (keys.ok() || (text.ok() && keys.error().code == Code::kNotFound)) {
     keys_ = std::make_shared<const wire::KeySet>(keys.ok() ? *keys : wire::KeySet());
@@ -81,6 +82,11 @@ Result<void> TokenKeys::load() {
     return Error{Code::kInvalidArgument,
                  "sasl.oauthbearer.jwks.endpoint.url: " + keys.error().text};
   return {};
+}
+
+TokenKeys::Freshness TokenKeys::freshness() {
+  const std::lock_guard lock(mutex_);
+  return {read_at_ == Time{} ? 0 : (SystemClock().now().us - read_at_.us) / 1000, failure_};
 }
 
 void TokenKeys::start_refreshing() {

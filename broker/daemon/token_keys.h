@@ -33,6 +33,11 @@ class TokenKeys : public TokenChecker {
   void start_refreshing();
   /// If not, every token is refused.
   bool has_keys() const { return has_keys_; }
+  struct Freshness {
+    int64_t age_ms = 0;   ///< since the last successful read; 0 before the first
+    std::string failure;  ///< of the last read; empty if it succeeded
+  };
+  Freshness freshness();
   Result<BearerToken> check(const std::string& token, Time arrived) override;
 
  private:
@@ -45,6 +50,7 @@ class TokenKeys : public TokenChecker {
   std::condition_variable changed_;
   bool is_stopping_ = false;
   bool is_wanted_ = false;
+  std::string failure_;
   Time read_at_;  ///< when the last successful load() began
   std::shared_ptr<const wire::KeySet> keys_ = std::make_shared<const wire::KeySet>();
   std::thread thread_;
