@@ -24,7 +24,7 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
       kafka_backend(context.config, context.turn, context.broker_state, context.random,
                     context.catalog, context.metrics, dispatcher, context.client, security,
                     context.health),
-      kafka(kafka_backend, ports.kafka) {
+      kafka(kafka_backend, ports.kafka, context.reporter.conditions()) {
   context.client.connect(
       [this, &self = context.self](InternalClient::Call call, const ReplyTo& to) {
         wire::Request request;

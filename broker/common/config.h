@@ -25,6 +25,7 @@ struct KafkaConfig {
   int64_t initial_rebalance_delay_ms = 0;  ///< the setting's default is 3000
   uint64_t max_request_bytes = 100u << 20;
   uint64_t max_connections = 10'000;
+  uint64_t max_connections_per_ip = INT32_MAX;
   int64_t max_idle_ms = 600'000;
   /// Above this, fetches return little, and connections that have not read for 5 s are closed.
   uint64_t max_unsent_bytes = 256u << 20;

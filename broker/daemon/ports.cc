@@ -120,6 +120,9 @@ Result<void> Ports::apply_keys() {
 }
 
 Result<void> Ports::refresh() {
+  if (transport_.open_connections(ListenerKind::kClient) >= max_connections(ListenerKind::kClient))
+    shard_->conditions().raise(condition_kind("connections-refused"),
+                               "refuses native connections: it has reached its open-file limit");
   shard_->set_counter(counter_name("connections_closed_at_limit_total"),
                       transport_.closed_connections());
   shard_->set_counter(counter_name("native_connections"),

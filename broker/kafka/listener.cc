@@ -25,10 +25,7 @@ void KafkaListener::receive() {
   if (port_.passwords) port_.passwords->poll();
   for (const StreamEvent& event : events_) {
     const StreamId stream = event.stream;
-    if (event.kind == StreamEvent::Kind::kOpened) {
-      connections_[stream].connection = std::make_unique<KafkaConnection>(
-          backend_, port_, event, [this, stream] { responding_.insert(stream); });
-    }
+    if (event.kind == StreamEvent::Kind::kOpened) open(event);
     const auto entry = connections_.find(stream);
     if (entry == connections_.end()) continue;
     entry->second.connection->on_event(event.kind);
@@ -55,6 +52,32 @@ void KafkaListener::receive() {
   was_full_ = bytes >= kBytesPerTurn;
   // The others keep their places. A small request need not wait for the large ones before it.
   for (size_t i = 0; i < left; ++i) start_small_request(queue_[i]);
+}
+
+void KafkaListener::open(const StreamEvent& event) {
+  const StreamId stream = event.stream;
+  auto& connection = connections_[stream].connection;
+  connection = std::make_unique<KafkaConnection>(backend_, port_, event,
+                                                 [this, stream] { responding_.insert(stream); });
+  if (++connections_by_host_[connection->host()] <= backend_.config().kafka.max_connections_per_ip)
+    return;
+  conditions_.raise(condition_kind("connections-refused"),
+                    "refuses Kafka connections from " + connection->host() +
+                        ", which has reached max.connections.per.ip");
+  close(stream, {Code::kBusy, "its address has reached max.connections.per.ip"});
+}
+
+void KafkaListener::report_refusals() {
+  const uint64_t refusals =
+      backend_.metrics().counters[counter_name("kafka_connections_refused_total")];
+  if (std::exchange(refusals_reported_, refusals) == refusals) return;
+  std::string cause =
+      "refuses Kafka connections: it has reached max.connections or its open-file limit";
+  const auto most = std::ranges::max_element(connections_by_host_, {},
+                                             [](const auto& host) { return host.second; });
+  if (most != connections_by_host_.end())
+    cause += ", and " + most->first + " holds " + std::to_string(most->second) + " of them";
+  conditions_.raise(condition_kind("connections-refused"), cause);
 }
 
 void KafkaListener::start_small_request(StreamId stream) {
@@ -162,6 +185,8 @@ void KafkaListener::close(StreamId stream, const Error& why) {
     }
   }
   recount(entry, {});
+  if (--connections_by_host_.at(entry.connection->host()) == 0)
+    connections_by_host_.erase(entry.connection->host());
   connections_.erase(stream);
 }
 
@@ -195,6 +220,7 @@ void KafkaListener::shed_slow_readers() {
 
 void KafkaListener::sweep() {
   next_sweep_ = backend_.now().plus_ms(kSweepConnectionsMs);
+  report_refusals();
   for (auto next = connections_.begin(); next != connections_.end();) {
     const auto& [stream, entry] = *next++;
     const bool is_stalled =

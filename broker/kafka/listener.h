@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "broker/common/conditions.h"
 #include "broker/kafka/connection.h"
 
 namespace strandlog::broker {
@@ -19,7 +20,8 @@ class KafkaListener {
   /// partition refuses records, so producers are held back instead of getting errors.
   static constexpr size_t kMaxPipelinedBytes = 24u << 20;
 
-  KafkaListener(Backend& backend, KafkaPort port) : backend_(backend), port_(port) {}
+  KafkaListener(Backend& backend, KafkaPort port, Conditions& conditions)
+      : backend_(backend), port_(port), conditions_(conditions) {}
 
   /// Takes new connections and requests. Call at the start of a turn.
   void receive();
@@ -49,9 +51,15 @@ class KafkaListener {
   void shed_slow_readers();
   void wake_starved();
   void sweep();
+  void open(const StreamEvent& event);
+  /// Of the server, which enforces max.connections.
+  void report_refusals();
 
   Backend& backend_;
   KafkaPort port_;
+  Conditions& conditions_;
+  std::map<std::string, uint64_t> connections_by_host_;
+  uint64_t refusals_reported_ = 0;
   std::vector<StreamEvent> events_;
   std::deque<StreamId> queue_;     ///< connections that may be able to start a request
   std::set<StreamId> responding_;  ///< connections that may have something to write
