@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <tuple>
 
 #include "base/health.h"
 #include "broker/api/inspector.h"
@@ -188,15 +189,13 @@ RecordCounts ClusterReader::count(const std::map<CountFrom, BrokerId>& led) {
 }
 
 Result<void> ClusterReader::read_groups(BrokerId coordinator, uint32_t partition,
+                                        const std::vector<std::string>& names,
                                         std::vector<GroupDetails>& groups) {
   using Answer = wire::DescribeGroupsAnswer;
-  ASSIGN(const Answer listed,
-         call<Answer>(coordinator, wire::DescribeGroupsRequest{partition, {}}));
-  for (size_t next = 0; next < listed.groups.size();) {
-    if (groups.size() >= kMaxGroups) return Error{Code::kTooLarge, "there are too many groups"};
+  for (size_t next = 0; next < names.size();) {
     wire::DescribeGroupsRequest request{partition, {}};
-    while (next < listed.groups.size() && request.names.size() < kGroupsPerDescribe)
-      request.names.push_back(listed.groups[next++].name);
+    while (next < names.size() && request.names.size() < kGroupsPerDescribe)
+      request.names.push_back(names[next++]);
     ASSIGN(Answer described, call<Answer>(coordinator, std::move(request)));
     for (auto& state : described.groups) groups.push_back({std::move(state), coordinator, {}});
   }
@@ -216,9 +215,24 @@ Result<std::map<uint32_t, BrokerId>> ClusterReader::coordinators() {
 
 Result<std::vector<GroupDetails>> ClusterReader::groups(
     const std::map<uint32_t, BrokerId>& coordinators, bool& is_complete) {
-  std::vector<GroupDetails> groups;
+  std::vector<std::tuple<bool, int64_t, uint32_t, std::string>> ranked;
   for (const auto& [partition, coordinator] : coordinators) {
-    if (coordinator == BrokerId{} || !read_groups(coordinator, partition, groups).ok())
+    const auto listed =
+        call<wire::DescribeGroupsAnswer>(coordinator, wire::DescribeGroupsRequest{partition, {}});
+    is_complete = is_complete && listed.ok();
+    if (!listed.ok()) continue;
+    for (const wire::GroupState& group : listed->groups)
+      ranked.emplace_back(!group.members.empty(), group.used_ms, partition, group.name);
+  }
+  std::ranges::sort(ranked, std::greater());
+  is_complete = is_complete && ranked.size() <= kMaxGroups;
+  ranked.resize(std::min(ranked.size(), kMaxGroups));
+  std::map<uint32_t, std::vector<std::string>> chosen;
+  for (auto& [has_members, used_ms, partition, name] : ranked)
+    chosen[partition].push_back(std::move(name));
+  std::vector<GroupDetails> groups;
+  for (const auto& [partition, names] : chosen) {
+    if (!read_groups(coordinators.at(partition), partition, names, groups).ok())
       is_complete = false;
   }
   TRY(add_positions(groups));

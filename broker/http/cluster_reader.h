@@ -37,7 +37,7 @@ struct GroupDetails {
 /// responded once is not asked again.
 class ClusterReader {
  public:
-  /// Of groups() in all.
+  /// Of groups() in all. Those with members come first, and then the most recently used.
   static constexpr size_t kMaxGroups = 10'000;
 
   ClusterReader(Gateway& gateway, std::chrono::milliseconds timeout,
@@ -89,6 +89,7 @@ class ClusterReader {
  private:
   std::vector<Gateway::Reply> call_all(std::vector<Gateway::Call> calls);
   Result<void> read_groups(BrokerId coordinator, uint32_t partition,
+                           const std::vector<std::string>& names,
                            std::vector<GroupDetails>& groups);
   Result<void> add_positions(std::vector<GroupDetails>& groups);
 

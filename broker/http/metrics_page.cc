@@ -101,12 +101,15 @@ void add_cluster(MetricWriter& out, const BrokerSurvey& survey, std::atomic<bool
   out.add("log_bytes", "Size of all replicas on this broker.", found.log_bytes);
 }
 
-/// Keeps the `limit` largest values, and adds the others to the key `other`.
+/// Keeps the `limit` largest values, and adds the others to the key `other`. A higher `priority`
+/// comes first.
 template <class Key>
 std::map<Key, uint64_t> limited(const std::map<Key, uint64_t>& values, size_t limit,
-                                const Key& other) {
+                                const Key& other, std::map<Key, int64_t> priority = {}) {
   std::vector<std::pair<Key, uint64_t>> ranked(values.begin(), values.end());
-  std::ranges::stable_sort(ranked, std::greater(), &std::pair<Key, uint64_t>::second);
+  std::ranges::stable_sort(ranked, std::greater(), [&](const auto& one) {
+    return std::pair(priority[one.first], one.second);
+  });
   std::map<Key, uint64_t> kept;
   for (size_t i = 0; i < ranked.size(); ++i)
     kept[i < limit ? ranked[i].first : other] += ranked[i].second;
@@ -137,12 +140,15 @@ void add_lag(MetricWriter& out, Gateway& gateway, const BrokerSurvey& survey) {
   const auto groups = read.ok() ? std::move(*read) : std::vector<GroupDetails>();
   using GroupTopic = std::pair<std::string, std::string>;
   std::map<GroupTopic, uint64_t> lags;
+  std::map<GroupTopic, int64_t> last_used;  // consumers that have just crashed matter too
   uint64_t members = 0;
   for (const GroupDetails& group : groups) {
     members += group.state.members.size();
     const std::string name = printable(group.state.name);  // two names must not become one series
     for (const auto& position : group.positions) {
       lags[{name, position.topic}] += position.lag;
+      last_used[{name, position.topic}] =
+          group.state.members.empty() ? group.state.used_ms : INT64_MAX;
       is_complete = is_complete && position.end;
     }
   }
@@ -150,7 +156,8 @@ void add_lag(MetricWriter& out, Gateway& gateway, const BrokerSurvey& survey) {
   out.add("group_members", "Members of those groups.", members);
   out.add("group_lag_complete", "0 if a broker did not respond, so that some lag is missing.",
           is_complete ? 1.0 : 0.0);
-  for (const auto& [key, lag] : limited<GroupTopic>(lags, kMaxLagSeries, {kOther, kOther})) {
+  for (const auto& [key, lag] :
+       limited<GroupTopic>(lags, kMaxLagSeries, {kOther, kOther}, std::move(last_used))) {
     out.add("group_lag_records", "Records of the topic that the group has not committed.", lag,
             {{"group", key.first}, {"topic", key.second}});
   }
@@ -159,7 +166,12 @@ void add_lag(MetricWriter& out, Gateway& gateway, const BrokerSurvey& survey) {
 void add_queues(MetricWriter& out, const Metrics& metrics) {
   constexpr size_t kMaxQueueSeries = 500;
   std::map<std::string, QueueCounts> shown;
-  for (const auto& [name, counts] : metrics.queues)
+  std::vector<std::pair<std::string, QueueCounts>> ranked(metrics.queues.begin(),
+                                                          metrics.queues.end());
+  std::ranges::stable_sort(ranked, std::greater(), [](const auto& queue) {
+    return std::pair(queue.second.in_flight > 0, queue.second.unfinished());
+  });
+  for (const auto& [name, counts] : ranked)
     shown[shown.size() < kMaxQueueSeries ? printable(name) : kOther].add(counts);
   for (const auto& [name, counts] : shown) {
     for (const auto& [state, records] :
