@@ -31,6 +31,7 @@ constexpr const char* kMinCompactionLagMs = "min.compaction.lag.ms";
 constexpr const char* kMaxCompactionLagMs = "max.compaction.lag.ms";
 constexpr const char* kMinDirtyRatio = "min.cleanable.dirty.ratio";
 constexpr const char* kSegmentMs = "segment.ms";
+constexpr int64_t kDefaultSegmentMs = 604'800'000;
 constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 
 /// A topic's settings about compaction, with Kafka's defaults.
@@ -41,7 +42,7 @@ struct CleanupPolicy {
   int64_t min_lag_ms = 0;
   int64_t max_lag_ms = INT64_MAX;
   double min_dirty_ratio = 0.5;
-  int64_t segment_ms = 604'800'000;
+  int64_t segment_ms = kDefaultSegmentMs;
   bool operator==(const CleanupPolicy&) const = default;
 };
 CleanupPolicy cleanup_policy_of(const SettingMap& settings);

@@ -207,7 +207,8 @@ void Retention::limit_segments(const Replica& replica) {
     if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
   }
   store_.limit_segments(replica.spec.uid, static_cast<uint64_t>(bytes));
-  store_.limit_segment_age(replica.spec.uid, setting_of(settings, kSegmentMs));
+  store_.limit_segment_age(replica.spec.uid,
+                           setting_of(settings, kSegmentMs).value_or(kDefaultSegmentMs));
 }
 
 void Retention::tick() {

@@ -11,7 +11,7 @@ std::vector<LogPiece> ShardStore::pieces(Uid uid) const {
   const ReplicaLog* log = table_.find(uid);
   if (!log || !log->in_service()) return pieces;
   for (const SegmentRange& range : filer_.ranges(*log)) pieces.push_back({range.end, range.bytes});
-  if (log->unfiled_bytes() > 0) pieces.push_back({log->end(), log->unfiled_bytes()});
+  for (const LogPiece& piece : log->unfiled_pieces()) pieces.push_back(piece);
   return pieces;
 }
 

@@ -2,6 +2,7 @@
 #include "store/memory/replica_log.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "store/memory/base_image.h"
 #include "store/terms.h"
@@ -272,6 +273,27 @@ Index ReplicaLog::find_time(AppendedAt time) const {
   };
   auto found = std::partition_point(entries_.begin(), entries_.end(), is_earlier);
   return memory_begin().plus(static_cast<uint64_t>(found - entries_.begin()));
+}
+
+// On a quiet broker, entries can stay in the journal for longer than their retention.
+std::vector<LogPiece> ReplicaLog::unfiled_pieces() const {
+  std::vector<LogPiece> pieces;
+  if (unfiled_bytes_ == 0) return pieces;
+  uint64_t rest = unfiled_bytes_, bytes = 0;
+  int64_t first_ms = 0;  // entries before the first record have no time
+  for (Index at = filed_to().plus(1); segment_age_ms && at <= state_.last; at = at.plus(1)) {
+    const int64_t time_ms = point_at(at).value().append_time_ms;
+    if (first_ms == 0) first_ms = time_ms;
+    if (state_.last_append_time_ms - first_ms < *segment_age_ms) break;
+    if (time_ms - first_ms >= *segment_age_ms) {
+      pieces.push_back({point_at(at.previous()).value(), bytes});
+      rest -= std::exchange(bytes, 0);
+      first_ms = time_ms;
+    }
+    bytes += entry(at).bytes;
+  }
+  pieces.push_back({end(), rest});
+  return pieces;
 }
 
 std::optional<LogPoint> ReplicaLog::point_at(Index index) const {

@@ -102,6 +102,8 @@ class ReplicaLog {
   Index find_time(AppendedAt time) const;
   /// From memory, the log start or the end of a segment; none when the entry lies inside one.
   std::optional<LogPoint> point_at(Index index) const;
+  /// The entries that no segment has yet, divided where their age would end a segment.
+  std::vector<LogPiece> unfiled_pieces() const;
 
   // ---- damage of the journal, found by a start
   void mark_damaged(Index index) { entries_[index.value - memory_begin().value].is_damaged = true; }

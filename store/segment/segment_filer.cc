@@ -26,6 +26,8 @@ bool SegmentFiler::begins_segment(Files& files, const ReplicaLog& log, const Ent
   if (begins_compaction) return files.writer->taken().bytes >= kWorthAFile;
   if (!log.segment_age_ms || kind != EntryKind::kData) return false;
   const auto header = decode_entry_header({next.data, kEntryHeaderBytes}, log.state().spec.group);
+  // A log begins with a leader's first entry, which has no time.
+  if (header.ok() && files.first_append_ms == 0) files.first_append_ms = header->append_time_ms;
   return header.ok() && header->append_time_ms - files.first_append_ms >= *log.segment_age_ms;
 }
 
