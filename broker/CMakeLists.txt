@@ -192,6 +192,7 @@ strandlog_library(broker
     security/quotas.cc
     space/room.cc
     space/space_account.cc
+    view/log_shortener.cc
     view/partition_locator.cc
     view/peer_health.cc
     view/peer_links.cc

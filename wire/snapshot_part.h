@@ -11,7 +11,7 @@ namespace strandlog::wire {
 /// (ADR 21).
 struct SnapshotPart {
   uint32_t number = 0;  ///< of `parts`, from 0
-  uint32_t parts = 0;
+  uint32_t parts = 0;   ///< may be 0 in all but the last
   std::vector<std::string> rows;
   bool operator==(const SnapshotPart&) const = default;
 };

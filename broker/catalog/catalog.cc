@@ -84,20 +84,26 @@ void Catalog::apply(Index index, const wire::catalog::Command& command) {
   std::visit([this](const auto& one) { apply_one(one); }, command);
 }
 
+void CatalogChanges::add_whole(const CatalogTopic& topic) {
+  topics.insert(topic.id);
+  for (uint32_t number = 0; number < topic.partitions.size(); ++number)
+    partitions.insert({topic.id, number});
+}
+
 CatalogChanges Catalog::everything() const {
+  CatalogChanges all = everything_but_topics();
+  for (const auto* topics : {&topics_, &deleted_topics_}) {
+    for (const auto& [id, topic] : *topics) all.add_whole(topic);
+  }
+  return all;
+}
+
+CatalogChanges Catalog::everything_but_topics() const {
   CatalogChanges all;
   all.access = access_.everything();
   for (const auto& [entity, values] : configs_.rows()) all.configs.insert(entity);
   for (const auto& [id, broker] : brokers_) all.brokers.insert(id);
   if (own_.created) all.partitions.insert(kCatalogPartition);
-  for (const auto* topics : {&topics_, &deleted_topics_}) {
-    for (const auto& [id, topic] : *topics) {
-      all.topics.insert(id);
-      for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-        all.partitions.insert({id, number});
-      }
-    }
-  }
   for (const auto& [topic, tombstone] : tombstones_) {
     for (const auto& replica : tombstone.waiting) all.tombstones.insert({topic, replica});
   }

@@ -123,6 +123,8 @@ struct CatalogChanges {
   std::set<std::pair<TopicId, wire::CatalogReplica>> tombstones;
   AccessChanges access;
   std::set<wire::ConfigEntity> configs;
+
+  void add_whole(const CatalogTopic& topic);
 };
 
 class Catalog {
@@ -204,6 +206,7 @@ class Catalog {
   void change_all() { changes_ = everything(); }
   /// All rows there are, as changes.
   CatalogChanges everything() const;
+  CatalogChanges everything_but_topics() const;
 
  private:
   void apply_one(const wire::catalog::Found& command);

@@ -261,11 +261,33 @@ Catalog CatalogTables::drop(const std::string& why) {
 
 std::vector<std::string> CatalogTables::rows_of(const Catalog& catalog) const {
   std::vector<std::string> rows;
-  const store::StateBatch all = batch_of(catalog, catalog.everything());
-  for (const auto& change : all.changes()) {
-    rows.emplace_back(change.value->text());
-  }
+  TopicId next;
+  read_rows(catalog, next, SIZE_MAX, rows);
   return rows;
+}
+
+bool CatalogTables::read_rows(const Catalog& catalog, TopicId& next, size_t bytes,
+                              std::vector<std::string>& rows) const {
+  constexpr size_t kPartitionRowBytes = 300;
+  const bool is_first = next.is_nil();
+  CatalogChanges chosen;
+  auto at = catalog.topics().lower_bound(next);
+  for (; at != catalog.topics().end() && chosen.partitions.size() * kPartitionRowBytes < bytes;
+       ++at)
+    chosen.add_whole(at->second);
+  if (is_first) {
+    CatalogChanges others = catalog.everything_but_topics();
+    for (const auto& [id, topic] : catalog.deleted_topics()) others.add_whole(topic);
+    others.topics.merge(chosen.topics);
+    others.partitions.merge(chosen.partitions);
+    chosen = std::move(others);
+  }
+  // Each step repeats the head row, which a reader takes any number of times.
+  const store::StateBatch batch = batch_of(catalog, chosen);
+  for (const auto& change : batch.changes()) rows.emplace_back(change.value->text());
+  if (at == catalog.topics().end()) return true;
+  next = at->first;
+  return false;
 }
 
 Result<Catalog> CatalogTables::restore(const std::vector<std::string>& rows, Index applied) {

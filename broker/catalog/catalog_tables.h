@@ -26,6 +26,9 @@ class CatalogTables {
   Catalog drop(const std::string& why);
   /// The whole of `catalog` in rows, as they are kept.
   std::vector<std::string> rows_of(const Catalog& catalog) const;
+  /// The same in steps of about `bytes`. `next` begins as nil. True after the last row.
+  bool read_rows(const Catalog& catalog, TopicId& next, size_t bytes,
+                 std::vector<std::string>& rows) const;
   /// Takes the catalog that rows_of() told, now as of `applied`, for the one that was here. Waits
   /// for the disk as drop() does. kCorruption, kWrongIdentity: everything stays as it was.
   Result<Catalog> restore(const std::vector<std::string>& rows, Index applied);

@@ -66,8 +66,10 @@ class CatalogFollower : private StateMachine {
   bool is_stopped() const { return applier_ && applier_->is_stopped(); }
   /// What the controller must learn about this broker; nothing once the catalog has it.
   std::optional<wire::RegisterReport> registration() const;
-  /// A snapshot of the catalog.
-  std::vector<std::string> rows() const { return tables_.rows_of(catalog_); }
+  /// For a snapshot; see CatalogTables::read_rows().
+  bool read_rows(TopicId& next, size_t bytes, std::vector<std::string>& rows) const {
+    return tables_.read_rows(catalog_, next, bytes, rows);
+  }
 
   // ---- the local replica
   /// The commit or durable index has moved.

@@ -161,6 +161,8 @@ struct BrokerConfig {
   uint32_t max_partitions = 10000;         ///< of one topic, whose description must fit one message
   uint64_t catalog_entries = 50'000;       ///< a longer log of the catalog begins anew behind a
                                            ///< snapshot
+  uint64_t snapshot_slack_bytes = 8u << 20;  ///< an internal log may exceed twice its state by this
+  size_t snapshot_step_bytes = 1u << 20;     ///< of a snapshot's rows in one iteration
 };
 
 }  // namespace strandlog::broker

@@ -139,7 +139,7 @@ void TopicRequests::enqueue(TopicChange change) {
 // Uids and creation numbers come from the applied catalog, so the next topic is planned only when
 // the one before it has been applied.
 void TopicRequests::next_topic_change() {
-  if (!writer_.leads() || !catalog_.founding()) return;
+  if (!writer_.leads() || !catalog_.founding() || writer_.is_writing_snapshot()) return;
   while (!topic_changes_.empty() && !topic_changes_.front().proposed) {
     TopicChange& change = topic_changes_.front();
     auto command = std::visit([this](const auto& asked) { return plan(asked); }, change.request);

@@ -7,11 +7,34 @@ namespace {
 constexpr int64_t kProposeAgainMs = 1000;
 }  // namespace
 
+CatalogWriter::CatalogWriter(const ShardContext& context, const CatalogFollower& follower)
+    : turn_(context.turn),
+      replicas_(context.replicas),
+      locator_(context.locator),
+      follower_(follower),
+      shortener_(context, snapshot_source()) {}
+
+LogShortener::Source CatalogWriter::snapshot_source() {
+  LogShortener::Source source;
+  source.read_rows = [this] {
+    return [this, next = TopicId{}](size_t bytes, std::vector<std::string>& rows) mutable {
+      return Result<bool>(follower_.read_rows(next, bytes, rows));
+    };
+  };
+  source.propose = [this](Replica& leader, wire::SnapshotPart part) {
+    return replicas_.propose(leader, EntryKind::kCatalog, 0,
+                             wire::encode(wire::catalog::Command(std::move(part))), turn_.wall_ms);
+  };
+  return source;
+}
+
 Result<Index> CatalogWriter::propose(const wire::catalog::Command& command) {
   Replica* replica = follower_.own();
   if (!replica || !replica->leads()) {
     return Error{Code::kNotLeader, "this broker is not the controller"};
   }
+  if (is_writing_snapshot())  // native clients and the Kafka port both retry this code
+    return Error{Code::kNoLeader, "the controller is writing a snapshot of the catalog: retry"};
   Bytes body = wire::encode(command);
   if (body.size() > wire::kMaxControlFrame - kEntryHeaderBytes) {
     return Error{Code::kTooLarge, "a catalog command can have at most " +

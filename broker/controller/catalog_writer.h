@@ -7,15 +7,14 @@
 #include "broker/cluster/catalog_follower.h"
 #include "broker/common/turn.h"
 #include "broker/replication/replicas.h"
+#include "broker/view/log_shortener.h"
 #include "broker/view/partition_locator.h"
 
 namespace strandlog::broker {
 
 class CatalogWriter {
  public:
-  CatalogWriter(const Turn& turn, Replicas& replicas, const PartitionLocator& locator,
-                const CatalogFollower& follower)
-      : turn_(turn), replicas_(replicas), locator_(locator), follower_(follower) {}
+  CatalogWriter(const ShardContext& context, const CatalogFollower& follower);
 
   bool leads() const { return follower_.leads(); }
   /// Requires leads().
@@ -24,20 +23,27 @@ class CatalogWriter {
   wire::WireError not_leader() const {
     return locator_.not_leader(follower_.group(), "the catalog");
   }
-  /// kNotLeader, kTooLarge, or an error of Replicas::propose().
+  /// kNotLeader, kTooLarge, kBusy while is_writing_snapshot(), or an error of Replicas::propose().
   Result<Index> propose(const wire::catalog::Command& command);
   /// Proposes the command unless one with the same key was proposed within the last second.
   /// Returns true if it did.
   bool propose_once(const std::string& key, const wire::catalog::Command& command);
   /// Forgets keys that are older than that.
   void expire();
+  /// Takes a step toward a snapshot if the log is long. Requires leads().
+  void shorten_log(Index applied) { shortener_.step(replica(), applied); }
+  /// Only a catalog with thousands of partitions needs more than one step for that.
+  bool is_writing_snapshot() const { return shortener_.is_writing(); }
 
  private:
+  LogShortener::Source snapshot_source();
+
   const Turn& turn_;
   Replicas& replicas_;
   const PartitionLocator& locator_;
   const CatalogFollower& follower_;
   std::map<std::string, Time> proposed_;
+  LogShortener shortener_;
 };
 
 }  // namespace strandlog::broker

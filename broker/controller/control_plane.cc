@@ -69,6 +69,7 @@ void ControlPlane::tick() {
   lifecycle_.tick();
   if (!follower_.leads()) lost_leadership();  // a closed replica sends no event
   if (controller_) controller_->confirmed_reads().expire();
+  if (controller_) controller_->shorten_log();
   if (!duty_.take(turn_.now)) return;
   follower_.retry();
   if (Controller* active = controller()) active->lead();

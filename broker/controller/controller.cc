@@ -13,15 +13,13 @@ Controller::Controller(const ShardContext& context, DutyTimer& duty,
     : config_(context.config),
       self_(context.self),
       turn_(context.turn),
-      store_(context.store),
-      replicas_(context.replicas),
       catalog_(context.catalog),
       health_(context.health),
       follower_(follower),
       lifecycle_(lifecycle),
       claims_(claims),
       recovery_(recovery),
-      writer_(context.turn, context.replicas, context.locator, follower),
+      writer_(context, follower),
       confirmed_(context.turn, context.replicas, context.catalog, context.locator),
       planner_(context.config, context.random, context.catalog, context.health, context.locator,
                context.reporter.conditions()),
@@ -62,7 +60,6 @@ void Controller::lead() {
     balancer_.tick();  // not together with the supervisor: both would propose the same uids
   }
   topics_.next_topic_change();
-  shorten_log();
 }
 
 void Controller::on_registration(const wire::RegisterReport& report) {
@@ -118,10 +115,9 @@ void Controller::end_term() {
 
 void Controller::shorten_log() {
   if (!writer_.leads()) return;  // a proposal may have found the replica faulty
-  broker::shorten_log(
-      store_, replicas_, writer_.replica(), config_.catalog_entries, catalog_.applied(),
-      [this] { return follower_.rows(); },
-      [this](const wire::SnapshotPart& part) { return writer_.propose(part).ok(); });
+  if (writer_.replica().group->committed_in_term() && catalog_.founding() &&
+      !follower_.is_stopped())
+    writer_.shorten_log(catalog_.applied());
 }
 
 }  // namespace strandlog::broker

@@ -54,15 +54,13 @@ class Controller {
   void expire_requests();
   /// Fails every waiting request.
   void end_term();
-
- private:
+  /// Runs in every iteration, because a snapshot in progress holds up other commands.
   void shorten_log();
 
+ private:
   const BrokerConfig& config_;
   const Self& self_;
   const Turn& turn_;
-  store::Store& store_;
-  Replicas& replicas_;
   const Catalog& catalog_;
   const PeerHealth& health_;
   const CatalogFollower& follower_;

@@ -81,9 +81,9 @@ GroupLog& CoordinatorLogs::open(const Replica& replica) {
   const Uid uid = replica.spec.uid;
   std::unique_ptr<GroupLog>& log = partitions_[uid].log;
   if (log) return *log;
-  log = std::make_unique<GroupLog>(context_.config, context_.turn, context_.broker_state,
-                                   context_.store, context_.state_store, context_.replicas,
-                                   context_.reporter, replica.spec,
+  log = std::make_unique<GroupLog>(context_.turn, context_.broker_state, context_.store,
+                                   context_.state_store, context_.replicas, context_.reporter,
+                                   replica.spec,
                                    [this, uid](Index index, const wire::groups::Command& command,
                                                const std::vector<wire::TopicPartition>& refused) {
                                      on_applied(uid, index, command, refused);
@@ -97,18 +97,73 @@ Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Com
     return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
                                       " bytes; the limit is " + std::to_string(kMaxCommandBytes)};
   }
-  if (waits_for_snapshot(context_.store.replicas().at(replica.spec.uid),
-                         context_.config.catalog_entries)) {
+  if (is_paused(replica.spec.uid)) {
     return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
   }
   TRY(context_.store.room_for(body.size() + kEntryHeaderBytes));
   TRY(context_.health.majority_has_room(replica));
   TRY(context_.replicas.room_for_more(replica));
-  ASSIGN(const EntryHeader header,
-         context_.replicas.propose(replica, EntryKind::kGroups,
-                                   offset_record_count(context_.catalog, command), body,
-                                   context_.turn.wall_ms));
+  ASSIGN(const EntryHeader header, append_entry(replica, command, body));
   return header.index;
+}
+
+Result<EntryHeader> CoordinatorLogs::append_entry(Replica& leader,
+                                                  const wire::groups::Command& command,
+                                                  ByteView body) {
+  return context_.replicas.propose(leader, EntryKind::kGroups,
+                                   offset_record_count(context_.catalog, command), body,
+                                   context_.turn.wall_ms);
+}
+
+bool CoordinatorLogs::is_paused(Uid uid) const {
+  const auto found = shortening_ == uid ? partitions_.find(uid) : partitions_.end();
+  return found != partitions_.end() && found->second.shortener &&
+         found->second.shortener->needs_quiet_log();
+}
+
+bool CoordinatorLogs::reserve_deferral(const std::string& name, size_t bytes) {
+  constexpr size_t kMaxDeferredBytes = 32u << 20, kRequestOverhead = 1024;
+  if (!shortening_ || deferred_bytes_ >= kMaxDeferredBytes) return false;
+  wire::WireError error;
+  const auto log = find(name, error);
+  if (!log || !is_paused(log->uid)) return false;
+  deferred_bytes_ += bytes + kRequestOverhead;
+  return true;
+}
+
+LogShortener::Source CoordinatorLogs::snapshot_source(const GroupLog& log) {
+  LogShortener::Source source;
+  source.read_rows = [&log] {
+    return [&log, cursor = GroupTable::Cursor()](
+               size_t bytes, std::vector<std::string>& rows) mutable -> Result<bool> {
+      const bool is_last = log.table().read_rows(cursor, bytes, rows);
+      if (const auto& error = log.table().staged().error()) return *error;  // offsets are missing
+      return is_last;
+    };
+  };
+  source.propose = [this](Replica& leader, wire::SnapshotPart part) {
+    const wire::groups::Command command = std::move(part);
+    return append_entry(leader, command, wire::encode(command));
+  };
+  return source;
+}
+
+void CoordinatorLogs::shorten(Uid uid) {
+  shortening_.reset();
+  if (const auto found = partitions_.find(uid); found != partitions_.end()) {
+    auto& [log, appended, shortener] = found->second;
+    log->advance();
+    if (const auto leader = led(uid)) {
+      if (!shortener) shortener.emplace(context_, snapshot_source(*log));
+      shortener->step(*leader->replica, log->applied());
+      if (!shortener->is_idle()) shortening_ = uid;
+    } else {
+      shortener.reset();
+    }
+  }
+  if (is_paused(uid)) return;
+  deferred_bytes_ = 0;
+  for (const auto& retry : std::exchange(deferred_, {})) retry();
 }
 
 Result<void> CoordinatorLogs::append(const Led& led, const wire::groups::Command& command,
@@ -134,6 +189,7 @@ void CoordinatorLogs::on_applied(Uid uid, Index index, const wire::groups::Comma
 void CoordinatorLogs::advanced(const Replica& replica) {
   if (replica.spec.topic_name != wire::kGroupsTopic) return;
   open(replica).advance();
+  if (is_paused(replica.spec.uid)) shorten(replica.spec.uid);
   for (Observer* observer : observers_) observer->on_advanced(replica.spec.uid);
 }
 
@@ -146,11 +202,13 @@ void CoordinatorLogs::on_read(const store::ReadDone& event) {
 void CoordinatorLogs::lost_leadership(Uid uid) {
   const auto found = partitions_.find(uid);
   if (found == partitions_.end()) return;
+  found->second.shortener.reset();
   for (Observer* observer : observers_) observer->on_lost_leadership(uid);
   for (const auto& [index, done] : std::exchange(found->second.appended, {})) done(false);
 }
 
 void CoordinatorLogs::tick() {
+  if (shortening_) shorten(*shortening_);
   if (context_.turn.now < next_tick_) return;
   next_tick_ = context_.turn.now.plus_ms(kTickLogsMs);
   std::erase_if(partitions_, [this](const auto& one) {
@@ -163,7 +221,7 @@ void CoordinatorLogs::tick() {
   for (auto& [uid, partition] : partitions_) {
     partition.log->tick();
     partition.log->advance();
-    if (const auto one = led(uid)) partition.log->shorten(*one->replica, context_.catalog);
+    if (!shortening_) shorten(uid);
   }
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/coordinator/group_log.h"
+#include "broker/view/log_shortener.h"
 #include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
@@ -58,6 +59,19 @@ class CoordinatorLogs {
   /// Null if this broker has no such log. It may be a follower's.
   const GroupLog* log_of(Uid uid) const;
 
+  /// A snapshot is being written, so propose() returns kBusy. That takes milliseconds for most
+  /// logs.
+  bool is_paused(Uid uid) const;
+  /// If the log of `name` is paused, copies the request, passes it to `owner.handle` after the
+  /// pause, and returns true. `bytes` is the size of the request. At 32 MiB of requests, it returns
+  /// false.
+  template <class Owner, class... Arguments>
+  bool defer(const std::string& name, size_t bytes, Owner& owner, const Arguments&... arguments) {
+    const bool waits = reserve_deferral(name, bytes);
+    if (waits) deferred_.emplace_back([&owner, arguments...] { owner.handle(arguments...); });
+    return waits;
+  }
+
   /// Requires that `replica` leads. After an error, nothing was appended.
   Result<Index> propose(Replica& replica, const wire::groups::Command& command);
   /// Like propose(). `done` runs once, unless the result is an error: with true when the command is
@@ -77,9 +91,15 @@ class CoordinatorLogs {
   struct Partition {
     std::unique_ptr<GroupLog> log;
     std::map<Index, std::function<void(bool)>> appended;
+    std::optional<LogShortener> shortener;  ///< while this replica leads
   };
 
   GroupLog& open(const Replica& replica);
+  Result<EntryHeader> append_entry(Replica& leader, const wire::groups::Command& command,
+                                   ByteView body);
+  bool reserve_deferral(const std::string& name, size_t bytes);
+  LogShortener::Source snapshot_source(const GroupLog& log);
+  void shorten(Uid uid);
   void on_applied(Uid uid, Index index, const wire::groups::Command& command,
                   const std::vector<wire::TopicPartition>& refused);
 
@@ -87,6 +107,10 @@ class CoordinatorLogs {
   std::vector<Observer*> observers_;
   std::map<Uid, Partition> partitions_;
   Time next_tick_;
+  std::optional<Uid>
+      shortening_;  ///< one log at a time, because each counts on the same free space
+  std::vector<std::function<void()>> deferred_;
+  size_t deferred_bytes_ = 0;
 };
 
 }  // namespace strandlog::broker

@@ -82,6 +82,9 @@ void Groups::handle(const kafka::JoinGroupRequest& request, const KafkaClient& c
   if (prefix.size() > kMaxClassicName || request.protocol_type.size() > kMaxClassicName) {
     return reply({.error = ErrorCode::kInvalidRequest});
   }
+  size_t bytes = 0;
+  for (const auto& [name, metadata] : request.protocols) bytes += name.size() + metadata.size();
+  if (logs_.defer(request.group, bytes, *this, request, client, reply)) return;
   ErrorCode error = ErrorCode::kNone;
   ClassicGroup* group = find_classic(request.group, true, error);
   if (!group) return reply({.error = error, .member_id = request.member_id});
@@ -91,8 +94,12 @@ void Groups::handle(const kafka::JoinGroupRequest& request, const KafkaClient& c
   group->join(request, client, id, std::move(reply), config_.kafka.initial_rebalance_delay_ms);
 }
 
-void Groups::handle(const kafka::SyncGroupRequest& request, const KafkaClient&,
+void Groups::handle(const kafka::SyncGroupRequest& request, const KafkaClient& client,
                     KafkaReply<kafka::SyncGroupRequest> reply) {
+  size_t bytes = 0;
+  for (const auto& [member, assignment] : request.assignments)
+    bytes += member.size() + assignment.size();
+  if (logs_.defer(request.group, bytes, *this, request, client, reply)) return;
   ErrorCode error = ErrorCode::kNone;
   ClassicGroup* group = find_classic(request.group, false, error);
   if (group) return group->sync(request, std::move(reply));

@@ -5,7 +5,6 @@
 #include "base/endian.h"
 #include "base/log.h"
 #include "base/mark.h"
-#include "broker/coordinator/offset_records.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -103,20 +102,6 @@ void GroupLog::tick() {
   needs_flush_ = false;
   next_flush_ = turn_.now.plus_ms(kFlushGroupsMs);
   state_store_.start_flush();
-}
-
-void GroupLog::shorten(Replica& replica, const Catalog& catalog) {
-  shorten_log(
-      store_, replicas_, replica, config_.catalog_entries, applied_,
-      [this] { return table_.rows(); },
-      [&](const wire::SnapshotPart& part) {
-        if (table_.staged().error()) return false;  // the snapshot may lack offsets
-        const wire::groups::Command command = part;
-        return replicas_
-            .propose(replica, EntryKind::kGroups, offset_record_count(catalog, command),
-                     wire::encode(command), turn_.wall_ms)
-            .ok();
-      });
 }
 
 }  // namespace strandlog::broker

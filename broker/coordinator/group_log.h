@@ -4,9 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "broker/catalog/catalog.h"
 #include "broker/common/broker_state.h"
-#include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/turn.h"
 #include "broker/coordinator/group_table.h"
@@ -25,14 +23,12 @@ class GroupLog : private StateMachine {
   using Applied =
       std::function<void(Index, const wire::groups::Command&, std::vector<wire::TopicPartition>)>;
 
-  GroupLog(const BrokerConfig& config, const Turn& turn, BrokerState& broker_state,
-           store::Store& store, store::StateStore& state_store, Replicas& replicas,
-           EventReporter& reporter, const store::ReplicaSpec& spec, Applied on_applied)
-      : config_(config),
-        turn_(turn),
+  GroupLog(const Turn& turn, BrokerState& broker_state, store::Store& store,
+           store::StateStore& state_store, Replicas& replicas, EventReporter& reporter,
+           const store::ReplicaSpec& spec, Applied on_applied)
+      : turn_(turn),
         store_(store),
         state_store_(state_store),
-        replicas_(replicas),
         uid_(spec.uid),
         on_applied_(std::move(on_applied)),
         table_(StagedRows(state_store,
@@ -50,8 +46,6 @@ class GroupLog : private StateMachine {
   void advance() { applier_.advance(); }
   /// False: nothing of it could be applied; a later advance() tries again.
   bool on_read(const store::ReadDone& event) { return applier_.on_read(event); }
-  /// On the leader: compacts the log with a snapshot when it has become long.
-  void shorten(Replica& replica, const Catalog& catalog);
   /// Saves the table about once a second. Starts over in memory if the state store cannot be read.
   void tick();
   /// The replica is gone: deletes the saved table.
@@ -70,11 +64,9 @@ class GroupLog : private StateMachine {
   void reset() override;
   void finish_run() override;
 
-  const BrokerConfig& config_;
   const Turn& turn_;
   store::Store& store_;
   store::StateStore& state_store_;
-  Replicas& replicas_;
   Uid uid_;
   Applied on_applied_;
   GroupTable table_;

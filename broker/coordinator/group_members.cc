@@ -165,7 +165,8 @@ void Groups::look(Replica& replica, Partition& partition, const std::string& nam
   Live& live = partition.live[name];
   const Index applied = partition.log.applied();
   const ConsumerGroup* group = partition.log.table().find(name);
-  if (live.proposed > applied) return;
+  live.needs_look = logs_.is_paused(replica.spec.uid);
+  if (live.needs_look || live.proposed > applied) return;
   join(replica, name, group, live);
   if (!group || live.proposed > applied) return;
   for (const auto& [id, member] : group->members) {
@@ -239,7 +240,7 @@ void Groups::tick_members(Replica& replica, Partition& partition, bool has_new_c
     auto& [name, live] = *next;
     const ConsumerGroup* group = partition.log.table().find(name);
     const bool is_new = !group || live.sessions.size() != group->members.size();
-    if (has_new_catalog || is_new) look(replica, partition, name);
+    if (has_new_catalog || is_new || live.needs_look) look(replica, partition, name);
     for (auto& [id, session] : live.sessions) {
       if (session.waiting && session.waiting->deadline <= turn_.now)
         answer_waiting(group, live, id, session);

@@ -237,14 +237,32 @@ std::vector<wire::CommittedOffset> GroupTable::offsets_of(
 
 std::vector<std::string> GroupTable::rows() const {
   std::vector<std::string> rows;
-  for (const auto& [name, group] : groups_) {
-    wire::GroupState whole = state_of(name, group);
-    whole.offsets = offsets_of(name);
-    for (const Bytes& row : in_rows(std::move(whole))) rows.emplace_back(row.text());
-  }
-  for (const auto& row : expired_.rows()) rows.emplace_back(wire::encode(row).text());
-  for (const Bytes& row : transactions_.rows()) rows.emplace_back(row.text());
+  Cursor cursor;
+  read_rows(cursor, SIZE_MAX, rows);
   return rows;
+}
+
+bool GroupTable::read_rows(Cursor& cursor, size_t bytes, std::vector<std::string>& rows) const {
+  size_t read = 0;
+  const auto take = [&](const Bytes& row) { read += rows.emplace_back(row.text()).size(); };
+  const auto after = [](const auto& map, const std::optional<std::string>& last) {
+    return last ? map.upper_bound(*last) : map.begin();
+  };
+  for (auto at = after(groups_, cursor.group); at != groups_.end(); cursor.group = at++->first) {
+    if (read >= bytes) return false;
+    wire::GroupState whole = state_of(at->first, at->second);
+    whole.offsets = offsets_of(at->first);
+    for (const Bytes& row : in_rows(std::move(whole))) take(row);
+  }
+  const auto& ids = transactions_.all();
+  for (auto at = after(ids, cursor.transactional_id); at != ids.end();
+       cursor.transactional_id = at++->first) {
+    if (read >= bytes) return false;
+    take(wire::encode_transaction_row(at->second));
+  }
+  for (const auto& row : expired_.rows()) take(wire::encode(row));
+  for (const Bytes& row : transactions_.pending_offset_rows()) take(row);
+  return true;
 }
 
 Result<void> GroupTable::restore(const std::vector<std::string>& rows) {

@@ -59,6 +59,12 @@ class GroupTable {
 
   /// Everything; a table put together from them is the same.
   std::vector<std::string> rows() const;
+  /// The last names that read_rows() has returned.
+  struct Cursor {
+    std::optional<std::string> group, transactional_id;
+  };
+  /// The same in steps of about `bytes`, or of one group. True after the last row.
+  bool read_rows(Cursor& cursor, size_t bytes, std::vector<std::string>& rows) const;
   /// Replaces everything by what rows() told. After an error nothing has changed.
   Result<void> restore(const std::vector<std::string>& rows);
   void clear();

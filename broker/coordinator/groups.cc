@@ -105,6 +105,9 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
   if (auto fits = check(request); !fits.ok()) {
     return to.fail(fits.error().code, fits.error().text);
   }
+  const size_t bytes =
+      request.member.topics.size() * kMaxName + request.owned.size() * sizeof(wire::TopicPartition);
+  if (request.leaves && logs_.defer(request.group, bytes, *this, to, request, deadline_ms)) return;
   const wire::GroupMember& member = request.member;
   const bool is_kafka = request.is_incremental || !member.host.empty() ||
                         !member.assignor.empty() || !member.pattern.empty() ||
@@ -142,6 +145,10 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   if (auto fits = check(request.commit); !fits.ok()) {
     return to.fail(fits.error().code, fits.error().text);
   }
+  size_t bytes = 0;
+  for (const wire::CommittedOffset& item : request.commit.items)
+    bytes += sizeof item + item.metadata.size();
+  if (logs_.defer(request.commit.group, bytes, *this, to, request)) return;
   const Led led = locate(to, request.commit.group);
   if (!led.partition) return;
   if (is_queue(catalog_, request.commit.group))
@@ -173,6 +180,7 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
 }
 
 void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) {
+  if (logs_.defer(request.group, 0, *this, to, request)) return;
   const Led led = locate(to, request.group);
   if (!led.partition) return;
   auto group = led.partition->log.table().describe(request.group);
@@ -196,6 +204,7 @@ void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) 
 }
 
 void Groups::handle(const ReplyTo& to, const wire::WriteMarkersRequest& request) {
+  if (logs_.defer(request.group, 0, *this, to, request)) return;
   const Led led = locate(to, request.group);
   if (!led.partition) return;
   const auto proposed = propose(*led.replica, request);

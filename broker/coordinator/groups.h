@@ -89,6 +89,7 @@ class Groups : private CoordinatorLogs::Observer {
     std::optional<std::pair<uint64_t, Index>> settled;
     /// The same for the last plan. It waits only for members to revoke `leaving`.
     std::optional<std::pair<uint64_t, Index>> planned;
+    bool needs_look = false;  ///< at the next tick
     /// ConsumerGroup::owned() as of that generation. Owners change only with the generation.
     std::optional<uint64_t> owned_at;
     std::map<std::string, std::set<wire::TopicPartition>> owned;

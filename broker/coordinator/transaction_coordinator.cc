@@ -50,6 +50,8 @@ void TransactionCoordinator::handle(const ReplyTo& to, const wire::TransactionRe
   using Action = wire::TransactionRequest::Action;
   if (const auto valid = check(request); !valid.ok())
     return to.fail(valid.error().code, valid.error().text);
+  const size_t bytes = request.partitions.size() * sizeof(wire::TopicPartition);
+  if (logs_.defer(request.id, bytes, *this, to, request, deadline)) return;
   wire::WireError error;
   const auto log = logs_.find(request.id, error);
   if (!log) return to.fail(std::move(error));

@@ -121,10 +121,9 @@ void TransactionRows::forget_ended(int64_t now_ms) {
   });
 }
 
-std::vector<Bytes> TransactionRows::rows() const {
+std::vector<Bytes> TransactionRows::pending_offset_rows() const {
   std::vector<Bytes> rows;
-  rows.reserve(states_.size() + offsets_.size());
-  for (const auto& [id, state] : states_) rows.push_back(wire::encode_transaction_row(state));
+  rows.reserve(offsets_.size());
   for (const auto& [key, pending] : offsets_) rows.push_back(wire::encode_transaction_row(pending));
   return rows;
 }

@@ -32,8 +32,8 @@ class TransactionRows {
   /// Drops all pending offsets of the group.
   void drop_offsets(const std::string& group);
 
-  /// Everything, for a snapshot.
-  std::vector<Bytes> rows() const;
+  /// For a snapshot, beside all().
+  std::vector<Bytes> pending_offset_rows() const;
   void add(const wire::TransactionRow& row);
   Result<void> load(const StagedRows& rows);
   /// Puts what has changed since the last call into `rows`.

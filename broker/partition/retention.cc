@@ -14,6 +14,7 @@
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_settings.h"
 #include "broker/space/room.h"
+#include "broker/view/log_shortener.h"
 
 namespace strandlog::broker {
 namespace {
@@ -199,6 +200,8 @@ bool Retention::is_newcomer(const Replica& replica) const {
 // limit. Every replica ends its own segments, whoever leads.
 void Retention::limit_segments(const Replica& replica) {
   constexpr int64_t kSmallestSegment = 256 << 10;
+  if (is_internal_topic(replica.spec.topic_name))
+    return store_.limit_segments(replica.spec.uid, kInternalSegmentBytes);
   const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
   if (topic == nullptr) return;
   const SettingMap settings = catalog_.settings_of(*topic, config_.id);

@@ -2,12 +2,11 @@
 // 21).
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "broker/replication/replicas.h"
+#include "base/ids.h"
 #include "wire/snapshot_part.h"
 
 namespace strandlog::broker {
@@ -27,16 +26,5 @@ class SnapshotParts {
   Index last_;
   uint32_t next_ = 0;  ///< number of the part to come
 };
-
-/// Its log is twice as long as it may be, and nothing shortens it yet: it takes nothing more until
-/// shorten_log() finds a moment when nothing is under way.
-bool waits_for_snapshot(const store::ReplicaState& log, uint64_t most_entries);
-
-/// Lets the log of a machine that is led here begin anew behind a snapshot, once it has become
-/// long, and `applied` is all of it. `rows` tells what the machine is, `propose` makes an entry of
-/// a part.
-void shorten_log(store::Store& store, Replicas& replicas, Replica& replica, uint64_t most_entries,
-                 Index applied, const std::function<std::vector<std::string>()>& rows,
-                 const std::function<bool(const wire::SnapshotPart&)>& propose);
 
 }  // namespace strandlog::broker

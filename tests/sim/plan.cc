@@ -82,6 +82,7 @@ void draw_late_knobs(uint64_t seed, Plan& plan) {
   config.settled_append_bytes =
       Dice(seed * 0x9e3779b97f4a7c15u + 5).pick<uint64_t>({1, 4u << 10, 256u << 10});
   config.catalog_entries = Dice(seed * 0x9e3779b97f4a7c15u + 6).pick<uint64_t>({40, 400, 50'000});
+  config.snapshot_step_bytes = 512;
   config.store.direct_bytes =
       Dice(seed * 0x9e3779b97f4a7c15u + 31).pick<uint64_t>({1, 2u << 10, 64u << 10});
   Dice checkpoints(seed * 0x9e3779b97f4a7c15u + 32);

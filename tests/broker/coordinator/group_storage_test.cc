@@ -10,7 +10,7 @@ class GroupStorageTest : public GroupsTester {
  protected:
   /// A new process's log. It counts the commands that it applies.
   std::unique_ptr<GroupLog> restart() {
-    auto log = std::make_unique<GroupLog>(config_, turn_, broker_state_, *store_, state_, replicas_,
+    auto log = std::make_unique<GroupLog>(turn_, broker_state_, *store_, state_, replicas_,
                                           reporter_, replicas_.find(kAlone)->spec,
                                           [this](Index, const auto&, const auto&) { ++replayed_; });
     log->advance();

@@ -159,7 +159,7 @@ TEST_F(GroupsTest, ALongLogBeginsAnewAndAStartReadsTheSnapshot) {
   ASSERT_GT(store_->replicas().at(kAlone).start.index, Index{20});
 
   store::MemoryStateStore blank;
-  GroupLog log(config_, turn_, broker_state_, *store_, blank, replicas_, reporter_,
+  GroupLog log(turn_, broker_state_, *store_, blank, replicas_, reporter_,
                replicas_.find(kAlone)->spec, [](Index, const auto&, const auto&) {});
   log.advance();
 
@@ -168,25 +168,29 @@ TEST_F(GroupsTest, ALongLogBeginsAnewAndAStartReadsTheSnapshot) {
   EXPECT_EQ(log.table().find("g")->members.size(), 1u);
 }
 
-TEST_F(GroupsTest, TakesNoMoreThanItsLogMayHoldBeforeItBeginsAnew) {
+TEST_F(GroupsTest, CommitsThatNeverPauseWaitForASnapshotInSteps) {
   config_.catalog_entries = 20;
-  Member a{"a"};
-  beat(a);
-  answers();
-  for (uint64_t i = 1; i <= 60; ++i) {  // each is under way when the next one comes
+  config_.snapshot_step_bytes = 1;
+  const auto start_commit = [&](const std::string& group, uint64_t offset) {
     groups_.handle(client(++requests_),
-                   wire::CommitOffsetsRequest{{"g", "a", {{{topic_, 0}, Offset{i}, "", 0}}}});
-  }
-  act();
-  size_t busy = 0;
-  for (const wire::Answer& answer : answers()) busy += answer.error ? 1 : 0;
-  EXPECT_GE(busy, 20u);
-
-  for (int i = 0; i < 50; ++i) {
+                   wire::CommitOffsetsRequest{{group, "", {{{topic_, 0}, Offset{offset}}}}});
+  };
+  for (const char* group : {"a", "b", "c"}) start_commit(group, 7);
+  for (uint64_t i = 1; i <= 60; ++i) {
+    start_commit("g", i);
     pass_ms(100);
     poll();
   }
-  EXPECT_EQ(commit(a, 0, 61), "done");
+  for (int i = 0; i < 10; ++i) pass_ms(100);
+
+  EXPECT_EQ(std::ranges::count_if(answers(), [](const auto& one) { return !one.error; }), 63);
+  ASSERT_GT(store_->replicas().at(kAlone).start.index, Index{20});
+  store::MemoryStateStore blank;
+  GroupLog log(turn_, broker_state_, *store_, blank, replicas_, reporter_,
+               replicas_.find(kAlone)->spec, [](Index, const auto&, const auto&) {});
+  log.advance();
+  EXPECT_EQ(log.table().groups().size(), 4u);
+  EXPECT_EQ(log.table().offsets_of("g").at(0).offset, Offset{60});
 }
 
 class UnknownGroupEntry : public GroupsTester, public testing::WithParamInterface<int> {};
