@@ -86,12 +86,10 @@ std::optional<uint64_t> Retention::longest_in_budget() {
   std::map<GroupId, uint64_t> logs;  // one that is being repaired is here twice for a while
   for (const auto& [uid, replica] : replicas_.all()) {
     uint64_t bytes = store_.replicas().at(uid).bytes;
-    // The catalog grows with the cluster's own work, for which no topic may lose records.
-    const bool is_catalog =
-        wire::TopicPartition{replica.spec.topic, replica.spec.partition} == kCatalogPartition;
+    // Internal logs grow with the cluster's own work, for which no topic may lose records.
     const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
-    if (is_catalog || (topic && is_being_restored(*topic)) || is_newcomer(replica) ||
-        is_leaving(replica) || catalog_.is_deleted(replica.spec.topic)) {
+    if (is_internal_topic(replica.spec.topic_name) || (topic && is_being_restored(*topic)) ||
+        is_newcomer(replica) || is_leaving(replica) || catalog_.is_deleted(replica.spec.topic)) {
       coming += bytes;
       continue;
     }
