@@ -62,6 +62,9 @@ class CounterRules {
       add(condition_kind("replicas-without-room"),
           "reports that no broker has room for a new replica of " + counted(waiting, "partition") +
               ": see the move-without-room events");
+    if (const uint64_t logs = count("internal_logs_to_grow"))
+      add(condition_kind("internal-replicas-missing"),
+          "is adding replicas to " + counted(logs, "internal log"));
     if (count("replicas_held_as_copies") > 0)
       add(condition_kind("directory-copied"), "is not ready: " + status_.state);
     if (count("stopped_at_unsupported_entry") > 0)

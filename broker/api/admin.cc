@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/version.h"
+#include "broker/catalog/internal_replicas.h"
 #include "broker/common/counters.h"
 #include "broker/controller/control_plane.h"
 
@@ -407,6 +408,8 @@ wire::StatusAnswer Admin::status() {
   answer.counters[counter_name("replicas_damaged")] = damaged.size();
   answer.counters[counter_name("replica_moves")] = catalog_.moving().size();
   answer.counters[counter_name("partitions_without_room")] = control_.partitions_without_room();
+  answer.counters[counter_name("internal_logs_to_grow")] =
+      control_.follower().leads() ? internal_logs_to_grow(catalog_, turn_.wall_ms) : 0;
   answer.counters[counter_name("uncommitted_bytes")] = replicas_.uncommitted_bytes();
   for (const auto& [name, h] : metrics_.histograms) {
     answer.histograms[name] = {h.count(),        h.sum(),           h.quantile(0.5),

@@ -1,5 +1,6 @@
 #include "broker/controller/controller.h"
 
+#include "broker/catalog/internal_replicas.h"
 #include "broker/controller/deleted_topics.h"
 
 namespace strandlog::broker {
@@ -51,6 +52,8 @@ void Controller::lead() {
   // once.
   if (turn_.now >= next_supervision_) {
     next_supervision_ = turn_.now.plus_ms(kSuperviseMs);
+    if (auto items = plan_groups_growth(catalog_, turn_.wall_ms); !items.empty())
+      writer_.propose_once("grow groups", wire::catalog::Reassign{std::move(items), 0});
     supervisor_.replace_replicas();
     registry_.forget_brokers();
     supervisor_.cancel_moves();
