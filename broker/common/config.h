@@ -63,6 +63,7 @@ struct ArchiveConfig {
 struct TransactionConfig {
   int64_t max_timeout_ms = 900'000;
   int64_t id_expiration_ms = 604'800'000;
+  uint64_t max_ids = 100'000;  ///< in one partition of __groups
 };
 
 /// The modes between kOff and kRequired are the steps of the move from plaintext.

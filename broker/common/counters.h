@@ -122,6 +122,11 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Transactions that this coordinator has committed."},
     {"transactions_aborted_total", "transactions_aborted_total",
      "Transactions that this coordinator has aborted."},
+    {"transactional_ids_max", "transactional_ids_max",
+     "The most transactional IDs in a partition of __groups that this broker leads. The limit is "
+     "max.transactional.ids."},
+    {"transactional_ids_evicted_total", "transactional_ids_evicted_total",
+     "Idle transactional IDs that were dropped early to make room for new ones."},
     {"transactions_open", "transactions_open",
      "Transactions of this coordinator that are open or wait for their markers."},
     {"transaction_oldest_age_seconds", "transaction_oldest_age_seconds",

@@ -8,12 +8,10 @@
 
 namespace strandlog::broker {
 namespace {
-constexpr size_t kMaxIdsPerLog = 100'000;
 constexpr size_t kMaxWaitingPerId = 64;
 constexpr size_t kMaxHeldCommits = 10'000;
 constexpr size_t kTransactionsPerPage = 5000;
-constexpr size_t kExpiriesPerTick = 1000;
-constexpr int64_t kExpiryPeriodMs = 60'000;
+constexpr size_t kExpiriesPerTick = 100;  // in each log
 }  // namespace
 
 Result<void> TransactionCoordinator::check(const wire::TransactionRequest& request) const {
@@ -66,10 +64,10 @@ void TransactionCoordinator::handle(const ReplyTo& to, const wire::TransactionRe
   if (only_confirms && applied != nullptr && is_in_transaction(*applied, request))
     return to.answer(wire::TransactionAnswer{applied->producer, applied->epoch, applied->serial});
   if (applied == nullptr && request.action == Action::kInit &&
-      log->transactions->all().size() >= kMaxIdsPerLog)
-    return to.fail(
-        Code::kBusy,
-        "the coordinator has 100000 transactional IDs: lower transactional.id.expiration.ms");
+      log->transactions->all().size() >= config_.transactions.max_ids) {
+    if (const auto evicted = evict_id(*log); !evicted.ok())
+      return to.fail(evicted.error().code, evicted.error().text);
+  }
 
   Live& live = live_of(*log, request.id);
   const wire::TransactionState state = latest_of(*log, live, request.id);
@@ -220,11 +218,7 @@ void TransactionCoordinator::fail_waiting(Live& live, Time before) {
 
 void TransactionCoordinator::tick() {
   for (const auto& [id, live] : live_) ready_.insert(id);
-  const bool expires = turn_.now >= next_expiry_ && turn_.clock.is_confirmed();
-  if (expires)
-    next_expiry_ =
-        turn_.now.plus_ms(std::min(kExpiryPeriodMs, config_.transactions.id_expiration_ms));
-  uint64_t open = 0;
+  uint64_t open = 0, most_ids = 0;
   int64_t oldest_ms = turn_.wall_ms;
   for (const CoordinatorLogs::Led& log : logs_.all_led()) {
     open += log.transactions->active().size();
@@ -238,8 +232,10 @@ void TransactionCoordinator::tick() {
         abort_if_late(log, id);
       }
     }
-    if (expires) expire_ids(log);
+    if (turn_.clock.is_confirmed()) expire_ids(log);
+    most_ids = std::max<uint64_t>(most_ids, log.transactions->all().size());
   }
+  metrics_.counters[counter_name("transactional_ids_max")] = most_ids;
   metrics_.counters[counter_name("transactions_open")] = open;
   metrics_.counters[counter_name("transaction_oldest_age_seconds")] =
       static_cast<uint64_t>((turn_.wall_ms - oldest_ms) / 1000);
@@ -257,15 +253,27 @@ void TransactionCoordinator::abort_if_late(const CoordinatorLogs::Led& log, cons
 }
 
 void TransactionCoordinator::expire_ids(const CoordinatorLogs::Led& log) {
-  size_t expired = 0;
-  for (const auto& [id, state] : log.transactions->all()) {
-    if (state.is_active() || live_.contains(id) ||
-        turn_.wall_ms - state.updated_ms <= config_.transactions.id_expiration_ms)
-      continue;
-    if (!propose(log, live_of(log, id), wire::TransactionState{id}).ok() ||
-        ++expired == kExpiriesPerTick)
+  size_t seen = 0;
+  for (const auto& [updated_ms, id] : log.transactions->idle()) {
+    if (turn_.wall_ms - updated_ms <= config_.transactions.id_expiration_ms ||
+        ++seen > kExpiriesPerTick)
+      return;
+    if (!live_.contains(id) && !propose(log, live_of(log, id), wire::TransactionState{id}).ok())
       return;
   }
+}
+
+Result<void> TransactionCoordinator::evict_id(const CoordinatorLogs::Led& log) {
+  for (const auto& [updated_ms, id] : log.transactions->idle()) {
+    if (live_.contains(id)) continue;
+    TRY(propose(log, live_of(log, id), wire::TransactionState{id}));
+    ++metrics_.counters[counter_name("transactional_ids_evicted_total")];
+    return {};
+  }
+  const std::string why = "all of max.transactional.ids are in use";
+  reporter_.conditions().raise(condition_kind("transactional-ids-full"),
+                               "refuses new transactional IDs: " + why);
+  return Error{Code::kBusy, why};
 }
 
 }  // namespace strandlog::broker

@@ -73,6 +73,8 @@ class TransactionCoordinator {
   void fail_waiting(Live& live, Time before);
   void abort_if_late(const CoordinatorLogs::Led& log, const std::string& id);
   void expire_ids(const CoordinatorLogs::Led& log);
+  /// Drops the ID that has been idle longest. kBusy if all are in use.
+  Result<void> evict_id(const CoordinatorLogs::Led& log);
 
   const BrokerConfig& config_;
   const Turn& turn_;
@@ -86,7 +88,6 @@ class TransactionCoordinator {
   std::map<std::string, Live> live_;
   std::set<std::string> ready_;
   std::optional<std::vector<Waiting>> held_;
-  Time next_expiry_;
 };
 
 }  // namespace strandlog::broker

@@ -43,6 +43,8 @@ std::vector<wire::TopicPartition> TransactionRows::unstable(const std::string& g
 
 void TransactionRows::set(const wire::TransactionState& state) {
   changed_states_.insert(state.id);
+  if (const wire::TransactionState* before = find(state.id))
+    idle_.erase({before->updated_ms, state.id});
   if (state.is_active()) {
     active_.insert(state.id);
   } else {
@@ -52,6 +54,7 @@ void TransactionRows::set(const wire::TransactionState& state) {
     states_.erase(state.id);
   } else {
     states_[state.id] = state;
+    if (!state.is_active()) idle_.emplace(state.updated_ms, state.id);
   }
 }
 

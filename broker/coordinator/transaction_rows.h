@@ -17,6 +17,8 @@ class TransactionRows {
   const std::map<std::string, wire::TransactionState>& all() const { return states_; }
   /// The IDs whose transaction is open or lacks markers.
   const std::set<std::string>& active() const { return active_; }
+  /// The other IDs, each after the time of its last change.
+  const std::set<std::pair<int64_t, std::string>>& idle() const { return idle_; }
   /// The partitions in which an open transaction has sent offsets to the group.
   std::vector<wire::TopicPartition> unstable(const std::string& group) const;
 
@@ -46,6 +48,7 @@ class TransactionRows {
 
   std::map<std::string, wire::TransactionState> states_;
   std::set<std::string> active_;
+  std::set<std::pair<int64_t, std::string>> idle_;
   std::map<OffsetsKey, wire::PendingOffsets> offsets_;
   std::set<std::string> changed_states_;
   std::set<OffsetsKey> changed_offsets_;
