@@ -76,6 +76,7 @@ enum class Mutant {
   kExpiryIgnoresRemoteLogs,
   kExpiryIgnoresPins,
   kHeardMeansInSync,
+  kDropsOffsetsBeforePurge,
 };
 
 #ifdef STRANDLOG_MUTANTS

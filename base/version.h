@@ -51,6 +51,8 @@ constexpr uint32_t kLevelBackups = 12;
 constexpr uint32_t kLevelTiering = 13;
 /// A leader that supports this level reports a replica as behind only when it is out of sync.
 constexpr uint32_t kLevelInSync = 14;
+/// The group command DropTopic.
+constexpr uint32_t kLevelDropsOffsets = 14;
 constexpr uint32_t kSupportedFeatureLevel = 14;
 
 /// The only version at the first level. It reports neither its version nor its level.

@@ -113,6 +113,7 @@ strandlog_library(broker
     coordinator/groups.cc
     coordinator/marker_writer.cc
     coordinator/offset_records.cc
+    coordinator/offset_sweeper.cc
     coordinator/queue_coordinator.cc
     coordinator/queue_group.cc
     coordinator/staged_rows.cc

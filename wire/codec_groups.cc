@@ -124,6 +124,13 @@ struct PutGroupCommand {
     builder.setGroup(text_ptr(command.group));
     put(command.generation, builder.initGeneration());
   }
+  void operator()(const groups::DropTopic& command) {
+    auto builder = body.initDropTopic();
+    builder.setGroup(text_ptr(command.group));
+    builder.setName(text_ptr(command.name));
+    put_all(command.partitions, builder.initPartitions(count_of(command.partitions)));
+    builder.setPurged(command.is_purged);
+  }
   void operator()(const TransactionState& state) { put(state, body.initSetTransaction()); }
   void operator()(const WriteMarkersRequest& marker) { put(marker, body.initEndOffsets()); }
   void operator()(const SnapshotPart& part) { put(part, body.initSnapshotPart()); }
@@ -230,6 +237,11 @@ static groups::Command get_body(schema::GroupCommand::Body::Reader body, Reading
     case Which::SET_GENERATION:
       return groups::SetGeneration{reading.text(body.getSetGeneration().getGroup()),
                                    get(body.getSetGeneration().getGeneration(), reading)};
+    case Which::DROP_TOPIC: {
+      const auto drop = body.getDropTopic();
+      return groups::DropTopic{reading.text(drop.getGroup()), reading.text(drop.getName()),
+                               reading.all(drop.getPartitions()), drop.getPurged()};
+    }
     case Which::SET_TRANSACTION:
       return get(body.getSetTransaction(), reading);
     case Which::END_OFFSETS:

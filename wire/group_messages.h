@@ -203,10 +203,20 @@ struct SetGeneration {
   ClassicGeneration generation;
   bool operator==(const SetGeneration&) const = default;
 };
+/// From feature level 14: these partitions of a group belong to a deleted topic. Readers of
+/// __consumer_offsets get tombstones, unless `name` is empty. The offsets stay until `is_purged`,
+/// because the topic can be undeleted.
+struct DropTopic {
+  std::string group;
+  std::string name;
+  std::vector<TopicPartition> partitions;
+  bool is_purged = false;
+  bool operator==(const DropTopic&) const = default;
+};
 using wire::SnapshotPart;
 
 using CommandVariant = std::variant<Join, Leave, Give, Commit, Forget, SnapshotPart, SetGeneration,
-                                    TransactionState, WriteMarkersRequest>;
+                                    TransactionState, WriteMarkersRequest, DropTopic>;
 using Command = LargeVariant<CommandVariant>;
 
 }  // namespace groups

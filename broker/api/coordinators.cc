@@ -7,6 +7,7 @@ namespace strandlog::broker {
 Coordinators::Coordinators(const ShardContext& context, PartitionServices& partitions,
                            store::ObjectStore* objects)
     : logs(context),
+      sweeper(context, logs),
       groups(context.config, context.turn, context.random, context.replicas, context.catalog, logs),
       transactions(context.config, context.turn, context.catalog, context.locator, logs,
                    partitions.producer_ids, context.client, context.metrics, context.reporter),
@@ -22,6 +23,7 @@ void Coordinators::on_read(const store::ReadDone& event) {
 void Coordinators::tick() {
   transactions.tick();
   queues.tick();
+  sweeper.tick();
 }
 
 void Coordinators::poll() {

@@ -4,6 +4,7 @@
 #include "broker/api/transaction_gate.h"
 #include "broker/backup/backups.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/offset_sweeper.h"
 #include "broker/coordinator/queue_coordinator.h"
 #include "broker/coordinator/transaction_coordinator.h"
 #include "broker/view/service.h"
@@ -25,6 +26,7 @@ struct Coordinators : Service {
   Time next_deadline() const override;
 
   CoordinatorLogs logs;
+  OffsetSweeper sweeper;
   Groups groups;
   TransactionCoordinator transactions;
   TransactionGate transaction_gate;

@@ -160,6 +160,11 @@ struct GroupTable::Apply {
     group.classic = command.generation;
     group.used_ms = now_ms;
   }
+  void operator()(const groups::DropTopic& command) {
+    if (!command.is_purged && !is_mutant(Mutant::kDropsOffsetsBeforePurge)) return;
+    for (const TopicPartition& where : command.partitions)
+      table.rows_.erase(offset_key(command.group, where));
+  }
   void operator()(const groups::SnapshotPart&) {}
 };
 

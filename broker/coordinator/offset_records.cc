@@ -15,6 +15,7 @@ struct OffsetRecord {
   const wire::CommittedOffset* offset;  ///< null: the record is about the whole group
   bool is_tombstone;
   bool is_from_snapshot = false;
+  const std::string* deleted_topic = nullptr;  ///< its name, which the catalog no longer has
 };
 
 template <class Visit>
@@ -24,6 +25,12 @@ void for_each_record(const wire::groups::Command& command, const Visit& visit) {
       visit(OffsetRecord{commit->group, &item, commit->removes});
   } else if (const auto* forget = std::get_if<wire::groups::Forget>(&command)) {
     visit(OffsetRecord{forget->group, nullptr, true});
+  } else if (const auto* drop = std::get_if<wire::groups::DropTopic>(&command)) {
+    if (drop->name.empty()) return;
+    for (const wire::TopicPartition& where : drop->partitions) {
+      const wire::CommittedOffset item{where, {}};
+      visit(OffsetRecord{drop->group, &item, true, false, &drop->name});
+    }
   } else if (const auto* part = std::get_if<wire::SnapshotPart>(&command)) {
     for (const std::string& row : part->rows) {
       const auto group = wire::decode_group(view_of(row));  // the other rows are transactions
@@ -58,11 +65,11 @@ std::vector<uint8_t> offset_records(const Catalog& catalog, const EntryHeader& h
     ++offsets;
     const wire::CommittedOffset* one = record.offset;
     const CatalogTopic* topic = one ? catalog.topic(one->where.topic) : nullptr;
-    if (one && !topic) return builder.skip(1);
-    const std::string key =
-        one ? encode_fields(kOffsetKeyVersion, record.group, translate_topic_name(topic->name),
-                            one->where.partition)
-            : encode_fields(kGroupKeyVersion, record.group);
+    const std::string* name = topic ? &topic->name : record.deleted_topic;
+    if (one && !name) return builder.skip(1);
+    const std::string key = one ? encode_fields(kOffsetKeyVersion, record.group,
+                                                translate_topic_name(*name), one->where.partition)
+                                : encode_fields(kGroupKeyVersion, record.group);
     RecordView view{
         .timestamp_ms = one && record.is_from_snapshot ? one->time_ms : header.append_time_ms,
         .key = view_of(key)};

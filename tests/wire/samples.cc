@@ -156,6 +156,7 @@ std::vector<groups::Command> sample_group_commands() {
   return {groups::Join{},
           groups::Join{"g", member("m")},
           groups::Leave{"g", "m"},
+          groups::DropTopic{"g", "t", {where(1), where(2)}, true},
           groups::Give{"g", {{where(1), "", "m"}, {where(2), "m", ""}}},
           groups::Commit{"g", "m", {{where(1), {2}}}},
           groups::Forget{"g", 5},
