@@ -74,6 +74,19 @@ std::optional<wire::ChangeConfigs> plan_subscriptions(const Catalog& catalog,
   // An earlier topic of the same name keeps its progress for as long as it can be undeleted.
   change.unset = plan_removal(catalog, queue, added).unset;
   for (const auto& [id, topic] : catalog.deleted_topics()) std::erase(change.unset, id.text());
+  // A purged topic keeps its place in case its name returns, until a live topic needs that place.
+  if (row.size() + change.set.size() > wire::kMaxQueueTopics) {
+    SettingMap purged = row;
+    purged.erase(kQueueExists);
+    for (const auto* stored : {&catalog.topics(), &catalog.deleted_topics()}) {
+      for (const auto& [id, topic] : *stored) purged.erase(id.text());
+    }
+    change.unset.clear();
+    for (const auto& [id, value] : purged) {
+      if (change.set.size() + change.unset.size() + 1 < wire::kMaxQueueTopics)
+        change.unset.push_back(id);
+    }
+  }
   change.set[kQueueExists];
   return change;
 }
@@ -94,6 +107,7 @@ Result<void> check_subscriptions(const Catalog& catalog, const wire::ChangeConfi
   const std::vector<std::string> queues = queue_names(catalog);
   if (row.empty() && queues.size() >= kMaxQueues)
     return Error{Code::kTooLarge, "a cluster can have at most 4000 queues: delete unused ones"};
+  for (const std::string& id : change.unset) row.erase(id);
   row.insert(change.set.begin(), change.set.end());
   if (row.size() > wire::kMaxQueueTopics)
     return Error{Code::kTooLarge, "a queue must have fewer than 1000 topics"};
