@@ -53,6 +53,8 @@ constexpr uint32_t kLevelTiering = 13;
 constexpr uint32_t kLevelInSync = 14;
 /// The group command DropTopic.
 constexpr uint32_t kLevelDropsOffsets = 14;
+/// Packed group commands, and members that span several rows.
+constexpr uint32_t kLevelLargeGroups = 14;
 constexpr uint32_t kSupportedFeatureLevel = 14;
 
 /// The only version at the first level. It reports neither its version nor its level.

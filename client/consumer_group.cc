@@ -480,9 +480,10 @@ Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::stri
     names[route->id] = topic;
     kept.partitions[topic] = route->partitions.size();
   }
-  auto answer = ask_coordinator(runtime(), config_.group_id,
-                                wire::DescribeGroupsRequest{0, {config_.group_id}},
-                                client_->config.request_timeout.count(), true);
+  auto answer = ask_coordinator(
+      runtime(), config_.group_id,
+      wire::DescribeGroupsRequest{.names = {config_.group_id}, .omits_members = true},
+      client_->config.request_timeout.count(), true);
   if (!answer.ok()) return answer.error();
   const auto* described = std::get_if<wire::DescribeGroupsAnswer>(&*answer);
   if (!described || described->groups.empty()) return kept;

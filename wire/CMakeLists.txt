@@ -32,6 +32,7 @@ strandlog_library(wire SHAREABLE
     incoming_links.cc
     detail/large_variant.cc
     name_resolver.cc
+    packing/group_slices.cc
     packing/packed_frames.cc
     backup/codec.cc
     queue/codec.cc

@@ -25,6 +25,9 @@ Bytes encode(const catalog::Command& command);
 Bytes encode(const catalog::Row& row);
 Bytes encode(const FoundingDocument& document);
 Bytes encode(const groups::Command& command);
+/// From feature level 14: like encode(), but compresses a large Join or SetGeneration. kTooLarge
+/// above 64 MiB before that.
+Result<Bytes> encode_packed(const groups::Command& command);
 Bytes encode(const GroupState& group);
 Bytes encode_transaction_row(const TransactionRow& row);
 Bytes encode(const Configuration& configuration);

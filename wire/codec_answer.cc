@@ -601,6 +601,13 @@ static Bytes encode_whole(const Answer& answer) {
 Bytes encode(const Answer& answer) {
   Bytes frame = encode_whole(answer);
   if (frame.size() <= kMaxControlFrame) return frame;
+  if (std::holds_alternative<DescribeGroupsAnswer>(answer.body)) {
+    Answer shorter = answer;
+    for (GroupState& group : std::get<DescribeGroupsAnswer>(shorter.body).groups)
+      group.share_topics();
+    frame = encode_whole(shorter);
+    if (frame.size() <= kMaxControlFrame) return frame;
+  }
   // No receiver would read it: an error that arrives is better than an answer that does not.
   Answer refusal{answer.id, answer.cluster, answer.throttle_ms, WireError{}, {}};
   refusal.error->code = Code::kTooLarge;

@@ -1,13 +1,26 @@
 // The log of groups, and what requests and answers share with it.
 #include "wire/codec_groups.h"
 
+#include "base/compression.h"
 #include "base/crc32c.h"
+#include "wire/packing/group_slices.h"
 #include "wire/transaction/codec.h"
 
 namespace strandlog::wire {
 
 uint32_t partition_of_group(std::string_view group, uint32_t partitions) {
   return crc32c(view_of(group)) % partitions;
+}
+
+void GroupState::share_topics() {
+  if (classic) classic->members.clear();
+  if (!topics_as.empty()) return;
+  std::map<std::vector<std::string>, uint64_t> first_with;
+  for (GroupMember& member : members) {
+    const auto [first, is_new] = first_with.try_emplace(member.topics, topics_as.size());
+    topics_as.push_back(first->second);
+    if (!is_new) member.topics.clear();
+  }
 }
 
 // ------------------------------------------------------------------------------------ building
@@ -68,6 +81,8 @@ void put(const GroupState& group, schema::GroupState::Builder builder) {
   put_all(group.expired, builder.initExpired(count_of(group.expired)));
   if (group.classic) put(*group.classic, builder.initClassic());
   builder.setPhase(static_cast<uint8_t>(group.phase));
+  if (!group.topics_as.empty())
+    builder.setTopicsAs(kj::arrayPtr(group.topics_as.data(), group.topics_as.size()));
   if (!group.unstable.empty())
     put_all(group.unstable, builder.initUnstable(count_of(group.unstable)));
 }
@@ -191,6 +206,9 @@ GroupState get(schema::GroupState::Reader reader, Reading& reading) {
   group.used_ms = reader.getUsedMs();
   group.expired = reading.all(reader.getExpired());
   group.unstable = reading.all(reader.getUnstable());
+  if (reading.admit(reader.getTopicsAs().size())) {
+    for (const uint64_t member : reader.getTopicsAs()) group.topics_as.push_back(member);
+  }
   if (reader.hasClassic()) group.classic = get(reader.getClassic(), reading);
   group.phase =
       reading.choice(reader.getPhase(), GroupPhase::kStable, GroupPhase::kAssigning, "group phase");
@@ -248,6 +266,7 @@ static groups::Command get_body(schema::GroupCommand::Body::Reader body, Reading
       return get(body.getEndOffsets(), reading);
     case Which::SNAPSHOT_PART:
       return get(body.getSnapshotPart(), reading);
+    case Which::PACKED:  // not inside a slice
     case Which::NONE:
       break;
   }
@@ -265,10 +284,60 @@ Bytes encode(const groups::Command& command) {
   return frame.finish();
 }
 
+constexpr size_t kMaxUnpackedCommand = 64u << 20;
+
+Result<Bytes> encode_packed(const groups::Command& command) {
+  constexpr size_t kWorthPacking = 64u << 10;
+  Bytes plain = encode(command);
+  if (plain.size() < kWorthPacking) return plain;
+  const std::vector<groups::Command> slices = slices_of(command);
+  if (slices.empty()) return plain;
+  FrameBuilder frame;
+  auto list = frame.root<schema::GroupCommand>(schema::RootKind::GROUP_COMMAND)
+                  .getBody()
+                  .initPacked(count_of(slices));
+  size_t total = 0;
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const Bytes slice = encode(slices[i]);
+    total += slice.size();
+    if (slice.size() > kMaxControlFrame || total > kMaxUnpackedCommand)
+      return Error{Code::kTooLarge,
+                   "a group can have 64 MiB of subscriptions and assignments, and a member 4 MiB"};
+    ASSIGN(const auto packed, compress(Codec::kZstd, slice));
+    list.set(i, capnp::Data::Reader(packed.data(), packed.size()));
+  }
+  return frame.finish();
+}
+
+static Result<groups::Command> unpack_command(capnp::List<capnp::Data>::Reader slices) {
+  const auto read = [](auto root, Reading& reading) { return get_body(root.getBody(), reading); };
+  std::optional<groups::Command> whole;
+  size_t left = kMaxUnpackedCommand;
+  for (const auto packed : slices) {
+    ASSIGN(const auto frame, decompress(Codec::kZstd, {packed.begin(), packed.size()},
+                                        std::min(left, kMaxControlFrame)));
+    left -= frame.size();
+    ASSIGN(auto slice,
+           decode_frame<schema::GroupCommand>(frame, schema::RootKind::GROUP_COMMAND, read));
+    if (!whole) {
+      whole = std::move(slice);
+    } else if (!append_slice(*whole, std::move(slice))) {
+      return Error{Code::kInvalidArgument, "the slices of a packed command do not fit together"};
+    }
+  }
+  if (!whole) return Error{Code::kInvalidArgument, "a packed command has no slices"};
+  return std::move(*whole);
+}
+
 Result<groups::Command> decode_group_command(ByteView frame) {
   return decode_frame<schema::GroupCommand>(
-      frame, schema::RootKind::GROUP_COMMAND,
-      [](auto root, Reading& reading) { return get_body(root.getBody(), reading); });
+      frame, schema::RootKind::GROUP_COMMAND, [](auto root, Reading& reading) -> groups::Command {
+        if (!root.getBody().isPacked()) return get_body(root.getBody(), reading);
+        auto command = unpack_command(root.getBody().getPacked());
+        if (command.ok()) return std::move(*command);
+        reading.fail(Code::kInvalidArgument, command.error().text);
+        return {};
+      });
 }
 
 Bytes encode(const GroupState& group) {

@@ -186,6 +186,7 @@ struct PutRequest {
   }
   void operator()(const DescribeGroupsRequest& request) {
     auto builder = body.initDescribeGroups();
+    builder.setOmitsMembers(request.omits_members);
     builder.setPartition(request.partition);
     put(request.names, builder.initNames(count_of(request.names)));
   }
@@ -413,7 +414,9 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return CommitOffsetsRequest{get(body.getCommitOffsets(), reading)};
     case Which::DESCRIBE_GROUPS:
       return DescribeGroupsRequest{body.getDescribeGroups().getPartition(),
-                                   reading.all(body.getDescribeGroups().getNames())};
+                                   reading.all(body.getDescribeGroups().getNames()),
+                                   {},
+                                   body.getDescribeGroups().getOmitsMembers()};
     case Which::DELETE_GROUP:
       return DeleteGroupRequest{reading.text(body.getDeleteGroup())};
     case Which::FOUND:

@@ -113,6 +113,14 @@ struct GroupState {
   GroupPhase phase = GroupPhase::kStable;  ///< only in a response
   /// Only in a response: an open transaction may still change the offsets of these.
   std::vector<TopicPartition> unstable = {};
+  /// Only in a response, after share_topics(): for each member, the one that lists its topics.
+  std::vector<uint64_t> topics_as = {};
+  const std::vector<std::string>& topics_of(size_t member) const {
+    const bool is_shared = member < topics_as.size() && topics_as[member] < members.size();
+    return members.at(is_shared ? topics_as[member] : member).topics;
+  }
+  /// Makes a response small: lists equal subscriptions once, and drops the classic members' bytes.
+  void share_topics();
   bool operator==(const GroupState&) const = default;
 };
 
@@ -269,6 +277,7 @@ struct DescribeGroupsRequest {
   std::vector<std::string> names;  ///< none: all that are there, without their offsets
   /// Only inside a broker, never encoded: the response has these offsets and nothing else.
   std::optional<std::vector<TopicPartition>> only_offsets = {};
+  bool omits_members = false;  ///< and owners; a consumer needs neither. Older brokers ignore it
   bool operator==(const DescribeGroupsRequest&) const = default;
 };
 struct DescribeGroupsAnswer {

@@ -8,7 +8,8 @@ Coordinators::Coordinators(const ShardContext& context, PartitionServices& parti
                            store::ObjectStore* objects)
     : logs(context),
       sweeper(context, logs),
-      groups(context.config, context.turn, context.random, context.replicas, context.catalog, logs),
+      groups(context.config, context.turn, context.random, context.replicas, context.catalog, logs,
+             context.metrics, context.reporter.conditions()),
       transactions(context.config, context.turn, context.catalog, context.locator, logs,
                    partitions.producer_ids, context.client, context.metrics, context.reporter),
       transaction_gate(context.config, context.turn, context.catalog, context.locator,

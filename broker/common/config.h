@@ -60,6 +60,18 @@ struct ArchiveConfig {
   uint64_t cache_bytes = 128u << 20;  ///< for reads of tiered partitions
 };
 
+struct GroupLimits {
+  uint64_t max_members = 5000;
+  uint64_t max_topics = 30'000;             ///< of one member
+  uint64_t max_metadata_bytes = 32u << 20;  ///< of all members of a classic group
+
+  /// Older brokers cannot store a member with more than this many topics.
+  static constexpr uint64_t kTopicsPerRow = 1000;
+  uint64_t max_topics_at(uint32_t feature_level) const {
+    return feature_level >= kLevelLargeGroups ? max_topics : std::min(max_topics, kTopicsPerRow);
+  }
+};
+
 struct TransactionConfig {
   int64_t max_timeout_ms = 900'000;
   int64_t id_expiration_ms = 604'800'000;
@@ -129,6 +141,7 @@ struct BrokerConfig {
   CleanerConfig cleaner;
   ArchiveConfig archive;
   TransactionConfig transactions;
+  GroupLimits groups;
   SecurityConfig security;
   bool deletes_topics = true;
   std::string rack;      ///< empty: none

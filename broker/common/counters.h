@@ -127,6 +127,13 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "max.transactional.ids."},
     {"transactional_ids_evicted_total", "transactional_ids_evicted_total",
      "Idle transactional IDs that were dropped early to make room for new ones."},
+    {"group_members_max", "group_members_max",
+     "Members of the largest group that this broker coordinates. The limit is group.max.size."},
+    {"group_topics_max", "group_topics_max",
+     "Topics of the largest subscription in those groups. The limit is group.max.topics."},
+    {"group_metadata_max_bytes", "group_metadata_max_bytes",
+     "Size of the subscriptions in the largest classic group. The limit is "
+     "group.max.metadata.bytes."},
     {"transactions_open", "transactions_open",
      "Transactions of this coordinator that are open or wait for their markers."},
     {"transaction_oldest_age_seconds", "transaction_oldest_age_seconds",

@@ -35,8 +35,10 @@ size_t protocol_bytes(const std::vector<OfferedProtocol>& protocols) {
 }
 }  // namespace
 
-ClassicGroup::ClassicGroup(const Turn& turn, Log log, const wire::ClassicGeneration& last)
+ClassicGroup::ClassicGroup(const Turn& turn, const GroupLimits& limits, Log log,
+                           const wire::ClassicGeneration& last)
     : turn_(turn),
+      limits_(limits),
       log_(std::move(log)),
       generation_(last.number),
       protocol_type_(last.protocol_type),
@@ -152,6 +154,12 @@ void ClassicGroup::fail_waiting(ErrorCode error) {
 
 // ------------------------------------------------------------------------------------- joining
 
+size_t ClassicGroup::metadata_bytes() const {
+  size_t bytes = 0;
+  for (const auto& [id, member] : members_) bytes += protocol_bytes(member.protocols);
+  return bytes;
+}
+
 ErrorCode ClassicGroup::check_join(const kafka::JoinGroupRequest& request,
                                    const Member* replaced) const {
   std::vector<const Member*> others;
@@ -173,7 +181,7 @@ ErrorCode ClassicGroup::check_join(const kafka::JoinGroupRequest& request,
     return ErrorCode::kInconsistentGroupProtocol;
   }
   const size_t invited_others = invited_.size() - invited_.count(request.member_id);
-  if (others.size() + invited_others >= kMaxMembers || bytes > kMaxMetadataBytes)
+  if (others.size() + invited_others >= limits_.max_members || bytes > limits_.max_metadata_bytes)
     return ErrorCode::kGroupMaxSizeReached;
   return ErrorCode::kNone;
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/common/config.h"
 #include "broker/common/turn.h"
 #include "broker/coordinator/kafka_client.h"
 #include "wire/group_messages.h"
@@ -22,17 +23,16 @@ namespace strandlog::broker {
 /// every member its whole session timeout. Pure: the caller supplies time, IDs and the log.
 class ClassicGroup {
  public:
-  static constexpr size_t kMaxMembers = 1000;
-  /// Of all members' protocols together, and of one member's.
-  static constexpr size_t kMaxMetadataBytes = 8u << 20;
-  static constexpr size_t kMaxMemberBytes = 256u << 10;
+  /// Of one member's protocols.
+  static constexpr size_t kMaxMemberBytes = 4u << 20;
   /// As the version of a join: it comes from the ClassicBridge, whose members cannot assign.
   static constexpr int16_t kBridgeVersion = -1;
 
   /// Appends a generation to the log. on_applied() follows, unless the leadership ends first.
   using Log = std::function<Result<Index>(wire::ClassicGeneration)>;
 
-  ClassicGroup(const Turn& turn, Log log, const wire::ClassicGeneration& last);
+  ClassicGroup(const Turn& turn, const GroupLimits& limits, Log log,
+               const wire::ClassicGeneration& last);
 
   /// `new_id` is used if the request has no member ID. An empty group waits until no new member has
   /// come for `initial_delay_ms`, and at most for the rebalance timeout.
@@ -45,6 +45,10 @@ class ClassicGroup {
   kafka::ErrorCode leave(const std::string& id, const std::optional<std::string>& instance);
   /// Whether the member may commit offsets now.
   kafka::ErrorCode check_commit(const std::string& id, int32_t generation);
+
+  size_t member_count() const { return members_.size(); }
+  /// Of all members' protocols.
+  size_t metadata_bytes() const;
 
   /// The log is applied up to `applied`.
   void on_applied(Index applied);
@@ -93,6 +97,7 @@ class ClassicGroup {
   void log_generation();
 
   const Turn& turn_;
+  const GroupLimits& limits_;
   Log log_;
   wire::GroupPhase phase_ = wire::GroupPhase::kStable;
   int32_t generation_;

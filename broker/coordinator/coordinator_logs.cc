@@ -92,10 +92,12 @@ GroupLog& CoordinatorLogs::open(const Replica& replica) {
 }
 
 Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Command& command) {
-  const Bytes body = wire::encode(command);
-  if (body.size() > kMaxCommandBytes) {
+  const bool packs = context_.catalog.feature_level() >= kLevelLargeGroups;
+  ASSIGN(const Bytes body, packs ? wire::encode_packed(command) : wire::encode(command));
+  const size_t limit = packs ? wire::kMaxControlFrame : kMaxCommandBytes;
+  if (body.size() > limit) {
     return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
-                                      " bytes; the limit is " + std::to_string(kMaxCommandBytes)};
+                                      " bytes; the limit is " + std::to_string(limit)};
   }
   if (is_paused(replica.spec.uid)) {
     return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};

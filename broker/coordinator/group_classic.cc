@@ -1,7 +1,6 @@
 // Groups: requests of Kafka's classic protocol, routed to their ClassicGroup.
 #include <algorithm>
 
-#include "base/log.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/coordinator/coordinator_errors.h"
 #include "broker/coordinator/groups.h"
@@ -35,15 +34,13 @@ ClassicGroup& Groups::open_classic(Partition& partition, const std::string& name
     if (!replica || !replica->leads())
       return Error{Code::kNotLeader, "the group coordinator changed"};
     auto proposed = propose(*replica, wire::groups::SetGeneration{name, std::move(generation)});
-    if (!proposed.ok() && proposed.error().code == Code::kTooLarge) {
-      LOG(kWarn, "cannot store the assignment of a consumer group", kv("group", name),
-          kv("why", proposed.error().text));
-    }
+    if (!proposed.ok() && proposed.error().code == Code::kTooLarge)
+      report_limit(name, proposed.error().text);
     return proposed;
   };
   const wire::ClassicGeneration last =
       group ? group->classic.value_or(wire::ClassicGeneration{}) : wire::ClassicGeneration{};
-  return partition.classic.try_emplace(name, turn_, log, last).first->second;
+  return partition.classic.try_emplace(name, turn_, config_.groups, log, last).first->second;
 }
 
 ClassicGroup* Groups::find_classic(const std::string& name, bool creates, ErrorCode& error) {
@@ -91,7 +88,13 @@ void Groups::handle(const kafka::JoinGroupRequest& request, const KafkaClient& c
   // Clients write the ID back as a string, so it must stay valid UTF-8.
   const std::string id = (prefix.size() <= kMaxMemberIdPrefix ? prefix : "member") + "-" +
                          random_.uuid<GroupId>().text();
-  group->join(request, client, id, std::move(reply), config_.kafka.initial_rebalance_delay_ms);
+  auto reported = [this, name = request.group,
+                   reply = std::move(reply)](kafka::JoinGroupResponse response) {
+    if (response.error == ErrorCode::kGroupMaxSizeReached)
+      report_limit(name, "it has reached group.max.size or group.max.metadata.bytes");
+    reply(std::move(response));
+  };
+  group->join(request, client, id, std::move(reported), config_.kafka.initial_rebalance_delay_ms);
 }
 
 void Groups::handle(const kafka::SyncGroupRequest& request, const KafkaClient& client,

@@ -75,11 +75,13 @@ void GroupLog::load() {
 }
 
 void GroupLog::save() {
-  next_save_ = turn_.now.plus_ms(kSaveGroupsMs);
   std::vector<uint8_t> head(kGroupsHeadBytes);
   store_le(head.data(), applied_.value);
   store_le(head.data() + 8, chain_);
   is_save_refused_ = !table_.save(Bytes::take(std::move(head)));
+  // One commit makes the next save rewrite all members of its group, which can be megabytes.
+  next_save_ = turn_.now.plus_ms(
+      kSaveGroupsMs * static_cast<int64_t>(1 + table_.last_save_bytes() / kMaxUnsavedBytes));
   if (is_save_refused_) return;
   saved_ = applied_;
   needs_flush_ = true;

@@ -7,8 +7,9 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr size_t kMostMembers = 1'000;  // of a group
-constexpr size_t kMostGiven = 1'800;    // partitions at a time: a command has 1 MiB at most
+// A larger group gets one plan per tick for all its heartbeats, instead of one for each.
+constexpr size_t kMembersPlannedAtOnce = 1'000;
+constexpr size_t kMostGiven = 1'800;  // partitions at a time: a command has 1 MiB at most
 
 // Of somebody who was a member. Two with one instance must not take each other's place for ever.
 wire::WireError why_out(const ConsumerGroup* group, const wire::GroupMember& member) {
@@ -57,9 +58,13 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
   if (!is_member && request.generation != 0) {
     return to.fail(why_out(group, request.member));
   }
-  if (!is_member && live.sessions.size() >= kMostMembers) {
-    return to.fail(request.is_incremental ? Code::kOutOfRange : Code::kBusy,
-                   "the consumer group has reached its limit of 1000 members");
+  if (!is_member && !live.sessions.contains(id) &&
+      live.sessions.size() >= config_.groups.max_members) {
+    const std::string why = "the consumer group has reached its limit of " +
+                            std::to_string(config_.groups.max_members) +
+                            " members (group.max.size)";
+    report_limit(request.group, why);
+    return to.fail(request.is_incremental ? Code::kOutOfRange : Code::kBusy, why);
   }
   if (!is_member && request.is_incremental) {
     if (const auto is_free = check_instance_is_free(group, live, request.member); !is_free.ok())
@@ -89,7 +94,8 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
                                     (live.settled == settled_by(*group) ||
                                      (live.planned == settled_by(*group) && holds_the_same));
   if (concerns_nobody_else) return answer_waiting(group, live, id, session);
-  look(*led.replica, partition, request.group);
+  live.needs_look = true;
+  if (live.sessions.size() <= kMembersPlannedAtOnce) look(*led.replica, partition, request.group);
 }
 
 // A release is not logged. So a new coordinator first gives the member time to show that it runs.
@@ -129,7 +135,10 @@ void Groups::drop_predecessors(Live& live, const wire::GroupMember& member) {
 
 PartitionsOf Groups::partitions_of(const ConsumerGroup& group) const {
   PartitionsOf partitions;
+  const std::vector<std::string>* previous = nullptr;
   for (const auto& [id, member] : group.members) {
+    if (previous != nullptr && *previous == member.topics) continue;
+    previous = &member.topics;
     for (const std::string& name : member.topics) {
       const CatalogTopic* topic = catalog_.topic_named(name);
       if (!topic || partitions.contains(name)) continue;

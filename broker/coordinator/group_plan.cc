@@ -77,7 +77,13 @@ class Plan {
     return **std::min_element(wanting.begin(), wanting.end(),
                               [](const auto* a, const auto* b) { return a->count < b->count; });
   }
+  size_t least_count() const {
+    size_t least = SIZE_MAX;
+    for (const auto& [id, member] : members_) least = std::min(least, member.count);
+    return least;
+  }
   void take_from(size_t who_has_more_than, size_t for_who_has_less_than) {
+    if (least_count() >= for_who_has_less_than) return;
     for (auto& [where, place] : places_) {
       if (place.member->count <= who_has_more_than) continue;
       Member& to = fewest(*place.wanting);
@@ -88,7 +94,9 @@ class Plan {
   void even_out() {
     for (bool moved = true; moved;) {
       moved = false;
+      const size_t least = least_count();  // no move lowers it
       for (auto& [where, place] : places_) {
+        if (place.member->count <= least + 1) continue;
         Member& to = fewest(*place.wanting);
         if (to.count + 1 >= place.member->count) continue;
         place.give_to(to);

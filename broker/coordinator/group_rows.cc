@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/endian.h"
+#include "broker/common/config.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -21,6 +22,35 @@ std::string sortable_number(uint32_t number) {
   store_be(bytes.data(), number);
   return std::string(text_of(bytes));
 }
+
+template <class List>
+List part_of(const List& list, size_t from, size_t count) {
+  const auto at = [&](size_t index) {
+    return list.begin() + static_cast<ptrdiff_t>(std::min(index, list.size()));
+  };
+  return {at(from), at(from + count)};
+}
+
+// A row of the state store has at most 1 MiB. A member that could exceed that is repeated, each
+// time with the next `step` elements of its two long fields. GroupTable::add() joins them.
+template <class Member, class List>
+std::vector<Member> in_pieces(std::vector<Member> members, List Member::*first,
+                              List Member::*second, size_t limit, size_t step) {
+  std::vector<Member> pieces;
+  for (Member& member : members) {
+    if ((member.*first).size() + (member.*second).size() <= limit) {
+      pieces.push_back(std::move(member));
+      continue;
+    }
+    const List one = std::exchange(member.*first, {}), other = std::exchange(member.*second, {});
+    for (size_t from = 0; from < std::max(one.size(), other.size()); from += step) {
+      pieces.push_back(member);
+      pieces.back().*first = part_of(one, from, step);
+      pieces.back().*second = part_of(other, from, step);
+    }
+  }
+  return pieces;
+}
 }  // namespace
 
 std::string group_prefix(const std::string& group) { return kGroupRows + sized_name(group); }
@@ -36,6 +66,12 @@ std::vector<Bytes> in_rows(wire::GroupState group) {
   std::vector<wire::ClassicMember> classic_members;
   if (group.classic) classic_members = std::exchange(group.classic->members, {});
   empty.classic = group.classic;
+  // Below feature level 14, no member is above these limits.
+  constexpr size_t kTopics = GroupLimits::kTopicsPerRow;
+  group.members = in_pieces(std::move(group.members), &wire::GroupMember::topics,
+                            &wire::GroupMember::named_topics, 2 * kTopics, kTopics);
+  classic_members = in_pieces(std::move(classic_members), &wire::ClassicMember::metadata,
+                              &wire::ClassicMember::assignment, 4 * kRowBytes - 2048, kRowBytes);
   std::vector<Bytes> rows;
   wire::GroupState row = empty;
   size_t bytes = 0;

@@ -203,9 +203,10 @@ const ConsumerGroup* GroupTable::find(const std::string& name) const {
   return found == groups_.end() ? nullptr : &found->second;
 }
 
-std::optional<wire::GroupState> GroupTable::describe(const std::string& name) const {
+std::optional<wire::GroupState> GroupTable::describe(const std::string& name,
+                                                     bool omits_members) const {
   const ConsumerGroup* group = find(name);
-  wire::GroupState state = group ? state_of(name, *group) : state_of(name, {});
+  wire::GroupState state = group && !omits_members ? state_of(name, *group) : state_of(name, {});
   state.offsets = offsets_of(name);
   state.expired = expired_.of(name);
   state.unstable = transactions_.unstable(name);
@@ -294,16 +295,28 @@ void GroupTable::add(wire::GroupState state) {
   ConsumerGroup& group = groups_[state.name];
   group.generation = state.generation;
   group.used_ms = state.used_ms;
-  for (auto& member : state.members) group.members[member.id] = std::move(member);
+  for (auto& piece : state.members) {
+    const auto [member, is_new] = group.members.try_emplace(piece.id, piece);
+    if (is_new) continue;
+    std::ranges::move(piece.topics, std::back_inserter(member->second.topics));
+    std::ranges::move(piece.named_topics, std::back_inserter(member->second.named_topics));
+  }
   for (auto& owned : state.owners) {
     group.owners[owned.where] = {std::move(owned.member), owned.since, owned.commits};
   }
   for (const auto& one : state.offsets)
     rows_.put(offset_key(state.name, one.where), encode_offset(one));
-  if (state.classic && group.classic) {
-    std::ranges::move(state.classic->members, std::back_inserter(group.classic->members));
-  } else if (state.classic) {
-    group.classic = std::move(state.classic);
+  if (!state.classic) return;
+  std::vector<wire::ClassicMember> pieces = std::exchange(state.classic->members, {});
+  if (!group.classic) group.classic = std::move(state.classic);
+  std::vector<wire::ClassicMember>& members = group.classic->members;
+  for (wire::ClassicMember& piece : pieces) {
+    if (members.empty() || members.back().id != piece.id) {
+      members.push_back(std::move(piece));
+    } else {
+      members.back().metadata += piece.metadata;
+      members.back().assignment += piece.assignment;
+    }
   }
 }
 
@@ -341,6 +354,7 @@ bool GroupTable::save(const Bytes& head) {
     for (const auto& row : expired_.rows()) rows_.put(kExpiredRows + row.name, wire::encode(row));
   }
   transactions_.stage(rows_);
+  last_save_bytes_ = rows_.unsaved_bytes();
   return rows_.save(head);
 }
 

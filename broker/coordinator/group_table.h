@@ -55,7 +55,8 @@ class GroupTable {
   std::vector<wire::CommittedOffset> offsets_of(
       const std::string& name, const std::vector<wire::TopicPartition>& partitions) const;
   /// With what has expired of it, which may be all there is. None: nothing is known of it.
-  std::optional<wire::GroupState> describe(const std::string& name) const;
+  std::optional<wire::GroupState> describe(const std::string& name,
+                                           bool omits_members = false) const;
 
   /// Everything; a table put together from them is the same.
   std::vector<std::string> rows() const;
@@ -73,6 +74,7 @@ class GroupTable {
   Result<void> load();
   /// See StagedRows::save().
   bool save(const Bytes& head);
+  size_t last_save_bytes() const { return last_save_bytes_; }
   const StagedRows& staged() const { return rows_; }
   const TransactionRows& transactions() const { return transactions_; }
 
@@ -86,6 +88,7 @@ class GroupTable {
   StagedRows rows_;
   std::set<std::string> changed_;  ///< groups that differ from their rows
   bool has_expired_changed_ = false;
+  size_t last_save_bytes_ = 0;
 };
 
 /// Without its offsets.

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
@@ -14,8 +15,7 @@ namespace {
 constexpr int64_t kGroupsLookMs = 100;
 constexpr size_t kMaxName = 255;
 constexpr size_t kMaxMetadata = 4096;
-constexpr size_t kMaxTopics = 1'000;  // of a member
-constexpr size_t kMostItems = 10'000;
+constexpr size_t kMostItems = 50'000;
 constexpr size_t kMostGroupsDescribed = 1'000;
 constexpr size_t kMostQuestions = 1'000;  // for a majority's word
 constexpr uint32_t kLeastSessionMs = 1'000, kMostSessionMs = 3'600'000;
@@ -26,10 +26,6 @@ Result<void> check(const wire::GroupHeartbeatRequest& request) {
       member.host.size() > kMaxName || member.assignor.size() > kMaxName) {
     return Error{Code::kInvalidArgument,
                  "a member ID must have 1 to 255 bytes, and an instance ID at most 255"};
-  }
-  if (member.topics.size() > kMaxTopics) {
-    return Error{Code::kTooLarge, "a member can subscribe to at most 1000 topics, not " +
-                                      std::to_string(member.topics.size())};
   }
   for (const std::string& topic : member.topics) {
     if (topic.size() <= kMaxName) continue;
@@ -46,7 +42,7 @@ Result<void> check(const wire::GroupHeartbeatRequest& request) {
 Result<void> check(const wire::groups::Commit& commit) {
   if (commit.items.size() > kMostItems) {
     return Error{Code::kTooLarge,
-                 "an offset commit can have at most 10000 partitions; this one has " +
+                 "an offset commit can have at most 50000 partitions; this one has " +
                      std::to_string(commit.items.size())};
   }
   for (const wire::CommittedOffset& item : commit.items) {
@@ -105,6 +101,8 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
   if (auto fits = check(request); !fits.ok()) {
     return to.fail(fits.error().code, fits.error().text);
   }
+  if (auto fits = subscriptions_.check_count(request.member.topics.size()); !fits.ok())
+    return refuse_member(to, request.group, fits.error());
   const size_t bytes =
       request.member.topics.size() * kMaxName + request.owned.size() * sizeof(wire::TopicPartition);
   if (request.leaves && logs_.defer(request.group, bytes, *this, to, request, deadline_ms)) return;
@@ -135,7 +133,7 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
       session != sessions.end() && session->second.wants)
     known = &*session->second.wants;
   auto completed = subscriptions_.complete(request, known, may_match);
-  if (!completed.ok()) return to.fail(completed.error().code, completed.error().text);
+  if (!completed.ok()) return refuse_member(to, request.group, completed.error());
   wire::GroupHeartbeatRequest whole = request;
   whole.member = std::move(*completed);
   heartbeat(to, led, whole, deadline);
@@ -227,12 +225,8 @@ void Groups::handle(const ReplyTo& to, const wire::DescribeGroupsRequest& reques
                    "too many requests are waiting for quorum confirmation (limit 1000): retry");
   }
   const uint64_t token = kGroupTickets | ++next_token_;
-  questions_[token] = {to,
-                       turn_.now.plus_ms(deadline_ms),
-                       led.replica->spec.uid,
-                       request.names,
-                       {},
-                       request.only_offsets};
+  questions_[token] = {to, turn_.now.plus_ms(deadline_ms), led.replica->spec.uid, request.names,
+                       {}, request.only_offsets,           request.omits_members};
   if (is_mutant(Mutant::kCoordinatorReadsLater)) return on_read_index({token, Index{}});
   replicas_.read_index(*led.replica, token);
 }
@@ -266,7 +260,7 @@ void Groups::answer_questions() {
         answer.groups.back().unstable = log.table().transactions().unstable(name);
         continue;
       }
-      auto group = log.table().describe(name);
+      auto group = log.table().describe(name, question.omits_members);
       if (!group && has_classic_members(partition->second, name)) group = state_of(name, {});
       if (group) answer.groups.push_back(std::move(*group));
     }
@@ -276,7 +270,8 @@ void Groups::answer_questions() {
     }
     if (log.table().staged().error()) return false;  // offsets may be missing: wait for the reload
     for (wire::GroupState& group : answer.groups) {
-      if (!question.only_offsets) describe_live(partition->second, group);
+      if (!question.only_offsets && !question.omits_members)
+        describe_live(partition->second, group);
     }
     question.to.answer(std::move(answer));
     return true;
@@ -373,6 +368,7 @@ void Groups::tick() {
   if (turn_.now < next_look_) return;
   next_look_ = turn_.now.plus_ms(kGroupsLookMs);
   subscriptions_.tick();
+  update_gauges();
   answer_questions();
   const bool is_news = seen_catalog_ != catalog_.applied();
   seen_catalog_ = catalog_.applied();
@@ -384,6 +380,37 @@ void Groups::tick() {
     tick_classic(*partition);
     tick_members(*replica, *partition, is_news);
   }
+}
+
+void Groups::report_limit(const std::string& group, const std::string& why) {
+  conditions_.raise(condition_kind("group-limit"),
+                    "refuses members of group \"" + group + "\": " + why);
+}
+
+void Groups::refuse_member(const ReplyTo& to, const std::string& group, const Error& why) {
+  if (why.code == Code::kTooLarge) report_limit(group, why.text);
+  to.fail(why.code, why.text);
+}
+
+void Groups::update_gauges() {
+  constexpr int64_t kGaugesMs = 1000;
+  if (turn_.now < next_gauges_) return;
+  next_gauges_ = turn_.now.plus_ms(kGaugesMs);
+  size_t members = 0, topics = 0, bytes = 0;
+  for (const auto& [uid, partition] : partitions_) {
+    for (const auto& [name, group] : partition.classic) {
+      members = std::max(members, group.member_count());
+      bytes = std::max(bytes, group.metadata_bytes());
+    }
+    for (const auto& [name, live] : partition.live) {
+      members = std::max(members, live.sessions.size());
+      for (const auto& [id, session] : live.sessions)
+        topics = std::max(topics, session.wants ? session.wants->topics.size() : 0);
+    }
+  }
+  metrics_.counters[counter_name("group_members_max")] = members;
+  metrics_.counters[counter_name("group_topics_max")] = topics;
+  metrics_.counters[counter_name("group_metadata_max_bytes")] = bytes;
 }
 
 // Most groups may have only offsets. A new coordinator goes through all at once, so that the

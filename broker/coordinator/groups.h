@@ -30,13 +30,15 @@ namespace strandlog::broker {
 class Groups : private CoordinatorLogs::Observer {
  public:
   Groups(const BrokerConfig& config, const Turn& turn, Random& random, Replicas& replicas,
-         const Catalog& catalog, CoordinatorLogs& logs)
+         const Catalog& catalog, CoordinatorLogs& logs, Metrics& metrics, Conditions& conditions)
       : config_(config),
         turn_(turn),
         random_(random),
         replicas_(replicas),
         catalog_(catalog),
-        logs_(logs) {
+        logs_(logs),
+        metrics_(metrics),
+        conditions_(conditions) {
     logs.add_observer(*this);
   }
 
@@ -112,6 +114,7 @@ class Groups : private CoordinatorLogs::Observer {
     std::vector<std::string> names;
     std::optional<Index> confirmed;
     std::optional<std::vector<wire::TopicPartition>> only_offsets;
+    bool omits_members = false;
   };
   struct Led {
     Replica* replica = nullptr;
@@ -170,6 +173,9 @@ class Groups : private CoordinatorLogs::Observer {
   void tick_classic(Partition& partition);
   void show_classic_members(wire::GroupState& state) const;
   void answer_questions();
+  void report_limit(const std::string& group, const std::string& why);
+  void refuse_member(const ReplyTo& to, const std::string& group, const Error& why);
+  void update_gauges();
   PartitionsOf partitions_of(const ConsumerGroup& group) const;
 
   const BrokerConfig& config_;
@@ -178,11 +184,14 @@ class Groups : private CoordinatorLogs::Observer {
   Replicas& replicas_;
   const Catalog& catalog_;
   CoordinatorLogs& logs_;
+  Metrics& metrics_;
+  Conditions& conditions_;
   std::map<Uid, Partition> partitions_;  ///< of the logs that this broker has led
   std::map<uint64_t, Question> questions_;
-  Subscriptions subscriptions_{catalog_, turn_};
+  Subscriptions subscriptions_{catalog_, turn_, config_.groups};
   uint64_t next_token_ = 0;
   Time next_look_;
+  Time next_gauges_;
   Index seen_catalog_;
 };
 

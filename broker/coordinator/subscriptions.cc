@@ -9,7 +9,7 @@
 
 namespace strandlog::broker {
 namespace {
-constexpr size_t kMaxSubscribedTopics = 1000;
+constexpr size_t kDeletedNamesKept = 1000;
 constexpr size_t kMaxCachedPatterns = 1024;
 constexpr int64_t kKeepPatternMs = 60'000;
 constexpr int kMaxProgramSize = 8192;
@@ -34,12 +34,17 @@ Result<wire::GroupMember> Subscriptions::complete(const wire::GroupHeartbeatRequ
   if (member.pattern.empty()) return member;
   ASSIGN(auto topics, matches_of(member.pattern, may_match));
   topics.insert(member.topics.begin(), member.topics.end());
-  if (topics.size() > kMaxSubscribedTopics) {
-    return Error{Code::kTooLarge,
-                 "a member can subscribe to at most 1000 topics; this pattern makes it more"};
-  }
+  TRY(check_count(topics.size()));
   member.named_topics = std::exchange(member.topics, {topics.begin(), topics.end()});
   return member;
+}
+
+Result<void> Subscriptions::check_count(size_t topics) const {
+  const uint64_t limit = limits_.max_topics_at(catalog_.feature_level());
+  if (topics <= limit) return {};
+  return Error{Code::kTooLarge,
+               "a member can subscribe to at most " + std::to_string(limit) + " topics: " +
+                   (limit < limits_.max_topics ? "upgrade all brokers" : "raise group.max.topics")};
 }
 
 Result<std::set<std::string>> Subscriptions::matches_of(const std::string& text,
@@ -61,7 +66,7 @@ Result<std::set<std::string>> Subscriptions::matches_of(const std::string& text,
   if (!pattern.was_complete)
     return Error{Code::kBusy, "the coordinator is still matching the topic pattern: retry"};
   std::set<std::string> topics;
-  for (size_t i = 0; i < pattern.matches.size() && topics.size() <= kMaxSubscribedTopics; ++i) {
+  for (size_t i = 0; i < pattern.matches.size() && topics.size() <= limits_.max_topics; ++i) {
     if (pattern.matches[i] && catalog_.topic_named(*names_[i]) != nullptr &&
         (!may_match || may_match(*names_[i])))
       topics.insert(*names_[i]);
@@ -71,7 +76,7 @@ Result<std::set<std::string>> Subscriptions::matches_of(const std::string& text,
 
 void Subscriptions::add_new_names() {
   if (std::exchange(names_at_, catalog_.applied()) == catalog_.applied()) return;
-  if (names_.size() > 2 * catalog_.topics().size() + kMaxSubscribedTopics) {
+  if (names_.size() > 2 * catalog_.topics().size() + kDeletedNamesKept) {
     names_.clear();
     known_names_.clear();
     patterns_.clear();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/catalog/catalog.h"
+#include "broker/common/config.h"
 #include "broker/common/principal.h"
 #include "broker/common/turn.h"
 
@@ -17,15 +18,18 @@ class Subscriptions {
  public:
   static constexpr size_t kMaxPatternBytes = 4096;
 
-  Subscriptions(const Catalog& catalog, const Turn& turn) : catalog_(catalog), turn_(turn) {}
+  Subscriptions(const Catalog& catalog, const Turn& turn, const GroupLimits& limits)
+      : catalog_(catalog), turn_(turn), limits_(limits) {}
 
   /// The member as the heartbeat describes it. What the heartbeat leaves out comes from `known`,
   /// which may be null. The topics include those that match the pattern now. kInvalidArgument for
-  /// a pattern that RE2 does not accept or that is too complex, kTooLarge for more than 1000
+  /// a pattern that RE2 does not accept or that is too complex, kTooLarge for too many
   /// topics, and kBusy until a new pattern has been matched against all topics.
   Result<wire::GroupMember> complete(const wire::GroupHeartbeatRequest& request,
                                      const wire::GroupMember* known,
                                      const TopicFilter& may_match = {});
+  /// kTooLarge if a member cannot subscribe to this many topics.
+  Result<void> check_count(size_t topics) const;
   /// Goes on with unfinished patterns, and forgets unused ones.
   void tick();
 
@@ -42,6 +46,7 @@ class Subscriptions {
 
   const Catalog& catalog_;
   const Turn& turn_;
+  const GroupLimits& limits_;
   std::set<std::string> known_names_;      ///< also of deleted topics
   std::vector<const std::string*> names_;  ///< the same, in the order of their arrival
   std::optional<Index> names_at_;          ///< the catalog's index

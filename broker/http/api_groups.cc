@@ -85,7 +85,7 @@ Result<Json> get_group(ClusterReader& cluster, const std::string& name) {
     members.push_back({{"id", member.id},
                        {"client", member.client},
                        {"host", member.host},
-                       {"topics", member.topics}});
+                       {"topics", group.state.topics_of(members.size())}});
   }
   for (const auto& position : group.positions) {
     offsets.push_back({{"topic", position.topic},

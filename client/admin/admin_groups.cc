@@ -37,7 +37,7 @@ GroupDescription AdminCore::described(const wire::GroupState& group, const Topic
   std::map<std::string, size_t> places;
   for (const wire::GroupMember& member : group.members) {
     places[member.id] = out.members.size();
-    out.members.push_back({member.id, member.instance, member.topics, {}});
+    out.members.push_back({member.id, member.instance, group.topics_of(out.members.size()), {}});
   }
   for (const wire::OwnedPartition& owned : group.owners) {
     auto name = names.find(owned.where.topic);

@@ -38,6 +38,7 @@ strandlog_test(broker_test
     coordinator/group_storage_test.cc
     coordinator/group_table_test.cc
     coordinator/groups_test.cc
+    coordinator/large_group_test.cc
     coordinator/transaction_rules_test.cc
     coordinator/offset_records_test.cc
     daemon/heap_trimmer_test.cc

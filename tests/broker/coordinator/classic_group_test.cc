@@ -65,7 +65,9 @@ class ClassicGroupTest : public testing::Test {
   int64_t initial_delay_ms_ = 0;
   int16_t version_ = 3;
   std::vector<wire::ClassicGeneration> log_;
-  std::optional<ClassicGroup> group_{std::in_place, turn_, log(), wire::ClassicGeneration{}};
+  GroupLimits limits_;
+  std::optional<ClassicGroup> group_{std::in_place, turn_, limits_, log(),
+                                     wire::ClassicGeneration{}};
   std::map<std::string, kafka::JoinGroupResponse> joined_;
   std::map<std::string, kafka::SyncGroupResponse> synced_;
 };
@@ -91,7 +93,7 @@ TEST_F(ClassicGroupTest, GivesOutAssignmentsOnlyAfterTheyAreLogged) {
 TEST_F(ClassicGroupTest, ANewCoordinatorContinuesTheLoggedGeneration) {
   form_pair();
   turn_.now = turn_.now.plus_ms(kSessionMs);
-  group_.emplace(turn_, log(), log_.back());
+  group_.emplace(turn_, limits_, log(), log_.back());
   pass_ms(kSessionMs - 1);
 
   EXPECT_EQ(heartbeat("b", 2), Error::kNone);

@@ -138,7 +138,8 @@ class GroupsTester : public BrokerOne {
   std::map<uint64_t, wire::Answer> told_;  ///< by request
   store::MemoryStateStore state_;
   CoordinatorLogs logs_{context_with(state_)};
-  Groups groups_{config_, turn_, dice_, replicas_, catalog_, logs_};
+  Groups groups_{config_,  turn_, dice_,    replicas_,
+                 catalog_, logs_, metrics_, reporter_.conditions()};
 };
 
 }  // namespace strandlog::broker
