@@ -10,6 +10,9 @@ else()
     target_link_libraries(${preloaded} PRIVATE ${CMAKE_DL_LIBS})
     set_target_properties(${preloaded} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   endforeach()
+  add_library(work_meter MODULE work_meter.cc)
+  target_link_libraries(work_meter PRIVATE ${CMAKE_DL_LIBS})
+  set_target_properties(work_meter PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   set(rows command installed one_broker three_brokers groups group_flow operations recovery returning retention resources hostile network disk_faults
     surroundings embedded upgrade_fixtures manual kafka_clients kafka_limits kafka_flow scale
     balance service http_port console console_work security security_flow compaction transactions
@@ -49,9 +52,6 @@ if(NOT STRANDLOG_SANITIZE)
   set_property(TEST e2e_embedded e2e_installed APPEND PROPERTY ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
   list(JOIN STRANDLOG_WARNINGS " " warnings)
   set_property(TEST e2e_installed APPEND PROPERTY ENVIRONMENT "E2E_WARNINGS=${warnings}")
-  # It measures round trips, so it leaves only one of tools/test's six jobs free. That goes to sim_seeds,
-  # which has the lowest CPU priority.
-  set_tests_properties(e2e_request_costs PROPERTIES RESOURCE_GROUPS clusters:4 PROCESSORS 5 COST 4000)
 endif()
 
 add_test(NAME rows_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)

@@ -21,7 +21,7 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SCRIPTS = ("one_broker", "three_brokers", "group_flow", "groups", "operations", "retention", "recovery",
-           "returning", "resources", "hostile", "network", "disk_faults", "failover", "scale")
+           "returning", "resources", "hostile", "network", "disk_faults", "failover", "scale", "request_costs")
 FULL_SIZE = {"E2E_MEGABYTES": "500", "E2E_SECONDS": "60", "E2E_PARTITIONS": "50000"}
 NEEDED_BYTES = 8 << 30
 
@@ -35,7 +35,7 @@ def options():
 
 
 def script(name):
-    return [sys.executable, os.path.join(HERE, f"{name}.py")]
+    return ["/usr/bin/python3", os.path.join(HERE, f"{name}.py")]
 
 
 def rows_of(name):

@@ -2,9 +2,12 @@
 """Every request of both protocols, at its largest and most repetitive, to a broker with 256 MiB.
 
 E2E_SEED chooses the names and the versions of the Kafka requests. Seed 1 has the newest versions.
+The test limits the work of one event loop iteration, as work_meter.cc counts it. It only reports how long
+another client waits, for tools/accept.
 """
 
 import contextlib
+import mmap
 import multiprocessing
 import os
 import random
@@ -23,6 +26,7 @@ from kafka_limits import batch
 SEED = int(os.environ.get("E2E_SEED", "1"))
 PARTITIONS, CONNECTIONS = 500, 4
 MAX_RESIDENT_MIB, MAX_ROUND_TRIP_MS = 400, 200
+MAX_WORK = 8_000_000  # the costliest requests take 5.6 million
 MAX_BYTES = {"Produce": 32 << 20}  # socket.request.max.bytes at this budget
 MAX_OTHER_BYTES = 8 << 20
 NAME_MARK, NUMBER_MARK = "t-marked", 0x5A5B5C5D
@@ -60,16 +64,20 @@ class Meter:
         self.pid, self.worst, self.slowest = k.pid(1), multiprocessing.Value("d"), []
         self.prober = multiprocessing.Process(target=probe, args=(k, self.worst), daemon=True)
         self.prober.start()
+        with open(k.env["WORK_METER_FILE"], "r+b") as file:
+            self.most_work, self.costliest = memoryview(mmap.mmap(file.fileno(), 8)).cast("Q"), []
 
     def measure(self, name, send):
         """A busy machine delays one attempt. A costly request delays all."""
-        times = []
-        while len(times) < 3 and min(times, default=MAX_ROUND_TRIP_MS) >= MAX_ROUND_TRIP_MS:
+        times, attempts = [], 3 if "E2E_REPORT" in os.environ else 1
+        self.most_work[0] = 0
+        while len(times) < attempts and min(times, default=MAX_ROUND_TRIP_MS) >= MAX_ROUND_TRIP_MS:
             self.worst.value = 0
             send()
             time.sleep(0.01)
             times.append(self.worst.value)
         self.slowest.append((round(min(times)), name))
+        self.costliest.append((self.most_work[0], name))
         peak = processes.peak_resident_bytes(self.pid) >> 20
         c.require(peak < MAX_RESIDENT_MIB, f"{name} took the broker to {peak} MiB")
         c.require(self.prober.is_alive(), f"{name} has cut another client off")
@@ -78,7 +86,11 @@ class Meter:
 @contextlib.contextmanager
 def filled_broker():
     """It has large batches and offsets with long metadata, which a response could multiply."""
-    with c.Cluster(1, {"memory.budget": "256MiB"}) as k, wire.Connection(k, 1) as connection:
+    k = c.Cluster(1, {"memory.budget": "256MiB"})
+    k.env |= {"LD_PRELOAD": os.path.join(c.BIN, "work_meter.so"), "WORK_METER_FILE": k.path("work")}
+    with open(k.path("work"), "wb") as file:
+        file.write(bytes(8))
+    with k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t", "-p", str(PARTITIONS))
         large = batch(os.urandom(900_000))
         for index in range(40):
@@ -102,7 +114,10 @@ def filled_broker():
             meter.slowest.sort(reverse=True)
             print(f"   {len(meter.slowest)} requests; the slowest round trips in ms: {meter.slowest[:12]}")
         c.report("peak resident memory", processes.peak_resident_bytes(meter.pid) >> 20, "MiB")
-        c.require(meter.slowest[0][0] < MAX_ROUND_TRIP_MS, f"another client waited: {meter.slowest[0]}")
+        c.report("longest wait of another client", meter.slowest[0][0], "ms", MAX_ROUND_TRIP_MS)
+        costliest = sorted(meter.costliest, reverse=True)[:8]
+        print(f"   the most work in one iteration: {costliest}")
+        c.require(0 < costliest[0][0] < MAX_WORK, f"the work of one iteration: {costliest[0]}")
 
 
 def array_paths(codec, name="", path=()):
