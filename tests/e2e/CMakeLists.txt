@@ -18,7 +18,8 @@ else()
     balance service http_port console console_work security security_flow compaction transactions
     request_costs kafka_fetch kafka_topics kafka_groups kafka_admin kafka_configs kafka_produce
     kafka_deletion kafka_threads kafka_lag security_certificates security_listeners security_logins security_oauth
-    http_actions queues queue_flow kafka_share backups backup_s3 tiering)
+    http_actions queues queue_flow kafka_share backups backup_s3 tiering kafka_startup conditions dead_state
+    progress large_groups ageing)
   add_executable(largest_requests largest_requests.cc)
   target_link_libraries(largest_requests PRIVATE strandlog_flags base wire_schema)
 endif()
