@@ -15,6 +15,7 @@ add_library(sim STATIC
   cluster_clients.cc
   cluster_core.cc
   cluster_deletions.cc
+  cluster_health.cc
   cluster_looks.cc
   cluster_space.cc
   cluster_voters.cc
@@ -53,7 +54,7 @@ add_library(sim STATIC
   voters.cc
   watch.cc
   workload.cc)
-target_link_libraries(sim PUBLIC strandlog_flags history fake_disk broker client store raft wire base)
+target_link_libraries(sim PUBLIC strandlog_flags history fake_disk strandlog_tools broker client store raft wire base)
 target_link_libraries(sim PUBLIC fast_malloc)
 
 strandlog_test(history_test SOURCES history_test.cc DEPS history)
@@ -78,6 +79,7 @@ strandlog_test(sim_test
     ends_test.cc
     full_disk_test.cc
     group_history_test.cc
+    health_test.cc
     identity_test.cc
     injector_test.cc
     journal_test.cc

@@ -124,6 +124,15 @@ class SimCluster {
   /// I24: in a healed cluster a broker is cut off for a while, in both directions or one, and comes
   /// back: whom it followed leads on, in the same term.
   void cut_off_a_follower(Dice dice);
+  /// The reasons that `strandlog health` gives now, with `--if-stop` unless that is 0.
+  std::vector<std::string> health_reasons(size_t if_stop = 0);
+  /// I48: a cluster without faults is healthy within 60 s.
+  void expect_healthy();
+  /// I48: after "healthy", every partition takes a write within 15 s. With `if_stop`, it does so
+  /// while that broker is down. The faults must not change meanwhile. Returns the verdict.
+  bool check_health(size_t if_stop = 0);
+  /// Runs both checks while random peer links are cut, and heals the cluster again.
+  void check_health_during_cuts(Dice dice);
   /// Reads all topics that were not deleted, from start to end, into history().final; not when that
   /// breaks a promise. I1 is looked for on the disks then.
   void read_everything();

@@ -304,6 +304,11 @@ const std::vector<MutantRow>& all_mutants() {
        {"I45", "I46"},
        "Tiering.*"},
       {Mutant::kExpiryIgnoresPins, "66", "expiry ignores pins", {"I45", "I46"}, "Tiering.*"},
+      {Mutant::kHeardMeansInSync,
+       "67",
+       "a replica is in sync if its broker sends heartbeats",
+       {"I48"},
+       "HealthTruth.*"},
   };
   return all;
 }

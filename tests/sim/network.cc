@@ -265,7 +265,7 @@ void Network::show(uint64_t id, const Connection& c, Direction direction, const 
 
 void Network::carry(uint64_t id, Connection& c, Direction direction, Message message) {
   bool between_peers = c.kind == ListenerKind::kPeer;
-  if (between_peers && dice_.percent(weather_.lost_percent)) {
+  if (between_peers && (c.to == weather_.deaf_address || dice_.percent(weather_.lost_percent))) {
     ++figures_.lost;
     return;
   }
@@ -280,7 +280,7 @@ void Network::put_under_way(uint64_t id, Connection& c, Direction direction, Mes
   Lane& lane = c.lanes[direction];
   uint64_t bytes = message.byte_count();
   lane.queued_bytes += bytes;
-  lane.last_arrival = arrival(lane, bytes);
+  lane.last_arrival = arrival(lane, bytes, c.to);
   auto shared = std::make_shared<Message>(std::move(message));
   // Two events of one time come in any order: a lane's arrivals are never of one time.
   ++lane.last_arrival.us;
@@ -289,7 +289,7 @@ void Network::put_under_way(uint64_t id, Connection& c, Direction direction, Mes
 }
 
 // Behind what is under way already.
-Time Network::arrival(const Lane& lane, uint64_t bytes) {
+Time Network::arrival(const Lane& lane, uint64_t bytes, const std::string& address) {
   int64_t way = dice_.spread(options_.latency_us);
   if (weather_.extra_latency_us > 0) {
     way += dice_.spread(weather_.extra_latency_us);
@@ -301,6 +301,7 @@ Time Network::arrival(const Lane& lane, uint64_t bytes) {
   };
   Time usual = at_rate(schedule_.now(), options_.bytes_per_ms);
   if (weather_.bytes_per_ms == 0) return usual;
+  if (!weather_.narrow_address.empty() && weather_.narrow_address != address) return usual;
   Time at_end = std::max(usual, at_rate(weather_.narrow_until, options_.bytes_per_ms));
   Time arrives = std::min(at_rate(schedule_.now(), weather_.bytes_per_ms), at_end);
   if (arrives > usual) ++figures_.narrowed;

@@ -76,6 +76,8 @@ class Network {
     uint64_t doubled_percent = 0;  ///< the same
     uint64_t bytes_per_ms = 0;     ///< of one connection and direction; 0: as ever
     Time narrow_until;             ///< what is under way then, comes as fast as ever
+    std::string deaf_address;  ///< all that peers send to it is lost, while its own messages arrive
+    std::string narrow_address;  ///< if set, `bytes_per_ms` limits only the connections to it
   };
   Weather& weather() { return weather_; }
 
@@ -137,7 +139,7 @@ class Network {
     LinkId server_link;
     Direction direction = kToServer;
   };
-  Time arrival(const Lane& lane, uint64_t bytes);
+  Time arrival(const Lane& lane, uint64_t bytes, const std::string& address);
   void arrive(const Way& way, Message message);
   void arrive_late(const Way& way, ListenerKind kind, Message message);
   void deliver(Connection& connection, Direction direction, Message message);

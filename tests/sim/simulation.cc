@@ -67,6 +67,8 @@ class Life {
     if (is_well() && queue_) queue_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
+    if (is_well() && plan_.drawn.empty() && !plan_.small_broker) cluster_.expect_healthy();
+    if (is_well()) cluster_.check_health_during_cuts(Dice(plan_.seed + 9));
     if (is_well() && plan_.config.balance.is_enabled) cluster_.expect_balance();
     if (is_well()) cluster_.expect_redundancy();
     if (is_well() && backups_) backups_->create_point();

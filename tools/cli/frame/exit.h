@@ -67,8 +67,10 @@ constexpr Exit exit_of(Code code) {
 
 /// The client's errors carry the same numbers.
 constexpr Code base_code(client::Code code) { return static_cast<Code>(code); }
-constexpr Exit exit_of(client::Code code) { return exit_of(base_code(code)); }
-inline Error lifted(const client::Error& error) { return {base_code(error.code), error.text}; }
+constexpr Exit exit_of(client::Code code) { return exit_of(tools::base_code(code)); }
+inline Error lifted(const client::Error& error) {
+  return {tools::base_code(error.code), error.text};
+}
 
 /// A client's answer as the rest of the command handles it.
 template <class T>
