@@ -64,6 +64,7 @@ strandlog_test(sim_test
     access_test.cc
     acknowledged_test.cc
     addresses_test.cc
+    ageing_test.cc
     balance_test.cc
     bank_test.cc
     bounds_test.cc

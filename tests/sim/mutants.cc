@@ -309,6 +309,11 @@ const std::vector<MutantRow>& all_mutants() {
        "a replica is in sync if its broker sends heartbeats",
        {"I48"},
        "HealthTruth.*"},
+      {Mutant::kDropsOffsetsBeforePurge,
+       "68",
+       "a topic loses its offsets while it can be undeleted",
+       {"I49"},
+       "Ageing.*"},
   };
   return all;
 }
