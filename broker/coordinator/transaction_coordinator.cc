@@ -108,16 +108,20 @@ void TransactionCoordinator::handle(const ReplyTo& to,
   if (const auto* state = log->transactions->find(request.id))
     answer.transactions.push_back(*state);
   const auto& all = log->transactions->all();
-  const auto skipped =
-      static_cast<ptrdiff_t>(std::min(all.size(), request.page * kTransactionsPerPage));
-  for (auto at = std::next(all.begin(), skipped); request.id.empty() && at != all.end(); ++at) {
-    if (answer.transactions.size() == kTransactionsPerPage) {
-      answer.has_more = true;
-      break;
-    }
-    answer.transactions.push_back(at->second);
+  const auto list = [&](const wire::TransactionState& state) {
+    answer.has_more = answer.transactions.size() == kTransactionsPerPage;
+    if (answer.has_more) return;
+    answer.transactions.push_back(state);
     answer.transactions.back().partitions = {};
     answer.transactions.back().groups = {};
+  };
+  if (request.id.empty() && request.page == wire::DescribeTransactionsRequest::kActivePage) {
+    for (const std::string& id : log->transactions->active()) list(all.at(id));
+  } else if (request.id.empty()) {
+    const auto skipped =
+        static_cast<ptrdiff_t>(std::min(all.size(), request.page * kTransactionsPerPage));
+    for (auto at = std::next(all.begin(), skipped); at != all.end() && !answer.has_more; ++at)
+      list(at->second);
   }
   to.answer(std::move(answer));
 }

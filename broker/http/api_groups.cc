@@ -59,6 +59,13 @@ Result<Json> get_transactions(ClusterReader& cluster) {
         coordinator, wire::DescribeTransactionsRequest{partition});
     is_complete = is_complete && page.ok() && !page->has_more;
     if (page.ok()) all.insert(all.end(), page->transactions.begin(), page->transactions.end());
+    if (!page.ok() || !page->has_more) continue;
+    const auto active = cluster.call<wire::DescribeTransactionsAnswer>(
+        coordinator, wire::DescribeTransactionsRequest{
+                         partition, {}, wire::DescribeTransactionsRequest::kActivePage});
+    if (!active.ok()) continue;
+    std::ranges::copy_if(active->transactions, std::back_inserter(all),
+                         [&](const auto& one) { return one.id > page->transactions.back().id; });
   }
   // The oldest open transaction comes first: it is the one that holds readers back.
   std::ranges::sort(all, {}, [](const auto& one) {
