@@ -16,6 +16,8 @@ constexpr uint64_t kLongAppend = 1u << 20;
 // A probe is repeated at every heartbeat, and sent once more if an empty append is answered first.
 // With a full append each time, a slow follower would be sent the same megabytes many times.
 constexpr uint64_t kProbeBytes = 64u << 10;
+// A probe has at least one entry, which can be far larger. It then waits longer in proportion.
+constexpr uint64_t kMaxProbeHeartbeats = 30;
 
 }  // namespace
 
@@ -56,6 +58,7 @@ bool Progress::sent(Index last, uint64_t bytes) {
     return true;
   }
   told_commit = std::max(told_commit, std::min(send.commit, last));
+  if (pace_ == Pace::kProbe) probe_heartbeats_ = std::min(bytes / kProbeBytes, kMaxProbeHeartbeats);
   if (pace_ != Pace::kReplicate) return true;
   next_ = std::max(next_, last.plus(1));
   if (last <= match_) return true;
@@ -199,12 +202,14 @@ void Progress::clear_flight() {
   unanswered_bytes_ = 0;
   stalled_ticks_ = 0;
   probe_out_ = false;
+  probe_heartbeats_ = 0;
   paused_ = false;
   asked_void_ = true;
 }
 
 void Progress::heartbeat_passed() {
-  probe_out_ = false;
+  if (probe_heartbeats_ > 0) --probe_heartbeats_;
+  if (probe_heartbeats_ == 0) probe_out_ = false;
   paused_ = false;
 }
 

@@ -104,6 +104,7 @@ class Progress {
   Index next_;
   Index snapshot_index_;
   bool probe_out_ = false;
+  uint64_t probe_heartbeats_ = 0;      ///< that pass before the probe counts as lost
   uint64_t takes_bytes_ = kAnyLength;  ///< in one append: a full disk refuses what is long
   struct Late {
     Index last;

@@ -34,6 +34,19 @@ TEST(Progress, ProbeSendsOneAppendUntilItIsAnsweredOrAHeartbeatPasses) {  // cas
   EXPECT_EQ(progress.next(), Index{5});
 }
 
+TEST(Progress, AProbeOfOneLargeEntryIsRepeatedLessOften) {
+  Progress progress(BrokerId{2}, Index{5});
+  progress.stalled();
+  int probes = 0;
+  for (int heartbeats = 0; heartbeats < 32; ++heartbeats, progress.heartbeat_passed()) {
+    if (!progress.may_send(100)) continue;
+    progress.ask(send_of(4, 6));
+    progress.sent(Index{5}, 1U << 20);
+    ++probes;
+  }
+  EXPECT_EQ(probes, 2);
+}
+
 TEST(Progress, ProbesAreShortBecauseTheyAreRepeated) {
   Progress progress(BrokerId{2}, Index{5});
   EXPECT_EQ(progress.append_bytes(4U << 20), 64U << 10);
