@@ -9,8 +9,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <map>
 #include <optional>
+#include <random>
 #include <system_error>
 #include <utility>
 #include <zmq.hpp>
@@ -199,6 +201,9 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
   try {
     Listener& listener = listeners_[kind];
     Inbox& inbox = listener.inbox;
+    // libzmq counts routing IDs up from rand(), which it does not seed, and aborts if a client has
+    // chosen the next one.
+    std::srand(std::random_device()());
     inbox.open(context_, zmq::socket_type::router);
     inbox.incoming = true;
     inbox.listener = kind;

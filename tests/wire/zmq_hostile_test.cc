@@ -136,6 +136,18 @@ TEST(ZmqTransportHostile, ATcpClientThatSpeaksProperlyIsHeard) {
   EXPECT_EQ(server.of(kMessage)[0]->message.blobs.at(0).text(), "blob");
 }
 
+TEST(ZmqTransportHostile, TheNextRoutingIdOfANewProcessCannotBePredicted) {
+  std::srand(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the state in which a process starts
+  Node server;
+  const uint16_t port = server.listen(ListenerKind::kClient, kAnyPort);
+  RawPeer named(port);
+  shake_hands(server, named, std::string("\0\x6b\x8b\x45\x67", 5));  // glibc's first rand()
+  named.say(frame("control", false));
+  ASSERT_TRUE(run_until({&server}, [&] { return server.count(kMessage) == 1; }));
+
+  expect_good_client_is_served(server, port);
+}
+
 TEST(ZmqTransportHostile, AClientThatNamesItselfIsNotHeard) {
   Node server;
   uint16_t port = server.listen(ListenerKind::kClient, kAnyPort);
