@@ -547,7 +547,8 @@ const std::vector<BrokerSetting>& broker_settings() {
         .fallback = "32MiB",
         .min = kMiB,
         .max = 128 * kMiB,
-        .help = "maximum size of all subscriptions in a group of Kafka's classic protocol"},
+        .help = "maximum size of all subscriptions in a group of Kafka's classic protocol; other "
+                "groups may use four times as much memory"},
        reloadable<&BrokerConfig::groups, &GroupLimits::max_metadata_bytes>()},
       {{.name = "scrub.interval",
         .type = OptionType::kDuration,

@@ -29,6 +29,16 @@ wire::WireError why_out(const ConsumerGroup* group, const wire::GroupMember& mem
           {}};
 }
 
+/// Estimates the size of a group whose `members` all subscribe as this one does.
+bool has_too_many_subscriptions(const wire::GroupMember& member, size_t members,
+                                const GroupLimits& limits) {
+  constexpr size_t kAlwaysAllowed = 1'000'000;  // as in version 0.3.0
+  size_t bytes = 0;
+  for (const std::string& topic : member.topics) bytes += sizeof(std::string) + topic.size();
+  return members * member.topics.size() > kAlwaysAllowed &&
+         members * bytes > 4 * limits.max_metadata_bytes;
+}
+
 }  // namespace
 
 void Groups::heartbeat(const ReplyTo& to, const Led& led,
@@ -63,6 +73,12 @@ void Groups::heartbeat(const ReplyTo& to, const Led& led,
     const std::string why = "the consumer group has reached its limit of " +
                             std::to_string(config_.groups.max_members) +
                             " members (group.max.size)";
+    report_limit(request.group, why);
+    return to.fail(request.is_incremental ? Code::kOutOfRange : Code::kBusy, why);
+  }
+  if (!is_member && !live.sessions.contains(id) &&
+      has_too_many_subscriptions(request.member, live.sessions.size() + 1, config_.groups)) {
+    const std::string why = "the members' subscriptions are too large (group.max.metadata.bytes)";
     report_limit(request.group, why);
     return to.fail(request.is_incremental ? Code::kOutOfRange : Code::kBusy, why);
   }

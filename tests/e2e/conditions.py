@@ -88,6 +88,17 @@ def a_full_group_keeps_its_lag_among_abandoned_ones():
         c.wait_for("its lag has a series", lambda: series.items() <= web.metrics(k, 1).items(), deadline=30)
 
 
+def subscriptions_have_a_limit_in_total():
+    with c.Cluster(1, {"group.max.metadata.bytes": "1MiB"}) as k, groups.connect_to_coordinator(k) as link:
+        values = {"rebalance_timeout_ms": 60_000, "topic_names": [f"t{i}" for i in range(25_000)]}
+        errors = [
+            call(link, "ConsumerGroupHeartbeat", group="g", member_id=str(member), **values)["error"]
+            for member in range(41)
+        ]
+        c.require(errors == [0] * 40 + [81], errors)
+        wait_for_reason(k, "group.max.metadata.bytes")
+
+
 def health_asks_in_batches():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         groups.create_topics(connection, groups.topic_names(200), 1)
@@ -103,6 +114,7 @@ if __name__ == "__main__":
         stale_oauth_keys_are_reported_until_they_are_read,
         a_second_process_with_an_id_is_reported,
         a_full_group_keeps_its_lag_among_abandoned_ones,
+        subscriptions_have_a_limit_in_total,
         health_asks_in_batches,
     )
     c.main({case.__name__: case for case in cases})
