@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/common/counters.h"
+#include "broker/common/topic_settings.h"
 #include "broker/controller/control_plane.h"
 
 namespace strandlog::broker {
@@ -410,6 +411,9 @@ wire::StatusAnswer Admin::status() {
   answer.counters[counter_name("partitions_without_room")] = control_.partitions_without_room();
   answer.counters[counter_name("internal_logs_to_grow")] =
       control_.follower().leads() ? internal_logs_to_grow(catalog_, turn_.wall_ms) : 0;
+  answer.counters[counter_name("default_min_insync_replicas")] = static_cast<uint64_t>(
+      setting_of(catalog_.configs().with_defaults({}, answer.broker), kMinInSyncReplicas)
+          .value_or(1));
   answer.counters[counter_name("uncommitted_bytes")] = replicas_.uncommitted_bytes();
   for (const auto& [name, h] : metrics_.histograms) {
     answer.histograms[name] = {h.count(),        h.sum(),           h.quantile(0.5),

@@ -10,7 +10,9 @@ import kafka_wire as wire
 import large_groups as groups
 import web
 from issuer import Issuer
+from kafka_configs import alter
 from kafka_table import call
+from kafka_topics import BROKER
 
 
 def wait_for_reason(k, *words):
@@ -99,6 +101,21 @@ def subscriptions_have_a_limit_in_total():
         wait_for_reason(k, "group.max.metadata.bytes")
 
 
+def a_stop_must_leave_the_default_minimum_in_sync():
+    with c.Cluster(settings={"group.max.size": "1"}) as k, groups.connect_to_coordinator(k, "live") as link:
+        k.on_cluster("topic", "create", "t")
+        c.wait_for("the group is full", lambda: (join(link, "a"), join(link, "b")) == (0, 81))
+
+        def check():
+            return k.on_cluster("health", "--if-stop", "2", code=None)
+
+        c.wait_for("a limit prevents no stop", lambda: check().returncode == 0)
+        wait_for_reason(k, "group.max.size")
+        c.require(alter(link, BROKER, "", "min.insync.replicas", "3") == 0, "the default was refused")
+        refused = check()
+        c.require(refused.returncode == 11 and b"min.insync.replicas" in refused.stdout, refused)
+
+
 def health_asks_in_batches():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         groups.create_topics(connection, groups.topic_names(200), 1)
@@ -115,6 +132,7 @@ if __name__ == "__main__":
         a_second_process_with_an_id_is_reported,
         a_full_group_keeps_its_lag_among_abandoned_ones,
         subscriptions_have_a_limit_in_total,
+        a_stop_must_leave_the_default_minimum_in_sync,
         health_asks_in_batches,
     )
     c.main({case.__name__: case for case in cases})

@@ -17,6 +17,20 @@ bool has_full_disk(const Statuses& statuses, int32_t broker) {
   return is_full != status->second->counters.end() && is_full->second > 0;
 }
 
+/// The topic's own value, or else the highest default of a broker that may lead it.
+size_t min_in_sync_of(const client::TopicDescription& topic, const Statuses& statuses) {
+  if (const auto own = topic.settings.find("min.insync.replicas"); own != topic.settings.end())
+    return parse_decimal<size_t>(own->second).value_or(0);
+  if (topic.name == "__catalog" || topic.name == "__groups") return 0;
+  size_t highest = 0;
+  for (const auto& [broker, status] : statuses) {
+    if (!status.ok()) continue;
+    const auto value = status->counters.find("default_min_insync_replicas");
+    if (value != status->counters.end()) highest = std::max<size_t>(highest, value->second);
+  }
+  return highest;
+}
+
 HealthFacts facts_of(const HealthFindings& findings) {
   HealthFacts facts;
   for (const auto& broker : findings.cluster.brokers) {
@@ -26,8 +40,11 @@ HealthFacts facts_of(const HealthFindings& findings) {
     const auto& status = asked->second;
     if (status.ok()) {
       HealthFacts::Status reported{status->state, status->counters};
-      for (const auto& [name, cause, runbook] : status->conditions)
+      for (const auto& [name, cause, runbook] : status->conditions) {
+        // A limit makes no stop less safe, and raising it may take a restart.
+        if (findings.in_danger.broker && runbook.ends_with("#a-limit-is-reached")) continue;
         reported.conditions.push_back({name, cause, runbook});
+      }
       facts.brokers.back().status = std::move(reported);
     } else {
       facts.brokers.back().status = Error{Code::kUnreachable, status.error().text};
@@ -60,20 +77,21 @@ void PartitionCounts::add(const client::TopicDescription& topic) {
 
 void InDanger::add(const client::TopicDescription& topic, int32_t without,
                    const Statuses& statuses) {
-  const auto setting = topic.settings.find("min.insync.replicas");
-  const size_t min_in_sync =
-      setting == topic.settings.end() ? 0 : parse_decimal<size_t>(setting->second).value_or(0);
+  const size_t min_in_sync = min_in_sync_of(topic, statuses);
   for (const auto& partition : topic.partitions) {
     const auto& all = partition.replicas;
     const auto left = std::count_if(all.begin(), all.end(), [&](const auto& replica) {
       return replica.broker != without && is_in_step(replica) &&
              !has_full_disk(statuses, replica.broker);
     });
-    const bool has_one = std::any_of(
-        all.begin(), all.end(), [&](const auto& replica) { return replica.broker == without; });
-    const size_t needed = std::max(all.size() / 2 + 1, std::min(min_in_sync, all.size()));
-    if (has_one && static_cast<size_t>(left) < needed)
-      partitions.push_back(topic.name + "/" + std::to_string(partition.partition));
+    const auto own = std::ranges::find(all, without, &client::ReplicaDescription::broker);
+    if (own == all.end()) continue;
+    const bool keeps_majority = static_cast<size_t>(left) > all.size() / 2;
+    const bool loses_minimum =
+        is_in_step(*own) && static_cast<size_t>(left) < std::min(min_in_sync, all.size());
+    if (keeps_majority && !loses_minimum) continue;
+    partitions.push_back(topic.name + "/" + std::to_string(partition.partition));
+    counts_min_in_sync |= keeps_majority;
   }
 }
 
@@ -87,6 +105,9 @@ Health judge(const HealthFindings& findings) {
   if (verdict.state == HealthState::kDegraded) health.exit = Exit::kDegraded;
   if (verdict.state == HealthState::kUnavailable) health.exit = Exit::kUnavailable;
   health.reasons = verdict.reasons;
+  if (findings.in_danger.counts_min_in_sync)
+    health.reasons.emplace_back(
+        "min.insync.replicas asks for more than a majority: lower it before the stop");
   health.document = {{"state", health.state()},
                      {"cluster", findings.cluster.cluster},
                      {"brokers", findings.cluster.brokers.size()},

@@ -26,6 +26,7 @@ using Statuses = std::map<int32_t, client::Result<client::BrokerStatus>>;
 struct InDanger {
   std::optional<int32_t> broker;  ///< none: nobody asked
   std::vector<std::string> partitions;
+  bool counts_min_in_sync = false;  ///< some are listed only because of min.insync.replicas
 
   /// A replica on a full disk cannot acknowledge records, so it does not count.
   void add(const client::TopicDescription& topic, int32_t without, const Statuses& statuses = {});

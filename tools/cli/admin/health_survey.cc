@@ -73,8 +73,9 @@ Result<InDanger> check_stop(HealthSource& source, const HealthFindings& findings
     InDanger found = in_danger();
     if (!found.partitions.empty() || is_mutant(Mutant::kHeardMeansInSync)) return found;
     for_each_replica(topics, [&](const auto& partition, auto& replica) {
-      if (replica.match <
-          targets.try_emplace(replica.uid, commit_index_of(partition)).first->second)
+      if (replica.broker != broker &&
+          replica.match <
+              targets.try_emplace(replica.uid, commit_index_of(partition)).first->second)
         replica.state = "behind";
     });
     found = in_danger();
