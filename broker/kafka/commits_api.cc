@@ -216,7 +216,7 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
     if (group.error == ErrorCode::kNone && (!group.state || group.state->members.empty()))
       request.member_id.clear();
   }
-  ErrorCode refusal = request.group.empty() ? ErrorCode::kInvalidGroupId : ErrorCode::kNone;
+  ErrorCode refusal = ErrorCode::kNone;
   if (request.generation >= 0 && request.member_id.empty()) {
     const FoundGroup group = co_await find_group(call.broker, request.group);
     refusal = missing_member_error(group, call.client.version > kFirstVersionThatAddsGroup);
@@ -227,6 +227,7 @@ Task<kafka::TxnOffsetCommitResponse> serve(const KafkaCall& call,
     if (target.asked->metadata && target.asked->metadata->size() > kMaxOffsetMetadata)
       target.answered->error = ErrorCode::kOffsetMetadataTooLarge;
     if (request.transactional_id.empty()) target.answered->error = ErrorCode::kInvalidRequest;
+    if (request.group.empty()) target.answered->error = ErrorCode::kInvalidGroupId;
     return target.answered->error != ErrorCode::kNone || target.asked->offset < 0;
   });
   for (const auto& chunk : in_chunks(targets, kOffsetsPerCommit)) {

@@ -43,6 +43,12 @@ def errors_lead_to_the_remedy():
             for name in ("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup")
         )
         c.require(errors == {INVALID_GROUP_ID: 4}, f"an empty group ID got {errors}")
+        k.on_cluster("topic", "create", "t")
+        topics = [{"name": "t", "partitions": [{"metadata": "x" * 9000}]}]
+        commit = call(connection, "TxnOffsetCommit", 3, group="", generation=3, topics=topics)
+        responses = [call(connection, f"{verb}ShareGroupOffsets", group="") for verb in ("Alter", "Delete")]
+        responses += commit["topics"][0]["partitions"]
+        c.require([one["error"] for one in responses] == [INVALID_GROUP_ID] * 3, responses)
         for name, exists in {"max.connections": True, "sasl.kerberos.kinit.cmd": False}.items():
             resource = {"type": 4, "name": "1", "configs": [{"name": name, "value": "5"}]}
             refusal = str(call(connection, "IncrementalAlterConfigs", resources=[resource]))

@@ -197,6 +197,8 @@ Task<DescribedOffsets> serve(const KafkaCall& call,
 
 Task<kafka::AlterShareGroupOffsetsResponse> serve(const KafkaCall& call,
                                                   kafka::AlterShareGroupOffsetsRequest request) {
+  if (request.group.empty())
+    co_return kafka::AlterShareGroupOffsetsResponse{.error = ErrorCode::kInvalidGroupId};
   kafka::AlterShareGroupOffsetsResponse response;
   const Catalog& catalog = call.backend.catalog();
   auto targets = resolve_partitions(catalog, request, response);
@@ -230,6 +232,8 @@ Task<kafka::AlterShareGroupOffsetsResponse> serve(const KafkaCall& call,
 
 Task<kafka::DeleteShareGroupOffsetsResponse> serve(const KafkaCall& call,
                                                    kafka::DeleteShareGroupOffsetsRequest request) {
+  if (request.group.empty())
+    co_return kafka::DeleteShareGroupOffsetsResponse{.error = ErrorCode::kInvalidGroupId};
   kafka::DeleteShareGroupOffsetsResponse response;
   if (request.topics.empty()) co_return response;
   wire::AlterQueueRequest native{request.group, wire::AlterQueueRequest::Action::kRemoveTopics};
