@@ -118,6 +118,21 @@ void send_elsewhere_if_cut_off(const KafkaCall& call) {
   if (call.backend.may_be_cut_off()) call.closes_after_response = true;
 }
 
+// librdkafka stays connected to the coordinator that it was given, and asks that one again. So a
+// broker that may be cut off names the brokers that it cannot reach, in turn.
+std::optional<std::pair<int32_t, KafkaNode>> stand_in_coordinator(
+    const Backend& backend, const wire::MetadataAnswer& metadata) {
+  const auto reachable = kafka_nodes(backend, metadata);
+  auto others = all_kafka_nodes(backend, metadata);
+  std::erase_if(others, [&](const auto& node) { return reachable.contains(node.first); });
+  constexpr int64_t kTurnUs = 3'000'000;
+  if (backend.may_be_cut_off() && !others.empty())
+    return *std::next(others.begin(), backend.now().us / kTurnUs % std::ssize(others));
+  const auto self = reachable.find(node_id(backend.config().id));
+  if (self == reachable.end()) return std::nullopt;
+  return *self;
+}
+
 bool lacks_leader(const kafka::MetadataResponse::Topic& topic) {
   return topic.error == ErrorCode::kLeaderNotAvailable ||
          topic.error == ErrorCode::kUnknownTopicId ||
@@ -330,10 +345,11 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
     metadata = co_await describe_coordinators(call.broker, request.keys);
   const auto nodes = kafka_nodes(call.backend, metadata);
   // After three errors in a row, which one election can cause, librdkafka stops looking for a
-  // group's coordinator, and its transaction hangs. It does retry after NOT_COORDINATOR. So this
+  // group's coordinator, and its transaction hangs. It does retry after NOT_COORDINATOR. So a
   // broker stands in for a missing leader, as the former leader does during Kafka's failover.
   constexpr int16_t kLibrdkafkaVersion = 2;
   const bool stands_in = request.key_type == kGroupKey && call.client.version == kLibrdkafkaVersion;
+  const auto stand_in = stands_in ? stand_in_coordinator(call.backend, metadata) : std::nullopt;
   kafka::FindCoordinatorResponse response;
   for (const std::string& key : request.keys) {
     auto& found = response.coordinators.emplace_back();
@@ -353,9 +369,9 @@ Task<kafka::FindCoordinatorResponse> serve(const KafkaCall& call,
                     ? nodes.end()
                     : nodes.find(node_id(partitions[wire::partition_of_group(key, count)].leader));
     if (node == nodes.end()) send_elsewhere_if_cut_off(call);
-    if (node == nodes.end() && count > 0 && stands_in)
-      node = nodes.find(node_id(call.backend.config().id));
-    if (node == nodes.end()) {
+    if (node == nodes.end() && count > 0 && stand_in) {
+      found = {key, stand_in->first, stand_in->second.host, stand_in->second.port};
+    } else if (node == nodes.end()) {
       found.error = ErrorCode::kCoordinatorNotAvailable;
     } else {
       found = {key, node->first, node->second.host, node->second.port};
