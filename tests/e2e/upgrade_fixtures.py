@@ -18,6 +18,7 @@ import tarfile
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
+import large_groups
 import secure
 import tiering
 from daemons import Daemons
@@ -49,6 +50,7 @@ STEP_KEYS = 3000
 KEYED = [b"k%d:v%d" % (i % 7, i) for i in range(50)]
 LARGE = [b"%d " % i + b"y" * 200_000 for i in range(8)]
 HUGE = b"z" * (12 << 20)
+SUBSCRIPTION = b"s" * 800_000
 
 
 def record(offset):
@@ -227,8 +229,9 @@ def check_dynamic_state(k):
 def add_deleted_topic(k):
     """Feature level 10: a deleted topic that can come back, with a batch above the former limit."""
     k.on_cluster("topic", "create", "mistake", "--config=max.message.bytes=20000000")
+    huge = batch(HUGE)  # its checksum may take longer than the broker waits for a first request
     with wire.Connection(k, 1) as connection:
-        c.require(connection.produce("mistake", batch(HUGE)) == (0, 0), "the large batch is refused")
+        c.require(connection.produce("mistake", huge) == (0, 0), "the large batch is refused")
     k.on_cluster("topic", "delete", "mistake")
 
 
@@ -283,6 +286,31 @@ def check_backup(k, level):
             c.require(other.json(*words) == k.json(*words), f"{words} differs after a restore")
 
 
+def add_large_group(k):
+    """Feature level 14: a packed command, and the removal of a deleted topic's offset."""
+    with wire.Connection(k, 1) as connection:
+        large_groups.create_topics(connection, ["dropped"], 1)
+        large_groups.commit(connection, [("dropped", 0), ("long", 0)], 3, "wide")
+        k.on_cluster("topic", "delete", "dropped")
+        join = {"group": "wide", "session_timeout_ms": 1_800_000, "protocol_type": "fixture"}
+        protocols = [{"name": "own", "metadata": SUBSCRIPTION}]
+        joined = large_groups.request(connection, "JoinGroup", 0, protocols=protocols, **join)
+        member = {"member_id": joined["member_id"].decode()}
+        sync = {"generation": joined["generation"], "assignments": [member | {"assignment": SUBSCRIPTION}]}
+        large_groups.request(connection, "SyncGroup", 0, group="wide", **member, **sync)
+
+
+def check_large_group(k):
+    with wire.Connection(k, 1) as connection:
+        c.require(
+            large_groups.committed(connection, "wide") == {("long", 0): 3}, "the offsets of wide differ"
+        )
+        (member,) = large_groups.request(connection, "DescribeGroups", groups=["wide"])["groups"][0][
+            "members"
+        ]
+    c.require(member["metadata"] == member["assignment"] == SUBSCRIPTION, "the member of wide differs")
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -307,6 +335,7 @@ def make(programs, name):
         add_access_state(k)
         add_transaction_state(k)
         add_dynamic_state(k)
+        add_large_group(k)
         add_backup(k, programs)
         add_deleted_topic(k)
         add_unfinished_pass(k, programs)
@@ -344,6 +373,8 @@ def check_contents(k, appended, level):
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 14:
+        check_large_group(k)
     if level >= 12:
         check_backup(k, level)
     if level >= 11:

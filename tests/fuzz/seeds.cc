@@ -256,6 +256,13 @@ void add_segments(std::vector<Seed>& seeds) {
   }
 }
 
+void add_packed_command(std::vector<Seed>& seeds) {
+  wire::groups::Join join{"group", {}};
+  join.member.topics.resize(5000);
+  const Bytes frame = wire::encode_packed(join).value();
+  seeds.push_back({"group_command", Bytes8(frame.data(), frame.data() + frame.size())});
+}
+
 }  // namespace
 
 std::vector<Seed> more_seeds() {
@@ -271,6 +278,7 @@ std::vector<Seed> more_seeds() {
   add_journals(seeds);
   add_segments(seeds);
   add_segment_references(seeds);
+  add_packed_command(seeds);
   return seeds;
 }
 
