@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/subscription_limit.h"
 
 namespace strandlog::broker {
 namespace {
@@ -27,16 +28,6 @@ wire::WireError why_out(const ConsumerGroup* group, const wire::GroupMember& mem
           "member " + member.id + " sent no heartbeat within its session timeout",
           {},
           {}};
-}
-
-/// Estimates the size of a group whose `members` all subscribe as this one does.
-bool has_too_many_subscriptions(const wire::GroupMember& member, size_t members,
-                                const GroupLimits& limits) {
-  constexpr size_t kAlwaysAllowed = 1'000'000;  // as in version 0.3.0
-  size_t bytes = 0;
-  for (const std::string& topic : member.topics) bytes += sizeof(std::string) + topic.size();
-  return members * member.topics.size() > kAlwaysAllowed &&
-         members * bytes > 4 * limits.max_metadata_bytes;
 }
 
 }  // namespace

@@ -90,17 +90,6 @@ def a_full_group_keeps_its_lag_among_abandoned_ones():
         c.wait_for("its lag has a series", lambda: series.items() <= web.metrics(k, 1).items(), deadline=30)
 
 
-def subscriptions_have_a_limit_in_total():
-    with c.Cluster(1, {"group.max.metadata.bytes": "1MiB"}) as k, groups.connect_to_coordinator(k) as link:
-        values = {"rebalance_timeout_ms": 60_000, "topic_names": [f"t{i}" for i in range(25_000)]}
-        errors = [
-            call(link, "ConsumerGroupHeartbeat", group="g", member_id=str(member), **values)["error"]
-            for member in range(41)
-        ]
-        c.require(errors == [0] * 40 + [81], errors)
-        wait_for_reason(k, "group.max.metadata.bytes")
-
-
 def a_stop_must_leave_the_default_minimum_in_sync():
     with c.Cluster(settings={"group.max.size": "1"}) as k, groups.connect_to_coordinator(k, "live") as link:
         k.on_cluster("topic", "create", "t")
@@ -131,7 +120,6 @@ if __name__ == "__main__":
         stale_oauth_keys_are_reported_until_they_are_read,
         a_second_process_with_an_id_is_reported,
         a_full_group_keeps_its_lag_among_abandoned_ones,
-        subscriptions_have_a_limit_in_total,
         a_stop_must_leave_the_default_minimum_in_sync,
         health_asks_in_batches,
     )

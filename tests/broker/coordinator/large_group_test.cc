@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/coordinator/group_table.h"
+#include "broker/coordinator/subscription_limit.h"
 #include "tests/dice.h"
 #include "wire/codec.h"
 
@@ -26,6 +27,14 @@ wire::groups::Command large_command(uint64_t seed) {
                                       std::string(dice.below(limit), 'a') + "2"});
   }
   return set;
+}
+
+TEST(LargeGroup, SubscriptionsHaveALimitInTotal) {
+  EXPECT_FALSE(has_too_many_subscriptions(member_with_topics(1000), 1000, {}));
+  EXPECT_FALSE(has_too_many_subscriptions(member_with_topics(10'000), 100, {}));
+  EXPECT_TRUE(has_too_many_subscriptions(member_with_topics(10'000), 101, {}));
+  EXPECT_FALSE(has_too_many_subscriptions(member_with_topics(10'000), 200,
+                                          {.max_metadata_bytes = 128u << 20}));
 }
 
 TEST(LargeGroup, SurvivesItsCommandAndItsRows) {
