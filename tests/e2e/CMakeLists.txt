@@ -19,7 +19,7 @@ else()
     request_costs kafka_fetch kafka_topics kafka_groups kafka_admin kafka_configs kafka_produce
     kafka_deletion kafka_threads kafka_lag security_certificates security_listeners security_logins security_oauth
     http_actions queues queue_flow kafka_share backups backup_s3 tiering kafka_startup conditions dead_state
-    progress large_groups ageing)
+    progress large_groups)
   add_executable(largest_requests largest_requests.cc)
   target_link_libraries(largest_requests PRIVATE strandlog_flags base wire_schema)
 endif()
@@ -48,6 +48,8 @@ if(NOT STRANDLOG_SANITIZE)
   set_tests_properties(e2e_disk_faults e2e_hostile e2e_security_flow e2e_three_brokers e2e_recovery
     e2e_command e2e_retention e2e_security e2e_backups e2e_tiering e2e_transactions
     PROPERTIES COST 3000)
+  # More than one row of a member holds. tools/test-ageing takes the minutes to create 10,100 topics.
+  set_property(TEST e2e_large_groups APPEND PROPERTY ENVIRONMENT E2E_PATTERN_TOPICS=1100)
   set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 1800)
   # As in tools/build, huge pages speed up the compiler.
   set_property(TEST e2e_embedded e2e_installed APPEND PROPERTY ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
