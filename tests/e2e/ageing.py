@@ -11,6 +11,7 @@ take such a jump for an outage, so the cluster has one broker. E2E_CHURN scales 
 import contextlib
 import glob
 import os
+import statistics
 import time
 
 import cluster as c
@@ -170,40 +171,47 @@ def expire(k, live_replicas):
             c.wait_for(what, condition, quietly=True)
 
 
-def age(cycles):
-    """Returns the costs by name and unit, and the restart time."""
-    with AgeingBroker() as k:
-        k.boot()
-        with kafka_wire.Connection(k, 1) as connection:
-            groups.create_topics(connection, [TOPIC], PARTITIONS)
-        live_replicas = k.counters(1)["replicas"]
-        for cycle in range(cycles):
-            disk = churn(k, cycle)
-            journal = k.disk_bytes("journal") // MIB
-            print(f"   cycle {cycle + 1} of {cycles}: {disk // MIB} MiB, {journal} of journal", flush=True)
-            expire(k, live_replicas)
-        memory = k.process_figure("status", "RssAnon")
-        k.stop()
-        began = time.monotonic()
-        offsets = k.boot()
-        seconds = time.monotonic() - began
-        expected = dict.fromkeys(groups.partitions_of([TOPIC], PARTITIONS), STEPS)
-        c.require(offsets == expected, f"the live group's offsets have changed: {offsets}")
-        costs = {
-            ("peak disk use", "MiB"): disk / MIB,
-            ("memory", "MiB"): memory / 1024,
-            ("data read by a restart", "MiB"): k.process_figure("io", "rchar") / MIB,
-            ("catalog replay", "entries"): k.replayed(1),
-        }
-    for (name, unit), value in {**costs, ("restart", "s"): seconds}.items():
+def age(k, cycles):
+    """Returns the costs by name and unit, and leaves the broker stopped."""
+    k.boot()
+    with kafka_wire.Connection(k, 1) as connection:
+        groups.create_topics(connection, [TOPIC], PARTITIONS)
+    live_replicas = k.counters(1)["replicas"]
+    for cycle in range(cycles):
+        disk = churn(k, cycle)
+        journal = k.disk_bytes("journal") // MIB
+        print(f"   cycle {cycle + 1} of {cycles}: {disk // MIB} MiB, {journal} of journal", flush=True)
+        expire(k, live_replicas)
+    memory = k.process_figure("status", "RssAnon")
+    k.stop()
+    offsets = k.boot()
+    expected = dict.fromkeys(groups.partitions_of([TOPIC], PARTITIONS), STEPS)
+    c.require(offsets == expected, f"the live group's offsets have changed: {offsets}")
+    costs = {
+        ("peak disk use", "MiB"): disk / MIB,
+        ("memory", "MiB"): memory / 1024,
+        ("data read by a restart", "MiB"): k.process_figure("io", "rchar") / MIB,
+        ("catalog replay", "entries"): k.replayed(1),
+    }
+    k.stop()
+    for (name, unit), value in costs.items():
         c.report(f"{name} at {cycles}x", value, unit)
-    return costs, seconds
+    return costs
+
+
+def seconds_to_start(k):
+    began = time.monotonic()
+    k.boot()
+    seconds = time.monotonic() - began
+    k.stop()
+    return seconds
 
 
 def costs_follow_the_live_state():
-    young, young_seconds = age(1)
-    old, old_seconds = age(10)
-    c.report("restart time at 10x against 1x", old_seconds / young_seconds, "times", MAX_RATIO)
+    with AgeingBroker() as first, AgeingBroker() as second:
+        young, old = age(first, 1), age(second, 10)
+        ratios = [seconds_to_start(second) / seconds_to_start(first) for _ in range(9)]
+    c.report("restart time at 10x against 1x", statistics.median(ratios), "times", MAX_RATIO)
     grown = [
         f"{name} grew from {before:.0f} to {old[name, unit]:.0f} {unit}"
         for (name, unit), before in young.items()
