@@ -1,6 +1,7 @@
 // Errors as values: Error, Code and Result<T>.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>

@@ -23,7 +23,7 @@ constexpr int64_t kNotBeforeSkewMs = 30'000;
 Error bad_token(const std::string& why) { return {Code::kInvalidArgument, "the token " + why}; }
 
 /// Null if it is missing.
-const json& member_of(const json& object, const std::string& name) {
+const json& member_of(const json& object, std::string_view name) {
   static const json kNull;
   const auto found = object.find(name);
   return found == object.end() ? kNull : *found;
