@@ -133,6 +133,10 @@ def outside_project():
                     env=dict(i.env, PKG_CONFIG_PATH=package)).split()
         run("g++", "-std=c++20", os.path.join(EXAMPLES, "01_produce.cc"), "-o", k.path("produce"),
             *flags)
+        for header in os.listdir(i.prefix + "/include/strandlog"):
+            old = subprocess.run(["g++", "-std=c++17", "-fsyntax-only", "-Wfatal-errors", "-xc++", "-", *flags],
+                                 capture_output=True, input=f"#include <strandlog/{header}>\n".encode())
+            c.require(b"-std=c++20" in old.stderr, f"the first error of {header} does not ask for C++20")
         sends_and_reads(k, i)
         replays_and_counts(k, i)
         runs_until_it_is_stopped(k, i)

@@ -1,6 +1,10 @@
 // Result, Error: how every call of the library answers. No exception crosses the API.
 #pragma once
 
+#if __cplusplus < 202002L
+#error "Strandlog's headers need C++20: compile with -std=c++20 or later"
+#endif
+
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
