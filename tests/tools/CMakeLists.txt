@@ -7,5 +7,7 @@ strandlog_test(tools_test
   DEPS strandlog_tools)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-add_test(NAME check_release_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_release_test.py)
-set_tests_properties(check_release_test PROPERTIES LABELS unit TIMEOUT 300)
+foreach(test check_release setup)
+  add_test(NAME ${test}_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py)
+  set_tests_properties(${test}_test PROPERTIES LABELS unit TIMEOUT 300)
+endforeach()
