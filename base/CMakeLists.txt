@@ -19,7 +19,7 @@ strandlog_library(base SHAREABLE
     text_file.cc
     system/usable_cores.cc
   DEPS Threads::Threads
-  PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB Snappy::snappy
+  PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::STRANDLOG_LZ4 PkgConfig::STRANDLOG_ZSTD ZLIB::ZLIB Snappy::snappy
     Boost::program_options)
 
 add_subdirectory(security)

@@ -199,34 +199,10 @@ strandlog_library(broker
     view/peer_links.cc
     listeners.cc
     shard.cc
-  COLD "^(backup|balance|catalog|cluster|controller|coordinator|repair|security)/|^common/.*settings|^api/topic_configs|^kafka/(a|c|g|login|m|o|q|r|s|t|u)"
-  DEPS raft store archive wire kafka_codec security base
-  PRIVATE_DEPS PkgConfig::RE2)
-target_compile_options(broker_cold PRIVATE ${STRANDLOG_NO_CLEANUPS})
-
-# A unity batch has related folders, because their headers take half of the time. The files that connect
-# the handlers share one batch, so a handler's header reaches few others.
-set(wiring "^(shard|listeners|partition/retention|api/(admin|append_queue|coordinators|dispatcher|partition_services|peer_|transaction_gate))")
-foreach(target broker broker_cold)
-  get_target_property(sources ${target} SOURCES)
-  list(FILTER sources INCLUDE REGEX "\\.cc$")
-  foreach(source ${sources})
-    get_filename_component(batch ${source} DIRECTORY)
-    if(source MATCHES ${wiring} OR (target STREQUAL broker AND batch STREQUAL kafka))
-      set(batch wiring)
-    elseif(batch MATCHES "^kafka")
-      set(batch kafka)
-    elseif(target STREQUAL broker_cold)
-      string(REGEX REPLACE "^(balance|catalog|cluster|repair)$" controller batch ${batch})
-      string(REGEX REPLACE "^(api|backup|common|security)$" coordinator batch ${batch})
-    else()
-      string(REGEX REPLACE "^(api|compaction|queue)$" partition batch ${batch})
-      string(REGEX REPLACE "^(common|replication|space|view)$" wiring batch ${batch})
-    endif()
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${batch})
-  endforeach()
-  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
-endforeach()
+  DEPS strandlog_raft strandlog_store strandlog_archive strandlog_wire strandlog_kafka_codec strandlog_security
+    strandlog_base
+  PRIVATE_DEPS strandlog_re2)
+strandlog_batch_by_folder(strandlog_broker)
 
 add_subdirectory(http)
 
@@ -249,7 +225,5 @@ add_executable(strandlogd
   daemon/settings.cc
   daemon/token_keys.cc
   daemon/worker_thread.cc)
-# For the order of http and broker, see STRANDLOG_NO_CLEANUPS.
-target_link_libraries(strandlogd PRIVATE http broker bucket oauth stream_server PkgConfig::CURL)
-target_compile_options(strandlogd PRIVATE ${STRANDLOG_COLDEST})
-strandlog_link_first(strandlogd store raft wire base broker)
+target_link_libraries(strandlogd PRIVATE strandlog_http strandlog_broker strandlog_bucket strandlog_oauth
+    strandlog_stream_server PkgConfig::STRANDLOG_CURL)

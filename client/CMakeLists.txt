@@ -1,4 +1,4 @@
-strandlog_library(client SHAREABLE
+strandlog_library(client_core SHAREABLE
   SOURCES
     admin.cc
     admin/admin_access.cc
@@ -46,17 +46,14 @@ strandlog_library(client SHAREABLE
     runtime/key_source.cc
     runtime/runtime.cc
     runtime/thread_runtime.cc
-  COLD "^(admin|lookup/|named_settings|rpc/settings)"
-  DEPS wire base)
+  DEPS strandlog_wire strandlog_base)
 set_source_files_properties(runtime/thread_runtime.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # as wire/zmq_transport.cc
-target_compile_options(client_cold PRIVATE ${STRANDLOG_COLDEST})
-target_include_directories(client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
-target_include_directories(client_cold PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/include)
+target_include_directories(strandlog_client_core PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
 # What programs outside use: strandlog::client, here as well as installed.
-add_library(strandlog_client SHARED $<TARGET_OBJECTS:client> $<TARGET_OBJECTS:client_cold>)
+add_library(strandlog_client SHARED $<TARGET_OBJECTS:strandlog_client_core>)
 add_library(strandlog::client ALIAS strandlog_client)
-target_link_libraries(strandlog_client PRIVATE wire base)
+target_link_libraries(strandlog_client PRIVATE strandlog_wire strandlog_base)
 target_link_options(strandlog_client PRIVATE -Wl,--as-needed,--no-undefined,--exclude-libs,ALL)
 target_compile_features(strandlog_client INTERFACE cxx_std_20)
 target_include_directories(strandlog_client INTERFACE

@@ -12,7 +12,6 @@ foreach(source ${sources})
   target_link_libraries(${example} PRIVATE strandlog::client)
   if(TARGET strandlog_flags)
     target_link_libraries(${example} PRIVATE strandlog_flags)
-    target_compile_options(${example} PRIVATE ${STRANDLOG_COLDEST})
     set_target_properties(${example} PROPERTIES EXCLUDE_FROM_ALL ON)  # the test of the installation builds them
   endif()
 endforeach()

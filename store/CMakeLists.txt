@@ -52,15 +52,15 @@ strandlog_library(store
     remote_log.cc
     transactions.cc
     verify_run.cc
-  DEPS base
+  DEPS strandlog_base
   PRIVATE_DEPS RocksDB::rocksdb-shared)
 # Compiled alone, so that the `strandlog` command does not load RocksDB.
 set_source_files_properties(state/rocks_state_store.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set_target_properties(store PROPERTIES UNITY_BUILD_BATCH_SIZE 0)  # all others in one batch
+set_target_properties(strandlog_store PROPERTIES UNITY_BUILD_BATCH_SIZE 0)  # all others in one batch
 
 strandlog_library(archive
   SOURCES archive/layout.cc archive/object_store.cc archive/remote_pages.cc archive/restore_point.cc archive/verifier.cc
-  DEPS store base)
+  DEPS strandlog_store strandlog_base)
 strandlog_library(bucket
   SOURCES
     bucket/buckets.cc
@@ -72,7 +72,6 @@ strandlog_library(bucket
     bucket/s3_protocol.cc
     bucket/s3_settings.cc
     bucket/xml.cc
-  DEPS archive
-  PRIVATE_DEPS security ${CMAKE_DL_LIBS} PkgConfig::EXPAT PkgConfig::JANSSON)
-target_include_directories(bucket SYSTEM PUBLIC ${CURL_INCLUDE_DIRS})  # it loads libcurl on first use
-target_compile_options(bucket PRIVATE ${STRANDLOG_COLD})
+  DEPS strandlog_archive
+  PRIVATE_DEPS strandlog_security ${CMAKE_DL_LIBS} PkgConfig::STRANDLOG_EXPAT PkgConfig::STRANDLOG_JANSSON)
+target_include_directories(strandlog_bucket SYSTEM PUBLIC ${STRANDLOG_CURL_INCLUDE_DIRS})  # it loads libcurl on first use

@@ -1,4 +1,10 @@
-if(NOT STRANDLOG_SANITIZE)
+# Test cases take longer to compile than to run, so they are not optimized. Those that run models or
+# simulations for minutes are optimized a little. They link the libraries of the product.
+set(STRANDLOG_BUSY_TEST_CASES -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # false for std::optional
+if(STRANDLOG_SANITIZE)
+  set(STRANDLOG_TEST_CASES ${STRANDLOG_BUSY_TEST_CASES})
+else()
+  set(STRANDLOG_TEST_CASES -O0)
   add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)
   # One batch per target parses the headers and instantiates their templates only once.
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
@@ -8,6 +14,16 @@ if(NOT STRANDLOG_SANITIZE)
     add_link_options(-fuse-ld=gold)  # it links faster
   endif()
 endif()
+
+# strandlog_test(name SOURCES... DEPS...): one GoogleTest binary, registered with ctest as `unit`.
+function(strandlog_test name)
+  cmake_parse_arguments(A "" "" "SOURCES;DEPS" ${ARGN})
+  add_executable(${name} ${A_SOURCES})
+  target_link_libraries(${name} PRIVATE strandlog_flags ${A_DEPS} GTest::gmock GTest::gtest_main)
+  target_compile_options(${name} PRIVATE ${STRANDLOG_TEST_CASES})
+  add_test(NAME ${name} COMMAND ${name})
+  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 2400)  # under a sanitizer
+endfunction()
 
 # Simulations allocate so much that this saves a quarter of their time.
 add_library(fast_malloc INTERFACE)
@@ -26,9 +42,6 @@ foreach(folder base raft store wire broker client tools security sim e2e chaos s
   endif()
 endforeach()
 
-foreach(target access_matrix broker_test client_test fake_disk history_test kafka_codec_test raft_test sim sim_test
-    store_test)
-  if(TARGET ${target})
-    target_compile_options(${target} PRIVATE ${STRANDLOG_NO_CLEANUPS})
-  endif()
-endforeach()
+if(TARGET sim)
+  add_subdirectory(${PROJECT_SOURCE_DIR}/tools/sim ${PROJECT_BINARY_DIR}/tools/sim)
+endif()

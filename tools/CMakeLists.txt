@@ -1,4 +1,4 @@
-strandlog_library(strandlog_tools
+strandlog_library(tools
   SOURCES
     cli/admin/balance.cc
     cli/admin/broker.cc
@@ -58,15 +58,6 @@ strandlog_library(strandlog_tools
     cli/security/security.cc
     cli/security/security_directory.cc
     cli/security/user.cc
-  COLD "^cli/(admin/|backup/|dev/|queue/|security/|completion|explain|help|frame/(ask|command|position|waiting)|records/(bookmark|last_records))"
-  DEPS client store bucket security base)
-target_compile_options(strandlog_tools_cold PRIVATE ${STRANDLOG_COLDEST})
-set_target_properties(strandlog_tools_cold PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+  DEPS strandlog_client_core strandlog_store strandlog_bucket strandlog_security strandlog_base)
 add_executable(strandlog cli/main.cc)
-target_compile_options(strandlog PRIVATE ${STRANDLOG_COLDEST})
 target_link_libraries(strandlog PRIVATE strandlog_tools)
-strandlog_link_first(strandlog wire base client strandlog_tools)
-
-if(TARGET GTest::gmock)  # the simulator is built from tests/sim
-  add_subdirectory(sim)
-endif()

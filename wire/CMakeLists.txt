@@ -9,12 +9,12 @@ capnp_generate_cpp(WIRE_SCHEMA_SOURCES WIRE_SCHEMA_HEADERS
   schema/catalog.capnp
   schema/groups.capnp
   schema/security.capnp)
-add_library(wire_schema STATIC ${WIRE_SCHEMA_SOURCES} ${WIRE_SCHEMA_HEADERS})
-target_compile_features(wire_schema PUBLIC cxx_std_20)
-target_compile_options(wire_schema PRIVATE -w)
-set_target_properties(wire_schema PROPERTIES ${STRANDLOG_SHAREABLE})
-target_include_directories(wire_schema SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR})
-target_link_libraries(wire_schema PUBLIC CapnProto::capnp)
+add_library(strandlog_wire_schema STATIC ${WIRE_SCHEMA_SOURCES} ${WIRE_SCHEMA_HEADERS})
+target_compile_features(strandlog_wire_schema PUBLIC cxx_std_20)
+target_compile_options(strandlog_wire_schema PRIVATE -w)
+set_target_properties(strandlog_wire_schema PROPERTIES ${STRANDLOG_SHAREABLE})
+target_include_directories(strandlog_wire_schema SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR})
+target_link_libraries(strandlog_wire_schema PUBLIC CapnProto::capnp)
 
 strandlog_library(wire SHAREABLE
   SOURCES
@@ -47,8 +47,8 @@ strandlog_library(wire SHAREABLE
     zmq_socket.cc
     zmq_transport.cc
     zmq_zap_handler.cc
-  DEPS security base
-  PRIVATE_DEPS wire_schema cppzmq)
+  DEPS strandlog_security strandlog_base
+  PRIVATE_DEPS strandlog_wire_schema cppzmq)
 # What a class of a header is made of here has no name outside: that needs a file compiled alone.
 set_source_files_properties(zmq_transport.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -56,10 +56,10 @@ if(NOT STRANDLOG_CLIENT_ONLY)
   strandlog_library(stream_server
     SOURCES stream/principal_rules.cc stream/tcp_server.cc stream/tls_context.cc stream/tls_files.cc stream/tls_server.cc
       stream/io_thread.cc stream/threaded_server.cc
-    DEPS wire base OpenSSL::SSL
-    PRIVATE_DEPS PkgConfig::RE2)
-  strandlog_library(oauth SOURCES oauth/key_set.cc DEPS security base PRIVATE_DEPS PkgConfig::CJOSE OpenSSL::Crypto)
-  target_compile_options(oauth PRIVATE ${STRANDLOG_COLDEST})
-  strandlog_library(http_target SOURCES http/target.cc DEPS base)
+    DEPS strandlog_wire strandlog_base OpenSSL::SSL
+    PRIVATE_DEPS strandlog_re2)
+  strandlog_library(oauth SOURCES oauth/key_set.cc DEPS strandlog_security strandlog_base PRIVATE_DEPS
+    PkgConfig::STRANDLOG_CJOSE OpenSSL::Crypto)
+  strandlog_library(http_target SOURCES http/target.cc DEPS strandlog_base)
   add_subdirectory(kafka)
 endif()

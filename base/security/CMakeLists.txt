@@ -8,5 +8,5 @@ strandlog_library(security SHAREABLE
     private_file.cc
     scram.cc
     user.cc
-  DEPS base
+  DEPS strandlog_base
   PRIVATE_DEPS OpenSSL::Crypto)

@@ -30,7 +30,6 @@ strandlog_library(http
     server.cc
     sessions.cc
     ${embedded}
-  DEPS broker http_target stream_server
-  PRIVATE_DEPS PkgConfig::PROMETHEUS)
-target_compile_options(http PRIVATE ${STRANDLOG_COLDEST})
+  DEPS strandlog_broker strandlog_http_target strandlog_stream_server
+  PRIVATE_DEPS PkgConfig::STRANDLOG_PROMETHEUS)
 set_source_files_properties(server.cc ${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -13,5 +13,5 @@ strandlog_test(base_test
     record_batch_test.cc
     result_test.cc
     security_test.cc
-  DEPS security base)
+  DEPS strandlog_security strandlog_base)
 target_compile_definitions(base_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -70,10 +70,9 @@ strandlog_test(broker_test
     coordinator/queue_group_test.cc
     queue/delivery_state_test.cc
     queue/delivery_window_test.cc
-  DEPS broker fake_disk)
+  DEPS strandlog_broker fake_disk)
 
 add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)
-target_link_libraries(balance_plan_bench PRIVATE broker)
+target_link_libraries(balance_plan_bench PRIVATE strandlog_broker)
 # In a unity batch, its kMiB would collide with that of the broker's settings.
 set_source_files_properties(replication/restore_pace_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-strandlog_link_first(broker_test store raft wire base broker fake_disk)

@@ -1,8 +1,6 @@
 # The load of tools/chaos, on the public client library; built with everything, never installed.
 add_executable(strandlog-load load.cc producing.cc reading.cc)
-target_link_libraries(strandlog-load PRIVATE history client)
-target_compile_options(strandlog-load PRIVATE ${STRANDLOG_COLD})
-strandlog_link_first(strandlog-load wire base client)
+target_link_libraries(strandlog-load PRIVATE history strandlog_client_core)
 
 # The machinery of tools/chaos, without brokers.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)

@@ -23,7 +23,7 @@ strandlog_test(client_test
     request_table_test.cc
     router_test.cc
     run_reader_test.cc
-  DEPS client)
+  DEPS strandlog_client_core)
 
 # The threads and the real transport, against a broker of a few lines in the same process.
 strandlog_test(client_runtime_test
@@ -33,4 +33,4 @@ strandlog_test(client_runtime_test
     runtime_test.cc
     settings_test.cc
     tiny_coordinator.cc
-  DEPS client)
+  DEPS strandlog_client_core)

@@ -10,6 +10,12 @@ from installed import run
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(outside CXX)
+# It has headers, warnings and target names of its own.
+include_directories(${{PROJECT_SOURCE_DIR}})
+add_compile_options(-Werror -Wfloat-equal)
+foreach(name base broker client http raft security store wire wire_schema)
+  add_library(${{name}} INTERFACE)
+endforeach()
 include(FetchContent)
 FetchContent_Declare(strandlog GIT_REPOSITORY file://{repository} GIT_TAG main)
 FetchContent_MakeAvailable(strandlog)
@@ -36,13 +42,17 @@ def fetch_content_gives_the_client_alone():
         with open(os.path.join(source, "CMakeLists.txt"), "w") as file:
             file.write(PROJECT.format(repository=k.path("repository")))
         shutil.copy(os.path.join(c.ROOT, "examples/01_produce.cc"), source + "/produce.cc")
+        for header in ("base/result.h", "wire/frame.h"):
+            os.mkdir(os.path.join(source, os.path.dirname(header)))
+            with open(os.path.join(source, header), "w") as file:
+                file.write("#error this is the parent's header\n")
+        run("cmake", "-S", source, "-B", k.path("with-broker"), "-DSTRANDLOG_CLIENT_ONLY=OFF")
         run("cmake", "-G", "Ninja", "-S", source, "-B", build,
             "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON")
-        subprocess.run(["nice", "cmake", "--build", build, "-j2"], check=True,
-                       stdout=subprocess.DEVNULL)
+        subprocess.run(["cmake", "--build", build, "-j1"], check=True)
         built = {os.path.basename(path) for path in glob.glob(build + "/**/lib*.a", recursive=True)}
-        c.require(built == {"libbase.a", "libwire.a", "libwire_schema.a", "libsecurity.a", "libclient.a"},
-                  built)
+        parts = ("base", "wire", "wire_schema", "security", "client_core")
+        c.require(built == {f"libstrandlog_{part}.a" for part in parts}, built)
 
         k.on_cluster("topic", "create", "t")
         run(os.path.join(build, "produce"), k.servers, "t")

@@ -1,18 +1,19 @@
 # With STRANDLOG_FUZZ and clang: one libFuzzer binary per target, fuzz_<name>. Always: a unit test
 # that replays the corpora. make_fuzz_corpus writes the seeds anew when a format changes.
-if(NOT TARGET wire OR NOT TARGET store)
+if(NOT TARGET strandlog_wire OR NOT TARGET strandlog_store)
   return()
 endif()
 
 # What inputs are made of; not what is tested.
 add_library(fuzz_world STATIC damage.cc repairs.cc runs.cc sample_store.cc)
-target_link_libraries(fuzz_world PUBLIC strandlog_flags fake_disk store)
+target_link_libraries(fuzz_world PUBLIC strandlog_flags fake_disk strandlog_store)
 
 add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
   archive.cc queue_state.cc ${PROJECT_SOURCE_DIR}/broker/queue/delivery_state.cc)
-target_link_libraries(fuzz_entries PUBLIC strandlog_flags wire http_target kafka_codec store oauth stream_server bucket fuzz_world)
+target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
+    strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket fuzz_world)
 
 strandlog_test(fuzz_replay_test
   SOURCES replay_test.cc
@@ -22,7 +23,8 @@ target_compile_definitions(fuzz_replay_test PRIVATE
 
 if(TARGET wire_samples)
   add_executable(make_fuzz_corpus EXCLUDE_FROM_ALL make_corpus.cc seeds.cc)
-  target_link_libraries(make_fuzz_corpus PRIVATE strandlog_flags wire kafka_codec wire_samples archive fuzz_world)
+  target_link_libraries(make_fuzz_corpus PRIVATE strandlog_flags strandlog_wire strandlog_kafka_codec wire_samples
+    strandlog_archive fuzz_world)
 endif()
 
 if(STRANDLOG_FUZZ)
@@ -30,7 +32,8 @@ if(STRANDLOG_FUZZ)
     message(FATAL_ERROR "STRANDLOG_FUZZ needs clang++ (libFuzzer)")
   endif()
   # Coverage of our own code guides the fuzzer.
-  foreach(library base security wire http_target kafka_codec store oauth stream_server archive bucket fuzz_entries)
+  foreach(library strandlog_base strandlog_security strandlog_wire strandlog_http_target strandlog_kafka_codec
+    strandlog_store strandlog_oauth strandlog_stream_server strandlog_archive strandlog_bucket fuzz_entries)
     target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   # The first undefined operation ends a run, in whatever environment.
@@ -43,9 +46,7 @@ if(STRANDLOG_FUZZ)
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)
   endforeach()
 endif()
-if(STRANDLOG_SANITIZE)
-  target_compile_options(fuzz_entries PRIVATE ${STRANDLOG_COLD})
-else()
+if(NOT STRANDLOG_SANITIZE)
   target_compile_options(fuzz_entries PRIVATE ${STRANDLOG_TEST_CASES})
   target_compile_options(fuzz_world PRIVATE ${STRANDLOG_TEST_CASES})
 endif()

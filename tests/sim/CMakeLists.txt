@@ -1,6 +1,6 @@
 # Whole clusters in one thread; the shipping code over simulated seams.
 add_library(history STATIC history.cc history_figures.cc history_file.cc)
-target_link_libraries(history PUBLIC strandlog_flags client base)
+target_link_libraries(history PUBLIC strandlog_flags strandlog_client_core strandlog_base)
 
 add_library(sim STATIC
   aborts.cc
@@ -54,7 +54,8 @@ add_library(sim STATIC
   voters.cc
   watch.cc
   workload.cc)
-target_link_libraries(sim PUBLIC strandlog_flags history fake_disk strandlog_tools broker client store raft wire base)
+target_link_libraries(sim PUBLIC strandlog_flags history fake_disk strandlog_tools strandlog_broker
+    strandlog_client_core strandlog_store strandlog_raft strandlog_wire strandlog_base)
 target_link_libraries(sim PUBLIC fast_malloc)
 
 strandlog_test(history_test SOURCES history_test.cc DEPS history)
@@ -118,7 +119,6 @@ strandlog_test(sim_test
     story.cc  # last, because other files of its unity batch would shadow its constants
   DEPS sim)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
-strandlog_link_first(sim_test store raft wire base broker client fake_disk sim)
 set_tests_properties(sim_test PROPERTIES LABELS sim COST 800)
 # A hundred seeds from the number in seed_base, which stays as it is, so that a seed that fails is
 # fixed and not left behind. Sanitizers are about thirty times slower.

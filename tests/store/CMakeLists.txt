@@ -4,7 +4,7 @@ add_library(fake_disk STATIC
   fake_disk_lanes.cc
   fake_disk_power.cc
   sparse_bytes.cc)
-target_link_libraries(fake_disk PUBLIC strandlog_flags base)
+target_link_libraries(fake_disk PUBLIC strandlog_flags strandlog_base)
 
 strandlog_test(store_test
   SOURCES
@@ -41,10 +41,9 @@ strandlog_test(store_test
     compacted_prefix_test.cc
     transactions_test.cc
     store_scale_test.cc  # last, because other files of its unity batch would shadow its constants
-  DEPS fake_disk store base fast_malloc)
-strandlog_link_first(store_test store base fake_disk)
+  DEPS fake_disk strandlog_store strandlog_base fast_malloc)
 target_compile_options(store_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
 target_compile_definitions(store_test PRIVATE
   STRANDLOG_STORE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
-strandlog_test(archive_test SOURCES archive_test.cc bucket_test.cc remote_log_test.cc DEPS bucket)
+strandlog_test(archive_test SOURCES archive_test.cc bucket_test.cc remote_log_test.cc DEPS strandlog_bucket)

@@ -1,6 +1,6 @@
 add_library(wire_samples STATIC samples.cc)
 target_include_directories(wire_samples PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(wire_samples PUBLIC wire)
+target_link_libraries(wire_samples PUBLIC strandlog_wire)
 
 strandlog_test(wire_test
   SOURCES
@@ -13,7 +13,7 @@ strandlog_test(wire_test
     protocol_test.cc
     key_set_test.cc
     principal_rules_test.cc
-  DEPS wire http_target oauth stream_server wire_samples)
+  DEPS strandlog_wire strandlog_http_target strandlog_oauth strandlog_stream_server wire_samples)
 target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Real sockets and real time, on loopback only.
@@ -25,7 +25,7 @@ strandlog_test(wire_transport_test
     poller_test.cc
     stream_server_test.cc
     zmq_transport_test.cc
-  DEPS wire stream_server)
+  DEPS strandlog_wire strandlog_stream_server)
 
-strandlog_test(kafka_codec_test SOURCES kafka_codec_test.cc DEPS kafka_codec)
+strandlog_test(kafka_codec_test SOURCES kafka_codec_test.cc DEPS strandlog_kafka_codec)
 target_compile_options(wire_samples PRIVATE ${STRANDLOG_TEST_CASES})

@@ -7,7 +7,5 @@ add_custom_command(
   DEPENDS generate.py protocol.txt)
 strandlog_library(kafka_codec
   SOURCES reader.cc writer.cc ${generated}/messages.cc ${generated}/messages.h
-  DEPS base)
-target_include_directories(kafka_codec PUBLIC ${PROJECT_BINARY_DIR}/generated)
-# Records pass through as views, so even Produce and Fetch spend little time here.
-target_compile_options(kafka_codec PRIVATE ${STRANDLOG_COLD} ${STRANDLOG_NO_CLEANUPS})
+  DEPS strandlog_base)
+target_include_directories(strandlog_kafka_codec PUBLIC ${PROJECT_BINARY_DIR}/generated)
