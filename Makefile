@@ -72,7 +72,7 @@ marks: build-mutants
 	build-mutants/strandlog-sim run --marks --jobs $$(nproc) --seeds 1..200
 
 mutants: build-mutants
-	build-mutants/sim_test --gtest_filter='Damage.*:Identity.*:Coordinator.*:Clocks.*:Copies.*:FeatureLevels.*:Balance.*:Access.*:Bank.*:Space.*:Compaction.*:Configs.*:Undelete.*:Queue.*:Backup.*:Tiering.*:HealthTruth.*:Ageing.*'
+	build-mutants/sim_test
 	python3 tests/sim/shrink_test.py build-mutants/strandlog-sim
 	build-mutants/strandlog-sim mutants --jobs $$(nproc) --seeds 1..5000
 

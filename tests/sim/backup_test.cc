@@ -26,7 +26,11 @@ std::vector<std::string> bank_is_backed_up_through_faults() {
   return story.restore_all();
 }
 
-TEST(Backup, EveryRestorePointHasWholeTransactions) { tell(bank_is_backed_up_through_faults); }
+TEST(Backup, EveryRestorePointHasWholeTransactions) {
+  tell(bank_is_backed_up_through_faults,
+       {Mutant::kFailedUploadCounts, Mutant::kRestoreTrustsDownloads,
+        Mutant::kRestoreLeavesTransactionsOpen});
+}
 
 // On a slow network, the steps of a restore point take as long as a transaction.
 std::vector<std::string> restore_points_overlap_commits() {
@@ -41,19 +45,6 @@ std::vector<std::string> restore_points_overlap_commits() {
 TEST(Backup, CommitsWaitForARestorePoint) {
   tell(restore_points_overlap_commits, Mutant::kBackupHoldsNoCommits);
 }
-
-// Without mutants these would only repeat the first test.
-#ifdef STRANDLOG_MUTANTS
-TEST(Backup, FailedUploadsAreRepeated) {
-  tell(bank_is_backed_up_through_faults, Mutant::kFailedUploadCounts);
-}
-TEST(Backup, DownloadsAreChecked) {
-  tell(bank_is_backed_up_through_faults, Mutant::kRestoreTrustsDownloads);
-}
-TEST(Backup, OpenTransactionsAreAborted) {
-  tell(bank_is_backed_up_through_faults, Mutant::kRestoreLeavesTransactionsOpen);
-}
-#endif
 
 std::vector<std::string> old_objects_expire(bool has_conditions) {
   SimCluster::Options options = with_backups(kNoBackupDueMs, 5000);

@@ -29,29 +29,12 @@ std::vector<std::string> bank_lives_through_faults() {
   return story.end();
 }
 
-TEST(Bank, AbortedRecordsAreNeverRead) {
-  tell(bank_lives_through_faults, Mutant::kAbortedNotListed);
+TEST(Bank, TransactionsAndCompactionHoldThroughFaults) {
+  tell(bank_lives_through_faults,
+       {Mutant::kAbortedNotListed, Mutant::kStableEndIgnoresOpen, Mutant::kFencingKeepsEpoch,
+        Mutant::kAbortCommitsOffsets, Mutant::kCompactionKeepsAborted,
+        Mutant::kCompactionKeepsFirst, Mutant::kPrefixNotCheckpointed});
 }
-
-// Without mutants these would only repeat the test above.
-#ifdef STRANDLOG_MUTANTS
-TEST(Bank, ReadersStopAtAnOpenTransaction) {
-  tell(bank_lives_through_faults, Mutant::kStableEndIgnoresOpen);
-}
-TEST(Bank, AZombieIsFenced) { tell(bank_lives_through_faults, Mutant::kFencingKeepsEpoch); }
-TEST(Bank, OffsetsFollowTheirTransaction) {
-  tell(bank_lives_through_faults, Mutant::kAbortCommitsOffsets);
-}
-TEST(Bank, CompactionDropsAbortedRecords) {
-  tell(bank_lives_through_faults, Mutant::kCompactionKeepsAborted);
-}
-TEST(Bank, TheLastValueOfEachKeySurvives) {
-  tell(bank_lives_through_faults, Mutant::kCompactionKeepsFirst);
-}
-TEST(Bank, ThePrefixOutlivesRestarts) {
-  tell(bank_lives_through_faults, Mutant::kPrefixNotCheckpointed);
-}
-#endif
 
 // In the pipeline, the producer's next marker would hide a lost one.
 std::vector<std::string> a_commit_while_its_partition_is_down() {

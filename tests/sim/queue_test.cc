@@ -31,17 +31,9 @@ std::vector<std::string> queue_lives_through_faults() {
 }
 
 TEST(Queue, KeysStayInOrderThroughFaults) {
-  tell(queue_lives_through_faults, Mutant::kQueueIgnoresKeys);
+  tell(queue_lives_through_faults,
+       {Mutant::kQueueIgnoresKeys, Mutant::kQueueDeliversAborted, Mutant::kQueueSkipsChanges});
 }
-
-#ifdef STRANDLOG_MUTANTS
-TEST(Queue, AbortedJobsAreSkipped) {
-  tell(queue_lives_through_faults, Mutant::kQueueDeliversAborted);
-}
-TEST(Queue, ANewLeaderLoadsAllChanges) {
-  tell(queue_lives_through_faults, Mutant::kQueueSkipsChanges);
-}
-#endif
 
 /// A queue on the story's topic, with 60 jobs in partition 0.
 struct QueueStory : Story {

@@ -260,19 +260,28 @@ std::vector<std::string> Story::end(bool whole) {
 }
 
 void tell(const std::function<std::vector<std::string>()>& story, Mutant noticed) {
+  tell(story, {noticed});
+}
+
+void tell(const std::function<std::vector<std::string>()>& story,
+          std::initializer_list<Mutant> mutants) {
   auto violations = story();
   EXPECT_TRUE(violations.empty()) << lines(violations);
 #ifdef STRANDLOG_MUTANTS
-  if (noticed == Mutant::kNone) return;
-  active_mutant = noticed;
-  violations = story();
-  active_mutant = Mutant::kNone;
-  const auto& all = all_mutants();
-  auto row = std::find_if(all.begin(), all.end(), [&](auto& one) { return one.mutant == noticed; });
-  EXPECT_TRUE(row->finding_in(violations)) << "the mutant is not noticed as it must be";
-  std::printf("noticed by:%s\n", lines(violations).c_str());
+  for (const Mutant noticed : mutants) {
+    if (noticed == Mutant::kNone) continue;
+    active_mutant = noticed;
+    violations = story();
+    active_mutant = Mutant::kNone;
+    const auto& all = all_mutants();
+    auto row =
+        std::find_if(all.begin(), all.end(), [&](auto& one) { return one.mutant == noticed; });
+    EXPECT_TRUE(row->finding_in(violations))
+        << "mutant " << static_cast<int>(noticed) << " is not noticed as it must be";
+    std::printf("noticed by:%s\n", lines(violations).c_str());
+  }
 #else
-  (void)noticed;
+  (void)mutants;
 #endif
 }
 

@@ -89,5 +89,8 @@ class Story {
 /// Expects that a story ends well; in a build with mutants also that it notices this one, by a
 /// checker that the list of mutants names.
 void tell(const std::function<std::vector<std::string>()>& story, Mutant noticed = Mutant::kNone);
+/// Runs the story once without a mutant, and once with each of these.
+void tell(const std::function<std::vector<std::string>()>& story,
+          std::initializer_list<Mutant> mutants);
 
 }  // namespace strandlog::sim
