@@ -108,7 +108,7 @@ def foreign_directories():
         if os.getuid() == 0:
             d.refused("another owner", 6, "denied", lambda: os.chown(d.copy, 65534, 65534))
         else:
-            print("   another owner: skipped, needs root", flush=True)
+            print("   skipped: another owner needs root", flush=True)
         d.refused("another broker's", 6, "wrong-identity", lambda: None, broker="2")
         d.refused("a flipped bit in both identities", 8, "corruption",
                   both(lambda path: replace_bytes(path, flip)))

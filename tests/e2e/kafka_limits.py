@@ -75,7 +75,7 @@ def pipelined_produces_share_flushes_and_keep_their_order():
 
 def producers_wait_for_slow_followers():
     """With acks=1 the leader runs ahead of its followers by more than a partition may hold."""
-    with c.Cluster(slow_disk=True) as k:
+    with c.Cluster(slow_disk=True, settings={"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
         leader = c.wait_for("a leader", lambda: k.leader("t"), quietly=True)
         k.env["SLOW_DISK_FILE"] = k.path("slow_followers")
@@ -83,8 +83,12 @@ def producers_wait_for_slow_followers():
             k.dev("stop", follower)
             k.dev("start", follower)
             c.wait_for("it is in sync", lambda f=follower: k.in_sync("t", f), quietly=True)
-        if k.leader("t") != leader:
-            raise c.Skipped("leadership has moved")
+
+        def leads_again():
+            k.on_cluster("partition", "transfer-leader", "t/0", "--to", str(leader), code=None)
+            return k.leader("t") == leader
+
+        c.wait_for("the broker with the fast disk leads", leads_again, quietly=True)
         with open(k.path("slow_followers"), "w", encoding="ascii") as file:
             file.write("300")
         requests = kafka_wire.produce("t", batch(b"x" * 900_000), acks=1) * 60

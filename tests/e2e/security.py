@@ -355,8 +355,7 @@ def lone_broker(host="127.0.0.1"):
 
 def a_host_rule_holds_on_a_dual_stack_listener():
     if not os.path.exists("/proc/net/if_inet6"):
-        print("   skipped: this machine has no IPv6", flush=True)
-        return
+        raise c.Skipped("this machine has no IPv6")
     with lone_broker("[::ffff:127.0.0.1]") as k:
         key = secure.create_user(k, "bob", "describe --topic t")
 

@@ -90,10 +90,13 @@ TEST(PosixDisk, NamesVerbPathPositionAndErrnoOfAFailure) {
 
 TEST(PosixDisk, SaysThatAFullDeviceIsFull) {
   TempDirectory directory;
-  auto passed_or_skipped = [](int status) {
-    return WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 77);
+  bool skipped = false;
+  auto passed_or_skipped = [&](int status) {
+    skipped = WIFEXITED(status) && WEXITSTATUS(status) == 77;
+    return skipped || (WIFEXITED(status) && WEXITSTATUS(status) == 0);
   };
   EXPECT_EXIT(fill_a_small_file_system(directory.path()), passed_or_skipped, "");
+  if (skipped) GTEST_SKIP() << "cannot mount a file system";
 }
 
 TEST(PosixDisk, FollowsNoSymbolicLink) {

@@ -53,6 +53,10 @@ class CheckRelease(unittest.TestCase):
         self.assertEqual(len({n for first, last in ranges for n in range(int(first), int(last) + 1)}), 5000)
         self.assertEqual(self.calls(), [])
 
+    def test_skips_are_forbidden(self):
+        self.write("build/test.sh", "[[ -z $STRANDLOG_FORBID_SKIPS ]]")
+        self.calls("test", code=1)
+
     def test_a_failed_check_repeats_with_its_seed(self):
         fault = self.write("build/soak.sh", "exit 1")
         soak = [call for call in self.calls(code=1) if call.startswith("soak")]
