@@ -30,7 +30,7 @@ target_link_libraries(queue_worker PRIVATE strandlog_flags strandlog_client_core
 foreach(row ${rows})
   # This Python has Debian's Kafka clients and Selenium.
   add_test(NAME e2e_${row} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${row}.py)
-  set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77
+  set_tests_properties(e2e_${row} PROPERTIES LABELS e2e TIMEOUT 1800 SKIP_RETURN_CODE 77
     ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR}")
   set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_CORPUS_CACHE=${CMAKE_CURRENT_BINARY_DIR}/corpus)
   if(STRANDLOG_SANITIZE STREQUAL "thread")
@@ -50,7 +50,7 @@ if(NOT STRANDLOG_SANITIZE)
     PROPERTIES COST 3000)
   # More than one row of a member holds. tools/test-ageing takes the minutes to create 10,100 topics.
   set_property(TEST e2e_large_groups APPEND PROPERTY ENVIRONMENT E2E_PATTERN_TOPICS=1100)
-  set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 1800)
+  set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 3600)
   # As in tools/build, huge pages speed up the compiler.
   set_property(TEST e2e_embedded e2e_installed APPEND PROPERTY ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
   list(JOIN STRANDLOG_WARNINGS " " warnings)

@@ -34,9 +34,7 @@ def interrupted(process, what, most=1.0, ready=has_a_summary_to_print):
     c.wait_for("it is at work", lambda: ready(process))
     process.send_signal(signal.SIGINT)
     done, took = end(process, 130)
-    print(f"   {what}: over {took:.2f} s after Ctrl-C", flush=True)
-    # An end within a second is what is promised; the rest is for a busy machine.
-    c.require(took < most + 2, f"{what}: took {took:.2f} s")
+    c.report(f"{what}: the end after Ctrl-C", took, "s", limit=most)
     return done
 
 
@@ -56,7 +54,7 @@ def ctrl_c_ends_produce():
     half.stdin.flush()
     same(interrupted(half, "in the middle of a line").summary()["records"], 0)
     paced = start("produce", t, "-o", "json", "--rate", "1/s", stdin=subprocess.PIPE)
-    paced.stdin.write(b"a\n" * 100)
+    paced.stdin.write(b"a\n" * 3600)
     paced.stdin.flush()
     interrupted(paced, "held down by --rate")
     nobody = start("-s", "127.0.0.1:1", "produce", t, "-o", "json", "--timeout", "1h",

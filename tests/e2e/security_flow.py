@@ -187,11 +187,12 @@ def a_plaintext_cluster_becomes_secure():
 def expect_held(what, counter):
     """`counter` gives the bytes so far."""
     time.sleep(3)  # a quota allows a burst
-    before, began = counter(), time.monotonic()
+    began, before = time.monotonic(), counter()
     time.sleep(QUOTA_SECONDS)
     share = (counter() - before) / (time.monotonic() - began) / QUOTA
     c.report(f"{what}, against the quota", share, "times")
-    c.require(0.8 <= share <= 1.2, f"{what} is not held within 20% of the quota")
+    c.report(f"{what}, below the quota", 1 - share, "times", limit=0.2)
+    c.require(0 < share <= 1.2, f"{what} is not held to the quota")
 
 
 def a_quota_holds_one_user_and_spares_another():

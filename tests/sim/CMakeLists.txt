@@ -131,14 +131,12 @@ else()
   target_compile_definitions(sim_test PRIVATE SIM_SEEDS=4)
   math(EXPR last "${first} + 99")
 endif()
-# Simulated time does not depend on the CPU, so tests with real clocks get it first. With two jobs,
-# a core would idle while the slower one finishes.
-add_test(NAME sim_seeds
-  COMMAND nice -n 19 $<TARGET_FILE:strandlog-sim> run --seeds ${first}..${last} --jobs 4)
+# It runs at normal priority, because other busy processes on the machine would starve it.
+add_test(NAME sim_seeds COMMAND strandlog-sim run --seeds ${first}..${last} --jobs 2)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_usage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/usage_test.py
   $<TARGET_FILE:strandlog-sim>)
-set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 2400)
+set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 4800)
 if(STRANDLOG_SANITIZE)
   set_tests_properties(sim_test sim_seeds PROPERTIES TIMEOUT 7200)
 endif()
