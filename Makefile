@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := all
 .PHONY: all setup test demo test-asan test-tsan format tidy lint accept bench fuzz sim chaos \
   upgrade-test test-arm64 test-compat test-deploy \
-  build-mutants marks mutants install packages test-packages clean
+  build-mutants marks mutants install dist packages test-packages clean
 
 all:
 	tools/build release strandlog strandlogd
@@ -15,12 +15,16 @@ PREFIX ?= /usr/local
 install: installable
 	cmake --install build --prefix $(PREFIX)
 
-# Debian packages of the same, in build/packages.
+# A relocatable tarball of the programs, in build/dist.
+dist:
+	tools/dist
+
+# Debian packages of what `install` installs, in build/packages.
 packages: installable
 	tools/setup --packages
 	cd build && cpack
 
-# They are installed on a bare Debian 12, as root.
+# They are installed on a bare Debian of this release, as root.
 test-packages: packages
 	tests/packages/run
 
@@ -78,4 +82,4 @@ mutants: build-mutants
 
 clean:
 	rm -rf build build-dev build-tsan build-fuzz build-mutants build-alone build-lint \
-	  build-upgrade build-arm64
+	  build-upgrade build-arm64 build-guest build-clang
