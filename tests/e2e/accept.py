@@ -21,7 +21,8 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SCRIPTS = ("one_broker", "three_brokers", "group_flow", "groups", "operations", "retention", "recovery",
-           "returning", "resources", "hostile", "network", "disk_faults", "failover", "scale", "request_costs")
+           "returning", "resources", "hostile", "network", "disk_faults", "failover", "scale", "request_costs",
+           "command", "security_flow")
 FULL_SIZE = {"E2E_MEGABYTES": "500", "E2E_SECONDS": "60", "E2E_PARTITIONS": "50000"}
 NEEDED_BYTES = 8 << 30
 
