@@ -283,7 +283,7 @@ class Planner {
     for (const auto& [id, broker] : catalog_.brokers()) {
       const auto& all = partition.replicas;
       bool has_one = std::any_of(all.begin(), all.end(),
-                                 [id = id](const auto& replica) { return replica.broker == id; });
+                                 [on = id](const auto& replica) { return replica.broker == on; });
       bool takes_some = alive(id) && broker.wanted == wire::Wanted::kActive && view_.has_room(id);
       // A copy that there never was is not refused for what the others have.
       bool takes_more = is_short(catalog_, where) ||

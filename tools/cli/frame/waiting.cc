@@ -21,11 +21,11 @@ OptionTable waiting_options(const std::string& help) {
 Result<void> wait_until_done(const Invocation& invocation,
                              const std::function<Result<Step>()>& look,
                              const std::string& afterwards) {
-  using Clock = std::chrono::steady_clock;
+  using std::chrono::steady_clock;
   constexpr std::chrono::milliseconds kBetween{200};
   const auto patience = invocation.values.duration("wait-timeout");
   std::string words, trouble;
-  for (auto progress = Clock::now(); Clock::now() < progress + patience;) {
+  for (auto progress = steady_clock::now(); steady_clock::now() < progress + patience;) {
     const auto step = look();
     if (!step.ok() && exit_of(step.error().code) != Exit::kUnreachable) return step.error();
     if (step.ok() && step->done) return {};
@@ -33,7 +33,7 @@ Result<void> wait_until_done(const Invocation& invocation,
     trouble = step.ok() ? "" : step.error().text;
     if (step.ok() && step->words != words) {
       words = step->words;
-      progress = Clock::now();
+      progress = steady_clock::now();
       invocation.note(words);
     }
     std::this_thread::sleep_for(kBetween);
