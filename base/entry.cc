@@ -150,6 +150,16 @@ Result<EntryView> decode_entry(ByteView run, const GroupId& group) {
   return EntryView{header, body, run.first(kEntryHeaderBytes + header.body_bytes)};
 }
 
+EntryContent classify(const EntryHeader& header, ByteView body) {
+  if (header.kind == EntryKind::kData) return EntryContent::kRecords;
+  if (header.kind == EntryKind::kCompacted) return EntryContent::kCompactedRecords;
+  if (header.record_count == 0) return EntryContent::kNothing;
+  if (header.kind == EntryKind::kMarker) return EntryContent::kTransactionMarker;
+  if (header.kind == EntryKind::kGroups) return EntryContent::kGroupOffsets;
+  if (header.kind != EntryKind::kLossMarker) return EntryContent::kUnknown;
+  return text_of(body) == kRestoreSeal ? EntryContent::kSkippedOffsets : EntryContent::kLostOffsets;
+}
+
 Result<void> check_kind_is_known(const EntryHeader& header) {
   switch (header.kind) {
     case EntryKind::kData:

@@ -67,6 +67,19 @@ struct EntryHeader {
   bool operator==(const EntryHeader&) const = default;
 };
 
+/// What an entry is to a reader of records.
+enum class EntryContent : uint8_t {
+  kRecords,
+  kCompactedRecords,  ///< their offsets are in the batch's header, not in the entry's
+  kTransactionMarker,
+  kGroupOffsets,
+  kLostOffsets,     ///< they may have held records
+  kSkippedOffsets,  ///< a restore seal: no record is missing
+  kNothing,         ///< it takes no offsets
+  kUnknown,         ///< it takes offsets, and this build cannot read it
+};
+EntryContent classify(const EntryHeader& header, ByteView body);
+
 constexpr size_t kEntryHeaderBytes = 64;
 
 /// kUnsupported for a kind that this build does not know, unless the entry is skippable.

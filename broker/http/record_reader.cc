@@ -100,7 +100,8 @@ const char* RecordReader::transaction_of(const EntryView& entry) const {
 }
 
 void RecordReader::visit_entry(const EntryView& entry) {
-  if (entry.header.kind == EntryKind::kCompacted) {
+  const EntryContent content = classify(entry.header, entry.body);
+  if (content == EntryContent::kCompactedRecords) {
     if (const auto batch = decode_batch_header(entry.body); batch.ok())
       visit_batch(entry.body,
                   batch->base_offset.plus(static_cast<uint64_t>(batch->last_offset_delta) + 1));
@@ -108,15 +109,14 @@ void RecordReader::visit_entry(const EntryView& entry) {
   }
   const Offset end = entry.header.next_offset();
   if (end <= next_) return;
-  if (entry.header.kind == EntryKind::kData)
-    return visit_batch(entry.body, end, transaction_of(entry));
-  if (entry.header.kind == EntryKind::kLossMarker && text_of(entry.body) == kRestoreSeal) {
+  if (content == EntryContent::kRecords) return visit_batch(entry.body, end, transaction_of(entry));
+  if (content == EntryContent::kSkippedOffsets) {
     if (const uint64_t begin = entry.header.base_offset.value; begin <= from_.value)
       before_jump_ = Offset{begin - std::min(begin, end.value - from_.value)};
     next_ = end;
     return;
   }
-  if (entry.header.kind != EntryKind::kMarker)
+  if (content != EntryContent::kTransactionMarker)
     return skip_to(end, "error", "these records were lost in a forced recovery");
   const auto marker = store::Marker::decode(entry.body);
   skip_to(end, "marker", marker && marker->commits ? "commit" : "abort");

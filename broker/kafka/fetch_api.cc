@@ -35,17 +35,26 @@ bool append_batches(Backend& backend, const Bytes& run, const GroupId& group,
     const auto header = decode_entry_header(run.view().subspan(at), group);
     if (!header.ok()) return false;  // the partition was created again during the fetch
     at += kEntryHeaderBytes;
-    if (header->kind == EntryKind::kData || header->kind == EntryKind::kMarker ||
-        header->kind == EntryKind::kCompacted) {
-      records.pieces.push_back(run.slice(at, header->body_bytes));
-    } else if (header->record_count > 0 && header->kind == EntryKind::kGroups) {
-      records.pieces.push_back(Bytes::take(
-          offset_records(backend.catalog(), *header, run.view().subspan(at, header->body_bytes))));
-    } else if (header->kind == EntryKind::kLossMarker && header->body_bytes > 0) {  // kRestoreSeal
-      records.pieces.push_back(Bytes::take(
-          empty_batch(header->base_offset, static_cast<int32_t>(header->record_count))));
-    } else if (header->record_count > 0) {
-      skip_lost(backend.metrics(), header->base_offset, header->next_offset(), records);
+    const ByteView body = run.view().subspan(at, header->body_bytes);
+    switch (classify(*header, body)) {
+      case EntryContent::kRecords:
+      case EntryContent::kCompactedRecords:
+      case EntryContent::kTransactionMarker:
+        records.pieces.push_back(run.slice(at, body.size()));
+        break;
+      case EntryContent::kGroupOffsets:
+        records.pieces.push_back(Bytes::take(offset_records(backend.catalog(), *header, body)));
+        break;
+      case EntryContent::kSkippedOffsets:
+        records.pieces.push_back(Bytes::take(
+            empty_batch(header->base_offset, static_cast<int32_t>(header->record_count))));
+        break;
+      case EntryContent::kLostOffsets:
+      case EntryContent::kUnknown:
+        skip_lost(backend.metrics(), header->base_offset, header->next_offset(), records);
+        break;
+      case EntryContent::kNothing:
+        break;
     }
     at += header->body_bytes;
   }

@@ -62,12 +62,13 @@ RecordChunk::RecordChunk(const Input& input) : begin_(input.from), end_(input.fr
     for_each_entry({piece}, input.group, [&](const EntryView& entry) {
       if (memory_bytes() >= kMaxChunkBytes) return false;
       const EntryHeader& header = entry.header;
-      if (header.kind == EntryKind::kData || header.kind == EntryKind::kCompacted) {
+      const EntryContent content = classify(header, entry.body);
+      if (content == EntryContent::kRecords || content == EntryContent::kCompactedRecords) {
         add_batch(input, header, Bytes(piece.owner(), entry.body));
-      } else if (header.record_count > 0) {
+      } else if (content != EntryContent::kNothing) {
         end_ = std::max(end_, header.next_offset());
       }
-      has_loss_ |= header.kind == EntryKind::kLossMarker && text_of(entry.body) != kRestoreSeal;
+      has_loss_ |= content == EntryContent::kLostOffsets;
       return true;
     });
   }

@@ -100,7 +100,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
                                                        std::to_string(position)),
         position, out);
   }
-  if (header->kind == EntryKind::kLossMarker && text_of(body) == kRestoreSeal) {
+  const EntryContent content = classify(*header, body);
+  if (content == EntryContent::kSkippedOffsets) {
     if (position > begin) {
       gap(begin, end,
           public_error(strandlog::Code::kLost, "a restore from a backup has skipped these offsets"),
@@ -109,7 +110,7 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
     position = end;
     return;
   }
-  if (header->kind == EntryKind::kLossMarker) {
+  if (content == EntryContent::kLostOffsets) {
     gap(position, end,
         public_error(strandlog::Code::kLost,
                      "a majority of this partition's replicas was lost, and with them any records "
@@ -118,7 +119,7 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         position, out);
     return;
   }
-  if (header->kind == EntryKind::kMarker || header->kind == EntryKind::kGroups ||
+  if (content == EntryContent::kTransactionMarker || content == EntryContent::kGroupOffsets ||
       is_aborted(*header, body)) {
     position = end;
     return;

@@ -213,5 +213,23 @@ TEST(EntryChain, SpreadsAOneBitChangeOverTheWord) {
   }
 }
 
+TEST(Entry, IsClassifiedByKindOffsetsAndBody) {
+  const auto content = [](EntryKind kind, uint32_t offsets, std::string_view body = "") {
+    EntryHeader header;
+    header.kind = kind;
+    header.record_count = offsets;
+    return classify(header, view_of(body));
+  };
+  EXPECT_EQ(content(EntryKind::kData, 1, "R"), EntryContent::kRecords);
+  EXPECT_EQ(content(EntryKind::kCompacted, 0), EntryContent::kCompactedRecords);
+  EXPECT_EQ(content(EntryKind::kMarker, 1), EntryContent::kTransactionMarker);
+  EXPECT_EQ(content(EntryKind::kGroups, 2), EntryContent::kGroupOffsets);
+  EXPECT_EQ(content(EntryKind::kGroups, 0), EntryContent::kNothing);
+  EXPECT_EQ(content(EntryKind::kLossMarker, 5), EntryContent::kLostOffsets);
+  EXPECT_EQ(content(EntryKind::kLossMarker, 5, "X"), EntryContent::kLostOffsets);
+  EXPECT_EQ(content(EntryKind::kLossMarker, 5, "R"), EntryContent::kSkippedOffsets);
+  EXPECT_EQ(content(EntryKind{200}, 1), EntryContent::kUnknown);
+}
+
 }  // namespace
 }  // namespace strandlog
