@@ -17,7 +17,7 @@ strandlog_library(base SHAREABLE
     record_batch.cc
     system_env.cc
     text_file.cc
-    system/usable_cores.cc
+    usable_cores.cc
   DEPS Threads::Threads
   PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::STRANDLOG_LZ4 PkgConfig::STRANDLOG_ZSTD ZLIB::ZLIB Snappy::snappy
     Boost::program_options)

@@ -16,23 +16,20 @@ strandlog_library(broker
     api/topic_configs.cc
     api/scan_queue.cc
     api/transaction_gate.cc
+    api/backups.cc
     backup/archive_claim.cc
     backup/archive_pins.cc
     backup/archive_repair.cc
     backup/archive_sweep.cc
     backup/backup_context.cc
     backup/backup_controller.cc
-    backup/backups.cc
     backup/catalog_point.cc
     backup/leader_steps.cc
     backup/log_replay.cc
     backup/partition_restores.cc
     backup/point_writer.cc
     backup/remote_objects.cc
-    backup/remote_scrub.cc
     backup/restorer.cc
-    backup/tier_step.cc
-    backup/tiering.cc
     backup/uploader.cc
     balance/cluster_load.cc
     balance/leader_plan.cc
@@ -150,6 +147,8 @@ strandlog_library(broker
     kafka/topic_ids.cc
     kafka/topics.cc
     kafka/transactions_api.cc
+    log/remote_cache.cc
+    log/remote_reader.cc
     partition/fence.cc
     partition/fetch.cc
     partition/list_offsets.cc
@@ -157,8 +156,6 @@ strandlog_library(broker
     partition/produce_in_sync.cc
     partition/produce_transactions.cc
     partition/record_counts.cc
-    partition/remote_cache.cc
-    partition/remote_reader.cc
     partition/retention.cc
     partition/time_index.cc
     partition/time_lookups.cc
@@ -193,6 +190,9 @@ strandlog_library(broker
     security/quotas.cc
     space/room.cc
     space/space_account.cc
+    tiering/remote_scrub.cc
+    tiering/tier_step.cc
+    tiering/tiering.cc
     view/log_shortener.cc
     view/partition_locator.cc
     view/peer_health.cc

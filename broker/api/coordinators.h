@@ -1,8 +1,8 @@
 // Coordinators: the parts that keep their state in the logs of __groups.
 #pragma once
 
+#include "broker/api/backups.h"
 #include "broker/api/transaction_gate.h"
-#include "broker/backup/backups.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/offset_sweeper.h"
 #include "broker/coordinator/queue_coordinator.h"

@@ -3,11 +3,11 @@
 
 #include "broker/api/append_queue.h"
 #include "broker/compaction/compactor.h"
+#include "broker/log/remote_reader.h"
 #include "broker/partition/fetch.h"
 #include "broker/partition/list_offsets.h"
 #include "broker/partition/produce.h"
 #include "broker/partition/record_counts.h"
-#include "broker/partition/remote_reader.h"
 #include "broker/partition/retention.h"
 #include "broker/partition/time_lookups.h"
 #include "broker/queue/queues.h"

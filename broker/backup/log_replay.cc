@@ -4,8 +4,8 @@
 #include "base/endian.h"
 #include "base/mutant.h"
 #include "broker/catalog/queue_registry.h"
+#include "broker/log/offset_jump.h"
 #include "broker/queue/delivery_state.h"
-#include "broker/view/offset_jump.h"
 
 namespace strandlog::broker {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "base/option_types.h"
 #include "base/printable.h"
-#include "base/system/usable_cores.h"
+#include "base/usable_cores.h"
 #include "broker/common/address.h"
 #include "broker/common/broker_settings.h"
 #include "broker/common/memory_budget.h"

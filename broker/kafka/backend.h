@@ -15,11 +15,11 @@
 #include "broker/common/config.h"
 #include "broker/common/internal_client.h"
 #include "broker/common/kafka_errors.h"
+#include "broker/common/scheduler.h"
 #include "broker/common/task.h"
 #include "broker/common/turn.h"
 #include "broker/kafka/fetch_session.h"
 #include "broker/kafka/late_requests.h"
-#include "broker/kafka/scheduler.h"
 #include "broker/kafka/share_sessions.h"
 
 namespace strandlog::broker {

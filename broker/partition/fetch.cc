@@ -5,9 +5,9 @@
 
 #include "base/mutant.h"
 #include "broker/common/counters.h"
-#include "broker/partition/remote_reader.h"
+#include "broker/log/offset_jump.h"
+#include "broker/log/remote_reader.h"
 #include "broker/replication/entry_runs.h"
-#include "broker/view/offset_jump.h"
 
 namespace strandlog::broker {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "broker/partition/remote_reader.h"
+#include "broker/log/remote_reader.h"
 
 namespace strandlog::broker {
 namespace {

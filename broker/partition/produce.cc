@@ -9,7 +9,7 @@
 #include "broker/common/counters.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
-#include "broker/view/offset_jump.h"
+#include "broker/log/offset_jump.h"
 #include "store/terms.h"
 
 namespace strandlog::broker {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/record_batch.h"
-#include "broker/partition/remote_reader.h"
+#include "broker/log/remote_reader.h"
 
 namespace strandlog::broker {
 namespace {

@@ -1,5 +1,5 @@
 // CPU quotas of control groups.
-#include "base/system/usable_cores.h"
+#include "base/usable_cores.h"
 
 #include <gtest/gtest.h>
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/common/scheduler.h"
 #include "broker/common/task.h"
-#include "broker/kafka/scheduler.h"
 #include "tests/sim/streams.h"
 #include "wire/kafka/codec.h"
 

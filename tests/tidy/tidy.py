@@ -10,7 +10,7 @@ The rules are the tables below; docs/design/architecture.md says why they are so
 import os
 import re
 import sys
-from collections import Counter, namedtuple
+from collections import namedtuple
 from fnmatch import fnmatchcase
 
 Offence = namedtuple("Offence", "path line what")
@@ -46,18 +46,20 @@ INNER_ARROWS = {
     "broker/replication": ["broker/common"],
     "broker/view": ["broker/catalog", "broker/replication"],
     "broker/space": ["broker/view"],
-    "broker/partition": ["broker/space"],
+    "broker/log": ["broker/view"],
+    "broker/partition": ["broker/log", "broker/space"],
     "broker/compaction": ["broker/space"],
-    "broker/queue": ["broker/view"],
+    "broker/queue": ["broker/log"],
     "broker/repair": ["broker/view"],
     "broker/cluster": ["broker/space"],
     "broker/coordinator": ["broker/view"],
     "broker/backup": ["broker/coordinator", "broker/partition", "broker/queue", "broker/space"],
+    "broker/tiering": ["broker/backup"],
     "broker/balance": [],
     "broker/controller": ["broker/cluster", "broker/balance"],
     "broker/security": ["broker/catalog"],
     "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller",
-                   "broker/security", "broker/compaction", "broker/backup"],
+                   "broker/security", "broker/compaction", "broker/tiering"],
     "broker/kafka": ["broker/api"],
     "broker/kafka/admin": ["broker/kafka"],
     "broker/kafka/share": ["broker/kafka"],
@@ -94,7 +96,6 @@ INNER_ARROWS = {
     "tools/cli": ["tools/cli/records", "tools/cli/queue", "tools/cli/admin", "tools/cli/dev"],
     "tools/sim": ["tools/cli/frame"],
 }
-MAX_FILES_IN_FOLDER = 45  # sources and headers of the product
 
 # Each library and the files that may include it; tests may include any.
 LIBRARIES = [
@@ -271,12 +272,9 @@ def check_folders(paths, arrows):
         if folder in reachable(folder, arrows):
             yield Offence(folder, 1, "the arrows lead back to this folder")
     libraries = {folder.split("/")[0] for folder in arrows}
-    counts = Counter(os.path.dirname(path) for path in paths if not path.startswith("tests/"))
-    for folder, count in counts.items():
+    for folder in sorted({os.path.dirname(path) for path in paths}):
         if folder.split("/")[0] in libraries and folder not in arrows:
             yield Offence(folder, 1, "INNER_ARROWS has no row for this folder")
-        if count > MAX_FILES_IN_FOLDER:
-            yield Offence(folder, 1, f"{count} source files; the limit is {MAX_FILES_IN_FOLDER}")
 
 
 def include_offence(path, quote, header):

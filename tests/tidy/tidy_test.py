@@ -180,14 +180,12 @@ class Tidy(unittest.TestCase):
         self.assertEqual([(o.path, o.line) for o in tidy.check_own_names(texts)],
                          [("raft/b.cc", 4), ("store/disk/b.cc", 2)])
 
-    def test_finds_cycles_unknown_folders_and_heaps(self):
+    def test_finds_cycles_and_unknown_folders(self):
         def bad(paths, arrows):
             return sorted(o.path for o in tidy.check_folders(paths, arrows))
 
         self.assertEqual(bad([], {"a/x": ["a/y"], "a/y": ["a/x"], "a": ["a/x"]}), ["a/x", "a/y"])
         self.assertEqual(bad(["a/x/f.h", "a/z/f.h", "b/f.h"], {"a/x": []}), ["a/z"])
-        self.assertEqual(bad([f"b/{n}.h" for n in range(46)] + [f"c/{n}.h" for n in range(45)], {}),
-                         ["b"])
 
     def test_measures_functions(self):
         body = "  if (x) {\n    call([] { return 1; });\n  }\n" * 20

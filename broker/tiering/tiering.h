@@ -1,7 +1,7 @@
 // Tiering: runs the TierSteps of the partitions that this broker leads, a few at a time.
 #pragma once
 
-#include "broker/backup/tier_step.h"
+#include "broker/tiering/tier_step.h"
 
 namespace strandlog::broker {
 

@@ -1,4 +1,4 @@
-#include "broker/partition/remote_cache.h"
+#include "broker/log/remote_cache.h"
 
 #include "broker/common/counters.h"
 

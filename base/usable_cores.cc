@@ -1,4 +1,4 @@
-#include "base/system/usable_cores.h"
+#include "base/usable_cores.h"
 
 #include <sched.h>
 

@@ -1,4 +1,4 @@
-#include "broker/partition/remote_reader.h"
+#include "broker/log/remote_reader.h"
 
 #include "base/crc32c.h"
 #include "base/record_batch.h"

@@ -1,4 +1,4 @@
-#include "broker/backup/tier_step.h"
+#include "broker/tiering/tier_step.h"
 
 #include "base/mutant.h"
 #include "broker/backup/archive_claim.h"

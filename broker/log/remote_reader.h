@@ -1,7 +1,7 @@
 // RemoteReader: reads the records of tiered partitions that are no longer local.
 #pragma once
 
-#include "broker/partition/remote_cache.h"
+#include "broker/log/remote_cache.h"
 
 namespace strandlog::broker {
 

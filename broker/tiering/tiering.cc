@@ -1,4 +1,4 @@
-#include "broker/backup/tiering.h"
+#include "broker/tiering/tiering.h"
 
 #include "broker/common/counters.h"
 

@@ -1,10 +1,10 @@
-#include "broker/backup/backups.h"
+#include "broker/api/backups.h"
 
 #include "broker/backup/archive_repair.h"
 #include "broker/backup/backup_controller.h"
 #include "broker/backup/leader_steps.h"
-#include "broker/backup/remote_scrub.h"
-#include "broker/backup/tiering.h"
+#include "broker/tiering/remote_scrub.h"
+#include "broker/tiering/tiering.h"
 
 namespace strandlog::broker {
 namespace {

@@ -1,4 +1,4 @@
-#include "broker/backup/remote_scrub.h"
+#include "broker/tiering/remote_scrub.h"
 
 #include "broker/backup/remote_objects.h"
 #include "broker/common/counters.h"
