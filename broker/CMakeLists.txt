@@ -183,6 +183,7 @@ strandlog_library(broker
     replication/replica_sends.cc
     replication/replicas.cc
     replication/restore_pace.cc
+    replication/trim_gate.cc
     security/audit_log.cc
     security/authenticator.cc
     security/authorizer.cc

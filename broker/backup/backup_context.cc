@@ -5,6 +5,7 @@
 namespace strandlog::broker {
 namespace {
 
+constexpr const char* kBackupHold = "backup";
 constexpr size_t kItemsPerStep = 400;  // each may have the root of a remote log
 // Those of destroyed coroutines count too, so that a hanging bucket gathers no more.
 constexpr uint64_t kMaxObjectRequests = 128;
@@ -38,6 +39,15 @@ Replica* BackupContext::led(Uid uid, Term term) const {
 
 store::Archive BackupContext::archive() const {
   return {config.archive.url, config.archive.url.empty() ? "" : ArchiveRow::of(catalog).id};
+}
+
+void BackupContext::hold_log(const Replica& replica, int64_t ms) {
+  replicas.trim_gate().hold(replica.spec.uid, {kBackupHold, TrimGate::Hold::Effect::kDelaysRemoval,
+                                               turn.now.plus_ms(ms)});
+}
+
+void BackupContext::release_log(const Replica& replica) {
+  replicas.trim_gate().release(replica.spec.uid, kBackupHold);
 }
 
 Async<> BackupContext::until(std::function<bool()> condition, Time deadline) {

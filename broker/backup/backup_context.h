@@ -79,6 +79,9 @@ struct BackupContext : ShardContext {
   Replica* led(Uid uid, Term term) const;
   /// Its ID is empty while there is none.
   store::Archive archive() const;
+  /// Keeps the entries that a restore point needs, until they are uploaded or `ms` have passed.
+  void hold_log(const Replica& replica, int64_t ms);
+  void release_log(const Replica& replica);
 
   /// kTimeout. Deadlines are noticed within a tick.
   Async<> until(std::function<bool()> condition, Time deadline = Time{INT64_MAX});

@@ -152,7 +152,7 @@ Result<void> LeaderSteps::take_positions(wire::BackupStepRequest& request) {
       if (entry.is_snapshot || point.queues_from == Index{}) point.queues_from = entry.index;
       point.queues_to = entry.index;
     }
-    replica.delays_trims_until = context_.turn.now.plus_ms(kMaxHoldMs);
+    context_.hold_log(replica, kMaxHoldMs);
     return {};
   };
   for (wire::BackupItem& item : request.items) {
@@ -197,8 +197,7 @@ Async<> LeaderSteps::take_ends(Items& items) {
     point.prefix_at = log.prefix ? log.prefix_listed_at : Index{};
     point.bytes = log.bytes;
     if (log.start.has_remote()) add_remote_log(context_, replica, point);
-    if (point.needs_objects())
-      replica.delays_trims_until = context_.turn.now.plus_ms(kDelayTrimsMs);
+    if (point.needs_objects()) context_.hold_log(replica, kDelayTrimsMs);
     return {};
   };
   for (wire::BackupItem& item : items) CO_TRY(update(item, take_end));

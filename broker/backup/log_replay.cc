@@ -118,10 +118,9 @@ Async<> LogReplay::restore_start() {
 
 // It needs no free space, because it may be what frees some.
 Async<> LogReplay::trim_to(store::LogStart start, store::SharedPrefix prefix) {
-  const std::vector<uint8_t> body = store::encode_trim_entry(start, prefix);
-  if (!log_.knows_configuration_at(start.index))
-    co_return Error{Code::kBusy, "its replicas have changed too often"};
-  CO_TRY(context_.replicas.propose_trim(replica_, start.index, body));
+  const TrimGate::Proposal trim{TrimReason::kRestore, log_.start, std::move(start),
+                                std::move(prefix)};
+  CO_TRY(context_.replicas.trim_gate().propose(replica_, trim));
   AWAIT_TRY(context_.until([this] { return log_.trims.empty(); }));
   co_return {};
 }

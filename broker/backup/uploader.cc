@@ -82,11 +82,11 @@ Result<void> Uploader::cover(Replica& replica, const std::string& url,
       return Error{Code::kExpired, "retention or compaction was faster than the upload"};
     if (point.is_covered_by(position->last.index, position->end)) {
       point.head = position->last;
-      replica.delays_trims_until = {};
+      context_.release_log(replica);
       return {};
     }
   }
-  if (!log->error) replica.delays_trims_until = context_.turn.now.plus_ms(kDelayTrimsMs);
+  if (!log->error) context_.hold_log(replica, kDelayTrimsMs);
   // A new leader may find that the archive has enough.
   log->wanted = log->position ? point.commit.last : Index{1};
   on_commit(replica);

@@ -8,6 +8,7 @@
 
 namespace strandlog::broker {
 namespace {
+constexpr const char* kCompactionHold = "compaction";
 constexpr size_t kMaxCompactItems = 4096;
 constexpr int64_t kBusyPauseMs = 5;
 constexpr int kMaxBackoffDoublings = 5;
@@ -183,7 +184,7 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
   }
   suspended_.reset();
   if (!resumes) began_ = context_.turn.now;
-  replica.is_compacting = true;
+  context_.replicas.trim_gate().hold(replica.spec.uid, {kCompactionHold});
 }
 
 bool Compactor::knows_oldest_dirty(const Replica& replica, Known& known) {
@@ -320,7 +321,7 @@ void Compactor::fail(Uid uid, const Error& error) {
 }
 
 std::unique_ptr<CompactionPass> Compactor::end_pass() {
-  if (Replica* replica = context_.replicas.find(pass_->uid())) replica->is_compacting = false;
+  context_.replicas.trim_gate().release(pass_->uid(), kCompactionHold);
   return std::move(pass_);
 }
 

@@ -83,7 +83,7 @@ void CompactionPass::drop_step() {
 Result<CompactionPass::Next> CompactionPass::run(Replica& replica, Laggards& laggards) {
   const store::ReplicaState& log = *replica.stored;
   if (cleaner_ && (!replica.leads() || replica.group->term() != term_ || !log.trims.empty() ||
-                   log.start.index != cleaner_->old_start().index))
+                   log.start != cleaner_->old_start()))
     drop_step();
   if (const auto& error = scan()->error()) return *error;
   if (!keys_->is_done()) return Next::kRead;
@@ -179,9 +179,9 @@ Result<CompactionPass::Next> CompactionPass::write(Replica& replica) {
 Result<CompactionPass::Next> CompactionPass::finish_step(Replica& replica) {
   const store::LogStart& start = cleaner_->new_start();
   if (!replica.stored->knows_configuration_at(start.index)) return forgotten_configuration();
-  const auto body =
-      store::encode_trim_entry(start, cleaner_->new_prefix(written_, context_.turn.wall_ms));
-  TRY(context_.replicas.propose_trim(replica, start.index, body));
+  TRY(context_.replicas.trim_gate().propose(
+      replica, {TrimReason::kCompaction, cleaner_->old_start(), start,
+                cleaner_->new_prefix(written_, context_.turn.wall_ms)}));
   ++totals_.steps;
   totals_.removed_records += cleaner_->removed_records();
   totals_.undecodable_batches += cleaner_->undecodable_batches();

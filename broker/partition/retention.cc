@@ -47,6 +47,7 @@ std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
   const store::LogPoint* end = nullptr;
   for (const store::LogPiece& piece : pieces) {
     if (piece.end.index > committed) break;
+    if (rule.held_from && piece.end.next_offset > *rule.held_from) break;
     kept -= piece.bytes;
     bool is_old = rule.ms >= 0 && piece.end.append_time_ms < now_ms - rule.ms;
     bool is_last = &piece == &pieces.back();
@@ -235,7 +236,8 @@ void Retention::enforce(const Replica& known) {
   if (known.spec.topic_name == wire::kGroupsTopic) return;  // it begins behind snapshots
   Replica& replica = *replicas_.find(known.spec.uid);
   RetentionRule rule = rule_of(known.spec);
-  if (replica.is_compacting || is_being_restored(*catalog_.topic(known.spec.topic))) return;
+  if (is_being_restored(*catalog_.topic(known.spec.topic))) return;
+  rule.held_from = replicas_.trim_gate().held_from(known.spec.uid, TrimReason::kRetention);
   if (is_compacted_topic(replica)) {
     rule.bytes = -1;  // compaction applies it, because the log also holds replaced records
   } else if (!is_tiered_log(replica)) {  // TierStep applies the budget, after the upload
@@ -255,7 +257,9 @@ void Retention::enforce(const Replica& known) {
   const Offset from =
       std::max(replicas_.log_start(replica), by_settings ? by_settings->offset : Offset{});
   const bool is_for_budget = has_budget && from < start->offset;
-  if (!trim(replica, *start, is_for_budget ? "disk.budget" : "retention") || !is_for_budget) return;
+  if (!trim(replica, *start, is_for_budget ? TrimReason::kDiskBudget : TrimReason::kRetention) ||
+      !is_for_budget)
+    return;
   budget_shown_until_ = turn_.now.plus_ms(kShowBudgetDeletionMs);
   ++metrics_.counters[counter_name("budget_deletions_recent")];
   reporter_.tell_of(replica.spec.uid, events::kBudgetDeleted,
@@ -293,17 +297,11 @@ std::optional<store::LogStart> Retention::decide(const Replica& replica,
                                    : std::nullopt;
 }
 
-bool Retention::trim(Replica& replica, const store::LogStart& start, const char* why) {
-  const store::ReplicaState& state = store_.replicas().at(replica.spec.uid);
-  if (!state.trims.empty() || !replica.group->committed_in_term()) return false;  // one at a time
-  Offset from = state.prefix ? state.prefix->start : state.start.first_readable();
-  auto proposed = replicas_.propose_trim(replica, start.index, store::encode_log_start(start));
-  if (!proposed.ok()) return false;  // a transfer is under way: the next leader looks as well
+bool Retention::trim(Replica& replica, const store::LogStart& start, TrimReason reason) {
+  if (!replicas_.trim_gate().propose(replica, {reason, replica.stored->start, start}).ok())
+    return false;
   mark<"broker: retention trims a log">();
   ++metrics_.counters[counter_name("trims_total")];
-  LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
-      kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
-      kv("from", from), kv("to", start.first_readable()));
   return true;
 }
 
@@ -351,7 +349,7 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
             {}};
   }
   auto wanted = decide(*located.replica, {.before = asked.before});
-  if (wanted && !only_plan) trim(*located.replica, *wanted, "asked for");
+  if (wanted && !only_plan) trim(*located.replica, *wanted, TrimReason::kRequest);
   Offset start = replicas_.log_start(*located.replica);
   Offset next = std::max(start, wanted ? wanted->first_readable() : start);
   for (const auto& trim : store_.replicas().at(located.replica->spec.uid).trims) {

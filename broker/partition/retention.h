@@ -28,7 +28,8 @@ struct RetentionRule {
   int64_t ms = -1;     ///< after their append records may go; -1: never for their age
   int64_t bytes = -1;  ///< the kept log is as long as this before anything goes; -1: no bound
   Offset before = {};  ///< records below it may go in any case
-  std::optional<uint64_t> most = {};  ///< pieces go until the kept log is no longer than this
+  std::optional<uint64_t> most = {};     ///< pieces go until the kept log is no longer than this
+  std::optional<Offset> held_from = {};  ///< no piece with this offset or a later one goes
 };
 
 /// Where a log may begin: behind pieces whose newest record is older than the rule says, behind
@@ -93,7 +94,7 @@ class Retention {
   std::optional<store::LogStart> decide(const Replica& replica, const RetentionRule& rule) const;
   wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);
   /// False if it has proposed nothing.
-  bool trim(Replica& replica, const store::LogStart& start, const char* why);
+  bool trim(Replica& replica, const store::LogStart& start, TrimReason reason);
 
   const BrokerConfig& config_;
   const Self& self_;

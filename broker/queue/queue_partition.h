@@ -31,7 +31,7 @@ class QueuePartition {
   void advance(const Replica& replica);
   /// Appends the changes, and starts the barrier.
   void flush(Replica& replica);
-  /// For Replicas::propose_trim().
+  /// For TrimGate::propose().
   Result<void> write_snapshot(Replica& replica);
   /// When advance() has work even if nothing happens. It is looked at once per tick.
   Time next_deadline() const { return next_deadline_; }

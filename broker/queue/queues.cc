@@ -16,7 +16,7 @@ constexpr size_t kQueuePassesPerTurn = 2;
 class QueueService final : public Queues {
  public:
   QueueService(const ShardContext& context, JobPool* pool) : context_{context, pool} {
-    context.replicas.set_queue_snapshot_writer([this](Replica& replica) {
+    context.replicas.trim_gate().set_queue_snapshot_writer([this](Replica& replica) {
       return partitions_.open(replica).queues->write_snapshot(replica);
     });
   }

@@ -101,6 +101,7 @@ void Replicas::close(Uid uid) {
   replicas_.erase(found);
   std::erase_if(pending_sends_, [&](const auto& entry) { return entry.second.uid == uid; });
   to_trim_.erase(uid);
+  trim_gate_.on_closed(uid);
 }
 
 Replica* Replicas::find(Uid uid) {
@@ -183,14 +184,6 @@ Result<EntryHeader> Replicas::propose(Replica& replica, EntryKind kind, uint32_t
   uncommitted_bytes_ += bytes;
   if (is_mutant(Mutant::kHighWatermarkOnAppend)) replica.high_watermark = header.next_offset();
   return header;
-}
-
-Result<EntryHeader> Replicas::propose_trim(Replica& replica, Index start, ByteView body) {
-  const store::QueueEntries& queues = replica.stored->queue_entries;
-  if (!queues.list.empty() && queues.newest_snapshot().index <= start &&
-      !is_mutant(Mutant::kTrimWithoutQueueSnapshot))
-    TRY(write_queue_snapshot_(replica));
-  return propose(replica, EntryKind::kTrim, 0, body, 0);
 }
 
 void Replicas::read_index(Replica& replica, uint64_t token) {
@@ -482,14 +475,11 @@ void Replicas::trim_committed() {
       next = to_trim_.erase(next);
       continue;
     }
-    constexpr int64_t kMaxTrimDelayMs = 60'000;
-    const Time since = std::exchange(replica->trim_delayed_since, std::nullopt).value_or(now_);
-    if (now_ < std::min(replica->delays_trims_until, since.plus_ms(kMaxTrimDelayMs)) &&
-        store_.figures().disk_full == 0) {
-      replica->trim_delayed_since = since;
+    if (trim_gate_.delays_removal(*next) && store_.figures().disk_full == 0) {
       ++next;
       continue;
     }
+    trim_gate_.on_removed(*next);
     const store::ReplicaState& state = store_.replicas().at(*next);
     std::optional<store::LogStart> start;
     bool waits = false;

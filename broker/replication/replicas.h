@@ -18,6 +18,7 @@
 #include "broker/common/token_bucket.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/restore_pace.h"
+#include "broker/replication/trim_gate.h"
 #include "raft/host.h"
 #include "store/store.h"
 
@@ -59,9 +60,6 @@ struct Replica {
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
   std::optional<std::pair<Uid, BrokerId>> stranger;
 
-  bool is_compacting = false;  ///< as a leader; retention waits meanwhile
-  Time delays_trims_until;     ///< a restore point needs entries that are not uploaded yet
-  std::optional<Time> trim_delayed_since;
   std::set<Index> not_in_archive;  ///< corrupt entries that the archive could not replace
 
   /// The end of what a reader of committed transactions may read.
@@ -149,12 +147,8 @@ class Replicas {
   /// Appends as leader. kNotLeader, kBusy (transfer), kFaulty.
   Result<EntryHeader> propose(Replica& replica, EntryKind kind, uint32_t records, ByteView body,
                               int64_t wall_ms);
-  /// Appends a trim entry, after a snapshot of the queues if it would drop theirs. As propose().
-  Result<EntryHeader> propose_trim(Replica& replica, Index start, ByteView body);
-  using QueueSnapshotWriter = std::function<Result<void>(Replica&)>;
-  void set_queue_snapshot_writer(QueueSnapshotWriter writer) {
-    write_queue_snapshot_ = std::move(writer);
-  }
+  TrimGate& trim_gate() { return trim_gate_; }
+  const TrimGate& trim_gate() const { return trim_gate_; }
   /// As raft::Group::change_membership(); kFaulty.
   Result<Index> change_membership(Replica& replica, const raft::MembershipChange& change);
   /// A Raft message from `from`'s present session, with the frames of its entries.
@@ -317,7 +311,7 @@ class Replicas {
   Time now_;  ///< as settle() was told
   RestorePace pace_{config_};
   Throttle throttle_;
-  QueueSnapshotWriter write_queue_snapshot_;
+  TrimGate trim_gate_{*this, now_};
   TokenBucket throttled_bytes_;
   Time throttled_until_;                  ///< while a throttle holds sends back: when to look again
   std::vector<PendingSend> paced_sends_;  ///< wait for pace_

@@ -236,22 +236,14 @@ Async<> TierStep::evict() {
 }
 
 Result<void> TierStep::propose() {
-  const store::ReplicaState& log = *replica_.stored;
   const CatalogTopic* topic = context_.catalog.topic(replica_.spec.topic);
-  const bool is_current = topic &&
-                          context_.catalog.settings_of(*topic, context_.config.id) == settings_ &&
-                          log.start == old_ && log.trims.empty() && !replica_.is_compacting &&
-                          (next_.index == old_.index || log.knows_configuration_at(next_.index));
-  if (!is_current) return Error{Code::kBusy, "the log or its settings have changed"};
+  if (!topic || context_.catalog.settings_of(*topic, context_.config.id) != settings_)
+    return Error{Code::kBusy, "the topic's settings have changed"};
   ++remote_.version;
   next_.remote = std::make_shared<const store::RemoteLog>(remote_);
-  TRY(context_.replicas.propose_trim(replica_, next_.index, store::encode_log_start(next_)));
+  const TrimReason reason = drops_remote_ ? TrimReason::kTieringDisabled : TrimReason::kTiering;
+  TRY(context_.replicas.trim_gate().propose(replica_, {reason, old_, next_}));
   indexed_to_ = copied_to_;
-  if (remote_.start == old_.first_readable()) return {};
-  LOG(kInfo, "permanently deleting the oldest records of a partition",
-      kv("why", drops_remote_ ? "remote.log.delete.on.disable" : "retention"),
-      kv("topic", replica_.spec.topic_name), kv("partition", replica_.spec.partition),
-      kv("from", old_.first_readable()), kv("to", remote_.start));
   return {};
 }
 

@@ -127,7 +127,8 @@ Result<void> LogShortener::write(Replica& leader) {
   }
   if (!has_read_all_ || !unwritten_.empty()) return {};
   backoff_ms_ = 0;
-  TRY(context_.replicas.propose(leader, EntryKind::kTrim, 0, store::encode_log_start(start_), 0));
+  TRY(context_.replicas.trim_gate().propose(leader,
+                                            {TrimReason::kSnapshot, leader.stored->start, start_}));
   phase_ = Phase::kIdle;
   mark<"broker: a machine's log begins anew behind a snapshot">();
   LOG(kInfo, "trimming a log up to its new snapshot", kv("topic", leader.spec.topic_name),

@@ -64,6 +64,7 @@ strandlog_test(broker_test
     replication/raft_wire_test.cc
     replication/replicas_test.cc
     replication/restore_pace_test.cc
+    replication/trim_gate_test.cc
     security/authorizer_test.cc
     security/login_limiter_test.cc
     space/space_account_test.cc

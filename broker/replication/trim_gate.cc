@@ -1,0 +1,124 @@
+#include "broker/replication/trim_gate.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "broker/replication/replicas.h"
+
+namespace strandlog::broker {
+namespace {
+
+struct TrimTraits {
+  bool is_expiry = false;
+  const char* why = nullptr;  ///< for the log line; null: it deletes none of a topic's records
+};
+
+TrimTraits traits_of_trim(TrimReason reason) {
+  switch (reason) {
+    case TrimReason::kRetention:
+    case TrimReason::kTiering:
+      return {true, "retention"};
+    case TrimReason::kDiskBudget:
+      return {true, "disk.budget"};
+    case TrimReason::kTieringDisabled:
+      return {true, "remote.log.delete.on.disable"};
+    case TrimReason::kRequest:
+      return {false, "asked for"};
+    case TrimReason::kCompaction:
+      return {false, "compaction"};
+    case TrimReason::kRestore:
+    case TrimReason::kSnapshot:
+      break;
+  }
+  return {};
+}
+
+Offset first_kept(const store::LogStart& start, const store::SharedPrefix& prefix) {
+  return prefix ? prefix->start : start.first_readable();
+}
+
+}  // namespace
+
+void TrimGate::hold(Uid uid, Hold wanted) {
+  release(uid, wanted.name);
+  holds_[uid].push_back(std::move(wanted));
+}
+
+void TrimGate::release(Uid uid, std::string_view name) {
+  const auto found = holds_.find(uid);
+  if (found == holds_.end()) return;
+  std::erase_if(found->second,
+                [&](const Hold& one) { return one.name == name || one.until <= now_; });
+  if (found->second.empty()) holds_.erase(found);
+}
+
+std::vector<TrimGate::Hold> TrimGate::holds(Uid uid) const {
+  const auto found = holds_.find(uid);
+  if (found == holds_.end()) return {};
+  std::vector<Hold> current = found->second;
+  std::erase_if(current, [this](const Hold& one) { return one.until <= now_; });
+  return current;
+}
+
+std::optional<Offset> TrimGate::held_from(Uid uid, TrimReason reason) const {
+  std::optional<Offset> lowest;
+  if (!traits_of_trim(reason).is_expiry) return lowest;
+  for (const Hold& one : holds(uid)) {
+    if (one.effect == Hold::Effect::kStopsExpiry)
+      lowest = std::min(lowest.value_or(one.from), one.from);
+  }
+  return lowest;
+}
+
+Result<void> TrimGate::check(const Replica& leader, const Proposal& proposal) const {
+  const store::ReplicaState& log = *leader.stored;
+  if (!leader.leads()) return Error{Code::kNotLeader, "only the leader can trim a log"};
+  if (!leader.group->committed_in_term() || !log.trims.empty())
+    return Error{Code::kBusy, "an earlier trim may still be pending"};
+  if (log.start != proposal.expected) return Error{Code::kBusy, "the log start has changed"};
+  if (proposal.start.index != log.start.index && !log.knows_configuration_at(proposal.start.index))
+    return Error{Code::kBusy, "its replicas have changed too often"};
+
+  const Offset readable = replicas_.log_start(leader);
+  const Offset kept = std::max(first_kept(proposal.start, proposal.prefix), leader.deleted_below);
+  if (!proposal.start.is_after(log.start) ||
+      (kept < readable && proposal.reason != TrimReason::kRestore))
+    return Error{Code::kConflict, "the trim would move the log start back"};
+  const auto held = held_from(leader.spec.uid, proposal.reason);
+  if (held && (*held == Offset{} || kept > std::max(*held, readable)))
+    return Error{Code::kBusy, "the records are held"};
+  return {};
+}
+
+Result<void> TrimGate::propose(Replica& leader, const Proposal& proposal) {
+  TRY(check(leader, proposal));
+  const store::ReplicaState& log = *leader.stored;
+  const store::QueueEntries& queues = log.queue_entries;
+  if (!queues.list.empty() && queues.newest_snapshot().index <= proposal.start.index &&
+      !is_mutant(Mutant::kTrimWithoutQueueSnapshot))
+    TRY(write_queue_snapshot_(leader));
+  const Offset from = first_kept(log.start, log.prefix);
+  const Offset to = first_kept(proposal.start, proposal.prefix);
+  TRY(replicas_.propose(leader, EntryKind::kTrim, 0,
+                        store::encode_trim_entry(proposal.start, proposal.prefix), 0));
+  if (const char* why = traits_of_trim(proposal.reason).why; why != nullptr && to > from) {
+    LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
+        kv("topic", leader.spec.topic_name), kv("partition", leader.spec.partition),
+        kv("from", from), kv("to", to));
+  }
+  return {};
+}
+
+bool TrimGate::delays_removal(Uid uid) {
+  if (std::ranges::count(holds(uid), Hold::Effect::kDelaysRemoval, &Hold::effect) == 0)
+    return false;
+  return now_ < delayed_since_.try_emplace(uid, now_).first->second.plus_ms(kMaxDelayMs);
+}
+
+void TrimGate::on_closed(Uid uid) {
+  holds_.erase(uid);
+  delayed_since_.erase(uid);
+}
+
+}  // namespace strandlog::broker
