@@ -340,8 +340,8 @@ struct MetadataAnswer {
   struct Replica {
     BrokerId broker;
     Uid uid;
-    bool lost = false;    ///< its store is gone
-    bool faulty = false;  ///< out of service, as its broker told the answering one
+    bool lost = false;         ///< its store is gone
+    bool faulty = false;       ///< out of service, as its broker told the answering one
     bool out_of_sync = false;  ///< as the partition's leader has announced
     /// For Kafka's ISR, health and metrics.
     bool is_in_sync(bool is_broker_alive) const {
@@ -518,6 +518,11 @@ struct DescribePartitionsAnswer {
     uint64_t bytes = 0;  ///< of the leader's log up to there, about
     bool operator==(const Replica&) const = default;
   };
+  struct Hold {
+    std::string name;
+    Offset from;
+    bool operator==(const Hold&) const = default;
+  };
   struct Item {
     TopicPartition where;
     std::optional<WireError> error;
@@ -530,6 +535,7 @@ struct DescribePartitionsAnswer {
     std::vector<Producer> producers = {};  ///< with `lists_producers`; never encoded
     uint64_t remote_bytes = 0;
     Offset local_start = {};  ///< 0 without a remote log
+    std::vector<Hold> holds = {};
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -149,6 +149,12 @@ static void put(const DescribePartitionsAnswer::Replica& replica,
   builder.setBytes(replica.bytes);
 }
 
+static void put(const DescribePartitionsAnswer::Hold& hold,
+                schema::DescribePartitionsAnswer::Hold::Builder builder) {
+  builder.setName(text_ptr(hold.name));
+  builder.setFrom(hold.from.value);
+}
+
 static void put(const DescribePartitionsAnswer::Item& item,
                 schema::DescribePartitionsAnswer::Item::Builder builder) {
   put_head(item, builder);
@@ -161,6 +167,7 @@ static void put(const DescribePartitionsAnswer::Item& item,
   builder.setCompactedTo(item.compacted_to.value);
   builder.setRemoteBytes(item.remote_bytes);
   builder.setLocalStart(item.local_start.value);
+  if (!item.holds.empty()) put_all(item.holds, builder.initHolds(count_of(item.holds)));
   const auto& open = item.open_transactions;
   if (!open.empty()) put_all(open, builder.initOpenTransactions(count_of(open)));
 }
@@ -450,6 +457,11 @@ static DescribePartitionsAnswer::Replica get(
           reader.getBytes()};
 }
 
+static DescribePartitionsAnswer::Hold get(schema::DescribePartitionsAnswer::Hold::Reader reader,
+                                          Reading& reading) {
+  return {reading.text(reader.getName()), {reader.getFrom()}};
+}
+
 static DescribePartitionsAnswer::Item get(schema::DescribePartitionsAnswer::Item::Reader reader,
                                           Reading& reading) {
   auto item = get_head<DescribePartitionsAnswer::Item>(reader, reading);
@@ -462,6 +474,7 @@ static DescribePartitionsAnswer::Item get(schema::DescribePartitionsAnswer::Item
   item.compacted_to = {reader.getCompactedTo()};
   item.remote_bytes = reader.getRemoteBytes();
   item.local_start = {reader.getLocalStart()};
+  item.holds = reading.all(reader.getHolds());
   item.open_transactions = reading.all(reader.getOpenTransactions());
   return item;
 }

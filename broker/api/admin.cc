@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/version.h"
+#include "broker/catalog/backup_rows.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/common/counters.h"
 #include "broker/common/topic_settings.h"
@@ -261,6 +262,12 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
   if (state.start.has_remote()) item.local_start = state.start.offset;
   if (state.prefix) item.compacted_to = state.prefix->compacted_end();
   item.open_transactions = oldest_open_transactions(state);
+  for (const TrimGate::Hold& hold : replicas_.trim_gate().holds(here->spec.uid))
+    item.holds.push_back({hold.name, std::max(hold.from, item.start)});
+  // The catalog has this one, because it must outlive the leader.
+  if (const CatalogTopic* topic = catalog_.topic(where.topic);
+      topic && (is_being_restored(*topic) || is_expiry_paused(catalog_, topic->id, turn_.wall_ms)))
+    item.holds.push_back({"restore", item.start});
   if (located.replica) {
     item.replicas = conditions(*here, *partition);
   } else {

@@ -111,6 +111,8 @@ void fill(const wire::DescribePartitionsAnswer::Item& item, BrokerId leader,
   out.bytes = item.bytes;
   out.remote_bytes = item.remote_bytes;
   out.local_start = static_cast<int64_t>(std::max(item.start, item.local_start).value);
+  for (const auto& hold : item.holds)
+    out.holds.push_back({hold.name, static_cast<int64_t>(hold.from.value)});
   out.compacted_to = static_cast<int64_t>(item.compacted_to.value);
   for (const wire::TransactionRange& open : item.open_transactions)
     out.open_transactions.push_back(

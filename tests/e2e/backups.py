@@ -168,6 +168,8 @@ def a_group_that_missed_nothing_crosses_a_deleted_jump():
         web.produce(k, "source", b"a\nb", "-p", "1")
         k.on_cluster("backup", "create")
         k.on_cluster("backup", "restore-topic", "source", "--as=t")
+        hold = {"name": "restore", "from": 0}
+        same([hold in k.json("partition", "describe", one)["holds"] for one in ("t/0", "source/0")], [1, 0])
         offsets = {"current": 2, "behind": 1, "late": 2}
         for group, offset in offsets.items():
             k.on_cluster("offsets", "set", group, "t", "-p", "0", "--to=end", "--yes")

@@ -82,6 +82,12 @@ struct OpenTransaction {
   int64_t first_offset = 0;
 };
 
+/// Keeps a partition's records from an offset on, although retention may want to delete them.
+struct LogHold {
+  std::string name;  ///< "compaction", "backup" or "restore"; later versions may add others
+  int64_t from = 0;
+};
+
 struct PartitionDescription {
   int32_t partition = 0;
   std::optional<int32_t> leader;
@@ -96,6 +102,7 @@ struct PartitionDescription {
   std::vector<OpenTransaction> open_transactions = {};  ///< the oldest 16
   uint64_t remote_bytes = 0;  ///< of a tiered partition in the archive; `bytes` are local
   int64_t local_start = 0;    ///< earlier records are only in the archive
+  std::vector<LogHold> holds = {};
 };
 
 struct TopicDescription {

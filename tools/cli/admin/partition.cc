@@ -79,6 +79,13 @@ Result<Exit> describe_partition(Invocation& invocation) {
                   std::to_string(replica.match)});
   }
   report.table = table.text() + replicas.text();
+  Table holds({"HELD-BY", "FROM"});
+  report.document["holds"] = Json::array();
+  for (const auto& hold : partition.holds) {
+    holds.add({hold.name, std::to_string(hold.from)});
+    report.document["holds"].push_back({{"name", hold.name}, {"from", hold.from}});
+  }
+  if (!partition.holds.empty()) report.table += holds.text();
   invocation.print(report);
   return Exit::kDone;
 }
@@ -261,11 +268,11 @@ std::vector<Command> partition_commands() {
        .exits = asking({}),
        .handler = list_partitions},
       {.path = "partition describe",
-       .summary = "show a partition and the progress of each replica",
+       .summary = "show a partition, the progress of each replica, and what holds its records",
        .positionals = {name},
        .examples = {"strandlog partition describe orders/0",
                     "strandlog partition describe __catalog/0"},
-       .json = shape,
+       .json = shape.substr(0, shape.size() - 1) + R"(,"holds":[{"name","from"}]})",
        .exits = asking({{Exit::kNotFound, unknown}}),
        .handler = describe_partition},
       {.path = "partition move",
