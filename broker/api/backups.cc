@@ -58,14 +58,13 @@ class BackupService final : public Backups {
   void resume() override {
     drop_deposed_controller();
     run_parts();
-    context_.wake_at = Time{INT64_MAX};
-    context_.waiters.resume();
+    context_.scheduler.run(context_.turn.now);
     run_parts();
     respond(requests_);
     respond(step_requests_);
   }
 
-  Time next_deadline() const override { return context_.wake_at; }
+  Time next_deadline() const override { return context_.scheduler.next_deadline(); }
 
  private:
   struct Serving {

@@ -12,7 +12,7 @@ class ArchiveRepair {
   explicit ArchiveRepair(BackupContext& context) : context_(context) {}
 
   void tick();
-  /// Call it before the waiters resume.
+  /// Call it before the scheduler runs.
   void run();
 
  private:

@@ -4,6 +4,7 @@
 #include "base/mutant.h"
 #include "broker/backup/archive_claim.h"
 #include "broker/backup/archive_pins.h"
+#include "broker/common/task_group.h"
 
 namespace strandlog::broker {
 namespace {
@@ -47,16 +48,14 @@ Async<bool> delete_where(BackupContext& context, std::string folder,
   store::ObjectRequest listing{store::ObjectRequest::Kind::kList, std::move(folder)};
   do {
     AWAIT_ASSIGN(const store::ObjectResponse page, context.send(listing));
-    std::list<Async<store::ObjectResponse>> deletions;
-    for (auto url = page.urls.begin();; deletions.pop_front()) {
-      if (RestoreRow::of(context.catalog).is_running()) co_return false;
-      for (; url != page.urls.end() && deletions.size() < kDeletionsAtOnce; ++url) {
-        if (is_expired(*url))
-          deletions.push_back(context.send({store::ObjectRequest::Kind::kDelete, *url}));
-      }
-      if (deletions.empty()) break;
-      AWAIT_TRY(std::move(deletions.front()));
+    TaskGroup<store::ObjectResponse> deletions(kDeletionsAtOnce);
+    for (const std::string& url : page.urls) {
+      if (is_expired(url))
+        deletions.add([&] { return context.send({store::ObjectRequest::Kind::kDelete, url}); });
     }
+    const auto is_restoring = [&] { return RestoreRow::of(context.catalog).is_running(); };
+    while (!deletions.empty() && !is_restoring()) AWAIT_TRY(deletions.next());
+    if (is_restoring()) co_return false;
     listing.page = page.next_page;
   } while (!listing.page.empty());
   co_return true;

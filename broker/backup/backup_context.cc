@@ -10,26 +10,7 @@ constexpr size_t kItemsPerStep = 400;  // each may have the root of a remote log
 // Those of destroyed coroutines count too, so that a hanging bucket gathers no more.
 constexpr uint64_t kMaxObjectRequests = 128;
 
-/// Outlives the coroutine that waits for it.
-template <class T>
-using Slot = std::shared_ptr<std::optional<T>>;
-template <class T>
-Slot<T> new_slot() {
-  return std::make_shared<std::optional<T>>();
-}
-
 }  // namespace
-
-void Waiters::resume() {
-  for (;;) {
-    const auto ready =
-        std::ranges::find_if(waits_, [](const Wait* one) { return one->is_over_(); });
-    if (ready == waits_.end()) return;
-    const std::coroutine_handle<> handle = (*ready)->handle_;
-    waits_.erase(ready);
-    handle.resume();
-  }
-}
 
 Replica* BackupContext::led(Uid uid, Term term) const {
   Replica* replica = replicas.find(uid);
@@ -51,35 +32,34 @@ void BackupContext::release_log(const Replica& replica) {
 }
 
 Async<> BackupContext::until(std::function<bool()> condition, Time deadline) {
-  Waiters::Wait wait(waiters, [&] { return turn.now >= deadline || condition(); });
-  if (!condition()) co_await wait;
+  Scheduler::Until wait(scheduler, [&] { return turn.now >= deadline || condition(); });
+  co_await wait;
   if (!condition()) co_return Error{Code::kTimeout, "a step took too long"};
   co_return {};
 }
 
 Async<> BackupContext::pause(int64_t ms) {
-  const Time end{turn.now.plus_ms(ms).us + 1};
-  return until([this, end] {
-    if (turn.now < end) wake_at = std::min(wake_at, end);
-    return turn.now >= end;
-  });
+  Scheduler::Pending<bool> timer(scheduler, Time{turn.now.plus_ms(ms).us + 1});
+  co_await timer;
+  co_return {};
 }
 
 Async<store::ObjectResponse> BackupContext::send(store::ObjectRequest request) {
   if (objects == nullptr) co_return Error{Code::kUnsupported, "this broker has no object store"};
   if (requests >= kMaxObjectRequests)
     co_return Error{Code::kIo, "128 requests are waiting for the archive"};
-  const auto slot = new_slot<Result<store::ObjectResponse>>();
+  Scheduler::Pending<Result<store::ObjectResponse>> pending(scheduler, Time{INT64_MAX});
   const uint64_t bytes = total_bytes(request.body);
   ++requests;
   uploading_bytes += bytes;
-  objects->submit(std::move(request), [this, slot, bytes](Result<store::ObjectResponse> response) {
+  objects->submit(std::move(request), [this, resolve = pending.resolver(),
+                                       bytes](Result<store::ObjectResponse> response) {
     --requests;
     uploading_bytes -= bytes;
-    *slot = std::move(response);
+    resolve(std::move(response));
   });
-  AWAIT_TRY(until([&] { return slot->has_value(); }));
-  co_return std::move(**slot);
+  auto ended = co_await pending;
+  co_return std::move(*ended);
 }
 
 Async<> BackupContext::list(std::string url, std::string after, Page on_page) {
@@ -122,23 +102,23 @@ Async<store::ReadResult> BackupContext::read(store::ReadRequest request) {
   request.is_for_one = true;
   CO_ASSIGN(const bool is_ready, store.read(request, ++last_ticket, result));
   if (!is_ready) {
-    const auto slot = new_slot<Result<store::ReadResult>>();
-    reads[last_ticket] = [slot](Result<store::ReadResult> done) { *slot = std::move(done); };
-    AWAIT_TRY(until([&] { return slot->has_value(); }));
-    CO_ASSIGN(result, std::move(**slot));
+    Scheduler::Pending<Result<store::ReadResult>> pending(scheduler, Time{INT64_MAX});
+    reads[last_ticket] = pending.resolver();
+    auto ended = co_await pending;
+    CO_ASSIGN(result, std::move(*ended));
   }
   if (result.pieces.empty()) co_return Error{Code::kBusy, "the log cannot be read now"};
   co_return result;
 }
 
 Async<wire::AnswerBody> BackupContext::call(wire::RequestBody body, BrokerId broker) {
-  const auto slot = new_slot<InternalClient::Response>();
-  client.send({broker, std::move(body)},
-              [slot](InternalClient::Response response) { *slot = std::move(response); });
-  AWAIT_TRY(until([&] { return slot->has_value(); },
-                  turn.now.plus_ms(2 * int64_t{InternalClient::Call{}.deadline_ms})));
-  if (const auto& error = (*slot)->error) co_return Error{error->code, error->text};
-  co_return std::move((*slot)->answer);
+  Scheduler::Pending<InternalClient::Response> pending(
+      scheduler, turn.now.plus_ms(2 * int64_t{InternalClient::Call{}.deadline_ms}));
+  client.send({broker, std::move(body)}, pending.resolver());
+  auto response = co_await pending;
+  if (!response) co_return Error{Code::kTimeout, "a step took too long"};
+  if (const auto& error = response->error) co_return Error{error->code, error->text};
+  co_return std::move(response->answer);
 }
 
 Async<std::vector<wire::BackupItem>> BackupContext::ask_leaders(wire::BackupStepRequest request) {

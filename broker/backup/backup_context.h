@@ -5,70 +5,15 @@
 #include <memory>
 
 #include "broker/catalog/backup_rows.h"
-#include "broker/common/task.h"
+#include "broker/common/async.h"
+#include "broker/common/scheduler.h"
 #include "broker/view/shard_context.h"
 #include "store/archive/restore_point.h"
 
-// TRY and ASSIGN for coroutines. The AWAIT forms name their Task first; see broker/common/task.h.
-#define CO_TRY(expression)                                                                     \
-  do {                                                                                         \
-    if (const auto& try_result = (expression); !try_result.ok()) co_return try_result.error(); \
-  } while (false)
-#define CO_ASSIGN(target, ...)                              \
-  auto STRANDLOG_CONCAT(assign_, __LINE__) = (__VA_ARGS__); \
-  if (!STRANDLOG_CONCAT(assign_, __LINE__).ok())            \
-    co_return STRANDLOG_CONCAT(assign_, __LINE__).error();  \
-  target = std::move(STRANDLOG_CONCAT(assign_, __LINE__)).value()
-#define AWAIT_TRY(...)                            \
-  do {                                            \
-    auto awaited_task = (__VA_ARGS__);            \
-    const auto awaited = co_await awaited_task;   \
-    if (!awaited.ok()) co_return awaited.error(); \
-  } while (false)
-#define AWAIT_ASSIGN(target, ...)                         \
-  auto STRANDLOG_CONCAT(task_, __LINE__) = (__VA_ARGS__); \
-  CO_ASSIGN(target, co_await STRANDLOG_CONCAT(task_, __LINE__))
-
 namespace strandlog::broker {
 
-template <class T = void>
-using Async = Task<Result<T>>;
-
-/// Suspended coroutines. Their conditions are polled, so there must be few.
-class Waiters {
- public:
-  /// Resumes coroutines until no condition holds.
-  void resume();
-
-  class Wait {
-   public:
-    Wait(Waiters& all, std::function<bool()> is_over) : all_(all), is_over_(std::move(is_over)) {}
-    Wait(const Wait&) = delete;
-    Wait& operator=(const Wait&) = delete;
-    ~Wait() { std::erase(all_.waits_, this); }
-
-    struct Awaiter : std::suspend_always {
-      void await_suspend(std::coroutine_handle<> handle) const {
-        wait->handle_ = handle;
-        wait->all_.waits_.push_back(wait);
-      }
-      Wait* wait;
-    };
-    Awaiter operator co_await() { return {{}, this}; }
-
-   private:
-    friend class Waiters;
-    Waiters& all_;
-    std::function<bool()> is_over_;
-    std::coroutine_handle<> handle_;
-  };
-
- private:
-  std::vector<Wait*> waits_;
-};
-
 /// A coroutine that uses a Replica belongs to one of its terms as leader. Its owner destroys it
-/// when led() fails, before the waiters resume.
+/// when led() fails, before the scheduler runs.
 struct BackupContext : ShardContext {
   using Page = std::function<void(const std::vector<std::string>&)>;
 
@@ -102,12 +47,10 @@ struct BackupContext : ShardContext {
   Async<std::vector<wire::BackupItem>> ask_leaders(wire::BackupStepRequest request);
 
   store::ObjectStore* objects;
-  Waiters waiters;
+  Scheduler scheduler;
   uint64_t requests = 0, uploading_bytes = 0;
   std::map<uint64_t, std::function<void(Result<store::ReadResult>)>> reads;
   uint64_t last_ticket = kBackupTickets;
-  /// The earliest end of a pause.
-  Time wake_at{INT64_MAX};
 };
 
 inline wire::WireError to_wire_error(const Error& error) {

@@ -4,6 +4,7 @@
 #include "base/endian.h"
 #include "base/mutant.h"
 #include "broker/catalog/queue_registry.h"
+#include "broker/common/task_group.h"
 #include "broker/log/offset_jump.h"
 #include "broker/queue/delivery_state.h"
 
@@ -39,21 +40,22 @@ Async<> LogReplay::run() {
 }
 
 Async<> LogReplay::scan(Choose choose, Visit visit) {
-  std::list<std::pair<bool, Async<store::ObjectResponse>>> downloads;
-  for (auto next = objects_.begin();; downloads.pop_front()) {
-    for (; next != objects_.end() && downloads.size() < kObjectsAtOnce; ++next) {
-      if (choose(*next))
-        downloads.emplace_back(next->is_lost, context_.send(next->download(folder_, point_.group)));
-    }
-    if (downloads.empty()) co_return {};
-    auto& download = downloads.front();
-    CO_ASSIGN(const store::ObjectResponse object, co_await download.second);
+  TaskGroup<store::ObjectResponse> downloads(kObjectsAtOnce);
+  std::vector<const store::LogObject*> chosen;
+  for (const store::LogObject& one : objects_) {
+    if (!choose(one)) continue;
+    chosen.push_back(&one);
+    downloads.add([this, &one] { return context_.send(one.download(folder_, point_.group)); });
+  }
+  for (const store::LogObject* one : chosen) {
+    AWAIT_ASSIGN(const store::ObjectResponse object, downloads.next());
     const std::vector<EntryView> entries = store::entries_in(object.body, point_.group);
     for (const EntryView& entry : entries) {
       if (!room_for(entry.whole.size()).ok()) AWAIT_TRY(await_room(entry.whole.size()));
-      CO_TRY(visit(entry, download.first));
+      CO_TRY(visit(entry, one->is_lost));
     }
   }
+  co_return {};
 }
 
 Async<> LogReplay::scan(Index first, Index last, Visit visit) {

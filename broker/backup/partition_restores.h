@@ -12,7 +12,7 @@ class PartitionRestores {
   /// Succeeds once all is committed. Until then it gives kBusy, or the error of the last attempt.
   Result<void> advance(Replica& replica, const std::string& url, const store::PartitionPoint& point,
                        uint64_t& bytes);
-  /// Ends replays. Call it before the waiters resume.
+  /// Ends replays. Call it before the scheduler runs.
   void run();
   /// Forgets old results.
   void tick();

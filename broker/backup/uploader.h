@@ -35,7 +35,7 @@ class Uploader {
   /// It lists the partition's objects again, and fills the holes.
   void forget_position(const Replica& replica);
   void tick();
-  /// Ends and starts uploads. Call it before and after the waiters resume.
+  /// Ends and starts uploads. Call it before and after the scheduler runs.
   void run();
 
  private:

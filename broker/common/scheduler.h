@@ -1,6 +1,7 @@
-// Scheduler: resumes coroutines on the event loop when a value arrives or a deadline passes.
+// Scheduler: resumes coroutines on the event loop when what they wait for has happened.
 #pragma once
 
+#include <algorithm>
 #include <coroutine>
 #include <deque>
 #include <functional>
@@ -8,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/env.h"
 
@@ -68,14 +70,38 @@ class Scheduler {
     std::shared_ptr<State> state_;
   };
 
+  /// `co_await` waits until the condition holds. Each run() polls it, so there must be few. Prefer
+  /// Pending where somebody can deliver a value.
+  class Until {
+   public:
+    Until(Scheduler& scheduler, std::function<bool()> holds)
+        : scheduler_(scheduler), holds_(std::move(holds)) {}
+    Until(const Until&) = delete;
+    Until& operator=(const Until&) = delete;
+    ~Until() { std::erase(scheduler_.polled_, this); }
+
+    struct Awaiter {
+      Until& until;
+      bool await_ready() const { return until.holds_(); }
+      void await_suspend(std::coroutine_handle<> waiter) {
+        until.waiter_ = waiter;
+        until.scheduler_.polled_.push_back(&until);
+      }
+      void await_resume() {}
+    };
+    Awaiter operator co_await() { return {*this}; }
+
+   private:
+    friend class Scheduler;
+    Scheduler& scheduler_;
+    std::function<bool()> holds_;
+    std::coroutine_handle<> waiter_;
+  };
+
   /// Resumes every coroutine whose wait is over.
   void run(Time now) {
     while (!timers_.empty() && timers_.begin()->first <= now) end(timers_.begin()->second.lock());
-    while (!ready_.empty()) {
-      const std::coroutine_handle<> waiter = waiter_of(ready_.front());
-      ready_.pop_front();
-      if (waiter) waiter.resume();
-    }
+    while (const std::coroutine_handle<> waiter = take_ready()) waiter.resume();
   }
   Time next_deadline() const {
     if (!ready_.empty()) return {};
@@ -87,13 +113,22 @@ class Scheduler {
     timers_.erase(*std::exchange(wait->timer, std::nullopt));
     if (wait->waiter) ready_.push_back(wait);
   }
-  static std::coroutine_handle<> waiter_of(const std::weak_ptr<Wait>& weak) {
-    const auto wait = weak.lock();
-    return wait ? wait->waiter : nullptr;
+  std::coroutine_handle<> take_ready() {
+    while (!ready_.empty()) {
+      const auto wait = ready_.front().lock();
+      ready_.pop_front();
+      if (wait) return wait->waiter;
+    }
+    const auto over = std::ranges::find_if(polled_, [](const Until* one) { return one->holds_(); });
+    if (over == polled_.end()) return nullptr;
+    const std::coroutine_handle<> waiter = (*over)->waiter_;
+    polled_.erase(over);
+    return waiter;
   }
 
   Timers timers_;
   std::deque<std::weak_ptr<Wait>> ready_;
+  std::vector<Until*> polled_;
 };
 
 }  // namespace strandlog::broker

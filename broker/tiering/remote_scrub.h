@@ -13,7 +13,7 @@ class RemoteScrub {
   explicit RemoteScrub(BackupContext& context) : context_(context) {}
 
   void tick();
-  /// Call it before the waiters resume.
+  /// Call it before the scheduler runs.
   void run();
 
  private:

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "broker/backup/archive_claim.h"
 #include "broker/backup/remote_objects.h"
+#include "broker/common/task_group.h"
 #include "broker/partition/retention.h"
 
 namespace strandlog::broker {
@@ -139,20 +140,21 @@ Async<std::vector<store::RemoteNode>> TierStep::describe_uploads(std::string fol
   const auto path = archived.path_to(uploaded_, folder);
   if (!path.ok()) uploader_.forget_position(replica_);
   CO_TRY(path);
-  std::vector<store::RemoteNode> objects;
-  std::list<Async<store::RemoteNode>> downloads;
+  TaskGroup<store::RemoteNode> downloads(kDownloadsAtOnce);
   Offset at = remote_.end().offset;
-  for (auto next = path->begin();; downloads.pop_front()) {
-    for (; next != path->end() && downloads.size() < kDownloadsAtOnce &&
-           objects.size() + downloads.size() < kObjectsPerStep;
-         ++next) {
-      const Offset end = std::min(next->end, stable_.end);
-      if (end > at) downloads.push_back(describe(folder, *next, std::exchange(at, end), end));
-      if (next->end <= at) described_to_ = next->last.index;
+  for (const store::LogObject& object : *path) {
+    if (downloads.size() == kObjectsPerStep) break;
+    if (const Offset end = std::min(object.end, stable_.end); end > at) {
+      downloads.add([&, at, end] { return describe(folder, object, at, end); });
+      at = end;
     }
-    if (downloads.empty()) co_return objects;
-    AWAIT_ASSIGN(objects.emplace_back(), std::move(downloads.front()));
+    if (object.end <= at) described_to_ = object.last.index;
   }
+  std::vector<store::RemoteNode> objects;
+  while (!downloads.empty()) {
+    AWAIT_ASSIGN(objects.emplace_back(), downloads.next());
+  }
+  co_return objects;
 }
 
 Async<store::RemoteNode> TierStep::describe(std::string folder, store::LogObject object,
@@ -214,22 +216,23 @@ Async<> TierStep::evict() {
   if (!end) co_return {};
   const Offset until =
       is_mutant(Mutant::kEvictsUnverified) ? Offset{} : std::min(end->next_offset, verified_from_);
-  std::list<Async<>> checks;
+  TaskGroup<> checks(kDownloadsAtOnce);
   for (Offset at = std::max(old_.offset, remote_.start); at < until;) {
     AWAIT_ASSIGN(const auto objects,
                  find_objects(context_, remote_, [at](const store::RemoteNode& node) {
                    return node.end.offset > at;
                  }));
     CHECK(!objects.empty());
-    for (auto next = objects.begin(); next != objects.end() && at < until;
-         at = next++->end.offset) {
-      for (; checks.size() >= kDownloadsAtOnce; checks.pop_front())
-        AWAIT_TRY(std::move(checks.front()));
-      checks.push_back(verify_object(
-          context_, replica_, store::download_node(remote_, *next, context_.config.archive.url)));
+    for (const store::RemoteNode& object : objects) {
+      if (at >= until) break;
+      checks.add([this, object] {
+        return verify_object(context_, replica_,
+                             store::download_node(remote_, object, context_.config.archive.url));
+      });
+      at = object.end.offset;
     }
   }
-  for (Async<>& check : checks) AWAIT_TRY(std::move(check));
+  while (!checks.empty()) AWAIT_TRY(checks.next());
   next_ = {end->index, end->term, end->next_offset, end->chain};
   has_changed_ = true;
   co_return {};

@@ -10,7 +10,7 @@ class Tiering {
   Tiering(BackupContext& context, Uploader& uploader) : context_(context), uploader_(uploader) {}
 
   void tick();
-  /// Ends and starts steps. Call it before and after the waiters resume.
+  /// Ends and starts steps. Call it before and after the scheduler runs.
   void run();
 
  private:

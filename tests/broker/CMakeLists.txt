@@ -13,6 +13,7 @@ strandlog_test(broker_test
     common/broker_settings_test.cc
     common/cluster_clock_test.cc
     common/conditions_test.cc
+    common/coroutines_test.cc
     common/events_test.cc
     common/internal_client_test.cc
     common/kafka_errors_test.cc
