@@ -192,6 +192,7 @@ strandlog_library(broker
     space/room.cc
     space/space_account.cc
     tiering/remote_scrub.cc
+    tiering/tier_plan.cc
     tiering/tier_step.cc
     tiering/tiering.cc
     view/log_shortener.cc

@@ -18,68 +18,45 @@ TierStep::TierStep(BackupContext& context, Uploader& uploader, Replica& replica,
       replica_(replica),
       indexed_to_(indexed_to),
       settings_(context.catalog.settings_of(*context.catalog.topic(replica.spec.topic),
-                                            context.config.id)) {
-  // A lagging catalog may still show an earlier time when tiering was off.
-  drops_remote_ = !remote_.empty() && !tier_.is_enabled && tier_.deletes_on_disable &&
-                  context.catalog.applied() >= remote_.catalog_index;
-  if (drops_remote_) return;
-  if (may_expire) plan_expiry();
-  plan_eviction();
-  plan_copy();
-}
+                                            context.config.id)),
+      plan_(plan_tier_step(input(may_expire))) {}
 
-void TierStep::plan_expiry() {
+TierInput TierStep::input(bool may_expire) const {
   const RetentionRule rule = retention_rule_of(settings_, context_.config);
   const Turn& turn = context_.turn;
-  if (rule.ms >= 0 && turn.clock.is_confirmed() &&
-      !is_expiry_paused(context_.catalog, replica_.spec.topic, turn.wall_ms))
-    expires_before_ms_ = turn.wall_ms - rule.ms;
-  // The local size includes trim entries, so with it each expiry could cause the next one.
-  const uint64_t total = remote_.end().bytes;
-  if (rule.bytes >= 0)
-    expires_to_bytes_ = total - std::min(total, static_cast<uint64_t>(rule.bytes));
-  expires_ = !remote_.empty() && !is_retained(remote_.first);
+  const bool ages = turn.clock.is_confirmed() &&
+                    !is_expiry_paused(context_.catalog, replica_.spec.topic, turn.wall_ms);
+  return {.log = *replica_.stored,
+          .pieces = pieces_,
+          .stable = stable_.last,
+          .settings = TierSettings::of(settings_),
+          .retention_ms = ages ? rule.ms : -1,
+          .retention_bytes = rule.bytes,
+          .may_expire = may_expire,
+          .is_over_budget = longest_for_voters(replica_, context_.health).has_value(),
+          .catalog_applied = context_.catalog.applied(),
+          .now_ms = turn.wall_ms};
 }
 
-bool TierStep::is_retained(const store::RemoteNode& node) const {
-  return node.end.offset > remote_.start && node.appended_ms >= expires_before_ms_ &&
-         node.end.bytes > expires_to_bytes_;
+bool TierStep::prepare() {
+  if (plan_.copy) {
+    const auto uploaded = uploader_.upload_to(replica_, plan_.copy->awaited);
+    if (uploaded) uploaded_ = uploaded->last;
+    const bool must_report = replica_.stored->prefix || context_.config.archive.url.empty();
+    copies_ = must_report || (uploaded && uploaded->end >= plan_.copy->min_end);
+  }
+  return plan_.drops_remote || plan_.expiry || copies_ || eviction();
 }
 
-void TierStep::plan_eviction() {
-  const store::ReplicaState& log = *replica_.stored;
-  RetentionRule rule{tier_.local_ms, tier_.local_bytes};
-  if (tier_.is_enabled && longest_for_voters(replica_, context_.health))
-    rule.most = log.bytes / 4 * 3;
-  evicts_to_ = decide_trim(rule, log, pieces_, stable_.last, context_.turn.wall_ms);
-}
-
-// As in Kafka, a segment is copied when it ends, or when the local retention wants to delete it.
-void TierStep::plan_copy() {
-  if (!tier_.copies) return;
-  const Offset end = remote_.end().offset;
-  const bool is_awaited = evicts_to_ && evicts_to_->offset > end;
-  const auto next =
-      std::ranges::find_if(pieces_, [&](const auto& piece) { return piece.end.next_offset > end; });
-  const bool has_segment = pieces_.end() - next > 1 && next->end.index <= stable_.last;
-  if (!is_awaited && !has_segment) return;
-  copies_ =
-      replica_.stored->prefix || context_.config.archive.url.empty();  // copy() says why it cannot
-  const auto uploaded = uploader_.upload_to(replica_, is_awaited ? *evicts_to_ : store::LogStart{});
-  if (!uploaded || uploaded->end <= end) return;
-  uploaded_ = uploaded->last;
-  copies_ |= is_awaited || uploaded->end >= next->end.next_offset;
-}
-
-bool TierStep::evicts() const {
-  if (!evicts_to_ || replica_.stored->prefix) return false;
-  const auto first = std::ranges::find_if(
-      pieces_, [this](const auto& piece) { return piece.end.next_offset > old_.offset; });
-  return first->end.next_offset <= remote_.end().offset || is_mutant(Mutant::kEvictsBeforeUpload);
+std::optional<store::LogStart> TierStep::eviction() const {
+  Offset remote_end = remote_.end().offset;
+  if (is_mutant(Mutant::kEvictsBeforeUpload)) remote_end = stable_.end;
+  return plan_eviction(*replica_.stored, pieces_, plan_.evicts_to, remote_end,
+                       2 * kObjectsPerStep * context_.config.archive.object_bytes);
 }
 
 Async<> TierStep::run() {
-  if (drops_remote_) {
+  if (plan_.drops_remote) {
     remote_ = {remote_.version, {}, std::max(remote_.start, old_.offset)};
     copied_to_ = {};
     co_return propose();
@@ -94,10 +71,11 @@ Async<> TierStep::run() {
 }
 
 Async<> TierStep::expire() {
-  if (!expires_) co_return {};
+  if (!plan_.expiry) co_return {};
   AWAIT_ASSIGN(const auto kept,
-               find_objects(context_, remote_,
-                            [this](const store::RemoteNode& node) { return is_retained(node); }));
+               find_objects(context_, remote_, [this](const store::RemoteNode& node) {
+                 return plan_.expiry->retains(node);
+               }));
   if (!kept.empty()) remote_.first = kept.front();
   remote_.first.aborted.clear();
   remote_.drop_below(kept.empty() ? remote_.end().offset : remote_.first.begin.offset);
@@ -200,22 +178,10 @@ Async<> TierStep::confirm_with_voters(std::string url) {
 // An object may have been added days ago, so it is verified again while the local copy can replace
 // it.
 Async<> TierStep::evict() {
-  if (!evicts()) co_return {};
-  std::optional<store::LogPoint> end;
-  uint64_t bytes = 0;
-  for (const store::LogPiece& piece : pieces_) {
-    const bool is_remote =
-        piece.end.next_offset <= remote_.end().offset || is_mutant(Mutant::kEvictsBeforeUpload);
-    const bool is_enough =
-        end && bytes >= 2 * kObjectsPerStep * context_.config.archive.object_bytes;
-    if (!is_remote || is_enough || piece.end.index > evicts_to_->index) break;
-    bytes += piece.bytes;
-    if (piece.end.index > old_.index && replica_.stored->knows_configuration_at(piece.end.index))
-      end = piece.end;
-  }
-  if (!end) co_return {};
-  const Offset until =
-      is_mutant(Mutant::kEvictsUnverified) ? Offset{} : std::min(end->next_offset, verified_from_);
+  const std::optional<store::LogStart> start = eviction();
+  if (!start) co_return {};
+  if (is_mutant(Mutant::kEvictsUnverified)) verified_from_ = {};
+  const Offset until = std::min(start->offset, verified_from_);
   TaskGroup<> checks(kDownloadsAtOnce);
   for (Offset at = std::max(old_.offset, remote_.start); at < until;) {
     AWAIT_ASSIGN(const auto objects,
@@ -233,7 +199,7 @@ Async<> TierStep::evict() {
     }
   }
   while (!checks.empty()) AWAIT_TRY(checks.next());
-  next_ = {end->index, end->term, end->next_offset, end->chain};
+  next_ = *start;
   has_changed_ = true;
   co_return {};
 }
@@ -244,7 +210,8 @@ Result<void> TierStep::propose() {
     return Error{Code::kBusy, "the topic's settings have changed"};
   ++remote_.version;
   next_.remote = std::make_shared<const store::RemoteLog>(remote_);
-  const TrimReason reason = drops_remote_ ? TrimReason::kTieringDisabled : TrimReason::kTiering;
+  const TrimReason reason =
+      plan_.drops_remote ? TrimReason::kTieringDisabled : TrimReason::kTiering;
   TRY(context_.replicas.trim_gate().propose(replica_, {reason, old_, next_}));
   indexed_to_ = copied_to_;
   return {};

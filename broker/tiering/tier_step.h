@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/backup/uploader.h"
-#include "broker/common/tier_settings.h"
+#include "broker/tiering/tier_plan.h"
 
 namespace strandlog::broker {
 
@@ -12,20 +12,19 @@ class TierStep {
  public:
   static constexpr size_t kDownloadsAtOnce = 2;
 
-  /// Plans the step. `indexed_to` is 0, or what earlier steps of this term have left in it.
+  /// `indexed_to` is 0, or what earlier steps of this term have left in it.
   TierStep(BackupContext& context, Uploader& uploader, Replica& replica, Index& indexed_to,
            bool may_expire);
 
-  bool is_due() const { return drops_remote_ || expires_ || copies_ || evicts(); }
+  /// Requests the upload that the plan needs. True if run() has something to do now.
+  bool prepare();
   /// It proposes what has succeeded, and returns the first error.
   Async<> run();
 
  private:
-  void plan_expiry();
-  void plan_eviction();
-  void plan_copy();
-  bool is_retained(const store::RemoteNode& node) const;
-  bool evicts() const;
+  TierInput input(bool may_expire) const;
+  /// As far as `remote_` reaches now.
+  std::optional<store::LogStart> eviction() const;
 
   Async<> expire();
   Async<> copy();
@@ -41,21 +40,20 @@ class TierStep {
   Replica& replica_;
   Index& indexed_to_;
   const SettingMap settings_;
-  const TierSettings tier_ = TierSettings::of(settings_);
   const store::LogStart old_ = replica_.stored->start;
   const std::vector<store::LogPiece> pieces_ = context_.store.pieces(replica_.spec.uid);
   /// Every transaction that begins below it has a committed marker.
   const Replica::Stable stable_ = replica_.stable();
+  const TierPlan plan_;
 
-  bool drops_remote_ = false, expires_ = false, copies_ = false;
-  int64_t expires_before_ms_ = INT64_MIN;
-  uint64_t expires_to_bytes_ = 0;
-  std::optional<store::LogStart> evicts_to_;
+  bool copies_ = false;
   store::LogLink uploaded_;
 
   store::LogStart next_ = old_;
-  store::RemoteLog remote_ = old_.remote ? *old_.remote : store::RemoteLog{.start = old_.offset};
+  store::RemoteLog remote_ = remote_log_of(old_);
   Offset verified_from_ = remote_.end().offset;  ///< this step has downloaded all later objects
+  /// Listings can skip the objects up to these entries. A value passes from `described_to_` to
+  /// `copied_to_` once `remote_` lists them, and on to `indexed_to_` once that is proposed.
   Index described_to_ = indexed_to_, copied_to_ = indexed_to_;
   bool has_changed_ = false;
 };

@@ -67,7 +67,7 @@ void Tiering::start(const Leadership& leadership) {
   const bool may_expire = log.next_expiry != Time{} && now >= log.next_expiry;
   if (now >= log.next_expiry) log.next_expiry = now.plus_ms(context_.config.retention_check_ms);
   auto step = std::make_unique<TierStep>(context_, uploader_, *replica, log.indexed_to, may_expire);
-  if (!step->is_due())
+  if (!step->prepare())
     return finish(leadership, may_expire ? Result<void>() : Error{Code::kBusy, {}});
   Async<> task = step->run();
   running_.emplace(leadership, Running{std::move(step), std::move(task)});
