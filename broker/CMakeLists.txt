@@ -18,6 +18,7 @@ strandlog_library(broker
     api/transaction_gate.cc
     api/backups.cc
     backup/archive_claim.cc
+    backup/archive_expiry.cc
     backup/archive_pins.cc
     backup/archive_repair.cc
     backup/archive_sweep.cc

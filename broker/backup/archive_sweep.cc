@@ -1,8 +1,8 @@
 #include "broker/backup/archive_sweep.h"
 
-#include "base/decimal.h"
 #include "base/mutant.h"
 #include "broker/backup/archive_claim.h"
+#include "broker/backup/archive_expiry.h"
 #include "broker/backup/archive_pins.h"
 #include "broker/common/task_group.h"
 
@@ -24,22 +24,21 @@ ByFolder by_folder(const store::Archive& archive, const store::RestorePoint& poi
 
 std::string folder_of(const std::string& url) { return url.substr(0, url.rfind('/') + 1); }
 
-/// By folder. The root does not count, because the archive may have been copied here.
-std::multimap<std::string, store::RemoteSource> tiered_ranges(
-    const store::Archive& archive, std::vector<store::RemoteSource> ranges, const ByFolder& then,
-    const ByFolder& now) {
-  if (is_mutant(Mutant::kExpiryIgnoresPins)) ranges.clear();
-  for (const ByFolder* partitions : {&then, &now}) {
-    if (is_mutant(Mutant::kExpiryIgnoresRemoteLogs)) break;
-    for (const auto& [folder, partition] : *partitions)
-      std::ranges::move(partition->remote.needed(), std::back_inserter(ranges));
+/// The mutants withhold a part of its input.
+NeededObjects needed_objects(const store::Archive& archive, const store::RestorePoint& oldest,
+                             const store::RestorePoint& newest,
+                             std::vector<store::RemoteSource> pins) {
+  if (is_mutant(Mutant::kExpiryIgnoresPins)) pins.clear();
+  if (is_mutant(Mutant::kExpiryIgnoresRemoteLogs)) {
+    const auto local = [](store::RestorePoint point) {
+      for (store::TopicPoint& topic : point.topics) {
+        for (store::PartitionPoint& partition : topic.partitions) partition.remote = {};
+      }
+      return point;
+    };
+    return {archive, local(oldest), local(newest), pins};
   }
-  std::multimap<std::string, store::RemoteSource> kept;
-  for (store::RemoteSource& range : ranges) {
-    range.root = archive.root;
-    kept.emplace(store::folder_url(range), range);
-  }
-  return kept;
+  return {archive, oldest, newest, pins};
 }
 
 /// False if a restore has begun.
@@ -91,19 +90,12 @@ Async<std::optional<Error>> find_missing_object(BackupContext& context,
   co_return missing;
 }
 
-// A log's start only advances, so the oldest restore point decides for all later ones, also for one
-// whose upload is late. Only a forced recovery moves it back, which the newest one then shows.
 Async<> delete_expired(BackupContext& context, const store::PointName& newest,
                        const store::RestorePoint& point) {
   const store::Archive& archive = newest.archive;
   AWAIT_ASSIGN(const auto names, context.list_points(archive.points()));
-  const auto kept = std::ranges::adjacent_find(
-      names, [&](const store::PointName& one, const store::PointName& next) {
-        return newest.time_ms - next.time_ms < std::max(one.retention_ms, newest.retention_ms);
-      });
-  if (kept == names.end() || kept == names.begin() || kept->number > newest.number ||
-      !context.turn.clock.is_confirmed())
-    co_return {};
+  const auto kept = oldest_point_to_keep(names, newest);
+  if (!kept || !context.turn.clock.is_confirmed()) co_return {};
   AWAIT_TRY(check_conditional_writes(context, archive));
   AWAIT_ASSIGN(const store::RestorePoint oldest,
                context.load(is_mutant(Mutant::kExpiryIgnoresOldPoints) ? newest : *kept));
@@ -114,24 +106,10 @@ Async<> delete_expired(BackupContext& context, const store::PointName& newest,
                  return name && name->archive == archive && name->number < kept->number;
                }));
   if (!are_gone) co_return {};
-  const ByFolder then = by_folder(archive, oldest), now = by_folder(archive, point);
-  AWAIT_ASSIGN(auto pinned, collect_pins(context, archive, oldest, point));
-  const auto tiered = tiered_ranges(archive, std::move(pinned), then, now);
-  AWAIT_TRY(delete_where(context, archive.logs(), [&](const std::string& url) {
-    const std::string folder = folder_of(url), name = folder.substr(archive.logs().size());
-    const auto creation = parse_decimal<uint64_t>(name.substr(0, name.find('-')));
-    const std::string_view file = std::string_view(url).substr(folder.size());
-    const Index last = store::last_index_in(file);
-    for (auto [at, end] = tiered.equal_range(folder); at != end; ++at) {
-      if (at->second.first <= last && last <= at->second.last) return false;
-    }
-    const auto needs_it = [&](const ByFolder& partitions) {
-      const auto found = partitions.find(folder);
-      return found != partitions.end() && last > found->second->start;
-    };
-    return (store::LogObject::parse(url) || store::is_page_name(file)) && creation &&
-           *creation < oldest.next_creation && !needs_it(then) && !needs_it(now);
-  }));
+  AWAIT_ASSIGN(auto pins, collect_pins(context, archive, oldest, point));
+  const NeededObjects needed = needed_objects(archive, oldest, point, std::move(pins));
+  AWAIT_TRY(delete_where(context, archive.logs(),
+                         [&](const std::string& url) { return !needed.contains(url); }));
   const std::string first_kept = archive.owners() + store::sortable(kept->number);
   AWAIT_TRY(delete_where(context, archive.owners(), [&](const std::string& url) {
     return url.size() == first_kept.size() && url < first_kept;

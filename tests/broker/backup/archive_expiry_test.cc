@@ -1,0 +1,70 @@
+// The rules that delete from an archive, as tables.
+#include "broker/backup/archive_expiry.h"
+
+#include <gtest/gtest.h>
+
+namespace strandlog::broker {
+namespace {
+
+TEST(ArchiveExpiry, KeepsTheLastPointBeforeTheRetention) {
+  const struct {
+    int64_t earlier_retention, retention;
+    uint64_t kept;  // 0: all stay
+  } rows[] = {{15, 15, 3}, {20, 20, 3}, {21, 21, 2}, {31, 31, 0},
+              {1, 1, 4},   {25, 1, 2},  {1, 25, 2}};
+  for (const auto& row : rows) {
+    std::vector<store::PointName> names;
+    for (uint64_t n = 1; n <= 5; ++n)
+      names.push_back(
+          {{}, n, static_cast<int64_t>(10 * n), n < 5 ? row.earlier_retention : row.retention});
+    const auto kept = oldest_point_to_keep(names, names.back());
+    EXPECT_EQ(kept ? kept->number : 0, row.kept) << &row - rows;
+  }
+}
+
+TEST(ArchiveExpiry, DeletesOnlyWhatNoPointAndNoPinNeeds) {
+  enum Partition : uint8_t { kPlain, kRecovered, kTiered, kDeleted, kPurged, kPinned, kNew };
+  const store::Archive archive{"file:///here", "own"};
+  const auto name_of_object = [](uint64_t last) {
+    return store::LogObject{{{last - 1}}, {{last}}, {last}}.name();
+  };
+  const auto log = [](Partition which, uint64_t start) {
+    return store::PartitionPoint{{}, which, {start}};
+  };
+  store::PartitionPoint tiered = log(kTiered, 50);
+  tiered.remote.sources = {{"file:///copied-from", "own", kTiered, {}, {1}, {40}}};
+  tiered.remote.first.name = name_of_object(20);
+  tiered.remote.nodes.emplace_back();
+  store::RestorePoint oldest{.next_creation = kNew}, newest{.next_creation = kNew + 1};
+  oldest.topics.emplace_back().partitions = {log(kPlain, 10), log(kRecovered, 30), tiered,
+                                             log(kDeleted, 0)};
+  newest.topics.emplace_back().partitions = {log(kPlain, 30), log(kRecovered, 10), log(kTiered, 90),
+                                             log(kNew, 90)};
+  const NeededObjects needed(
+      archive, oldest, newest,
+      {{"", "own", kPinned, {}, {5}, {6}}, {"", "other", kPurged, {}, {1}, {9}}});
+
+  const struct {
+    Partition partition;
+    uint8_t last;
+    bool is_needed;
+  } rows[] = {{kPlain, 10, false},     {kPlain, 11, true},     {kPlain, 200, true},
+              {kRecovered, 10, false}, {kRecovered, 11, true}, {kTiered, 19, false},
+              {kTiered, 20, true},     {kTiered, 40, true},    {kTiered, 41, false},
+              {kTiered, 51, true},     {kDeleted, 1, true},    {kPurged, 1, false},
+              {kPinned, 4, false},     {kPinned, 5, true},     {kPinned, 6, true},
+              {kPinned, 7, false},     {kNew, 1, true}};
+  for (const auto& row : rows) {
+    const std::string folder = archive.logs() + store::log_folder(row.partition, {});
+    for (const std::string& file :
+         {name_of_object(row.last), store::sortable(row.last) + "-page-0-0"})
+      EXPECT_EQ(needed.contains(folder + file), row.is_needed) << folder << file;
+    EXPECT_TRUE(needed.contains(folder + "notes.txt"));
+  }
+  EXPECT_TRUE(needed.contains(archive.logs() + "mine/" + name_of_object(1)));
+  EXPECT_TRUE(needed.contains("file:///here/logs/two/" + store::log_folder(kPurged, {}) +
+                              name_of_object(1)));
+}
+
+}  // namespace
+}  // namespace strandlog::broker
