@@ -44,6 +44,7 @@ strandlog_library(broker
     catalog/dynamic_configs.cc
     catalog/feature_level.cc
     catalog/queue_registry.cc
+    catalog/state_tables.cc
     cluster/catalog_follower.cc
     cluster/catalog_news.cc
     cluster/catalog_server.cc

@@ -222,6 +222,8 @@ void Shard::tick() {
           Code::kStale,
           "a forced recovery declared this data directory lost; the cluster continued without it"};
     }
+    if (const auto& errors = catalog_.configs().tables().errors; !errors.empty())
+      conditions().raise(condition_kind("catalog-row-malformed"), errors.begin()->second.text);
     replicas_.tick();
     health_.watch_brokers(turn_.now);
     watch_space();

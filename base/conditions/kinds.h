@@ -17,6 +17,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "The disk budget has deleted records in the last 5 minutes"},
     {"budget-exceeded", "TROUBLESHOOTING.md#a-broker-exceeds-its-disk-budget",
      "The broker is above its disk budget, and waits for the balancer"},
+    {"catalog-row-malformed", "HEALTH.md#a-row-of-the-catalog-is-malformed",
+     "The catalog has state of a backup or a queue that the broker cannot decode"},
     {"certificate-expiring", "HEALTH.md#a-certificate-expires",
      "A certificate expires soon, or has expired"},
     {"clock-skew", "TROUBLESHOOTING.md#a-clock-is-wrong",

@@ -26,6 +26,7 @@ BackupController::~BackupController() {
 
 void BackupController::tick() {
   if (context_.catalog.feature_level() < kLevelBackups) return;
+  if (!context_.catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup).ok()) return;
   schedule_restore();
   if (!context_.config.archive.url.empty()) schedule_points();
 }
@@ -127,6 +128,7 @@ Async<> BackupController::change_restore(wire::BackupRequest request) {
 Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   using enum wire::BackupRequest::Action;
   CO_TRY(require_feature_level(context_.catalog, kLevelBackups, "a backup"));
+  CO_TRY(context_.catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup));
   const store::Archive archive = context_.archive();
   const bool uses_own = request.action == kList || request.action == kCreate ||
                         (request.action == kRestore && request.url.empty());

@@ -1,7 +1,5 @@
 #include "broker/catalog/backup_rows.h"
 
-#include "base/decimal.h"
-
 namespace strandlog::broker {
 namespace {
 
@@ -9,12 +7,11 @@ wire::ConfigEntity backup_entity(std::string name) {
   return {wire::ConfigEntity::Kind::kBackup, std::move(name)};
 }
 
-// Sixteen rows keep each one small.
 wire::ConfigEntity restored_entity(const TopicId& topic) {
-  return backup_entity("topics-" + std::to_string(topic.bytes[0] % 16));
+  return backup_entity("topics-" + std::to_string(StateTables::restored_row_of(topic)));
 }
 
-constexpr size_t kEndsPerList = 2000;  // about 40 KiB at most
+constexpr size_t kEndsPerList = StateTables::kEndsPerList;
 
 // The key of the list that has this partition's restored end.
 std::string ends_key(const TopicId& topic, size_t partition) {
@@ -22,22 +19,13 @@ std::string ends_key(const TopicId& topic, size_t partition) {
   return topic.text() + ".ends" + (list == 0 ? "" : std::to_string(list));
 }
 
-struct RowReader {
-  std::string text(const char* key) const {
-    const auto found = row.find(key);
-    return found == row.end() ? "" : found->second;
-  }
-  uint64_t number(const char* key) const { return parse_decimal<uint64_t>(text(key)).value_or(0); }
-  const SettingMap& row;
-};
+const StateTables::RestoredRow& restored_row(const Catalog& catalog, const TopicId& topic) {
+  return catalog.configs().tables().restored[StateTables::restored_row_of(topic)];
+}
 
 }  // namespace
 
-ArchiveRow ArchiveRow::of(const Catalog& catalog) {
-  const RowReader row{catalog.configs().of(backup_entity("archive"))};
-  return {row.text("id"),        row.number("claim"), row.text("token"),
-          row.number("resyncs"), row.number("point"), static_cast<int64_t>(row.number("point.ms"))};
-}
+ArchiveRow ArchiveRow::of(const Catalog& catalog) { return catalog.configs().tables().archive; }
 
 wire::ChangeConfigs ArchiveRow::change() const {
   return {backup_entity("archive"),
@@ -49,16 +37,7 @@ wire::ChangeConfigs ArchiveRow::change() const {
            {"point.ms", std::to_string(point_ms)}}};
 }
 
-RestoreRow RestoreRow::of(const Catalog& catalog) {
-  const RowReader row{catalog.configs().of(backup_entity("restore"))};
-  return {static_cast<Phase>(row.number("phase")),
-          row.text("id"),
-          row.text("point"),
-          row.text("topic"),
-          row.text("as"),
-          static_cast<int64_t>(row.number("at.ms")),
-          row.text("omitted")};
-}
+RestoreRow RestoreRow::of(const Catalog& catalog) { return catalog.configs().tables().restore; }
 
 wire::ChangeConfigs RestoreRow::change() const {
   return {backup_entity("restore"),
@@ -72,19 +51,20 @@ wire::ChangeConfigs RestoreRow::change() const {
 }
 
 bool is_cluster_being_restored(const Catalog& catalog) {
-  const RestoreRow restore = RestoreRow::of(catalog);
+  const RestoreRow& restore = catalog.configs().tables().restore;
   return restore.is_running() && restore.topic.empty();
 }
 
 bool is_being_restored(const CatalogTopic& topic) { return topic.settings.contains(kRestoreId); }
 
 bool is_archived(const CatalogTopic& topic) {
+  const auto enabled = topic.settings.find("archive.enable");
   return !is_internal_topic(topic.name) && !is_being_restored(topic) &&
-         RowReader{topic.settings}.text("archive.enable") != "false";
+         (enabled == topic.settings.end() || enabled->second != "false");
 }
 
 uint64_t producer_range_of(const Catalog& catalog) {
-  return RowReader{catalog.configs().of(backup_entity("producers"))}.number("range");
+  return catalog.configs().tables().producer_range;
 }
 
 wire::ChangeConfigs plan_producer_range(uint64_t range) {
@@ -92,13 +72,17 @@ wire::ChangeConfigs plan_producer_range(uint64_t range) {
 }
 
 RestoredTopic RestoredTopic::of(const Catalog& catalog, const TopicId& topic) {
-  const RowReader row{catalog.configs().of(restored_entity(topic))};
-  if (row.row.empty()) return {};
-  const std::string value = row.text(topic.text().c_str());
-  const std::string_view numbers = value;
-  const size_t comma = numbers.find(',');
-  return {parse_decimal<int64_t>(numbers.substr(0, comma)).value_or(0),
-          {parse_decimal<uint64_t>(numbers.substr(comma + 1)).value_or(0)}};
+  const auto& topics = restored_row(catalog, topic).topics;
+  const auto found = topics.find(topic);
+  return found == topics.end() ? RestoredTopic{} : found->second;
+}
+
+Result<void> check_restored_topic(const Catalog& catalog, const TopicId& topic) {
+  const auto& errors = catalog.configs().tables().errors;
+  if (errors.empty() || restored_row(catalog, topic).topics.contains(topic) ||
+      !catalog.configs().of(restored_entity(topic)).contains(topic.text()))
+    return {};
+  return catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup);
 }
 
 wire::ChangeConfigs RestoredTopic::change(const Catalog& catalog, const TopicId& topic) const {
@@ -134,17 +118,10 @@ std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,
 
 std::optional<Offset> restored_end(const Catalog& catalog, const TopicId& topic,
                                    uint32_t partition) {
-  const SettingMap& row = catalog.configs().of(restored_entity(topic));
-  const auto found = row.find(ends_key(topic, partition));
-  if (found == row.end()) return std::nullopt;
-  std::string_view rest = found->second;
-  for (uint32_t i = 0; i < partition % kEndsPerList; ++i) {
-    const size_t comma = rest.find(',');
-    if (comma == std::string_view::npos) return std::nullopt;
-    rest.remove_prefix(comma + 1);
-  }
-  const auto end = parse_decimal<uint64_t>(rest.substr(0, rest.find(',')));
-  return end ? std::optional(Offset{*end}) : std::nullopt;
+  const auto& lists = restored_row(catalog, topic).ends;
+  const auto list = lists.find({topic, partition / kEndsPerList});
+  if (list == lists.end() || partition % kEndsPerList >= list->second.size()) return std::nullopt;
+  return list->second[partition % kEndsPerList];
 }
 
 }  // namespace strandlog::broker

@@ -4,11 +4,16 @@
 
 namespace strandlog::broker {
 
+DynamicConfigs::DynamicConfigs(Rows rows) : rows_(std::move(rows)) {
+  for (const auto& [entity, values] : rows_) tables_.decode(entity, values);
+}
+
 void DynamicConfigs::apply(const wire::ChangeConfigs& change) {
   SettingMap& values = rows_[change.entity];
   if (change.replaces_all) values.clear();
   for (const std::string& name : change.unset) values.erase(name);
   for (const auto& [name, value] : change.set) values[name] = value;
+  tables_.decode(change.entity, values);
   if (values.empty()) rows_.erase(change.entity);
 }
 

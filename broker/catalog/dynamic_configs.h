@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/ids.h"
+#include "broker/catalog/state_tables.h"
 #include "broker/common/topic_settings.h"
 #include "wire/common_messages.h"
 
@@ -21,11 +22,12 @@ class DynamicConfigs {
   static Entity of_broker(BrokerId id) { return {Entity::Kind::kBroker, std::to_string(id.value)}; }
 
   DynamicConfigs() = default;
-  explicit DynamicConfigs(Rows rows) : rows_(std::move(rows)) {}
+  explicit DynamicConfigs(Rows rows);
 
   void apply(const wire::ChangeConfigs& change);
 
   const Rows& rows() const { return rows_; }
+  const StateTables& tables() const { return tables_; }
   /// Empty if the entity has none.
   const SettingMap& of(const Entity& entity) const;
   /// The broker's own value, or else the cluster's.
@@ -39,6 +41,7 @@ class DynamicConfigs {
 
  private:
   Rows rows_;
+  StateTables tables_;
 };
 
 }  // namespace strandlog::broker

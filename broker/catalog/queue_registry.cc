@@ -2,9 +2,6 @@
 
 #include <algorithm>
 
-#include "base/decimal.h"
-#include "base/option_types.h"
-
 namespace strandlog::broker {
 namespace {
 constexpr const char* kQueueExists = "/";
@@ -41,13 +38,11 @@ std::vector<std::string> topics_of_queue(const Catalog& catalog, const std::stri
 
 std::optional<QueueSubscription> find_subscription(const Catalog& catalog, const std::string& queue,
                                                    const TopicId& id) {
-  const SettingMap& row = catalog.configs().of(queue_entity(queue));
-  const auto found = row.find(id.text());
-  if (found == row.end()) return std::nullopt;
-  const std::vector<std::string> parts = split_list(found->second);
-  if (parts.size() != 3) return std::nullopt;
-  return QueueSubscription{Index{parse_decimal<uint64_t>(parts[2]).value_or(0)},
-                           parse_decimal<uint32_t>(parts[1]).value_or(0)};
+  const auto& queues = catalog.configs().tables().subscriptions;
+  const auto topics = queues.find(queue);
+  if (topics == queues.end()) return std::nullopt;
+  const auto found = topics->second.find(id);
+  return found == topics->second.end() ? std::nullopt : std::optional(found->second);
 }
 
 QueueRule queue_rule_of(const Catalog& catalog, const std::string& queue) {

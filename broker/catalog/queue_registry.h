@@ -16,13 +16,6 @@ namespace strandlog::broker {
 constexpr size_t kMaxQueues = 4000;
 constexpr size_t kMaxQueuesPerTopic = 100;
 
-/// A queue's use of one topic.
-struct QueueSubscription {
-  Index id;  ///< of the catalog command that added it
-  /// The topic had this many then. Later ones are read from their start.
-  uint32_t partitions = 0;
-};
-
 inline wire::ConfigEntity queue_entity(const std::string& queue) {
   return {wire::ConfigEntity::Kind::kQueue, queue};
 }

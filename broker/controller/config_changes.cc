@@ -69,9 +69,19 @@ Result<void> check_queue_change(const Catalog& catalog, const wire::ChangeConfig
   return {};
 }
 
+Result<void> check_decodes(const wire::ChangeConfigs& change) {
+  const bool is_of_queue = change.entity.kind == EntityKind::kQueue;
+  StateTables tables;
+  tables.decode(change.entity,
+                is_of_queue ? with_subscription_ids(change, {}, {}).set : change.set);
+  if (tables.errors.empty()) return {};
+  return Error{Code::kInvalidArgument, tables.errors.begin()->second.text};
+}
+
 }  // namespace
 
 Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfigs& change) {
+  TRY(check_decodes(change));
   if (change.entity.kind == EntityKind::kBackup)
     return require_feature_level(catalog, kLevelBackups, "a backup");
   const auto is_long = [](const std::string& name) { return name.size() > kMaxEntityName; };

@@ -10,6 +10,7 @@ namespace strandlog::broker {
 /// Appends restore seals until the leader's log has reached RestoredTopic::min_offset.
 inline Result<void> jump_to_min_offset(const Catalog& catalog, Replicas& replicas,
                                        Replica& leader) {
+  TRY(check_restored_topic(catalog, leader.spec.topic));
   const Offset target = RestoredTopic::of(catalog, leader.spec.topic).min_offset;
   while (leader.stored->next_offset < target) {
     const uint64_t left = target.value - leader.stored->next_offset.value;

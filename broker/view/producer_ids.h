@@ -22,6 +22,9 @@ class ProducerIds {
                    "cannot allocate a producer ID: this broker is not registered yet, or has "
                    "used up its IDs; try another broker"};
     }
+    const auto& errors = catalog_.configs().tables().errors;
+    if (const auto bad = errors.find(plan_producer_range(0).entity); bad != errors.end())
+      return bad->second;
     return static_cast<int64_t>((known->second.start + producer_range_of(catalog_)) << kBits |
                                 allocated_++);
   }

@@ -9,6 +9,7 @@ strandlog_test(broker_test
     catalog/catalog_tables_test.cc
     catalog/catalog_test.cc
     catalog/leaders_test.cc
+    catalog/state_tables_test.cc
     cluster/group_changes_test.cc
     cluster/leader_transfers_test.cc
     common/broker_settings_test.cc

@@ -1,0 +1,156 @@
+#include "broker/catalog/state_tables.h"
+
+#include "base/decimal.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kTopicIdDigits = 32;
+
+/// Removes and returns the text before the first comma.
+std::string_view take_field(std::string_view& rest) {
+  const std::string_view field = rest.substr(0, rest.find(','));
+  rest.remove_prefix(std::min(rest.size(), field.size() + 1));
+  return field;
+}
+
+std::optional<TopicId> parse_topic_id(std::string_view text) {
+  if (text.size() != kTopicIdDigits || text.find_first_not_of("0123456789abcdef") != text.npos)
+    return std::nullopt;
+  TopicId id;
+  for (size_t i = 0; i < id.bytes.size(); ++i)
+    std::from_chars(&text[2 * i], &text[2 * i] + 2, id.bytes[i], 16);
+  return id;
+}
+
+class RowDecoder {
+ public:
+  explicit RowDecoder(const SettingMap& row) : row_(row) {}
+
+  const std::optional<std::string>& malformed_key() const { return malformed_key_; }
+
+  /// 0 if the row does not have the key.
+  template <class Number = uint64_t>
+  Number number(const char* key) {
+    const auto parsed = parse_decimal<Number>(row_.contains(key) ? text(key) : "0");
+    if (!parsed) malformed_key_ = key;
+    return parsed.value_or(0);
+  }
+
+  ArchiveRow archive() {
+    const ArchiveRow row{text("id"),        number("claim"), text("token"),
+                         number("resyncs"), number("point"), number<int64_t>("point.ms")};
+    return malformed_key_ ? ArchiveRow{} : row;
+  }
+
+  RestoreRow restore() {
+    RestoreRow row{static_cast<RestoreRow::Phase>(number<uint8_t>("phase")),
+                   text("id"),
+                   text("point"),
+                   text("topic"),
+                   text("as"),
+                   number<int64_t>("at.ms"),
+                   text("omitted")};
+    if (row.phase > RestoreRow::Phase::kCancelled) malformed_key_ = "phase";
+    return row;  // a running restore must go on keeping clients out
+  }
+
+  StateTables::RestoredRow restored() {
+    StateTables::RestoredRow row;
+    for (const auto& [key, value] : row_) {
+      if (!add_restored(key, value, row)) malformed_key_ = key;
+    }
+    return row;
+  }
+
+  std::map<TopicId, QueueSubscription> subscriptions() {
+    std::map<TopicId, QueueSubscription> all;
+    for (const auto& [key, value] : row_) {
+      if (key == "/") continue;
+      std::string_view rest = value;
+      take_field(rest);  // the topic's name
+      const auto topic = parse_topic_id(key);
+      const auto partitions = parse_decimal<uint32_t>(take_field(rest));
+      const auto index = parse_decimal<uint64_t>(rest);
+      if (topic && partitions && index) {
+        all[*topic] = {Index{*index}, *partitions};
+      } else {
+        malformed_key_ = key;
+      }
+    }
+    return all;
+  }
+
+ private:
+  std::string text(const char* key) const {
+    const auto found = row_.find(key);
+    return found == row_.end() ? "" : found->second;
+  }
+
+  // "ID" has "PAUSED_UNTIL,MIN_OFFSET". "ID.ends", "ID.ends1" and so on have lists of offsets.
+  static bool add_restored(std::string_view key, std::string_view value,
+                           StateTables::RestoredRow& row) {
+    constexpr std::string_view kEnds = ".ends";
+    const auto topic = parse_topic_id(key.substr(0, kTopicIdDigits));
+    if (!topic) return false;
+    key.remove_prefix(kTopicIdDigits);
+    if (key.empty()) {
+      const auto paused_until_ms = parse_decimal<int64_t>(take_field(value));
+      const auto min_offset = parse_decimal<uint64_t>(value);
+      if (!paused_until_ms || !min_offset) return false;
+      row.topics[*topic] = {*paused_until_ms, {*min_offset}};
+      return true;
+    }
+    if (!key.starts_with(kEnds)) return true;  // a later version may add keys
+    const auto list = parse_decimal<size_t>(key == kEnds ? "0" : key.substr(kEnds.size()));
+    if (!list) return false;
+    std::vector<Offset> ends;
+    while (!value.empty()) {
+      const auto end = parse_decimal<uint64_t>(take_field(value));
+      if (!end) return false;
+      ends.push_back({*end});
+    }
+    row.ends[{*topic, *list}] = std::move(ends);
+    return true;
+  }
+
+  const SettingMap& row_;
+  std::optional<std::string> malformed_key_;
+};
+
+}  // namespace
+
+void StateTables::decode(const wire::ConfigEntity& entity, const SettingMap& row) {
+  constexpr std::string_view kRestoredPrefix = "topics-";
+  const std::string& name = entity.name;
+  RowDecoder decoder(row);
+  if (entity.kind == wire::ConfigEntity::Kind::kQueue) {
+    subscriptions.erase(name);
+    if (!row.empty()) subscriptions[name] = decoder.subscriptions();
+  } else if (entity.kind != wire::ConfigEntity::Kind::kBackup) {
+    return;
+  } else if (name == "archive") {
+    archive = decoder.archive();
+  } else if (name == "restore") {
+    restore = decoder.restore();
+  } else if (name == "producers") {
+    producer_range = decoder.number("range");
+  } else if (name.starts_with(kRestoredPrefix)) {
+    const auto number = parse_decimal<size_t>(name.substr(kRestoredPrefix.size()));
+    if (number && *number < kRestoredRows) restored[*number] = decoder.restored();
+  }
+  errors.erase(entity);
+  if (const auto& key = decoder.malformed_key())
+    errors.emplace(entity,
+                   Error{Code::kCorruption, "the catalog's row \"" + name +
+                                                "\" has a malformed value for \"" + *key + "\""});
+}
+
+Result<void> StateTables::check(wire::ConfigEntity::Kind kind) const {
+  for (const auto& [entity, error] : errors) {
+    if (entity.kind == kind) return error;
+  }
+  return {};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,70 @@
+// The typed state of backups and queues, from the rows that store it.
+#include "broker/catalog/state_tables.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/catalog/backup_rows.h"
+#include "broker/catalog/queue_registry.h"
+#include "broker/controller/config_changes.h"
+#include "tests/dice.h"
+
+namespace strandlog::broker {
+namespace {
+
+Catalog catalog_with_rows(const std::vector<wire::ChangeConfigs>& changes) {
+  DynamicConfigs configs;
+  for (const wire::ChangeConfigs& change : changes) configs.apply(change);
+  CatalogState state;
+  state.configs = configs.rows();
+  return Catalog::from(state).value();
+}
+
+TEST(StateTables, ReadsWhatWasWritten) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    Dice dice(seed);
+    TopicId topic;
+    for (uint8_t& byte : topic.bytes) byte = static_cast<uint8_t>(dice.next());
+    std::vector<Offset> ends(dice.next() % 5000);
+    for (Offset& end : ends) end = {dice.next()};
+    const ArchiveRow archive{"a", dice.next(), "t", dice.next(), dice.next(), -1};
+    const RestoreRow restore{RestoreRow::Phase::kRecords, "r", "p", "t", "u", INT64_MAX, "o"};
+    const RestoredTopic restored{7, {dice.next()}};
+    auto changes = plan_restored_ends(topic, ends);
+    changes.insert(changes.end(), {archive.change(), restore.change(),
+                                   restored.change(Catalog(), topic), plan_producer_range(seed)});
+    changes.push_back({queue_entity("q"), {{"/", ",9"}, {topic.text(), "t,3,9"}}});
+
+    const Catalog catalog = catalog_with_rows(changes);
+    EXPECT_TRUE(catalog.configs().tables().errors.empty());
+    EXPECT_EQ(ArchiveRow::of(catalog).change().set, archive.change().set);
+    EXPECT_EQ(RestoreRow::of(catalog).change().set, restore.change().set);
+    EXPECT_EQ(RestoredTopic::of(catalog, topic).min_offset, restored.min_offset);
+    EXPECT_EQ(producer_range_of(catalog), seed);
+    EXPECT_EQ(find_subscription(catalog, "q", topic).value().id, Index{9});
+    for (uint32_t i = 0; i < ends.size(); ++i) ASSERT_EQ(restored_end(catalog, topic, i), ends[i]);
+    EXPECT_FALSE(restored_end(catalog, topic, static_cast<uint32_t>(ends.size())));
+  }
+}
+
+TEST(StateTables, AMalformedNumberIsAnErrorUntilItsRowChanges) {
+  constexpr auto kBackup = wire::ConfigEntity::Kind::kBackup;
+  const std::string id = TopicId{}.text();
+  const wire::ChangeConfigs malformed[] = {
+      {{kBackup, "archive"}, {{"claim", "1x"}}},         {{kBackup, "restore"}, {{"phase", "5"}}},
+      {{kBackup, "producers"}, {{"range", ""}}},         {{kBackup, "topics-0"}, {{id, "5"}}},
+      {{kBackup, "topics-0"}, {{id + ".ends", "1,,2"}}}, {queue_entity("q"), {{id, "t,-1"}}}};
+  for (const wire::ChangeConfigs& change : malformed) {
+    EXPECT_EQ(check_config_change(Catalog(), change).error().code, Code::kInvalidArgument);
+    DynamicConfigs configs;
+    configs.apply(change);
+    EXPECT_FALSE(configs.tables().check(change.entity.kind).ok()) << change.entity.name;
+    configs.apply({change.entity, {}, {change.set.begin()->first}});
+    EXPECT_TRUE(configs.tables().errors.empty());
+  }
+  const Catalog catalog = catalog_with_rows({malformed[3]});
+  EXPECT_TRUE(is_expiry_paused(catalog, {}, 9));
+  EXPECT_FALSE(is_expiry_paused(catalog, TopicId{{0, 1}}, 9));
+}
+
+}  // namespace
+}  // namespace strandlog::broker
