@@ -227,7 +227,6 @@ add_executable(strandlogd
   daemon/security_settings.cc
   daemon/service_manager.cc
   daemon/settings.cc
-  daemon/token_keys.cc
-  daemon/worker_thread.cc)
+  daemon/token_keys.cc)
 target_link_libraries(strandlogd PRIVATE strandlog_http strandlog_broker strandlog_bucket strandlog_oauth
     strandlog_stream_server PkgConfig::STRANDLOG_CURL)

@@ -1,13 +1,9 @@
 #include "broker/daemon/bucket_threads.h"
 
-#include <sys/resource.h>
-#include <unistd.h>
-
 namespace strandlog::broker {
 namespace {
 
 constexpr size_t kBucketThreads = 16;
-constexpr int kBucketNice = 10;  // together they must not crowd out the event loop
 constexpr size_t kSmallPieceBytes = 128u << 10;
 
 // A slice keeps the whole buffer of its group commit alive, for as long as the bucket takes.
@@ -20,10 +16,11 @@ void release_large_buffers(std::vector<Bytes>& body) {
 }  // namespace
 
 void BucketThreads::submit(store::ObjectRequest request, Done done) {
-  if (!threads_) threads_ = std::make_unique<JobThreads>(kBucketThreads, wake_, "archive");
+  if (!threads_)
+    threads_ =
+        std::make_unique<JobThreads>(kBucketThreads, wake_, "archive", JobThreads::kLowPriority);
   waiting_[++last_id_] = std::move(done);
   threads_->submit([this, id = last_id_, request = std::move(request)]() mutable {
-    setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kBucketNice);
     release_large_buffers(request.body);
     auto response = buckets_.execute(request);
     request.body.clear();

@@ -1,14 +1,18 @@
 #include "broker/daemon/job_threads.h"
 
+#include <sys/resource.h>
+#include <unistd.h>
+
 #include <utility>
 
 #include "base/background_thread.h"
 
 namespace strandlog::broker {
 
-JobThreads::JobThreads(size_t count, std::function<void()> wake, const char* name)
+JobThreads::JobThreads(size_t count, std::function<void()> wake, const char* name, int nice)
     : wake_(std::move(wake)) {
-  while (threads_.size() < count) threads_.push_back(background_thread(name, [this] { run(); }));
+  while (threads_.size() < count)
+    threads_.push_back(background_thread(name, [this, nice] { run(nice); }));
 }
 
 JobThreads::~JobThreads() {
@@ -26,7 +30,8 @@ void JobThreads::submit(std::function<void()> job) {
   changed_.notify_one();
 }
 
-void JobThreads::run() {
+void JobThreads::run(int nice) {
+  if (nice != 0) setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), nice);
   for (;;) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return is_stopping_ || !jobs_.empty(); });

@@ -2,33 +2,31 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
-#include <mutex>
-#include <thread>
+#include <utility>
 
 #include "broker/compaction/worker.h"
+#include "broker/daemon/job_threads.h"
 
 namespace strandlog::broker {
 
 /// Its thread has a low scheduling priority.
 class WorkerThread : public Worker {
  public:
-  explicit WorkerThread(std::function<void()> wake);
-  ~WorkerThread() override;
+  explicit WorkerThread(std::function<void()> wake)
+      : thread_(1, std::move(wake), "compaction", JobThreads::kLowPriority) {}
 
-  void start(std::function<void()> work) override;
+  void start(std::function<void()> work) override {
+    is_busy_ = true;
+    thread_.submit([this, owned = std::move(work)]() mutable {
+      std::exchange(owned, {})();  // frees what it has captured before the caller goes on
+      is_busy_ = false;
+    });
+  }
   bool is_busy() const override { return is_busy_; }
 
  private:
-  void run();
-
-  const std::function<void()> wake_;
   std::atomic<bool> is_busy_ = false;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool is_stopping_ = false;
-  std::function<void()> work_;
-  std::thread thread_;
+  JobThreads thread_;
 };
 
 }  // namespace strandlog::broker

@@ -152,7 +152,7 @@ MAY_BE_REAL = (
     r"base/(system_env|mailbox|background_thread|log|log_writer)\..*|"
     r"store/(bucket/\w+|disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
     r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/daemon/(main|lost_space)\..*|"
-    r"broker/daemon/(security_files|token_keys|password_thread|worker_thread|job_threads)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"broker/daemon/(security_files|token_keys|job_threads)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"broker/daemon/heap_trimmer\..*|tests/broker/daemon/heap_trimmer_test\.cc|"
     r"wire/stream/io_thread\..*|tests/wire/stream_server_test\.cc|"
