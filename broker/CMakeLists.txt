@@ -229,4 +229,4 @@ add_executable(strandlogd
   daemon/settings.cc
   daemon/token_keys.cc)
 target_link_libraries(strandlogd PRIVATE strandlog_http strandlog_broker strandlog_bucket strandlog_oauth
-    strandlog_stream_server PkgConfig::STRANDLOG_CURL)
+    strandlog_stream_server)

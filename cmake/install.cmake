@@ -35,7 +35,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_STRANDLOG_PACKAGE_NAME strandlog)
 set(debian ${PROJECT_SOURCE_DIR}/deploy/debian)
-set(CPACK_DEBIAN_STRANDLOG_PACKAGE_DEPENDS passwd)
+set(CPACK_DEBIAN_STRANDLOG_PACKAGE_DEPENDS "passwd, libcurl4 (>= 7.85)")  # libcurl is loaded at run time
 set(CPACK_DEBIAN_STRANDLOG_PACKAGE_CONTROL_EXTRA ${debian}/conffiles ${debian}/postinst ${debian}/prerm)
 set(CPACK_DEBIAN_STRANDLOG_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_PRE_BUILD_SCRIPTS ${debian}/add_service.cmake)

@@ -73,5 +73,5 @@ strandlog_library(bucket
     bucket/s3_settings.cc
     bucket/xml.cc
   DEPS strandlog_archive
-  PRIVATE_DEPS strandlog_security ${CMAKE_DL_LIBS} PkgConfig::STRANDLOG_EXPAT PkgConfig::STRANDLOG_JANSSON)
+  PRIVATE_DEPS strandlog_security ${CMAKE_DL_LIBS} PkgConfig::STRANDLOG_EXPAT)
 target_include_directories(strandlog_bucket SYSTEM PUBLIC ${STRANDLOG_CURL_INCLUDE_DIRS})  # it loads libcurl on first use

@@ -1,8 +1,5 @@
 #include "broker/daemon/token_keys.h"
 
-#include <curl/curl.h>
-
-#include <array>
 #include <chrono>
 #include <utility>
 
@@ -10,6 +7,7 @@
 #include "base/log.h"
 #include "base/system_env.h"
 #include "base/text_file.h"
+#include "store/bucket/http_client.h"
 
 namespace strandlog::broker {
 namespace {
@@ -19,15 +17,9 @@ constexpr long kDownloadTimeoutMs = 5000;
 constexpr std::chrono::seconds kMinKeyRefresh{1};
 constexpr int64_t kKeyRetryMs = 10'000;
 
-size_t append_download(const char* data, size_t, size_t size, void* text) {
-  return static_cast<std::string*>(text)->append(data, size).size() <= kMaxKeySetBytes ? size : 0;
-}
-
 }  // namespace
 
-TokenKeys::TokenKeys(OAuthSettings settings) : settings_(std::move(settings)) {
-  if (settings_.is_url) CHECK(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
-}
+TokenKeys::TokenKeys(OAuthSettings settings) : settings_(std::move(settings)) {}
 
 TokenKeys::~TokenKeys() {
   {
@@ -40,30 +32,15 @@ TokenKeys::~TokenKeys() {
 
 // It follows no redirect, so only the configured server decides about the keys.
 Result<std::string> TokenKeys::download() const {
-  std::string text;
-  std::array<char, CURL_ERROR_SIZE> why{};
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(curl_easy_init(),
-                                                                 curl_easy_cleanup);
-  curl_easy_setopt(curl.get(), CURLOPT_URL, settings_.location.c_str());
-  curl_easy_setopt(curl.get(), CURLOPT_USERAGENT, "strandlogd");
-  curl_easy_setopt(curl.get(), CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl.get(), CURLOPT_TIMEOUT_MS, kDownloadTimeoutMs);
-  curl_easy_setopt(curl.get(), CURLOPT_ERRORBUFFER, why.data());
-  curl_easy_setopt(curl.get(), CURLOPT_WRITEFUNCTION, append_download);
-  curl_easy_setopt(curl.get(), CURLOPT_WRITEDATA, &text);
-  if (settings_.location.starts_with("http://")) curl_easy_setopt(curl.get(), CURLOPT_PROXY, "");
-  if (!settings_.authorities.empty()) {
-    curl_easy_setopt(curl.get(), CURLOPT_CAINFO, settings_.authorities.c_str());
-    curl_easy_setopt(curl.get(), CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-  }
-  const CURLcode result = curl_easy_perform(curl.get());
-  if (text.size() > kMaxKeySetBytes) return Error{Code::kTooLarge, "the response exceeds 1 MiB"};
-  if (result != CURLE_OK)
-    return Error{Code::kIo, why[0] != 0 ? why.data() : curl_easy_strerror(result)};
-  long status = 0;
-  curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
-  if (status != 200) return Error{Code::kIo, "HTTP status " + std::to_string(status)};
-  return text;
+  store::HttpClient client(settings_.authorities, store::HttpClient::Trust::kOnlyAuthorities);
+  const store::HttpClient::Request request{.method = "GET",
+                                           .url = settings_.location,
+                                           .timeout_ms = kDownloadTimeoutMs,
+                                           .max_response_bytes = kMaxKeySetBytes};
+  ASSIGN(const auto response, client.send(request));
+  if (response.status != 200)
+    return Error{Code::kIo, "HTTP status " + std::to_string(response.status)};
+  return std::string(text_of(response.body));
 }
 
 Result<void> TokenKeys::load() {

@@ -1,6 +1,6 @@
 #include "store/bucket/credential_source.h"
 
-#include <jansson.h>
+#include <nlohmann/json.hpp>
 
 #include "base/text_file.h"
 #include "store/bucket/xml.h"
@@ -81,11 +81,10 @@ Result<S3Credentials> CredentialSource::ask_instance() {
   ASSIGN(const std::string roles, fetch(request));
   request.url += url_encode(roles.substr(0, roles.find('\n')), "+=,@");
   ASSIGN(const std::string body, fetch(request));
-  const std::unique_ptr<json_t, void (*)(json_t*)> json(json_loads(body.c_str(), 0, nullptr),
-                                                        json_decref);
+  const auto json = nlohmann::json::parse(body, nullptr, false);
   const auto field = [&](const char* name) {
-    const char* value = json_string_value(json_object_get(json.get(), name));
-    return std::string(value != nullptr ? value : "");
+    const auto value = json.find(name);
+    return value != json.end() && value->is_string() ? value->get<std::string>() : "";
   };
   return S3Credentials{field("AccessKeyId"), field("SecretAccessKey"), field("Token")};
 }

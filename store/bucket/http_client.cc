@@ -1,15 +1,15 @@
 #include "store/bucket/http_client.h"
 
 #include <algorithm>
+#include <array>
 
-#include "store/archive/object_store.h"
 #include "store/bucket/curl_library.h"
 #include "store/bucket/download_buffers.h"
 
 namespace strandlog::store {
 namespace {
 
-constexpr long kConnectSeconds = 10, kStallSeconds = 30, kTransferSeconds = 600;
+constexpr long kConnectSeconds = 10, kStallSeconds = 30;
 constexpr long kStallBytesPerSecond = 1024;
 constexpr long kTransferBufferBytes = 512 << 10;
 
@@ -29,7 +29,7 @@ struct Transfer {
     curl_off_t length = 0;
     libcurl().easy_getinfo(self->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     const auto expected = static_cast<size_t>(std::max<curl_off_t>(length, 0));
-    if (std::max(expected, self->received->size() + count) > kMaxObjectBytes) return 0;
+    if (std::max(expected, self->received->size() + count) > self->max_bytes) return 0;
     if (self->received->empty()) self->received = take_download_buffer(expected);
     const ByteView bytes = view_of({piece, count});
     self->received->insert(self->received->end(), bytes.begin(), bytes.end());
@@ -41,6 +41,7 @@ struct Transfer {
 
   CURL* curl;
   const std::vector<Bytes>& body;
+  size_t max_bytes;
   size_t next_piece = 0;
   ByteView unsent = {};
   std::shared_ptr<std::vector<uint8_t>> received = take_download_buffer(0);
@@ -56,7 +57,7 @@ void set_up(Transfer& transfer, const HttpClient::Request& request) {
   libcurl().easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
   libcurl().easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, kStallSeconds);
   libcurl().easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, kStallBytesPerSecond);
-  libcurl().easy_setopt(curl, CURLOPT_TIMEOUT, kTransferSeconds);
+  libcurl().easy_setopt(curl, CURLOPT_TIMEOUT_MS, request.timeout_ms);
   libcurl().easy_setopt(curl, CURLOPT_BUFFERSIZE, kTransferBufferBytes);
   libcurl().easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, kTransferBufferBytes);
   libcurl().easy_setopt(curl, CURLOPT_WRITEFUNCTION, Transfer::download);
@@ -99,7 +100,7 @@ Result<HttpClient::Response> HttpClient::send(const Request& request) {
   if (!curl_library().ok()) return curl_library().error();
   auto handle = take_handle();
   CURL* curl = handle.get();
-  Transfer transfer{curl, request.body};
+  Transfer transfer{curl, request.body, request.max_response_bytes};
   set_up(transfer, request);
   curl_slist* headers = libcurl().slist_append(nullptr, "Expect:");
   for (const auto& [name, value] : request.headers)
@@ -109,6 +110,10 @@ Result<HttpClient::Response> HttpClient::send(const Request& request) {
   libcurl().easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, Transfer::should_stop);
   libcurl().easy_setopt(curl, CURLOPT_XFERINFODATA, this);
   if (!authorities_.empty()) libcurl().easy_setopt(curl, CURLOPT_CAINFO, authorities_.c_str());
+  if (!authorities_.empty() && trust_ == Trust::kOnlyAuthorities)
+    libcurl().easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  std::array<char, CURL_ERROR_SIZE> why{};
+  libcurl().easy_setopt(curl, CURLOPT_ERRORBUFFER, why.data());
 
   const CURLcode result = libcurl().easy_perform(curl);
   Response response{.body = Bytes(transfer.received, *transfer.received)};
@@ -120,7 +125,11 @@ Result<HttpClient::Response> HttpClient::send(const Request& request) {
   }
   libcurl().easy_reset(curl);
   libcurl().slist_free_all(headers);
-  if (result != CURLE_OK) return Error{Code::kUnreachable, libcurl().easy_strerror(result)};
+  if (result == CURLE_WRITE_ERROR)
+    return Error{Code::kUnreachable, "the response exceeds " +
+                                         std::to_string(request.max_response_bytes >> 20) + " MiB"};
+  if (result != CURLE_OK)
+    return Error{Code::kUnreachable, why[0] != 0 ? why.data() : libcurl().easy_strerror(result)};
   const std::lock_guard lock(mutex_);
   idle_.push_back(std::move(handle));
   return response;

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "store/archive/object_store.h"
 
 namespace strandlog::store {
 
@@ -21,6 +22,8 @@ class HttpClient {
     std::string method, url;
     Headers headers = {};
     std::vector<Bytes> body = {};
+    long timeout_ms = 600'000;
+    size_t max_response_bytes = kMaxObjectBytes;
   };
   struct Response {
     long status = 0;
@@ -28,11 +31,14 @@ class HttpClient {
     std::optional<int64_t> date_s = {};  ///< the server's time
   };
 
-  /// Without a file of `authorities`, it trusts the system's.
-  explicit HttpClient(std::string authorities) : authorities_(std::move(authorities)) {}
+  enum class Trust : uint8_t { kAlsoSystemDirectory, kOnlyAuthorities };
 
-  /// kUnreachable, also after 10 s without a connection, 30 s below 1 KiB/s, or 10 minutes in all.
-  /// kUnsupported without libcurl.
+  /// Without a file of `authorities`, it trusts the system's.
+  explicit HttpClient(std::string authorities, Trust trust = Trust::kAlsoSystemDirectory)
+      : authorities_(std::move(authorities)), trust_(trust) {}
+
+  /// kUnreachable, also after 10 s without a connection, 30 s below 1 KiB/s, or at a request's
+  /// limits. kUnsupported without libcurl.
   Result<Response> send(const Request& request);
   /// All requests end within about a second.
   void cancel() { is_cancelled_ = true; }
@@ -42,6 +48,7 @@ class HttpClient {
   std::shared_ptr<void> take_handle();
 
   const std::string authorities_;
+  const Trust trust_;
   std::atomic<bool> is_cancelled_ = false;
   std::mutex mutex_;
   std::vector<std::shared_ptr<void>> idle_;
