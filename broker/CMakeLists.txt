@@ -149,6 +149,9 @@ strandlog_library(broker
     kafka/topic_ids.cc
     kafka/topics.cc
     kafka/transactions_api.cc
+    log/gap_index.cc
+    log/partition_log.cc
+    log/partition_log_counts.cc
     log/remote_cache.cc
     log/remote_reader.cc
     partition/fence.cc

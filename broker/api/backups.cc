@@ -13,9 +13,11 @@ constexpr size_t kMaxBackupRequests = 8, kMaxBackupSteps = 320;
 
 class BackupService final : public Backups {
  public:
-  BackupService(const ShardContext& context, store::ObjectStore* objects, CoordinatorLogs& logs,
-                TransactionCoordinator& transactions)
-      : context_(context, objects), steps_(context_, logs, transactions, uploader_, restores_) {}
+  BackupService(const ShardContext& context, store::ObjectStore* objects, PartitionLog& partitions,
+                CoordinatorLogs& logs, TransactionCoordinator& transactions)
+      : context_(context, objects),
+        repair_(context_, partitions),
+        steps_(context_, logs, transactions, uploader_, restores_) {}
 
   void handle(const ReplyTo& to, wire::BackupRequest request) override {
     follow_leadership();
@@ -117,7 +119,7 @@ class BackupService final : public Backups {
   PartitionRestores restores_{context_};
   Tiering tiering_{context_, uploader_};
   RemoteScrub scrub_{context_};
-  ArchiveRepair repair_{context_};
+  ArchiveRepair repair_;
   LeaderSteps steps_;
   std::optional<BackupController> controller_;
   Uid catalog_uid_;
@@ -128,9 +130,9 @@ class BackupService final : public Backups {
 }  // namespace
 
 std::unique_ptr<Backups> Backups::create(const ShardContext& context, store::ObjectStore* objects,
-                                         CoordinatorLogs& logs,
+                                         PartitionLog& partitions, CoordinatorLogs& logs,
                                          TransactionCoordinator& transactions) {
-  return std::make_unique<BackupService>(context, objects, logs, transactions);
+  return std::make_unique<BackupService>(context, objects, partitions, logs, transactions);
 }
 
 }  // namespace strandlog::broker

@@ -13,13 +13,14 @@ class ObjectStore;
 namespace strandlog::broker {
 
 class CoordinatorLogs;
+class PartitionLog;
 class TransactionCoordinator;
 
 class Backups : public Service {
  public:
   /// `objects` may be null. Nobody may poll it once this object is destroyed.
   static std::unique_ptr<Backups> create(const ShardContext& context, store::ObjectStore* objects,
-                                         CoordinatorLogs& logs,
+                                         PartitionLog& partitions, CoordinatorLogs& logs,
                                          TransactionCoordinator& transactions);
 
   virtual void handle(const ReplyTo& to, wire::BackupRequest request) = 0;

@@ -15,7 +15,7 @@ Coordinators::Coordinators(const ShardContext& context, PartitionServices& parti
       transaction_gate(context.config, context.turn, context.catalog, context.locator,
                        partitions.appends, partitions.produce, groups, context.client),
       queues(context, logs),
-      backups(Backups::create(context, objects, logs, transactions)) {}
+      backups(Backups::create(context, objects, partitions.log, logs, transactions)) {}
 
 void Coordinators::on_read(const store::ReadDone& event) {
   if (ticket_owner(event.ticket) == kGroupTickets) logs.on_read(event);

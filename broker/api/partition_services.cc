@@ -13,8 +13,10 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       appends(context.config, context.turn, context.broker_state, context.store, context.replicas,
               context.metrics, produce, pool),
       remote(context, objects),
-      fetch(context.config, context.turn, context.store, context.replicas, context.locator,
-            context.health, context.metrics, &remote),
+      log(context.config, context.turn, context.store, context.replicas, context.catalog,
+          context.health, &remote),
+      fetch(context.config, context.turn, context.store, context.replicas, context.locator, log,
+            context.metrics),
       list_offsets(context.config, context.turn, context.store, context.replicas, context.locator,
                    context.health, &remote),
       time_index(context.turn, context.store, context.state_store, context.replicas),
@@ -31,7 +33,10 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
 
 void PartitionServices::on_read(const store::ReadDone& event) {
   const uint64_t owner = ticket_owner(event.ticket);
-  if (owner == kFetchTickets) fetch.on_read(event);
+  if (owner == kLogTickets) {  // each reader knows its own
+    log.on_read(event);
+    fetch.on_read(event);
+  }
   if (owner == kListTickets) list_offsets.on_read(event);
   if (owner == kTimeTickets) time_lookups.on_read(event);
   if (owner == kCountTickets) record_counts.on_read(event);
@@ -40,6 +45,7 @@ void PartitionServices::on_read(const store::ReadDone& event) {
 }
 
 void PartitionServices::tick() {
+  log.tick();
   time_index.tick();
   remote.cache.tick();
   queues->tick();

@@ -35,6 +35,7 @@ struct PartitionServices : Service {
   Produce produce;
   AppendQueue appends;
   RemoteReader remote;
+  PartitionLog log;
   Fetch fetch;
   ListOffsets list_offsets;
   TimeIndex time_index;

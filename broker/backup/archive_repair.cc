@@ -13,7 +13,7 @@ void ArchiveRepair::tick() {
   for (auto next = all.upper_bound(std::exchange(damage_, {})); next != all.end(); ++next) {
     Replica* replica = context_.replicas.find(next->uid);
     if (!replica || !replica->leads() || replica->stored->fault || next->first == next->end ||
-        replica->not_in_archive.contains(next->first) ||
+        log_.is_unrepairable(*replica, next->first) ||
         !context_.health.behind_lost(*replica, next->first))
       continue;
     damage_ = *next;
@@ -29,7 +29,7 @@ void ArchiveRepair::run() {
     if (!repairing_->is_done()) return;
     const Result<bool> repaired = repairing_->take();
     if (!repaired.ok()) retry_at_ = context_.turn.now.plus_ms(kRepairRetryMs);
-    if (repaired.ok() && !*repaired) replica->not_in_archive.insert(damage_.first);
+    if (repaired.ok() && !*repaired) log_.set_unrepairable(*replica, damage_.first);
   }
   repairing_.reset();
 }

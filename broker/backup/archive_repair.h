@@ -2,14 +2,15 @@
 #pragma once
 
 #include "broker/backup/backup_context.h"
+#include "broker/log/partition_log.h"
 
 namespace strandlog::broker {
 
 /// It repairs the leader, one range at a time. Mending then repairs the followers. Readers skip the
-/// range only once it is in Replica::not_in_archive.
+/// range only once it has told the PartitionLog that it cannot help.
 class ArchiveRepair {
  public:
-  explicit ArchiveRepair(BackupContext& context) : context_(context) {}
+  ArchiveRepair(BackupContext& context, PartitionLog& log) : context_(context), log_(log) {}
 
   void tick();
   /// Call it before the scheduler runs.
@@ -26,6 +27,7 @@ class ArchiveRepair {
   std::string folder_of(const Replica& replica) const;
 
   BackupContext& context_;
+  PartitionLog& log_;
   wire::DamagedEntries damage_;
   Term term_;
   std::optional<Async<bool>> repairing_;

@@ -23,15 +23,17 @@ inline Result<void> jump_to_min_offset(const Catalog& catalog, Replicas& replica
   return {};
 }
 
-/// For a read at `from`, which is below the log start: a restore seal that leads toward the start,
-/// if the log has dropped nothing from there on but the jump. Otherwise a consumer that has missed
-/// no record would be out of range, and its reset could skip the new records.
-inline std::optional<Bytes> seal_for_dropped_jump(const Catalog& catalog, const Replica& replica,
-                                                  Offset from, Offset start) {
-  const store::ReplicaSpec& spec = replica.spec;
-  if (start > RestoredTopic::of(catalog, spec.topic).min_offset) return std::nullopt;
+/// Whether the log has dropped nothing but the jump between `from` and its `start`. A consumer
+/// there has missed no record. If it were out of range, its reset could skip the new records.
+inline bool is_dropped_jump(const Catalog& catalog, const store::ReplicaSpec& spec, Offset from,
+                            Offset start) {
+  if (start > RestoredTopic::of(catalog, spec.topic).min_offset) return false;
   const auto jump = restored_end(catalog, spec.topic, spec.partition);
-  if (!jump || from < *jump) return std::nullopt;
+  return jump && from >= *jump;
+}
+
+/// A restore seal that leads such a consumer toward the start.
+inline Bytes seal_toward(const Replica& replica, Offset from, Offset start) {
   EntryHeader header;
   header.kind = EntryKind::kLossMarker;
   header.body_bytes = static_cast<uint32_t>(kRestoreSeal.size());
@@ -42,7 +44,7 @@ inline std::optional<Bytes> seal_for_dropped_jump(const Catalog& catalog, const 
   header.term = replica.stored->start.term;
   header.base_offset = from;
   std::vector<uint8_t> entry(kEntryHeaderBytes + kRestoreSeal.size());
-  encode_entry_header(header, spec.group, std::span(entry).first<kEntryHeaderBytes>());
+  encode_entry_header(header, replica.spec.group, std::span(entry).first<kEntryHeaderBytes>());
   std::ranges::copy(kRestoreSeal, entry.begin() + kEntryHeaderBytes);
   return Bytes::take(std::move(entry));
 }

@@ -85,7 +85,6 @@ Result<RemoteReader::Run> RemoteReader::read(const Replica& replica, const Query
   run.entries = select_entries({entries}, [](EntryKind kind) {
     return kind != EntryKind::kCompacted && !is_queue_state(kind);
   });
-  join_pieces(run.entries, store::kMaxReadPieces);
   for (const store::RemoteNode::Aborted& one : node->aborted) {
     if (one.first < run.end && one.marker >= run.begin)
       run.aborted.push_back({one.producer, one.epoch, one.first, one.marker});
@@ -96,10 +95,10 @@ Result<RemoteReader::Run> RemoteReader::read(const Replica& replica, const Query
 }
 
 void RemoteReader::read_ahead(const Replica& replica, Offset from) {
-  for (int i = 0; i < kObjectsAhead && replica.remote_at(from); ++i) {
+  for (int i = 0; i < kObjectsAhead && from < replica.stored->start.offset; ++i) {
     const auto next = find(replica, from);
     if (!next.ok() || *next == nullptr) return;
-    cache.read_ahead(*replica.remote_at(from), **next);
+    cache.read_ahead(*replica.stored->start.remote, **next);
     from = (*next)->end.offset;
   }
 }

@@ -5,8 +5,7 @@
 
 namespace strandlog::broker {
 
-/// Its calls never wait, and fail as RemoteCache::get(). They require Replica::remote_at(from), and
-/// that `from` is not below the log start.
+/// Its calls never wait, and fail as RemoteCache::get(). Only the archive may have `from`.
 class RemoteReader {
  public:
   struct Query {

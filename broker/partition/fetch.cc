@@ -5,9 +5,6 @@
 
 #include "base/mutant.h"
 #include "broker/common/counters.h"
-#include "broker/log/offset_jump.h"
-#include "broker/log/remote_reader.h"
-#include "broker/replication/entry_runs.h"
 
 namespace strandlog::broker {
 namespace {
@@ -27,34 +24,6 @@ constexpr int64_t kMaxReadingMs = 500;
 uint64_t mean_entry_bytes(const store::ReplicaState& log, uint64_t segment_bytes) {
   const uint64_t trimmed = log.start.index == Index{} ? 0 : std::min(log.bytes, segment_bytes);
   return (log.bytes - trimmed) / std::max<uint64_t>(log.last.value - log.start.index.value, 1);
-}
-
-// Other entries lie between the parts, and so may the parts of other offsets.
-std::vector<Bytes> select_parts(const store::ReadResult& result,
-                                const store::CompactedPrefix& prefix, Offset& end) {
-  size_t part = prefix.find(end);
-  Index index = result.first.previous();
-  return select_entries(result.pieces, [&](EntryKind) {
-    index = index.plus(1);
-    if (part == prefix.parts.size() || prefix.parts[part].index != index) return false;
-    end = prefix.parts[part++].end;
-    return true;
-  });
-}
-
-std::vector<wire::TransactionRange> aborted_in(const Replica& replica, Offset from,
-                                               const store::ReadResult& found) {
-  std::vector<wire::TransactionRange> ranges;
-  const store::TransactionTable& transactions = replica.stored->producers.transactions();
-  if (transactions.aborted_count() == 0 || found.pieces.empty()) return ranges;
-  Offset end = from;
-  for_each_entry({found.pieces.back()}, replica.spec.group, [&](const EntryView& entry) {
-    end = entry.header.next_offset();
-    return true;
-  });
-  for (const auto& one : transactions.aborted_in(from, end))
-    ranges.push_back({one.producer, one.epoch, one.first_offset, one.marker_offset});
-  return ranges;
 }
 
 wire::WireError above_end(Offset asked, Offset end) {
@@ -137,50 +106,47 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
   if (pending.items.empty()) return true;
   uint64_t bytes = 0;
   for (const Item& item : pending.items) {
-    if (item.error || item.follower || item.is_remote) return true;
+    if (item.error || item.follower || item.found.location == PartitionLog::Location::kRemote)
+      return true;
     // Whole entries rarely fill a limit exactly. Waiting adds nothing to a read that was cut short.
-    const bool is_cut = item.prefix || item.found.last < item.wanted_last;
-    bytes += std::max(item.found.bytes, is_cut ? item.limit : 0);
+    bytes += std::max(item.bytes, item.found.is_cut ? item.limit : 0);
   }
   return bytes >=
          std::min(pending.request.min_bytes, std::min(pending.request.max_bytes, kMaxFetchBytes));
 }
 
-// Compacted entries lie between the others, and a reader wants only one of the two kinds.
-void Fetch::keep(PendingFetch& pending, Item& item, store::ReadResult result) {
-  const wire::FetchRequest& request = pending.request;
-  item.parts_end = item.asked.from;
-  result.pieces = item.prefix ? select_parts(result, *item.prefix, item.parts_end)
-                              : select_entries(result.pieces, [](EntryKind kind) {
-                                  return kind != EntryKind::kCompacted && !is_queue_state(kind);
-                                });
-  join_pieces(result.pieces, store::kMaxReadPieces);
-  result.bytes = total_bytes(result.pieces);
-  item.aborted.clear();
-  const Replica* replica = replicas_.find(item.uid);
-  if (request.reads_committed && !item.prefix && replica) {
-    if (item.asked.from < replica->stored->start.offset) {
-      // A trim during the read may have dropped aborted transactions from the table.
-      result = {};
-    } else {
-      item.aborted = aborted_in(*replica, item.asked.from, result);
-    }
+bool Fetch::keep(PendingFetch& pending, Item& item, PartitionLog::Outcome outcome) {
+  item.remote_error.reset();
+  if (auto* run = std::get_if<PartitionLog::Run>(&outcome)) {
+    item.found = std::move(*run);
+    join_pieces(item.found.entries, store::kMaxReadPieces);
+    item.bytes = total_bytes(item.found.entries);
+    held_bytes_ += item.bytes;
+    pending.taken += item.bytes;
+  } else if (const auto* lost = std::get_if<PartitionLog::Lost>(&outcome)) {
+    item.error = wire::WireError{Code::kLost, lost->why, {}, {}};
+    item.lost_until = lost->end;
+  } else if (const auto* error = std::get_if<Error>(&outcome)) {
+    item.error = wire::WireError{error->code, error->text, {}, {}};
+  } else {
+    // The fetch waits for a download as it does for new records, so it responds as soon as any item
+    // can.
+    if (const auto& failure = std::get<PartitionLog::Download>(outcome).failure)
+      item.remote_error = wire::WireError{failure->code, failure->text, {}, {}};
+    return false;
   }
-  held_bytes_ += result.bytes;
-  pending.taken += result.bytes;
-  item.found = std::move(result);
+  return true;
 }
 
 void Fetch::let_go(Item& item) {
-  held_bytes_ -= item.found.bytes;
+  held_bytes_ -= std::exchange(item.bytes, 0);
   item.found = {};
   item.limit = 0;
-  item.aborted.clear();
 }
 
 bool Fetch::look(uint64_t id, size_t index) {
   Item& item = fetches_.at(id).items[index];
-  if (item.error || item.follower || item.found.bytes > 0 || item.reading > 0) return true;
+  if (item.error || item.follower || item.bytes > 0 || item.reading > 0) return true;
   auto located = locate(fetches_.at(id).request, item);
   if (!located.replica) {
     item.error = located.error;
@@ -191,16 +157,10 @@ bool Fetch::look(uint64_t id, size_t index) {
   const store::ReplicaState& state = store_.replicas().at(item.uid);
   const wire::FetchRequest& request = fetches_.at(id).request;
   if (!request.of_copy && !replica.leads()) return look_at_follower(id, index, replica);
-  Offset start = replicas_.log_start(replica);
-  if (item.asked.from < start) {
-    if (!request.of_copy && cross_dropped_jump(fetches_.at(id), item, replica)) return true;
-    item.error =
-        wire::WireError{Code::kExpired,
-                        "offset " + std::to_string(item.asked.from.value) +
-                            " is before the log start offset " + std::to_string(start.value),
-                        {},
-                        {}};
-    return true;
+  if (item.asked.from < replicas_.log_start(replica)) {  // it needs neither the disk nor memory
+    return keep(
+        fetches_.at(id), item,
+        log_.read(replica, {.from = item.asked.from, .last = {}, .is_of_copy = request.of_copy}));
   }
   if (request.of_copy) return look_at_copy(id, index, replica);
   if (item.asked.from <= replica.high_watermark) {
@@ -219,20 +179,6 @@ bool Fetch::look(uint64_t id, size_t index) {
     if (!item.end_confirmed && !item.confirming) confirm_end(id, index, replica);
   }
   return false;
-}
-
-bool Fetch::cross_dropped_jump(PendingFetch& pending, Item& item, const Replica& leader) {
-  auto seal = seal_for_dropped_jump(locator_.catalog(), leader, item.asked.from,
-                                    replicas_.log_start(leader));
-  if (!seal) return false;
-  item.prefix = nullptr;
-  item.is_remote = false;
-  item.found = {};
-  item.found.bytes = seal->size();
-  item.found.pieces.push_back(std::move(*seal));
-  held_bytes_ += item.found.bytes;
-  pending.taken += item.found.bytes;
-  return true;
 }
 
 bool Fetch::look_at_follower(uint64_t id, size_t index, Replica& replica) {
@@ -278,12 +224,7 @@ Offset Fetch::end_for(const wire::FetchRequest& request, const Replica& replica)
 bool Fetch::is_end(const Replica& replica, const Item& item,
                    const wire::FetchRequest& request) const {
   if (!replica.group || (replica.leads() && !replica.group->committed_in_term())) return false;
-  Offset next = item.asked.from;
-  if (item.found.bytes > 0 && !item.prefix && !item.is_remote) {
-    next = store_.next_offset_at(item.uid, item.found.last).value_or(Offset{});
-  } else if (item.found.bytes > 0) {
-    next = item.parts_end;
-  }
+  const Offset next = std::max(item.asked.from, item.found.end);
   const Offset end = end_for(request, replica);
   return next == end || (next > end && next <= replica.high_watermark);
 }
@@ -291,17 +232,6 @@ bool Fetch::is_end(const Replica& replica, const Item& item,
 PartitionLocator::Located Fetch::locate(const wire::FetchRequest& request, const Item& item) const {
   return request.of_copy ? locator_.holding(item.asked.where)
                          : locator_.serving(item.asked.where, request.rack);
-}
-
-// KafkaJS does not advance past a response without records.
-void Fetch::skip_empty_parts(const wire::FetchRequest& request, Item& item,
-                             const Replica& replica) const {
-  if (replica.part_at(item.asked.from) == nullptr) return;
-  const store::CompactedPrefix& prefix = *replica.stored->prefix;
-  size_t part = prefix.find(item.asked.from);
-  while (part < prefix.parts.size() && prefix.parts[part].records == 0) ++part;
-  if (prefix.begin_of(part) < end_for(request, replica))
-    item.asked.from = std::max(item.asked.from, prefix.begin_of(part));
 }
 
 bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
@@ -316,12 +246,14 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
   const uint64_t entry_bytes = mean_entry_bytes(*replica.stored, config_.store.segment_bytes);
   if (pending.request.is_for_kafka) {
     if (taken > 0 && entry_bytes > 2 * bytes &&
-        !replica.remote_at(item.asked.from)) {  // it would most likely be discarded
+        log_.locate(replica, item.asked.from) != PartitionLog::Location::kRemote) {
       item.limit = bytes;
-      item.wanted_last = replica.commit;
+      item.found.is_cut = true;  // it would most likely be discarded
       return true;
     }
-    skip_empty_parts(pending.request, item, replica);
+    // KafkaJS does not advance past a response without records.
+    const Offset first = PartitionLog::seek_records(replica, item.asked.from);
+    if (first < end_for(pending.request, replica)) item.asked.from = first;
   }
   // Not asked of the sum: a fetch longer than the bound would be told to retry for ever.
   if (held_bytes_ >= config_.max_fetch_bytes) {
@@ -333,74 +265,37 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
                                  {}};
     return true;
   }
-  if (replica.remote_at(item.asked.from)) return read_remote(pending, item, replica, bytes);
   const bool takes_all = (pending.request.of_copy && replica.group->leader() == Uid{}) ||
                          is_mutant(Mutant::kHighWatermarkOnAppend);
   Index upto = takes_all ? store_.replicas().at(item.uid).last : replica.commit;
-  store::ReadRequest request{item.uid, item.asked.from, upto, bytes};
   if (pending.request.reads_committed && !pending.request.of_copy)
-    request.last = std::min(upto, replica.stable().last);
-  item.prefix = {};
-  if (const auto* part = replica.part_at(item.asked.from)) {
-    if (!pending.request.reads_compacted) {
-      item.error = wire::WireError{
-          Code::kUnsupported,
-          "the records below offset " + std::to_string(replica.stored->start.offset.value) +
-              " are compacted, and this client cannot read them: upgrade it",
-          {},
-          {}};
-      return true;
-    }
-    item.prefix = replica.stored->prefix;
-    request.from = part->index;
-    request.last = item.prefix->last_in_order(item.prefix->find(item.asked.from), bytes).index;
+    upto = std::min(upto, replica.stable().last);
+  if (!pending.request.reads_compacted &&
+      log_.locate(replica, item.asked.from) == PartitionLog::Location::kCompacted) {
+    item.error = wire::WireError{Code::kUnsupported,
+                                 "the records below offset " +
+                                     std::to_string(replica.stored->start.offset.value) +
+                                     " are compacted, and this client cannot read them: upgrade it",
+                                 {},
+                                 {}};
+    return true;
   }
   item.limit = bytes;
-  item.wanted_last = request.last;
-  uint64_t ticket = kFetchTickets | ++next_ticket_;
-  store::ReadResult result;
-  auto ready = store_.read(request, ticket, result);
-  if (!ready.ok()) {
-    item.error = wire::WireError{ready.error().code, ready.error().text, {}, {}};
-    return true;
-  }
-  if (*ready) {
-    keep(pending, item, std::move(result));
-    return true;
-  }
+  auto outcome = log_.read(replica, {.from = item.asked.from,
+                                     .last = upto,
+                                     .max_bytes = bytes,
+                                     .lists_aborted = pending.request.reads_committed,
+                                     .reads_ahead = true,
+                                     .is_of_copy = pending.request.of_copy});
+  const auto* disk = std::get_if<PartitionLog::DiskRead>(&outcome);
+  if (disk == nullptr) return keep(pending, item, std::move(outcome));
   item.reading = std::max(bytes, entry_bytes);
   held_bytes_ += item.reading;
   pending.taken += item.reading;
   pending.has_read_disk = true;
   ++pending.open_reads;
   deadlines_.erase({pending.deadline, id});  // its answer follows the read, however late
-  reads_[ticket] = {id, index};
-  return true;
-}
-
-// The fetch waits for a download as it does for new records, so it responds as soon as any item
-// can.
-bool Fetch::read_remote(PendingFetch& pending, Item& item, const Replica& replica, uint64_t bytes) {
-  auto run =
-      remote_->read(replica, {.from = item.asked.from, .max_bytes = bytes, .reads_ahead = true});
-  item.remote_error.reset();
-  if (!run.ok()) {
-    if (run.error().code != Code::kBusy)
-      item.remote_error = {run.error().code, run.error().text, {}, {}};
-    return false;
-  }
-  if (run->entries.empty()) {
-    item.error = {
-        Code::kLost, "the records were corrupt on every replica before their upload", {}, {}};
-    item.lost_until = run->end;
-    return true;
-  }
-  item.is_remote = true;
-  item.parts_end = run->end;
-  item.found = {{}, {}, run->entries, total_bytes(run->entries)};
-  if (pending.request.reads_committed) item.aborted = std::move(run->aborted);
-  held_bytes_ += item.found.bytes;
-  pending.taken += item.found.bytes;
+  reads_[disk->ticket] = {{id, index}, *disk};
   return true;
 }
 
@@ -417,7 +312,7 @@ void Fetch::confirm_end(uint64_t id, size_t index, Replica& replica) {
 void Fetch::on_read(const store::ReadDone& event) {
   auto found = reads_.find(event.ticket);
   if (found == reads_.end()) return;
-  ReadOwner owner = found->second;
+  const auto [owner, disk] = std::move(found->second);
   reads_.erase(found);
   auto fetch = fetches_.find(owner.fetch);
   if (fetch == fetches_.end()) return;
@@ -425,33 +320,8 @@ void Fetch::on_read(const store::ReadDone& event) {
   fetch->second.taken -= item.reading;
   held_bytes_ -= std::exchange(item.reading, 0);
   --fetch->second.open_reads;
-  if (event.result.ok()) {
-    keep(fetch->second, item, *event.result);
-  } else {
-    tell_unreadable(item, event, fetch->second.request.of_copy);
-  }
+  keep(fetch->second, item, log_.finish(disk, event));
   attempt(owner.fetch);
-}
-
-// Another replica may have what is damaged here, and is going to lead; else readers go on behind
-// it.
-void Fetch::tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const {
-  const Error& why = event.result.error();
-  item.error = wire::WireError{Code::kFaulty, why.text, {}, {}};
-  const Replica* replica = replicas_.find(item.uid);
-  if (!replica || !replica->group || !event.damaged) return;
-  if (!of_copy && !replica->leads()) return;
-  if (!of_copy && !config_.archive.url.empty() && event.damaged->first < event.damaged->end &&
-      !replica->not_in_archive.contains(event.damaged->first))
-    return;                                          // ArchiveRepair has not looked yet
-  std::optional<Offset> next = event.damaged->next;  // nobody else is asked about a copy
-  if (!of_copy) next = health_.behind_lost(*replica, event.damaged->first);
-  if (next && item.prefix) next = item.prefix->parts[item.prefix->find(item.asked.from)].end;
-  if (!next || *next <= item.asked.from) return;
-  const char* who =
-      of_copy ? "this replica does not have the records: " : "no replica has the records: ";
-  item.error = wire::WireError{Code::kLost, who + why.text, {}, {}};
-  item.lost_until = next;
 }
 
 void Fetch::on_read_index(const raft::ReadReady& ready) {
@@ -482,14 +352,14 @@ void Fetch::park(uint64_t id) {
 void Fetch::share_frames(std::vector<Item>& items) {
   size_t pieces = 0, filled = 0;
   for (const Item& item : items) {
-    pieces += item.found.pieces.size();
-    filled += item.found.pieces.empty() ? 0 : 1;
+    pieces += item.found.entries.size();
+    filled += item.found.entries.empty() ? 0 : 1;
   }
   if (pieces <= wire::kMaxBlobFrames) return;
   size_t share = std::max<size_t>(1, wire::kMaxBlobFrames / filled);
   for (Item& item : items) {
-    size_t least = item.found.bytes / kMaxJoinedBytes + 1;
-    join_pieces(item.found.pieces, std::max(share, least));
+    size_t least = item.bytes / kMaxJoinedBytes + 1;
+    join_pieces(item.found.entries, std::max(share, least));
   }
 }
 
@@ -500,7 +370,7 @@ Fetch::PendingFetch Fetch::take(uint64_t id) {
   fetches_.erase(found);
   deadlines_.erase({pending.deadline, id});
   for (const Item& item : pending.items) {
-    held_bytes_ -= item.found.bytes;
+    held_bytes_ -= item.bytes;
     auto parked = parked_.find(item.uid);
     if (parked == parked_.end()) continue;
     parked->second.erase(id);
@@ -545,22 +415,22 @@ void Fetch::finish(uint64_t id) {
     }
     const auto is_large = [](const Bytes& piece) { return piece.size() > wire::kFrameBytes; };
     if (!out.error && is_message && !pending.request.reads_large &&
-        std::ranges::any_of(item.found.pieces, is_large)) {
+        std::ranges::any_of(item.found.entries, is_large)) {
       out.error = {
           Code::kUnsupported, "this client cannot read a batch above 12 MiB: upgrade it", {}, {}};
     }
     bool has_room =
-        (!is_message || frames.size() + item.found.pieces.size() <= wire::kMaxBlobFrames) &&
-        (bytes == 0 || bytes + item.found.bytes <= kMaxAnswerBytes);
+        (!is_message || frames.size() + item.found.entries.size() <= wire::kMaxBlobFrames) &&
+        (bytes == 0 || bytes + item.bytes <= kMaxAnswerBytes);
     if (!out.error && has_room) {
       const Replica* replica = replicas_.find(item.uid);
       out.is_end = replica && is_end(*replica, item, pending.request);
-      out.is_compacted = item.prefix != nullptr;
-      out.aborted = std::move(item.aborted);
-      bytes += item.found.bytes;
-      out.frames = static_cast<uint32_t>(item.found.pieces.size());
-      for (Bytes& piece : item.found.pieces) frames.push_back(std::move(piece));
-      metrics_.counters[counter_name("fetch_bytes_total")] += item.found.bytes;
+      out.is_compacted = item.found.location == PartitionLog::Location::kCompacted;
+      out.aborted = std::move(item.found.aborted);
+      bytes += item.bytes;
+      out.frames = static_cast<uint32_t>(item.found.entries.size());
+      for (Bytes& piece : item.found.entries) frames.push_back(std::move(piece));
+      metrics_.counters[counter_name("fetch_bytes_total")] += item.bytes;
     }
     answer.items.push_back(std::move(out));
   }

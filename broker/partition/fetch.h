@@ -11,27 +11,23 @@
 #include "broker/common/counters.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
+#include "broker/log/partition_log.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
-#include "broker/view/peer_health.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
 
-class RemoteReader;
-
 class Fetch {
  public:
   Fetch(const BrokerConfig& config, const Turn& turn, store::Store& store, Replicas& replicas,
-        const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics,
-        RemoteReader* remote = nullptr)
+        const PartitionLocator& locator, PartitionLog& log, Metrics& metrics)
       : config_(config),
         turn_(turn),
         store_(store),
         replicas_(replicas),
         locator_(locator),
-        health_(health),
-        remote_(remote),
+        log_(log),
         metrics_(metrics),
         told_pending_(metrics.counters[counter_name("pending_fetches")]),
         held_bytes_(metrics.counters[counter_name("fetch_held_bytes")]) {}
@@ -54,15 +50,10 @@ class Fetch {
     bool end_confirmed = false;  ///< it said so: what the log does not have, nobody committed
     uint64_t reading = 0;        ///< bytes a disk read under way may bring
     uint64_t limit = 0;          ///< of the last read, in bytes
-    Index wanted_last;           ///< of the last read
-    store::ReadResult found;
-    /// While it reads the compacted prefix: that prefix, which may be replaced meanwhile.
-    store::SharedPrefix prefix;
-    Offset parts_end;                             ///< of the parts in `found`
-    std::vector<wire::TransactionRange> aborted;  ///< in `found`
+    PartitionLog::Run found;
+    uint64_t bytes = 0;                ///< of `found`
     std::optional<Offset> lost_until;  ///< nobody has what was asked for: this comes next
     std::optional<wire::BrokerAddress> follower;  ///< the consumer should fetch there
-    bool is_remote = false;  ///< `found` is from the archive, and ends at `parts_end`
     /// It ends no wait, so that the other items are served as usual.
     std::optional<wire::WireError> remote_error;
   };
@@ -92,8 +83,6 @@ class Fetch {
   bool look_at_copy(uint64_t id, size_t index, Replica& replica);
   /// The same for a consumer in this follower's rack. Only the leader says that records are gone.
   bool look_at_follower(uint64_t id, size_t index, Replica& replica);
-  /// True if only a restore's jump lies between the item and the log start. It then has a seal.
-  bool cross_dropped_jump(PendingFetch& pending, Item& item, const Replica& leader);
   Offset end_of_copy(const Replica& replica) const;
   /// Nothing is behind what was found.
   bool is_end(const Replica& replica, const Item& item, const wire::FetchRequest& request) const;
@@ -101,11 +90,8 @@ class Fetch {
   Offset end_for(const wire::FetchRequest& request, const Replica& replica) const;
   PartitionLocator::Located locate(const wire::FetchRequest& request, const Item& item) const;
   bool start_read(uint64_t id, size_t index, Replica& replica);
-  bool read_remote(PendingFetch& pending, Item& item, const Replica& replica, uint64_t bytes);
-  void skip_empty_parts(const wire::FetchRequest& request, Item& item,
-                        const Replica& replica) const;
-  void keep(PendingFetch& pending, Item& item, store::ReadResult result);
-  void tell_unreadable(Item& item, const store::ReadDone& event, bool of_copy) const;
+  /// False while the item waits for a download.
+  bool keep(PendingFetch& pending, Item& item, PartitionLog::Outcome outcome);
   void let_go(Item& item);
   static void share_frames(std::vector<Item>& items);
   bool is_worth_an_answer(const PendingFetch& pending) const;
@@ -119,18 +105,16 @@ class Fetch {
   store::Store& store_;
   Replicas& replicas_;
   const PartitionLocator& locator_;
-  const PeerHealth& health_;
-  RemoteReader* remote_;  ///< may be null if no log is tiered
+  PartitionLog& log_;
   Metrics& metrics_;
   uint64_t& told_pending_;  ///< as of the last turn
   uint64_t& held_bytes_;    ///< found for fetches not answered yet
   uint64_t next_id_ = 0;
-  uint64_t next_ticket_ = 0;
   uint64_t next_token_ = 0;
   std::map<uint64_t, PendingFetch> fetches_;
   std::map<Uid, std::set<uint64_t>> parked_;
-  std::map<uint64_t, ReadOwner> reads_;            ///< by store ticket
-  std::map<uint64_t, ReadOwner> confirmations_;    ///< by read-index token
+  std::map<uint64_t, std::pair<ReadOwner, PartitionLog::DiskRead>> reads_;  ///< by store ticket
+  std::map<uint64_t, ReadOwner> confirmations_;                             ///< by read-index token
   std::set<std::pair<Time, uint64_t>> deadlines_;  ///< of fetches without a read under way
 };
 

@@ -414,7 +414,6 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
   }
   if (output.became_leader) {
     replica.lost.clear();
-    replica.not_in_archive.clear();
     LOG(kInfo, "became leader", kv("topic", replica.spec.topic_name),
         kv("partition", replica.spec.partition), kv("uid", uid), kv("term", *output.became_leader));
     replica.elected_at = now_;

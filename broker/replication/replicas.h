@@ -60,8 +60,6 @@ struct Replica {
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
   std::optional<std::pair<Uid, BrokerId>> stranger;
 
-  std::set<Index> not_in_archive;  ///< corrupt entries that the archive could not replace
-
   /// The end of what a reader of committed transactions may read.
   struct Stable {
     Index last;
@@ -334,6 +332,7 @@ constexpr uint64_t kCompactionTickets = 10ull << 56;
 constexpr uint64_t kCountTickets = 11ull << 56;
 constexpr uint64_t kQueueTickets = 12ull << 56;
 constexpr uint64_t kBackupTickets = 13ull << 56;
+constexpr uint64_t kLogTickets = 14ull << 56;
 constexpr uint64_t ticket_owner(uint64_t ticket) { return ticket & (0xffull << 56); }
 
 }  // namespace strandlog::broker

@@ -13,6 +13,7 @@
 #include "base/metrics.h"
 #include "broker/common/broker_state.h"
 #include "broker/common/event_reporter.h"
+#include "broker/log/partition_log.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
 #include "broker/view/shard_context.h"
@@ -228,6 +229,7 @@ class BrokerOne : public testing::Test {
   EventReporter reporter_{turn_, *store_, broker_events_};
   PeerHealth health_{self_, replicas_, catalog_};
   PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_, health_.links()};
+  PartitionLog partition_log_{config_, turn_, *store_, replicas_, catalog_, health_};
 
  private:
   std::unique_ptr<store::Store> opened(const store::StoreOptions& options) {

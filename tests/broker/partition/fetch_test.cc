@@ -80,7 +80,7 @@ class FetchTest : public BrokerOne {
   }
 
   uint64_t end_ = 0;
-  Fetch fetch_{config_, turn_, *store_, replicas_, locator_, health_, metrics_};
+  Fetch fetch_{config_, turn_, *store_, replicas_, locator_, partition_log_, metrics_};
 };
 
 TEST_F(FetchTest, OfATopicThatIsDeletedWhileItIsReadIsNotFound) {

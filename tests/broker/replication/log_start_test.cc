@@ -82,7 +82,7 @@ TEST_F(LogStartTest, WhoReadsBelowItHearsThatTheRecordsHaveExpired) {
   const store::LogStart start = lead_with_three_records();
   create_topic({spec_.group});
   trim(start);
-  Fetch fetch(config_, turn_, *store_, replicas_, locator_, health_, metrics_);
+  Fetch fetch(config_, turn_, *store_, replicas_, locator_, partition_log_, metrics_);
   wire::FetchRequest from_begin;
   from_begin.items.push_back({partition(0), Offset{start.offset.value - 1}});
 

@@ -1,0 +1,151 @@
+// The gaps and counts of PartitionLog.
+#include "broker/log/partition_log.h"
+#include "broker/replication/entry_runs.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr uint64_t kProbeBytes = 64U << 10;
+// Counts must not depend on the archive, so they go on without a probe that takes longer.
+constexpr int64_t kMaxProbeWaitMs = 2000;
+constexpr int64_t kRetryProbeMs = 30'000;
+
+/// Whether the offset is remote, in a node that has a record at every offset.
+bool is_in_full_node(const store::LogStart& start, Offset offset) {
+  if (!start.has_remote() || offset >= start.offset) return false;
+  return std::ranges::any_of(start.remote->nodes, [&](const store::RemoteNode& node) {
+    return node.begin.offset <= offset && offset < node.end.offset &&
+           node.end.offset.value - node.begin.offset.value == node.end.records - node.begin.records;
+  });
+}
+
+}  // namespace
+
+const GapIndex* PartitionLog::gaps(const Replica& replica, Offset from) {
+  static const GapIndex kNone;
+  const Offset start = replicas_.log_start(replica), end = replica.high_watermark;
+  if (!kNone.next_probe({}, {}, end, turn_.now)) return &kNone;
+  GapSearch& search = searches_[replica.spec.uid];
+  search.index.drop_below(start);
+  const store::LogStart& local = replica.stored->start;
+  from = std::max(from, start);
+  const bool is_remote = locate(replica, from) == Location::kRemote;
+  const auto floor = [&] {
+    return is_remote && turn_.now >= search.skips_archive_until ? start
+                                                                : std::max(start, local.offset);
+  };
+  while (const auto at = search.index.next_probe(floor(), from, end, turn_.now)) {
+    // A gap that begins at the local start also covers a later multiple.
+    if (*at == local.offset || is_in_full_node(local, *at)) {
+      search.index.set_probed(*at);
+      continue;
+    }
+    if (!search.probe) search.probe = Probe{*at, turn_.now};
+    if (search.probe->disk) return nullptr;
+    if (take_probe(replica, search, read(replica, {search.probe->at, replica.commit, kProbeBytes})))
+      continue;
+    if (search.probe->disk) probe_reads_[search.probe->disk->ticket] = replica.spec.uid;
+    return nullptr;
+  }
+  return &search.index;
+}
+
+bool PartitionLog::take_probe(const Replica& replica, GapSearch& search, Outcome outcome) const {
+  Probe& probe = *search.probe;
+  if (auto* disk = std::get_if<DiskRead>(&outcome)) {
+    probe.disk = std::move(*disk);
+    return false;
+  }
+  const auto* download = std::get_if<Download>(&outcome);
+  const auto* error = std::get_if<Error>(&outcome);
+  const bool is_busy = (download && !download->failure) || (error && error->code == Code::kBusy);
+  if (is_busy && turn_.now < probe.since.plus_ms(kMaxProbeWaitMs)) return false;
+  const Time retry_at = turn_.now.plus_ms(kRetryProbeMs);
+  const auto* run = std::get_if<Run>(&outcome);
+  if (run && run->end > probe.at && run->location != Location::kSkipped) {
+    for_each_entry(run->entries, replica.spec.group, [&](const EntryView& entry) {
+      search.index.add(entry);
+      return true;
+    });
+    search.index.set_probed(probe.at);
+  } else {
+    search.index.set_probed(probe.at, retry_at);
+  }
+  // The other remote probes would fail or wait in the same way.
+  if (download) search.skips_archive_until = retry_at;
+  search.probe.reset();
+  return true;
+}
+
+void PartitionLog::on_read(const store::ReadDone& event) {
+  const auto owner = probe_reads_.extract(event.ticket);
+  if (owner.empty()) return;
+  GapSearch& search = searches_.at(owner.mapped());
+  const DiskRead begun = *std::exchange(search.probe->disk, std::nullopt);
+  if (const Replica* replica = replicas_.find(begun.uid))
+    take_probe(*replica, search, finish(begun, event));
+}
+
+std::optional<uint64_t> PartitionLog::count(const Replica& replica, Offset from, Offset to) {
+  from = std::max(from, replicas_.log_start(replica));
+  if (from >= to) return 0;
+  const GapIndex* index = gaps(replica, from);
+  if (index == nullptr) return std::nullopt;
+  uint64_t records = 0;
+  const auto add = [&](Offset end, uint64_t at_most) {
+    end = std::clamp(end, from, to);
+    records += std::min(at_most, index->offsets_outside(from, end));
+    from = end;
+  };
+  const store::ReplicaState& log = *replica.stored;
+  const Location location = locate(replica, from);
+  if (location == Location::kCompacted) {
+    const auto& parts = log.prefix->parts;
+    for (size_t i = log.prefix->find(from); i < parts.size(); ++i)
+      add(parts[i].end, parts[i].records);
+  } else if (location == Location::kRemote) {
+    const store::RemoteLog& remote = *log.start.remote;
+    for (const store::RemoteNode& node : remote.nodes)
+      add(node.end.offset,
+          node.end.records - std::max(node.begin.records, remote.first.begin.records));
+  }
+  add(to, UINT64_MAX);
+  return records;
+}
+
+std::optional<PartitionLog::Tail> PartitionLog::find_before(const Replica& replica, Offset end,
+                                                            uint64_t records) {
+  const store::SharedPrefix& prefix = replica.stored->prefix;
+  const Offset start = replicas_.log_start(replica);
+  const Offset floor = prefix ? std::max(start, replica.stored->start.offset) : start;
+  Tail tail{std::max(start, end)};
+  while (tail.records < records && tail.from > floor) {
+    Offset next{tail.from.value - std::min(records - tail.records, tail.from.value - floor.value)};
+    const GapIndex* index = gaps(replica, next);
+    if (index == nullptr) return std::nullopt;
+    const auto gap = index->all().lower_bound(tail.from);
+    if (gap != index->all().end() && gap->second.begin < tail.from) {
+      tail = {std::max(floor, gap->second.begin), tail.records + (gap->second.is_lost ? 1 : 0)};
+      continue;
+    }
+    if (gap != index->all().begin()) next = std::max(next, std::prev(gap)->first);
+    tail = {next, tail.records + tail.from.value - next.value};
+  }
+  while (tail.records < records && tail.from > start) {
+    const size_t part = prefix->find(tail.from.previous());
+    tail = {std::max(start, prefix->begin_of(part)), tail.records + prefix->parts[part].records};
+  }
+  return tail;
+}
+
+const store::CompactedPrefix::Part* PartitionLog::divided_part(const Replica& replica,
+                                                               Offset from) {
+  const store::SharedPrefix& prefix = replica.stored->prefix;
+  if (!prefix || from >= replica.stored->start.offset) return nullptr;
+  const size_t number = prefix->find(from);
+  const store::CompactedPrefix::Part& part = prefix->parts[number];
+  const Offset begin = prefix->begin_of(number);
+  return from > begin && part.records > 0 && begin.plus(part.records) < part.end ? &part : nullptr;
+}
+
+}  // namespace strandlog::broker
