@@ -18,10 +18,10 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       fetch(context.config, context.turn, context.store, context.replicas, context.locator, log,
             context.metrics),
       list_offsets(context.config, context.turn, context.store, context.replicas, context.locator,
-                   context.health, &remote),
+                   log),
       time_index(context.turn, context.store, context.state_store, context.replicas),
-      time_lookups(context.config, context.turn, context.store, context.replicas, context.locator,
-                   context.health, time_index, &remote),
+      time_lookups(context.config, context.turn, context.replicas, context.locator, log,
+                   time_index),
       record_counts(context.turn, context.store, context.replicas, context.locator, time_index),
       retention(context.config, context.self, context.turn, context.broker_state, context.store,
                 context.replicas, context.catalog, context.locator, context.health, context.metrics,
@@ -36,9 +36,9 @@ void PartitionServices::on_read(const store::ReadDone& event) {
   if (owner == kLogTickets) {  // each reader knows its own
     log.on_read(event);
     fetch.on_read(event);
+    time_lookups.on_read(event);
   }
   if (owner == kListTickets) list_offsets.on_read(event);
-  if (owner == kTimeTickets) time_lookups.on_read(event);
   if (owner == kCountTickets) record_counts.on_read(event);
   if (owner == kCompactionTickets) compactor.on_read(event);
   if (owner == kQueueTickets) queues->on_read(event);

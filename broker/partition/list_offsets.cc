@@ -3,23 +3,11 @@
 
 #include <algorithm>
 
-#include "broker/log/remote_reader.h"
-
 namespace strandlog::broker {
 namespace {
 
 constexpr size_t kMostListed = 4096;
 constexpr size_t kMostTimeReads = 128;  // others read, too
-
-/// The first offset from `from` on that was appended then or later, or the local start.
-Result<Offset> find_appended(RemoteReader& remote, const Replica& replica, Offset from,
-                             int64_t ms) {
-  ASSIGN(from, remote.seek(replica, from,
-                           [ms](const store::RemoteNode& node) { return node.appended_ms >= ms; }));
-  if (!replica.remote_at(from)) return from;
-  ASSIGN(const RemoteReader::Run run, remote.read(replica, {from, 1, ms}));
-  return run.begin;
-}
 
 }  // namespace
 
@@ -91,27 +79,19 @@ bool ListOffsets::begin(Item& item, int64_t appended_ms, const Owner& owner) {
     item.local_start = start.offset;
     item.remote_end = start.remote->end().offset;
   }
-  if (appended_ms != 0 && replica->remote_at(item.start)) {
-    const Result<Offset> found = find_appended(*remote_, *replica, item.start, appended_ms);
-    if (found.ok()) {
-      item.start = *found;
-    } else if (found.error().code == Code::kBusy) {
-      pending_.at(owner.id).downloading.emplace(replica->spec.uid, owner.item);
-      return false;
-    } else {
-      item.error = wire::WireError{found.error().code, found.error().text, {}, {}};
-    }
-    if (replica->remote_at(item.start)) return true;
+  if (appended_ms == 0) return true;
+  const Result<Offset> found = log_.seek_appended(*replica, item.start, appended_ms);
+  if (!found.ok() && found.error().code == Code::kBusy) {
+    pending_.at(owner.id).downloading.emplace(replica->spec.uid, owner.item);
+    return false;
   }
-  // A compacted entry keeps only the append time of its newest record.
-  if (const auto& prefix = replica->stored->prefix; prefix && appended_ms != 0) {
-    for (size_t i = 0; i < prefix->parts.size(); ++i) {
-      if (prefix->parts[i].appended_ms < appended_ms) continue;
-      item.start = std::max(item.start, prefix->begin_of(i));
-      return true;
-    }
+  if (!found.ok()) {
+    item.error = wire::WireError{found.error().code, found.error().text, {}, {}};
+    return true;
   }
-  return appended_ms == 0 || read(item, *replica, store::AppendedAt{appended_ms}, owner);
+  item.start = *found;
+  return log_.locate(*replica, item.start) != PartitionLog::Location::kLocal ||
+         read(item, *replica, store::AppendedAt{appended_ms}, owner);
 }
 
 void ListOffsets::on_download(Uid uid) {
@@ -180,8 +160,7 @@ void ListOffsets::on_read(const store::ReadDone& event) {
 bool ListOffsets::pass_lost(Item& item, const store::ReadDone& event, Owner owner) {
   const Replica* replica = leading(item);
   if (!replica) return true;
-  const bool is_lost = event.damaged && health_.behind_lost(*replica, event.damaged->first);
-  if (!is_lost) {
+  if (!log_.end_of_loss(*replica, event)) {
     item.error = wire::WireError{Code::kFaulty, event.result.error().text, {}, {}};
     return true;
   }

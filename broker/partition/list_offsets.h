@@ -9,27 +9,23 @@
 #include "broker/common/config.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
+#include "broker/log/partition_log.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
-#include "broker/view/peer_health.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
 
-class RemoteReader;
-
 class ListOffsets {
  public:
   ListOffsets(const BrokerConfig& config, const Turn& turn, store::Store& store, Replicas& replicas,
-              const PartitionLocator& locator, const PeerHealth& health,
-              RemoteReader* remote = nullptr)
+              const PartitionLocator& locator, PartitionLog& log)
       : config_(config),
         turn_(turn),
         store_(store),
         replicas_(replicas),
         locator_(locator),
-        health_(health),
-        remote_(remote) {}
+        log_(log) {}
 
   /// Answers once a majority has confirmed every end and the disk told what was asked of it, or
   /// when `deadline_ms` is over.
@@ -71,8 +67,7 @@ class ListOffsets {
   store::Store& store_;
   Replicas& replicas_;
   const PartitionLocator& locator_;
-  const PeerHealth& health_;
-  RemoteReader* remote_;  ///< may be null if no log is tiered
+  PartitionLog& log_;
   uint64_t next_id_ = 0;
   uint64_t next_token_ = 0;
   size_t open_reads_ = 0;  ///< of the store

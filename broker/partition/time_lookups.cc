@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/record_batch.h"
-#include "broker/log/remote_reader.h"
 
 namespace strandlog::broker {
 namespace {
@@ -21,6 +20,13 @@ void TimeLookups::Lookup::finish_item(std::optional<wire::WireError> error, Offs
   highest.reset();
 }
 
+bool TimeLookups::Lookup::must_read(int64_t max_timestamp_ms, bool has_deleted_records) {
+  if (item().timestamp_ms != wire::kMaxTimestamp) return max_timestamp_ms >= item().timestamp_ms;
+  if (has_deleted_records) return true;  // the maximum may be theirs
+  if (max_timestamp_ms >= 0) highest = std::max(highest.value_or(0), max_timestamp_ms);
+  return false;
+}
+
 void TimeLookups::handle(const ReplyTo& to, const wire::OffsetsForTimesRequest& request,
                          uint32_t deadline_ms) {
   if (request.items.size() > kMaxLookupItems) {
@@ -31,16 +37,16 @@ void TimeLookups::handle(const ReplyTo& to, const wire::OffsetsForTimesRequest& 
   if (lookups_.size() >= kMaxWaitingLookups) {
     return to.fail(Code::kBusy, "1000 lookups by time are already waiting: retry");
   }
-  lookups_.emplace(++last_ticket_, Lookup{to, turn_.now.plus_ms(deadline_ms), request, {}});
+  lookups_.push_back({to, turn_.now.plus_ms(deadline_ms), request, {}});
 }
 
 void TimeLookups::run() {
   size_t running = 0;
   for (auto next = lookups_.begin(); next != lookups_.end();) {
-    auto& [ticket, lookup] = *next;
-    if (lookup.awaits_download == Uid{} && ++running <= kMaxRunningLookups && !lookup.is_reading &&
+    Lookup& lookup = *next;
+    if (lookup.awaits_download == Uid{} && ++running <= kMaxRunningLookups && !lookup.reading &&
         !lookup.is_done())
-      step(ticket, lookup);
+      step(lookup);
     while (!lookup.is_done() && lookup.deadline <= turn_.now) {
       lookup.finish_item(wire::WireError{
           Code::kTimeout, "the lookup by time is still reading the log: retry", {}, {}});
@@ -56,16 +62,16 @@ void TimeLookups::run() {
 
 bool TimeLookups::is_ready() const {
   size_t running = 0;
-  for (const auto& [ticket, lookup] : lookups_) {
+  for (const Lookup& lookup : lookups_) {
     if (lookup.awaits_download != Uid{}) continue;
-    if (!lookup.is_reading) return true;
+    if (!lookup.reading) return true;
     if (++running == kMaxRunningLookups) break;
   }
   return false;
 }
 
 void TimeLookups::on_download(Uid uid) {
-  for (auto& [ticket, lookup] : lookups_) {
+  for (Lookup& lookup : lookups_) {
     if (lookup.awaits_download == uid) lookup.awaits_download = {};
   }
 }
@@ -86,11 +92,21 @@ const Replica* TimeLookups::leader_for(Lookup& lookup) const {
   return nullptr;
 }
 
-void TimeLookups::step(uint64_t ticket, Lookup& lookup) {
+void TimeLookups::step(Lookup& lookup) {
   const Replica* replica = leader_for(lookup);
   if (!replica) return;
-  if (replica->remote_at(lookup.position)) return step_remote(lookup, *replica);
-  skip_indexed(lookup, *replica);
+  const Result<Offset> next =
+      log_.seek(*replica, lookup.position, [&](const PartitionLog::Summary& range) {
+        return lookup.must_read(range.max_timestamp_ms,
+                                range.begin < replicas_.log_start(*replica));
+      });
+  if (!next.ok() && next.error().code == Code::kBusy)
+    return search(lookup, *replica, PartitionLog::Download{});
+  if (!next.ok()) return lookup.fail(next.error());
+  lookup.position = *next;
+  // The index may still count records that compaction has removed.
+  if (log_.locate(*replica, *next) == PartitionLog::Location::kLocal)
+    skip_indexed(lookup, *replica);
   if (lookup.position >= replica->high_watermark) {
     if (!lookup.highest) return lookup.finish_item({}, replica->high_watermark);
     // The second pass finds the first record with that timestamp.
@@ -98,96 +114,50 @@ void TimeLookups::step(uint64_t ticket, Lookup& lookup) {
     lookup.position = {};
     return;
   }
-  store::ReadResult result;
-  store::ReadRequest request{replica->spec.uid, lookup.position, replica->commit, kLookupReadBytes};
-  const auto* part = replica->part_at(lookup.position);
-  lookup.part_end = part ? std::optional(part->end) : std::nullopt;
-  if (part) request = {replica->spec.uid, part->index, part->index};
-  const auto ready = store_.read(request, ticket, result);
-  if (!ready.ok())
-    return lookup.finish_item(wire::WireError{ready.error().code, ready.error().text, {}, {}});
-  lookup.is_reading = !*ready;
-  if (*ready) search(lookup, *replica, result);
-}
-
-void TimeLookups::step_remote(Lookup& lookup, const Replica& replica) {
-  const int64_t wanted_ms = lookup.item().timestamp_ms;
-  const auto may_have_it = [&](const store::RemoteNode& node) {
-    if (wanted_ms != wire::kMaxTimestamp) return node.max_timestamp_ms >= wanted_ms;
-    if (node.begin.offset < lookup.position) return true;  // its maximum may be of a deleted record
-    if (node.max_timestamp_ms >= 0)
-      lookup.highest = std::max(lookup.highest.value_or(0), node.max_timestamp_ms);
-    return false;
-  };
-  const auto wait_or_fail = [&](const Error& error) {
-    if (error.code != Code::kBusy)
-      return lookup.finish_item(wire::WireError{error.code, error.text, {}, {}});
-    lookup.awaits_download = replica.spec.uid;
-  };
-  const Result<Offset> next = remote_->seek(replica, lookup.position, may_have_it);
-  if (!next.ok()) return wait_or_fail(next.error());
-  lookup.position = *next;
-  if (!replica.remote_at(*next)) return;
-  const auto run = remote_->read(replica, {*next, kLookupReadBytes});
-  if (!run.ok()) return wait_or_fail(run.error());
-  bool goes_on = true;
-  for_each_entry(run->entries, replica.spec.group, [&](const EntryView& entry) {
-    return goes_on = entry.header.kind != EntryKind::kData || search_batch(lookup, entry);
-  });
-  if (goes_on) lookup.position = run->end;
+  search(lookup, *replica,
+         log_.read(*replica, {lookup.position, replica->commit, kLookupReadBytes}));
 }
 
 void TimeLookups::skip_indexed(Lookup& lookup, const Replica& replica) const {
-  const int64_t wanted_ms = lookup.item().timestamp_ms;
-  const Offset log_start = replicas_.log_start(replica);
-  // The index may still count records that compaction has removed. The prefix has its own maxima.
-  while (const auto* part = replica.part_at(lookup.position)) {
-    if (part->max_timestamp_ms >=
-        (wanted_ms == wire::kMaxTimestamp ? lookup.highest.value_or(0) : wanted_ms))
-      return;
-    lookup.position = part->end;
-  }
+  const Offset start = std::max(replicas_.log_start(replica), replica.stored->start.offset);
   while (const auto found = index_.find(replica.spec.group, lookup.position)) {
     const auto& [first, stretch] = *found;
-    if (wanted_ms != wire::kMaxTimestamp) {
-      if (stretch.max_timestamp_ms >= wanted_ms) return;
-    } else if (first < std::max(log_start, replica.stored->start.offset)) {
-      return;  // its highest timestamp may belong to a deleted record
-    } else if (stretch.max_timestamp_ms >= 0) {
-      lookup.highest = std::max(lookup.highest.value_or(0), stretch.max_timestamp_ms);
-    }
+    if (lookup.must_read(stretch.max_timestamp_ms, first < start)) return;
     lookup.position = stretch.end;
   }
 }
 
 void TimeLookups::on_read(const store::ReadDone& event) {
-  const auto found = lookups_.find(event.ticket);
-  if (found == lookups_.end()) return;
-  Lookup& lookup = found->second;
-  lookup.is_reading = false;
-  const Replica* replica = leader_for(lookup);
-  if (!replica) return;
-  if (event.result.ok()) return search(lookup, *replica, *event.result);
-  const auto next =
-      event.damaged ? health_.behind_lost(*replica, event.damaged->first) : std::nullopt;
-  if (next > lookup.position) {
-    lookup.position = lookup.part_end.value_or(*next);
-  } else {
-    lookup.finish_item(wire::WireError{Code::kFaulty, event.result.error().text, {}, {}});
+  for (Lookup& lookup : lookups_) {
+    if (!lookup.reading || lookup.reading->ticket != event.ticket) continue;
+    const PartitionLog::DiskRead begun = *std::exchange(lookup.reading, std::nullopt);
+    const Replica* replica = leader_for(lookup);
+    if (replica && replica->spec.uid == begun.uid)
+      search(lookup, *replica, log_.finish(begun, event));
   }
 }
 
-void TimeLookups::search(Lookup& lookup, const Replica& replica, const store::ReadResult& result) {
-  for_each_entry(result.pieces, replica.spec.group, [&](const EntryView& entry) {
-    if (const auto end = lookup.part_end) {
-      if (search_batch(lookup, entry)) lookup.position = *end;
-      return false;
-    }
-    index_.add(replica.spec.group, entry);
-    if (entry.header.kind == EntryKind::kData && !search_batch(lookup, entry)) return false;
-    lookup.position = std::max(lookup.position, entry.header.next_offset());
-    return true;
-  });
+void TimeLookups::search(Lookup& lookup, const Replica& replica, PartitionLog::Outcome outcome) {
+  if (const auto* run = std::get_if<PartitionLog::Run>(&outcome)) {
+    bool goes_on = true;
+    for_each_entry(run->entries, replica.spec.group, [&](const EntryView& entry) {
+      if (run->location == PartitionLog::Location::kLocal) index_.add(replica.spec.group, entry);
+      const EntryContent content = classify(entry.header, entry.body);
+      if (content == EntryContent::kRecords || content == EntryContent::kCompactedRecords)
+        goes_on = search_batch(lookup, entry);
+      return goes_on;
+    });
+    if (goes_on) lookup.position = std::max(lookup.position, run->end);
+  } else if (const auto* lost = std::get_if<PartitionLog::Lost>(&outcome)) {
+    lookup.position = std::max(lookup.position, lost->end);
+  } else if (auto* disk = std::get_if<PartitionLog::DiskRead>(&outcome)) {
+    lookup.reading = std::move(*disk);
+  } else if (const auto* download = std::get_if<PartitionLog::Download>(&outcome)) {
+    if (download->failure) return lookup.fail(*download->failure);
+    lookup.awaits_download = replica.spec.uid;
+  } else {
+    lookup.fail(std::get<Error>(outcome));
+  }
 }
 
 bool TimeLookups::search_batch(Lookup& lookup, const EntryView& entry) const {
@@ -214,8 +184,7 @@ bool TimeLookups::search_batch(Lookup& lookup, const EntryView& entry) const {
                       }
                       return !is_found;
                     });
-  if (!visited.ok())
-    lookup.finish_item(wire::WireError{visited.error().code, visited.error().text, {}, {}});
+  if (!visited.ok()) lookup.fail(visited.error());
   return visited.ok() && !is_found;
 }
 

@@ -327,7 +327,6 @@ constexpr uint64_t kProduceTickets = 5ull << 56;  // of read_index() alone
 constexpr uint64_t kGroupTickets = 6ull << 56;
 constexpr uint64_t kMendTickets = 7ull << 56;
 constexpr uint64_t kListTickets = 8ull << 56;
-constexpr uint64_t kTimeTickets = 9ull << 56;
 constexpr uint64_t kCompactionTickets = 10ull << 56;
 constexpr uint64_t kCountTickets = 11ull << 56;
 constexpr uint64_t kQueueTickets = 12ull << 56;

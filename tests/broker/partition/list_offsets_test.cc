@@ -64,7 +64,7 @@ class ListOffsetsTest : public BrokerOne {
     FAIL() << "it is in no segment";
   }
 
-  ListOffsets list_{config_, turn_, *store_, replicas_, locator_, health_};
+  ListOffsets list_{config_, turn_, *store_, replicas_, locator_, partition_log_};
 };
 
 TEST_F(ListOffsetsTest, TellsWhatCameAtATime) {

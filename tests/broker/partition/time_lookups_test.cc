@@ -34,7 +34,7 @@ class TimeLookupsTest : public BrokerOne {
     for (int i = 0; i < 10; ++i) poll();
   }
   Found look_up(TimeIndex& index, int64_t timestamp_ms) {
-    TimeLookups lookups(config_, turn_, *store_, replicas_, locator_, health_, index);
+    TimeLookups lookups(config_, turn_, replicas_, locator_, partition_log_, index);
     lookups.handle(client(1), {{{partition(0), timestamp_ms}}}, 1000);
     for (int i = 0; i < 1000 && responder_.answers.empty(); ++i) {
       lookups.run();
