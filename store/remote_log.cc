@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/decimal.h"
-#include "base/entry.h"
 #include "store/codec.h"
 
 namespace strandlog::store {
@@ -42,20 +41,6 @@ RemoteNode get_node(FieldReader& reader) {
 
 Index last_index_in(std::string_view name) {
   return {parse_decimal<uint64_t>(name.substr(0, name.find('-'))).value_or(0)};
-}
-
-uint64_t RemoteLog::records_from(Offset from) const {
-  for (const RemoteNode& node : nodes) {
-    if (node.end.offset <= from) continue;
-    const uint64_t inside = node.end.records - std::max(node.begin.records, first.begin.records);
-    const uint64_t passed =
-        from.value - std::min(from, std::max(node.begin.offset, first.begin.offset)).value;
-    const uint64_t offsets = node.end.offset.value - from.value;
-    const bool precedes_jump = offsets >= kLossMarkerOffsets && passed < inside;
-    return (precedes_jump ? inside - passed : std::min(inside, offsets)) + end().records -
-           node.end.records;
-  }
-  return 0;
 }
 
 std::vector<RemoteSource> RemoteLog::needed() const {

@@ -67,8 +67,6 @@ struct RemoteLog {
     return empty() ? RemoteNode::Position{start} : nodes.back().end;
   }
   uint64_t bytes() const { return empty() ? 0 : end().bytes - first.begin.bytes; }
-  /// Too high by at most the markers in the node that has `from`.
-  uint64_t records_from(Offset from) const;
   /// The ranges of objects and pages that must stay.
   std::vector<RemoteSource> needed() const;
   void drop_below(Offset offset);

@@ -22,14 +22,15 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       time_index(context.turn, context.store, context.state_store, context.replicas),
       time_lookups(context.config, context.turn, context.replicas, context.locator, log,
                    time_index),
-      record_counts(context.turn, context.store, context.replicas, context.locator, time_index),
+      record_counts(context.config, context.turn, context.replicas, context.locator, log,
+                    time_index),
       retention(context.config, context.self, context.turn, context.broker_state, context.store,
                 context.replicas, context.catalog, context.locator, context.health, context.metrics,
                 context.reporter),
       compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
                  context.health, space, context.metrics},
                 context.locator, context.reporter, worker),
-      queues(Queues::create(context, pool)) {}
+      queues(Queues::create(context, log, pool)) {}
 
 void PartitionServices::on_read(const store::ReadDone& event) {
   const uint64_t owner = ticket_owner(event.ticket);
@@ -37,9 +38,9 @@ void PartitionServices::on_read(const store::ReadDone& event) {
     log.on_read(event);
     fetch.on_read(event);
     time_lookups.on_read(event);
+    record_counts.on_read(event);
   }
   if (owner == kListTickets) list_offsets.on_read(event);
-  if (owner == kCountTickets) record_counts.on_read(event);
   if (owner == kCompactionTickets) compactor.on_read(event);
   if (owner == kQueueTickets) queues->on_read(event);
 }

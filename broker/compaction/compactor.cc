@@ -189,7 +189,8 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
 
 bool Compactor::knows_oldest_dirty(const Replica& replica, Known& known) {
   const Offset first = clean_end_of(*replica.stored);
-  if (const auto* part = replica.part_at(first)) known.oldest_dirty = {first, part->appended_ms};
+  if (const auto& prefix = replica.stored->prefix; prefix && first < replica.stored->start.offset)
+    known.oldest_dirty = {first, prefix->parts[prefix->find(first)].appended_ms};
   const auto knows = [&] { return known.oldest_dirty && known.oldest_dirty->first == first; };
   if (knows()) return true;
   const auto begun = read(replica, {{}, first, replica.commit, 1, false, true});

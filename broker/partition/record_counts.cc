@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/record_batch.h"
+
 namespace strandlog::broker {
 namespace {
 constexpr size_t kMaxCountItems = 4096;
@@ -26,14 +28,14 @@ void RecordCounts::handle(const ReplyTo& to, const wire::CountRecordsRequest& re
     return to.fail(Code::kBusy, "1000 requests are already counting records: retry");
   Count count{to, turn_.now.plus_ms(deadline_ms), turn_.now.plus_ms(kCountScanMs), request};
   for (const auto& item : request.items) count.answer.items.push_back({item.where});
-  counts_.emplace(++last_ticket_, std::move(count));
+  counts_.push_back(std::move(count));
 }
 
 void RecordCounts::run() {
   size_t running = 0;
   for (auto next = counts_.begin(); next != counts_.end();) {
-    auto& [ticket, count] = *next;
-    if (++running <= kMaxRunningCounts && !count.reading_at) step(ticket, count);
+    Count& count = *next;
+    if (++running <= kMaxRunningCounts && !count.reading) step(count);
     if (count.item == count.request.items.size()) {
       count.to.answer(std::move(count.answer));
     } else if (count.deadline <= turn_.now) {
@@ -49,10 +51,11 @@ void RecordCounts::run() {
 bool RecordCounts::is_ready() const {
   const auto running = static_cast<ptrdiff_t>(std::min(counts_.size(), kMaxRunningCounts));
   return std::any_of(counts_.begin(), std::next(counts_.begin(), running),
-                     [](const auto& entry) { return !entry.second.reading_at; });
+                     [](const Count& count) { return !count.reading && !count.awaits_gaps; });
 }
 
-void RecordCounts::step(uint64_t ticket, Count& count) {
+void RecordCounts::step(Count& count) {
+  count.awaits_gaps = false;
   for (size_t ranges = 0; count.item < count.request.items.size(); ++count.item) {
     auto& item = count.answer.items[count.item];
     const auto [replica, error] = locator_.leading(item.where);
@@ -61,85 +64,103 @@ void RecordCounts::step(uint64_t ticket, Count& count) {
       continue;
     }
     item.end = replica->high_watermark;
-    const auto read = advance(count, *replica, ranges);
-    if (!read && ranges < kRangesPerStep) continue;
-    if (!read) return;
-    count.reading_at = std::get<Offset>(read->from);
-    count.group = replica->spec.group;
-    store::ReadResult result;
-    const auto ready = store_.read(*read, ticket, result);
-    if (!ready.ok() || *ready) take(count, result);
-    return;
+    auto& asked = count.request.items[count.item];
+    asked.from = std::max(asked.from, replicas_.log_start(*replica));
+    while (asked.from < item.end) {
+      if (++ranges > kRangesPerStep || !advance(count, *replica)) return;
+    }
   }
 }
 
-std::optional<store::ReadRequest> RecordCounts::advance(Count& count, const Replica& replica,
-                                                        size_t& ranges) {
+bool RecordCounts::advance(Count& count, const Replica& replica) {
   const GroupId& group = replica.spec.group;
-  Offset& at = count.request.items[count.item].from;
-  at = std::max(at, replicas_.log_start(replica));
-  for (; at < replica.high_watermark && ranges < kRangesPerStep; ++ranges) {
-    if (const auto* part = replica.part_at(at)) {
-      count.add({part->end, std::min<uint64_t>(part->records, part->end.value - at.value)});
-      continue;
-    }
-    if (const store::RemoteLog* remote = replica.remote_at(at)) {
-      count.add({remote->end().offset, remote->records_from(at)});
-      continue;
-    }
+  const store::LogStart& local = replica.stored->start;
+  const Offset at = count.request.items[count.item].from;
+  const auto* part = PartitionLog::divided_part(replica, at);
+  bool needs_read = part != nullptr;
+  Offset end = local.has_remote() ? local.remote->end().offset : local.offset;
+  if (at >= local.offset) {
     const auto indexed = index_.find(group, at);
     const Offset limit = indexed ? indexed->second.end : index_.next_after(group, at);
-    const Offset end = std::min(limit, replica.high_watermark);
-    const uint64_t offsets = end.value - at.value;
-    const bool is_counted = indexed && indexed->second.records;
-    const bool may_have_markers =
-        is_counted ? *indexed->second.records < limit.value - indexed->first.value
-                   : !replica.stored->producers.transactions().empty();
-    if (is_counted && indexed->first == at && end == limit) {
-      count.add({end, *indexed->second.records});
-    } else if (const auto scanned = scanned_.find({group, at}); scanned != scanned_.end()) {
-      count.add(scanned->second);
-    } else if (may_have_markers && turn_.now < count.scans_until) {
-      return store::ReadRequest{replica.spec.uid, at, replica.commit, kCountReadBytes};
-    } else if (offsets >= kLossMarkerOffsets) {
-      // Any loss marker that begins between `at` and this offset also covers it.
-      return store::ReadRequest{replica.spec.uid, at.plus(kLossMarkerOffsets - 1), replica.commit,
-                                1};
-    } else {
-      count.add({end, offsets});
+    end = std::min(limit, replica.high_watermark);
+    const auto records = indexed ? indexed->second.records : std::nullopt;
+    if (records && indexed->first == at && end == limit) {
+      count.add({end, *records});
+      return true;
     }
+    needs_read = records ? *records < limit.value - indexed->first.value
+                         : !replica.stored->producers.transactions().empty();
   }
-  return std::nullopt;
+
+  count.scan = {group, part ? part->index : Index{}, at};
+  if (const auto scanned = scanned_.find(count.scan); needs_read && scanned != scanned_.end()) {
+    count.add(scanned->second);
+    return true;
+  }
+  if (needs_read && turn_.now < count.scans_until) {
+    take(count, log_.read(replica, {at, replica.commit, part ? 1 : kCountReadBytes}));
+    return false;
+  }
+  const auto records = log_.count(replica, at, end);
+  if (records) count.add({end, *records});
+  count.awaits_gaps = !records;
+  return records.has_value();
 }
 
 void RecordCounts::on_read(const store::ReadDone& event) {
-  const auto found = counts_.find(event.ticket);
-  if (found != counts_.end())
-    take(found->second, event.result.ok() ? *event.result : store::ReadResult{});
+  for (Count& count : counts_) {
+    if (count.reading && count.reading->ticket == event.ticket)
+      take(count, log_.finish(*std::exchange(count.reading, std::nullopt), event));
+  }
 }
 
-// Offsets that the read has skipped, or could not read, count as records.
-void RecordCounts::take(Count& count, const store::ReadResult& result) {
-  const Offset from = count.request.items[count.item].from;
-  const Offset read_at = *std::exchange(count.reading_at, std::nullopt);
-  // It stops where the index can take over.
-  const Offset limit = index_.next_after(count.group, read_at);
-  Range range{from};
-  for_each_entry(result.pieces, count.group, [&](const EntryView& entry) {
-    const EntryHeader& header = entry.header;
-    index_.add(count.group, entry);
-    const Offset records_end = header.has_records() ? header.next_offset() : header.base_offset;
-    range.records += std::max(records_end, range.end).value - range.end.value;
-    range.end = std::max(range.end, header.next_offset());
-    return range.end < limit;
-  });
-  if (range.end <= read_at) {
-    count.scans_until = {};
-    return count.add({read_at.plus(1), read_at.value + 1 - from.value});
+void RecordCounts::take(Count& count, const PartitionLog::Outcome& outcome) {
+  Range range;
+  if (const auto* disk = std::get_if<PartitionLog::DiskRead>(&outcome)) {
+    count.reading = *disk;
+    return;
+  }
+  if (const auto* run = std::get_if<PartitionLog::Run>(&outcome)) {
+    range = run->location == PartitionLog::Location::kCompacted ? count_part(count.scan, *run)
+                                                                : count_entries(count.scan, *run);
+  }
+  if (range.end <= std::get<Offset>(count.scan)) {
+    count.scans_until = {};  // it goes on with estimates
+    return;
   }
   if (scanned_.size() >= kMaxScannedRanges) scanned_.clear();
-  if (read_at == from) scanned_[{count.group, from}] = range;
+  scanned_[count.scan] = range;
   count.add(range);
+}
+
+// It stops where the index can take over.
+RecordCounts::Range RecordCounts::count_entries(const Scan& scan, const PartitionLog::Run& run) {
+  const auto& group = std::get<GroupId>(scan);
+  Range range{std::get<Offset>(scan)};
+  const Offset limit = index_.next_after(group, range.end);
+  for_each_entry(run.entries, group, [&](const EntryView& entry) {
+    index_.add(group, entry);
+    const Offset end = std::max(range.end, entry.header.next_offset());
+    if (entry.header.has_records()) range.records += end.value - range.end.value;
+    range.end = end;
+    return end < limit;
+  });
+  return range;
+}
+
+RecordCounts::Range RecordCounts::count_part(const Scan& scan, const PartitionLog::Run& run) const {
+  Range range{run.end};
+  std::vector<uint8_t> scratch;
+  const auto add = [&](const RecordView& record) {
+    if (record.offset >= std::get<Offset>(scan)) ++range.records;
+    return true;
+  };
+  for_each_entry(run.entries, std::get<GroupId>(scan), [&](const EntryView& entry) {
+    const uint64_t limit = std::max<uint64_t>(config_.max_unpacked_bytes, entry.body.size());
+    if (!visit_records(entry.body, limit, scratch, add).ok()) range = {};
+    return true;
+  });
+  return range;
 }
 
 }  // namespace strandlog::broker

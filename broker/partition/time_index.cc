@@ -111,7 +111,8 @@ Offset TimeIndex::next_after(const GroupId& group, Offset offset) const {
 void TimeIndex::prune(const GroupId& group) {
   const Replica* replica = replicas_.find(group);
   Offset start = replica ? replicas_.log_start(*replica) : Offset{UINT64_MAX};
-  if (replica && replica->remote_at(start)) start = replica->stored->start.offset;
+  if (replica && replica->stored->start.has_remote())
+    start = std::max(start, replica->stored->start.offset);
   auto& stretches = logs_.at(group).stretches;
   while (!stretches.empty() && stretches.begin()->second.end <= start) {
     unsaved_.insert({group, stretches.begin()->first});

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "broker/common/job_pool.h"
+#include "broker/log/partition_log.h"
 #include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
@@ -33,6 +34,7 @@ class UsageShare {
 struct QueueContext : ShardContext {
   static constexpr uint64_t kMaxReads = 16;
 
+  PartitionLog& log;
   JobPool* pool = nullptr;
   std::set<Uid> changed = {};          ///< partitions that have work to do
   std::set<Uid> decoding = {};         ///< those that wait for the pool

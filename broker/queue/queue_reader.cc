@@ -54,7 +54,6 @@ void QueueReader::advance(const Replica& replica, size_t max_records) {
   }
   if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
   fill_window();
-  gaps_.advance(std::max(window_.cursor(), window_.state().end()), high_watermark_);
   const std::optional<Offset> dying = dead_letters_.advance();
   const auto wanted = dying ? RecordCache::Wanted{*dying, kShortReadBytes, true} : next_read();
   needs_read_ = wanted || wants_more();
@@ -62,12 +61,16 @@ void QueueReader::advance(const Replica& replica, size_t max_records) {
 }
 
 std::optional<QueueCounts> QueueReader::counts() const {
-  const auto skipped = gaps_.offsets();
-  if (!skipped) return std::nullopt;
+  const Replica* replica = context_.replicas.find(spec_.uid);
+  if (replica == nullptr || !replica->leads()) return std::nullopt;
+  const Offset unread =
+      std::min(std::max(window_.cursor(), window_.state().end()), high_watermark_);
+  const auto records = context_.log.count(*replica, unread, high_watermark_);
+  if (!records) return std::nullopt;
+  // The window counts every unread offset. The queue must not seem empty before it has read them.
   QueueCounts counts = window_.counts(high_watermark_);
-  // The gaps include transaction markers that the queue may have passed since. It must not seem
-  // empty before it has read to the end.
-  if (*skipped > 0) counts.waiting = std::max(counts.waiting, *skipped + 1) - *skipped;
+  const uint64_t empty = high_watermark_.value - unread.value - *records;
+  if (empty > 0) counts.waiting = std::max(counts.waiting, empty + 1) - empty;
   return counts;
 }
 

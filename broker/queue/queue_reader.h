@@ -2,7 +2,6 @@
 #pragma once
 
 #include "broker/queue/dead_letters.h"
-#include "broker/queue/offset_gaps.h"
 
 namespace strandlog::broker {
 
@@ -37,7 +36,7 @@ class QueueReader {
   Taken take(DeliveryWindow::Member member, Budget& budget);
   /// A read may make more records available in a moment.
   bool is_reading() const { return needs_read_ || cache_.is_reading(); }
-  /// Nothing while OffsetGaps is counting.
+  /// Nothing while the log's gaps are being searched.
   std::optional<QueueCounts> counts() const;
   /// The window is full, and keeps later records from workers that could take them.
   bool is_stalled() const {
@@ -62,7 +61,6 @@ class QueueReader {
   DeliveryWindow window_;
   RecordCache cache_;
   DeadLetters dead_letters_;
-  OffsetGaps gaps_{context_, spec_};
   Offset end_;  ///< of what the queue may read
   Offset high_watermark_;
   size_t max_records_ = 0;

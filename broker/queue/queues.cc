@@ -15,7 +15,8 @@ constexpr size_t kQueuePassesPerTurn = 2;
 
 class QueueService final : public Queues {
  public:
-  QueueService(const ShardContext& context, JobPool* pool) : context_{context, pool} {
+  QueueService(const ShardContext& context, PartitionLog& log, JobPool* pool)
+      : context_{context, log, pool} {
     context.replicas.trim_gate().set_queue_snapshot_writer([this](Replica& replica) {
       return partitions_.open(replica).queues->write_snapshot(replica);
     });
@@ -126,8 +127,9 @@ class QueueService final : public Queues {
 
 }  // namespace
 
-std::unique_ptr<Queues> Queues::create(const ShardContext& context, JobPool* pool) {
-  return std::make_unique<QueueService>(context, pool);
+std::unique_ptr<Queues> Queues::create(const ShardContext& context, PartitionLog& log,
+                                       JobPool* pool) {
+  return std::make_unique<QueueService>(context, log, pool);
 }
 
 }  // namespace strandlog::broker

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "broker/common/job_pool.h"
+#include "broker/log/partition_log.h"
 #include "broker/view/service.h"
 #include "broker/view/shard_context.h"
 
@@ -13,7 +14,8 @@ namespace strandlog::broker {
 class Queues : public Service {
  public:
   /// Without a `pool`, it decompresses on the event loop.
-  static std::unique_ptr<Queues> create(const ShardContext& context, JobPool* pool);
+  static std::unique_ptr<Queues> create(const ShardContext& context, PartitionLog& log,
+                                        JobPool* pool);
 
   /// A waiting request ends without records once `may_take` is false.
   virtual void handle(const ReplyTo& to, wire::QueueFetchRequest request, uint32_t deadline_ms,

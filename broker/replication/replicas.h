@@ -71,17 +71,6 @@ struct Replica {
     return {open->first_index.previous(),
             std::min(std::max(open->first_offset, stored->start.offset), high_watermark)};
   }
-  /// The part of the compacted prefix that covers `offset`; null if none does.
-  const store::CompactedPrefix::Part* part_at(Offset offset) const {
-    if (!stored->prefix || offset < stored->prefix->start || offset >= stored->start.offset)
-      return nullptr;
-    return &stored->prefix->parts[stored->prefix->find(offset)];
-  }
-  /// Null unless only the remote log has `offset`.
-  const store::RemoteLog* remote_at(Offset offset) const {
-    return stored->start.has_remote() && offset < stored->start.offset ? stored->start.remote.get()
-                                                                       : nullptr;
-  }
   /// Also if a pending trim brings one.
   bool has_remote() const {
     return stored->start.has_remote() ||
@@ -328,7 +317,6 @@ constexpr uint64_t kGroupTickets = 6ull << 56;
 constexpr uint64_t kMendTickets = 7ull << 56;
 constexpr uint64_t kListTickets = 8ull << 56;
 constexpr uint64_t kCompactionTickets = 10ull << 56;
-constexpr uint64_t kCountTickets = 11ull << 56;
 constexpr uint64_t kQueueTickets = 12ull << 56;
 constexpr uint64_t kBackupTickets = 13ull << 56;
 constexpr uint64_t kLogTickets = 14ull << 56;

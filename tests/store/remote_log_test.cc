@@ -62,7 +62,9 @@ TEST(RemoteLog, FindsWhatAListFindsAndStaysSmall) {
       const RemoteNode* found = find_object(log.nodes, from, wants, load).value();
       const auto expected = std::ranges::find_if(model.objects, wants);
       ASSERT_EQ(found ? found->name : "", expected == model.objects.end() ? "" : expected->name);
-      ASSERT_EQ(log.records_from(from), log.end().offset.value - from.value);
+      for (const RemoteNode& node : log.nodes)
+        ASSERT_EQ(node.end.records - node.begin.records,
+                  node.end.offset.value - node.begin.offset.value);
       const LogStart start{{7}, {2}, from, 9, std::make_shared<const RemoteLog>(log)};
       const std::vector<uint8_t> item = encode_trim_item(start);
       ASSERT_TRUE(decode_trim_item(start.index, start.term, item).value() == start);

@@ -43,12 +43,15 @@ class RecordCountsTest : public BrokerOne {
     EXPECT_EQ(count(kept, {}), records_.size());
   }
   uint64_t count(TimeIndex& index, Offset from) {
-    RecordCounts counts(turn_, *store_, replicas_, locator_, index);
+    RecordCounts counts(config_, turn_, replicas_, locator_, partition_log_, index);
     counts.handle(client(1), {{{partition(0), from}}}, 1000);
     for (int i = 0; i < 1000 && responder_.answers.empty(); ++i) {
       counts.run();
       poll();
-      for (const auto& done : std::exchange(reads_, {})) counts.on_read(done);
+      for (const auto& done : std::exchange(reads_, {})) {
+        partition_log_.on_read(done);
+        counts.on_read(done);
+      }
     }
     return std::get<wire::CountRecordsAnswer>(answers().at(0).body).items.at(0).records;
   }
@@ -59,6 +62,13 @@ class RecordCountsTest : public BrokerOne {
 TEST_F(RecordCountsTest, LeavesOutTheGapsOfForcedRecoveries) {
   fill(false);
   expect_exact_counts();
+}
+
+TEST_F(RecordCountsTest, ACountMayBeginAtTheEndOfAGap) {
+  fill(false);
+  store::MemoryStateStore state;
+  TimeIndex index(turn_, *store_, state, replicas_);
+  EXPECT_EQ(count(index, records_[72].previous()), records_.size() - 72);
 }
 
 TEST_F(RecordCountsTest, LeavesOutTransactionMarkers) {
