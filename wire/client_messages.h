@@ -138,7 +138,8 @@ struct OffsetsForTimesRequest {
 struct CountRecordsRequest {
   struct Item {
     TopicPartition where;
-    Offset from = {};  ///< one below the log start means the log start
+    Offset from = {};   ///< one below the log start means the log start
+    uint32_t last = 0;  ///< not 0: find that many records before `from` instead
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -458,6 +459,7 @@ struct CountRecordsAnswer {
     std::optional<WireError> error = {};
     Offset end = {};
     uint64_t records = 0;
+    uint64_t offsets_back = 0;  ///< with `last`: how far before `from` they begin
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

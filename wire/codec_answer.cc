@@ -132,6 +132,7 @@ static void put(const CountRecordsAnswer::Item& item, schema::CountResult::Build
   put_head(item, builder);
   builder.setEnd(item.end.value);
   builder.setRecords(item.records);
+  builder.setOffsetsBack(item.offsets_back);
 }
 
 static void put(const TrimAnswer::Item& item, schema::TrimAnswer::Item::Builder builder) {
@@ -437,6 +438,7 @@ static CountRecordsAnswer::Item get(schema::CountResult::Reader reader, Reading&
   auto item = get_head<CountRecordsAnswer::Item>(reader, reading);
   item.end = {reader.getEnd()};
   item.records = reader.getRecords();
+  item.offsets_back = reader.getOffsetsBack();
   return item;
 }
 

@@ -36,6 +36,7 @@ static void put(const OffsetsForTimesRequest::Item& item, schema::TimeQuery::Bui
 }
 
 static void put(const CountRecordsRequest::Item& item, schema::CountQuery::Builder builder) {
+  builder.setLast(item.last);
   put(item.where, builder.initWhere());
   builder.setFrom(item.from.value);
 }
@@ -325,7 +326,7 @@ static OffsetsForTimesRequest::Item get(schema::TimeQuery::Reader reader, Readin
 }
 
 static CountRecordsRequest::Item get(schema::CountQuery::Reader reader, Reading& reading) {
-  return {get(reader.getWhere(), reading), {reader.getFrom()}};
+  return {get(reader.getWhere(), reading), {reader.getFrom()}, reader.getLast()};
 }
 
 static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading) {

@@ -13,7 +13,6 @@ constexpr uint64_t kMaxRecords = 500;
 constexpr size_t kMaxPageBytes = 256u << 10;  // a page ends after the record that reaches this
 constexpr uint32_t kFetchBytes = 256u << 10;
 constexpr int kMaxFetches = 8;
-constexpr int kMaxJumps = 3;  // of restores, that the newest page reaches back across
 
 struct Query {
   uint64_t partition = 0;
@@ -55,7 +54,6 @@ Result<Query> parse_query(const std::map<std::string, std::string>& parameters) 
 struct Page {
   Json records = Json::array();
   Offset next;
-  std::optional<Offset> before_jump;
 };
 
 Result<Page> read_page(ClusterReader& cluster, const TopicId& topic,
@@ -74,7 +72,30 @@ Result<Page> read_page(ClusterReader& cluster, const TopicId& topic,
                                                         }});
   for (int i = 0; i < kMaxFetches && has_room(reader.next()) && reader.next() < end; ++i)
     TRY(reader.fetch(kFetchBytes));
-  return Page{std::move(records), reader.next(), reader.before_jump()};
+  return Page{std::move(records), reader.next()};
+}
+
+/// Where the page of the newest records begins.
+Result<Offset> find_newest(ClusterReader& cluster, const TopicId& topic,
+                           const Metadata::Partition& partition, uint32_t limit, Offset end) {
+  const wire::CountRecordsRequest request{{{{topic, partition.partition}, end, limit}}};
+  const auto tail = only_item(cluster.call<wire::CountRecordsAnswer>(partition.leader, request));
+  // An older leader does not know the question.
+  const uint64_t back = tail.ok() && tail->offsets_back > 0 ? tail->offsets_back : limit;
+  const Offset from{end.value - std::min(end.value, back)};
+  if (back <= limit || tail->records <= limit) return from;
+
+  // It begins with a whole compacted entry, whose first records are too old.
+  std::vector<Offset> offsets;
+  Offset next;
+  const auto wants = [&](Offset offset) { return (next = offset) < end; };
+  const auto add = [&](const auto&...) { offsets.push_back(next); };
+  RecordReader reader(cluster, topic, partition, from, {wants, add, add});
+  for (int i = 0; i < kMaxFetches && reader.next() < end; ++i) TRY(reader.fetch(kFetchBytes));
+  // The leader's count includes the records of that entry that lie below the log start.
+  const uint64_t total = reader.next() >= end ? offsets.size() : tail->records;
+  const uint64_t older = total - std::min<uint64_t>(total, limit);
+  return older < offsets.size() ? offsets[older] : reader.next();
 }
 
 }  // namespace
@@ -90,21 +111,18 @@ Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
   const wire::TopicPartition where{metadata.topics.front().id, partition.partition};
   ASSIGN(const auto log, only_item(cluster.call<wire::ListOffsetsAnswer>(
                              partition.leader, wire::ListOffsetsRequest{{{where}}})));
-  Offset from{query.offset.value_or(log.end.value - std::min(log.end.value, query.limit))};
+  Offset from{query.offset.value_or(0)};
   if (query.time) {
     const wire::OffsetsForTimesRequest request{{{where, static_cast<int64_t>(*query.time)}}};
     ASSIGN(const auto found,
            only_item(cluster.call<wire::OffsetsForTimesAnswer>(partition.leader, request)));
     from = found.offset;
+  } else if (!query.offset) {
+    ASSIGN(from, find_newest(cluster, where.topic, partition, static_cast<uint32_t>(query.limit),
+                             log.end));
   }
-  const bool is_newest = !query.offset && !query.time;
-  Page page;
-  for (int jumps = 0; jumps <= kMaxJumps; ++jumps) {
-    from = std::min(std::max(from, log.start), log.end);
-    ASSIGN(page, read_page(cluster, where.topic, partition, query, from, log.end));
-    if (!is_newest || !page.before_jump || from == log.start) break;
-    from = *page.before_jump;
-  }
+  from = std::min(std::max(from, log.start), log.end);
+  ASSIGN(Page page, read_page(cluster, where.topic, partition, query, from, log.end));
   return Json{{"topic", topic},           {"partition", partition.partition},
               {"start", log.start.value}, {"end", log.end.value},
               {"next", page.next.value},  {"records", std::move(page.records)}};

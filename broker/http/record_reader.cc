@@ -111,8 +111,6 @@ void RecordReader::visit_entry(const EntryView& entry) {
   if (end <= next_) return;
   if (content == EntryContent::kRecords) return visit_batch(entry.body, end, transaction_of(entry));
   if (content == EntryContent::kSkippedOffsets) {
-    if (const uint64_t begin = entry.header.base_offset.value; begin <= from_.value)
-      before_jump_ = Offset{begin - std::min(begin, end.value - from_.value)};
     next_ = end;
     return;
   }

@@ -30,7 +30,6 @@ class RecordReader {
       : cluster_(cluster),
         topic_(topic),
         partition_(partition),
-        from_(from),
         next_(from),
         visitor_(std::move(visitor)) {}
 
@@ -39,9 +38,6 @@ class RecordReader {
   Offset next() const { return next_; }
   /// As of the last fetch that began below it.
   Offset log_start() const { return log_start_; }
-  /// Set if the reader began inside a restore's jump in offsets: where it would have to begin to
-  /// read as many offsets without those of the jump.
-  std::optional<Offset> before_jump() const { return before_jump_; }
 
  private:
   const char* transaction_of(const EntryView& entry) const;
@@ -52,8 +48,7 @@ class RecordReader {
   ClusterReader& cluster_;
   TopicId topic_;
   const Metadata::Partition& partition_;
-  Offset from_, next_, log_start_;
-  std::optional<Offset> before_jump_;
+  Offset next_, log_start_;
   bool is_stable_ = true;  ///< below the last stable offset, where fetches list the aborted
   std::vector<wire::TransactionRange> aborted_;
   Visitor visitor_;

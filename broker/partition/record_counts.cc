@@ -65,6 +65,16 @@ void RecordCounts::step(Count& count) {
     }
     item.end = replica->high_watermark;
     auto& asked = count.request.items[count.item];
+    if (asked.last > 0) {
+      if (ranges > kRangesPerStep) return;
+      ranges += asked.last;
+      const auto tail = log_.find_before(*replica, std::min(asked.from, item.end), asked.last);
+      count.awaits_gaps = !tail;
+      if (!tail) return;
+      item.records = tail->records;
+      item.offsets_back = wire::offsets_between(tail->from, {}, asked.from);
+      continue;
+    }
     asked.from = std::max(asked.from, replicas_.log_start(*replica));
     while (asked.from < item.end) {
       if (++ranges > kRangesPerStep || !advance(count, *replica)) return;

@@ -194,7 +194,7 @@ std::vector<Request> sample_requests() {
       ListOffsetsRequest{},
       ListOffsetsRequest{{{where(1)}, {where(2), 1'700'000'000'000}}},
       CreateTopicRequest{},
-      CountRecordsRequest{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
+      CountRecordsRequest{{{{TopicId{{1}}, 2}, Offset{kBig}, 5}}},
       OffsetsForTimesRequest{{{{TopicId{{1}}, 2}, kMaxTimestamp}}},
       SetLogStartRequest{{{{TopicId{{1}}, 2}, Offset{kBig}}}},
       ReassignRequest{{{{TopicId{{1}}, 2}, Reassignment::Action::kAssign, 3, {{1}, {kBig}}}, {}}},
@@ -324,7 +324,7 @@ std::vector<Answer> sample_answers() {
                    not_leader(),
                    {"done", {5, 6}, 7, 8, 9, kBig, not_leader(), "o"}},
       BackupStepAnswer{{{where(1), "d", 4, not_leader()}}},
-      CountRecordsAnswer{{{{}, std::nullopt, Offset{kBig}, 7}, {}}},
+      CountRecordsAnswer{{{{}, std::nullopt, Offset{kBig}, 7, 9}, {}}},
       OffsetsForTimesAnswer{{{{}, std::nullopt, Offset{kBig}, 0}, {}}},
       DescribeAccessAnswer{
           {sample_user()}, {{"admin"}}, {sample_acl()}, {{"", 1, 2, 3}}, sample_user().keys},
