@@ -106,6 +106,7 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
       gap(begin, end,
           public_error(strandlog::Code::kLost, "a restore from a backup has skipped these offsets"),
           position, out);
+      out.events.back().gap_begin = begin;
     }
     position = end;
     return;
@@ -117,6 +118,7 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
                      "they held from offset " +
                          std::to_string(begin)),
         position, out);
+    out.events.back().gap_begin = begin;
     return;
   }
   if (content == EntryContent::kTransactionMarker || content == EntryContent::kGroupOffsets ||

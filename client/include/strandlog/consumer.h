@@ -117,6 +117,8 @@ struct ConsumerEvent {
   int64_t offset = 0;
   int64_t next = 0;
   Error error;
+  /// For the gap of a restore or a forced recovery: its first offset, which may be before `offset`.
+  std::optional<int64_t> gap_begin = {};
 };
 
 struct Polled {

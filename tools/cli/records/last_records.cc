@@ -19,7 +19,7 @@ struct BackwardSearch {
   std::deque<int64_t> found = {};  ///< the last offsets with a record, at most `missing`
   int64_t position = 0;
   bool has_failed = false;
-  std::optional<int64_t> jump = {};  ///< a restore has skipped the offsets from here to `begin`
+  std::optional<int64_t> jump = {};  ///< the offsets are a gap from here to `begin`
 };
 using BackwardSearches = std::map<client::TopicPartition, BackwardSearch>;
 
@@ -41,8 +41,8 @@ Result<void> read_ranges(client::Consumer& consumer, BackwardSearches& searches)
     for (const client::ConsumerEvent& event : polled.events) {
       if (!positions.contains(event.where)) continue;
       BackwardSearch& search = searches.at(event.where);
-      if (event.kind == client::ConsumerEvent::Kind::kGap && event.offset < search.begin) {
-        search.jump = event.offset;
+      if (event.gap_begin) {
+        if (*event.gap_begin < search.begin) search.jump = event.gap_begin;
       } else {
         positions.erase(event.where);
         search.has_failed = true;
