@@ -1,0 +1,241 @@
+#!/usr/bin/python3
+"""Every reader of a partition against every kind of range in its offsets.
+
+Each case builds logs of several kinds, and `check` runs all READERS on each.
+"""
+
+import json
+import subprocess
+import time
+
+import cluster as c
+import confluent_kafka
+import kafka_table as table
+import kafka_wire as wire
+import web
+from backups import directory
+from queues import same, work
+from tiering import FAST, TIERED, await_eviction, await_health
+
+EARLIEST, LATEST, MAX_TIMESTAMP = -2, -1, -3
+
+
+class Log:
+    """A topic with one partition, and the records that it must have. Record n has the value n."""
+
+    def __init__(self, k, name, offsets=None):
+        self.k, self.name = k, name
+        self.offsets = dict(offsets or {})  # by value
+        if offsets is None:
+            k.on_cluster("topic", "create", name, "-p", "1")
+
+    @staticmethod
+    def timestamp(value):
+        return 1_700_000_000_000 + 1000 * value
+
+    @property
+    def values(self):
+        return list(self.offsets)
+
+    def produce(self, keys, in_transaction=False):
+        settings = {"transactional.id": self.name} if in_transaction else {"enable.idempotence": True}
+        producer = confluent_kafka.Producer({"bootstrap.servers": self.k.kafka_servers, **settings})
+        if in_transaction:
+            producer.init_transactions(c.DEADLINE)
+            producer.begin_transaction()
+
+        def confirmed(error, record):
+            same(error, None)
+            self.offsets[int(record.value())] = record.offset()
+
+        for value, key in enumerate(keys, max(self.offsets, default=0) + 1):
+            producer.produce(self.name, str(value), key, timestamp=self.timestamp(value), callback=confirmed)
+        same(producer.flush(c.DEADLINE), 0)
+        if in_transaction:
+            producer.commit_transaction(c.DEADLINE)
+            c.wait_for("the marker", lambda: self.end() > max(self.offsets.values()) + 1, quietly=True)
+        return self
+
+    def end(self):
+        return self.k.json("partition", "describe", f"{self.name}/0")["high_watermark"]
+
+    def connect(self):
+        return wire.Connection(self.k, c.wait_for("a leader", lambda: self.k.leader(self.name), quietly=True))
+
+    def delete_below(self, offset):
+        with self.connect() as connection:
+            same(connection.delete_records(self.name, offset), (offset, 0))
+        self.offsets = {value: at for value, at in self.offsets.items() if at >= offset}
+        return self
+
+    def compact(self, *superseded):
+        self.k.on_cluster("topic", "set", self.name, "cleanup.policy=compact")
+        self.k.on_cluster("topic", "compact", self.name)
+        for value in superseded:
+            del self.offsets[value]
+        return self
+
+    def evict(self):
+        self.k.on_cluster("topic", "set", self.name, *TIERED)
+        await_eviction(self.k, self.name)
+        self.k.on_cluster("topic", "set", self.name, "local.retention.ms=1h")
+        return self
+
+    def restored_as(self, name):
+        self.k.on_cluster("backup", "create")
+        self.k.on_cluster("backup", "restore-topic", self.name, f"--as={name}")
+        return Log(self.k, name, self.offsets)
+
+    def printed(self, command, *flags):
+        """Only a log with lost offsets may make the command fail."""
+        done = self.k.on_cluster(command, self.name, *flags, code=None if "lost" in self.name else 0)
+        return numbers(done.stdout.split())
+
+    def positions(self):
+        """Where a consumer can be, with the values that it has yet to read."""
+        for index, offset in enumerate(self.offsets.values()):
+            yield offset + 1, self.values[index + 1 :]
+
+    def offset_at(self, timestamp):
+        topics = [{"name": self.name, "partitions": [{"timestamp": timestamp}]}]
+        with self.connect() as connection:
+            response = table.call(connection, "ListOffsets", topics=topics)
+        return response["topics"][0]["partitions"][0]["offset"]
+
+    def page(self, query):
+        rows = web.api(self.k, 1, f"topics/{self.name}/records?partition=0&{query}")["records"]
+        return [int(row["value"]["data"]) if "value" in row else None for row in rows]
+
+
+def numbers(words):
+    return [int(word) for word in words]
+
+
+def native_fetch(log):
+    same(log.printed("cat"), log.values)
+    for offset, rest in log.positions():
+        same(log.printed("consume", f"--from={offset}", "--to=end"), rest)
+
+
+def kafka_fetch(log):
+    kcat = ["kcat", "-C", "-e", "-q", "-b", log.k.kafka_servers, "-t", log.name, "-X", "fetch.wait.max.ms=10"]
+    for offset, rest in [("beginning", log.values), *log.positions()]:
+        same(numbers(subprocess.check_output([*kcat, "-o", str(offset)], timeout=c.DEADLINE).split()), rest)
+
+
+def offset_lookups(log):
+    same(log.offset_at(LATEST), log.end())
+    same(log.printed("consume", f"--from={log.offset_at(EARLIEST)}", "--to=end"), log.values)
+    same(log.printed("consume", "--from=@1", "--to=end"), log.values)
+    same(log.printed("consume", f"--from=@{int(time.time()) + 3600}", "--to=end"), [])
+
+
+def time_lookups(log):
+    for value in range(log.values[-1] + 2):
+        wanted = next((at for later, at in log.offsets.items() if later >= value), -1)
+        same(log.offset_at(log.timestamp(value)), wanted)
+    same(log.offset_at(MAX_TIMESTAMP), max(log.offsets.values()))
+
+
+def counts(log):
+    for offset, rest in [("start", log.values), *log.positions()]:
+        log.k.on_cluster("offsets", "set", log.name, log.name, f"--to={offset}", "--yes")
+        same((offset, log.k.json("group", "describe", log.name)["partitions"][0]["lag"]), (offset, len(rest)))
+
+
+def queue(log):
+    name = f"{log.name}-jobs"
+    log.k.on_cluster("queue", "create", name, f"--topic={log.name}", "--from=start")
+    # A queue counts the markers that it has not read yet.
+    markers = log.end() - len(log.values) if log.name == "markers" else 0
+    waiting = log.k.json("queue", "describe", name)["waiting"]
+    c.require(0 <= waiting - len(log.values) <= markers, f"{waiting} jobs wait, not {len(log.values)}")
+    same(numbers(work(log.k, name)), log.values)
+    same(log.k.json("queue", "describe", name)["waiting"], 0)
+
+
+def replay(log):
+    same(log.printed("replay"), log.values)
+
+
+def tail(log):
+    for count in range(1, len(log.values) + 2):
+        same(log.printed("tail", "-n", str(count), "--follow=false"), log.values[-count:])
+
+
+def console(log):
+    rows = log.page("offset=0")
+    same([row for row in rows if row is not None], log.values)
+    for limit in range(1, len(rows) + 2):
+        same(log.page(f"limit={limit}"), rows[-limit:])
+
+
+READERS = (counts, console, native_fetch, kafka_fetch, offset_lookups, time_lookups, queue, replay, tail)
+
+
+def check(k, *logs):
+    # After a restart, no reader is helped by what the broker saw during the appends.
+    k.dev("kill", "all")
+    k.dev("start", "all")
+    await_health(k)
+    failures = []
+    for log in logs:
+        for reader in READERS:
+            try:
+                reader(log)
+            except c.Failed as failure:
+                failures.append(f"{reader.__name__} of {log.name}: {failure}")
+    c.require(not failures, "\n".join(failures))
+
+
+def local_and_compacted_ranges():
+    with c.Cluster(1) as k:
+        check(
+            k,
+            Log(k, "local").produce("ab").produce("cd"),
+            Log(k, "markers").produce("ab", in_transaction=True).produce("cd", in_transaction=True),
+            Log(k, "deleted").produce("abc").produce("de").delete_below(2),
+            Log(k, "compacted").produce("abccccd").compact(3, 4, 5).produce("ef"),
+        )
+
+
+def remote_and_skipped_ranges():
+    with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
+        source = Log(k, "source").produce("ab")
+        once = source.restored_as("skipped").produce("cd")
+        check(
+            k,
+            Log(k, "remote").produce("ab").evict().produce("cd").evict().produce("ef"),
+            Log(k, "remote-deleted").produce("abcd").evict().produce("e").delete_below(2),
+            once,
+            once.restored_as("skipped-twice").produce("ef"),
+            once.restored_as("skipped-remote").produce("ef").evict().produce("g"),
+            source.restored_as("skipped-compacted").produce("ccd").compact(3).produce("e"),
+            source.restored_as("skipped-deleted").produce("cd").delete_below(2),
+        )
+
+
+def lost_ranges():
+    with directory() as (_, settings), c.Cluster(settings=settings | FAST | {"balance.enable": "false"}) as k:
+        local, remote = (Log(k, name).produce("abc") for name in ("lost", "lost-remote"))
+        for log in (local, remote):
+            c.wait_for("broker 2 has all", lambda log=log: log.printed("cat", "--copy-on=2") == log.values)
+        k.dev("kill", "all")
+        k.dev("wipe", 1, 3)
+        starting = k.launch("dev", "start", "all", "--dir", k.dir, stdout=subprocess.DEVNULL)
+
+        def is_planned():
+            done = k.on_cluster("restore", "plan", "-o", "json", code=None)
+            plan = json.loads(done.stdout) if done.returncode == 0 else []
+            return any(one["topic"] == "__catalog" and one["state"] == "ready" for one in plan)
+
+        c.wait_for("the recovery is planned", is_planned)
+        k.on_cluster("restore", "force", "--yes")
+        starting.wait(c.DEADLINE)
+        await_health(k)
+        check(k, local.produce("de"), remote.produce("de").evict().produce("f"))
+
+
+if __name__ == "__main__":
+    ROWS = (local_and_compacted_ranges, remote_and_skipped_ranges, lost_ranges)
+    c.main({row.__name__: row for row in ROWS})
