@@ -11,7 +11,8 @@ target_link_libraries(fuzz_world PUBLIC strandlog_flags fake_disk strandlog_stor
 add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
-  archive.cc queue_state.cc ${PROJECT_SOURCE_DIR}/broker/queue/delivery_state.cc)
+  archive.cc queue_state.cc ${PROJECT_SOURCE_DIR}/broker/queue/delivery_state.cc
+  catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
     strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket fuzz_world)
 
@@ -40,7 +41,7 @@ if(STRANDLOG_FUZZ)
   target_compile_options(strandlog_flags INTERFACE -fno-sanitize-recover=all)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
-          segment_reference http_target credentials log_state queue_state archive transaction_row)
+          segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

@@ -24,6 +24,7 @@ const std::vector<Target>& targets() {
                                                {"credentials", feed_credentials},
                                                {"log_state", feed_log_state},
                                                {"queue_state", feed_queue_state},
+                                               {"catalog_state", feed_catalog_state},
                                                {"archive", feed_archive},
                                                {"transaction_row", feed_transaction_row},
                                                {"http_target", feed_http_target},

@@ -141,6 +141,10 @@ void add_log_states(std::vector<Seed>& seeds) {
   store::RemoteLog remote;
   CHECK(store::append_objects(remote, {"s3://b", "a"}, {{.name = "1", .end = {{3}, 9, 3}}}).ok());
   seeds.push_back({"archive", remote.encode()});
+  for (const char* rest : {"=5,7", ".ends1=3,4,", "=t,3,9"}) {
+    const std::string row = TopicId{}.text() + rest;
+    seeds.push_back({"catalog_state", {row.begin(), row.end()}});
+  }
   seeds.push_back({"queue_state", {1, 0, 0, 0, 'q', 7, 1, 0xac, 2, 2, 2, 1, 3, 0, 4, 1, 1, 3, 9}});
   store::ProducerTable table;
   // A marker's bytes also pass for a transactional batch.
