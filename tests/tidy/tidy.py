@@ -121,6 +121,13 @@ LIBRARIES = [
     ("GoogleTest", r"gtest/.*|gmock/.*", []),
 ]
 
+# What has one owner, and the files that may name it; tests may name anything.
+OWNED = [
+    (r"\bkRestoreSeal\b", r"base/entry\..*|broker/log/offset_jump\.h", "use classify()"),
+    (r"\bEntryKind::kTrim,", r"broker/replication/trim_gate\.cc", "only the TrimGate proposes trims"),
+    (r"\bRemoteReader\b", r"broker/log/.*|broker/api/partition_services\.h", "read through PartitionLog"),
+]
+
 # Headers of C, POSIX, Linux and the compiler: everyone's, save in the client's public headers.
 SYSTEM_HEADERS = (
     r"(sys|linux|netinet|arpa|net)/\w+\.h|"
@@ -329,6 +336,15 @@ def check_length(path, lines):
         yield Offence(path, LONG_EXAMPLE, f"an example has less than {LONG_EXAMPLE} lines")
 
 
+def check_owners(path, code):
+    for pattern, owners, advice in OWNED:
+        if path.startswith("tests/") or re.fullmatch(owners, path):
+            continue
+        for number, line in enumerate(code, 1):
+            if re.search(pattern, line):
+                yield Offence(path, number, advice)
+
+
 def check_file(path, text):
     """All offences of one source."""
     lines = text.split("\n")
@@ -336,6 +352,7 @@ def check_file(path, text):
     code = code_only(text).split("\n")
     yield from check_includes(path, lines)
     yield from check_words(path, lines, code)
+    yield from check_owners(path, code)
     yield from check_first_line(path, lines)
 
 

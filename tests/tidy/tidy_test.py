@@ -13,6 +13,10 @@ FIRST = "// What this file is for.\n"
 
 # (path, line that must be refused, a word of the reason)
 REFUSED = [
+    # owners
+    ("broker/queue/a.cc", "return text_of(body) == kRestoreSeal;", "classify"),
+    ("broker/queue/a.cc", "replicas.propose(leader, EntryKind::kTrim, 0, body, 0);", "TrimGate"),
+    ("broker/partition/a.h", "RemoteReader* remote_;", "PartitionLog"),
     # layers
     ("raft/group.cc", '#include "store/journal/journal.h"', "may not include store"),
     ("raft/group.cc", '#include "wire/codec.h"', "may not include wire"),
