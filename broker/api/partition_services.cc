@@ -93,6 +93,7 @@ void PartitionServices::run() {
 
 void PartitionServices::resume() {
   for (const Uid uid : remote.cache.run()) {
+    log.on_download(uid);
     fetch.advanced(uid);
     list_offsets.on_download(uid);
     time_lookups.on_download(uid);

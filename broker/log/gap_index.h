@@ -12,6 +12,9 @@ namespace strandlog::broker {
 /// No stored index lists the gaps. But each is longer than kLossMarkerOffsets, and so covers a
 /// multiple of that number. Reading the entries at those offsets therefore finds every gap. They
 /// are committed, so what the index has learned stays true.
+///
+/// A restore also marks each batch that was corrupt before its upload as lost. Those short ranges
+/// are not searched, and may count as the records that they were.
 class GapIndex {
  public:
   struct Gap {

@@ -97,15 +97,18 @@ class PartitionLog {
   /// Passes the compacted parts that have no record.
   static Offset seek_records(const Replica& replica, Offset from);
 
-  // ---- gaps and counts: partition_log_counts.cc. They give nothing while gaps are being searched.
+  // ---- gaps and counts: partition_log_counts.cc
+  // They give nothing while gaps are being searched. Counts must not depend on the archive, so they
+  // wait for it only until `deadline`, and then go without the remote gaps that are still unknown.
   /// It has the gaps from `from` on, except in the compacted prefix. Valid until the next call.
-  const GapIndex* gaps(const Replica& replica, Offset from);
+  const GapIndex* gaps(const Replica& replica, Offset from, Time deadline);
   /// The records in [from, to), without reading them. It may include transaction markers, and the
   /// other records of a compacted part that lies only partly in the range.
-  std::optional<uint64_t> count(const Replica& replica, Offset from, Offset to);
+  std::optional<uint64_t> count(const Replica& replica, Offset from, Offset to, Time deadline);
   /// The last `records` before `end`, or fewer at the log start. A marker and a lost range each
   /// count as one. In the compacted prefix, it gives whole parts, and counts all their records.
-  std::optional<Tail> find_before(const Replica& replica, Offset end, uint64_t records);
+  std::optional<Tail> find_before(const Replica& replica, Offset end, uint64_t records,
+                                  Time deadline);
   /// The compacted part that `from` divides, if only a read can tell how many records follow in it.
   static const store::CompactedPrefix::Part* divided_part(const Replica& replica, Offset from);
 
@@ -117,25 +120,20 @@ class PartitionLog {
   bool is_unrepairable(const Replica& leader, Index first) const;
 
   void on_read(const store::ReadDone& event);
+  void on_download(Uid uid);
   /// Forgets the replicas that no longer lead.
   void tick();
 
  private:
-  struct Probe {
-    Offset at;
-    Time since;
-    std::optional<DiskRead> disk = {};
-  };
   struct GapSearch {
     GapIndex index;
-    std::optional<Probe> probe;
-    Time skips_archive_until;
+    std::optional<DiskRead> reading;
+    std::optional<Offset> downloading;
   };
 
   Outcome read_remote(const Replica& replica, const Query& query);
   Run run_of(const Replica& replica, const DiskRead& begun, const store::ReadResult& result) const;
-  /// False while the probe goes on.
-  bool take_probe(const Replica& replica, GapSearch& search, Outcome outcome) const;
+  void take_probe(const Replica& replica, GapIndex& index, Offset at, const Outcome& outcome) const;
 
   const BrokerConfig& config_;
   const Turn& turn_;

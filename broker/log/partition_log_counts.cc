@@ -6,8 +6,6 @@ namespace strandlog::broker {
 namespace {
 
 constexpr uint64_t kProbeBytes = 64U << 10;
-// Counts must not depend on the archive, so they go on without a probe that takes longer.
-constexpr int64_t kMaxProbeWaitMs = 2000;
 constexpr int64_t kRetryProbeMs = 30'000;
 
 /// Whether the offset is remote, in a node that has a record at every offset.
@@ -21,7 +19,7 @@ bool is_in_full_node(const store::LogStart& start, Offset offset) {
 
 }  // namespace
 
-const GapIndex* PartitionLog::gaps(const Replica& replica, Offset from) {
+const GapIndex* PartitionLog::gaps(const Replica& replica, Offset from, Time deadline) {
   static const GapIndex kNone;
   const Offset start = replicas_.log_start(replica), end = replica.high_watermark;
   if (!kNone.next_probe({}, {}, end, turn_.now)) return &kNone;
@@ -29,67 +27,69 @@ const GapIndex* PartitionLog::gaps(const Replica& replica, Offset from) {
   search.index.drop_below(start);
   const store::LogStart& local = replica.stored->start;
   from = std::max(from, start);
-  const bool is_remote = locate(replica, from) == Location::kRemote;
-  const auto floor = [&] {
-    return is_remote && turn_.now >= search.skips_archive_until ? start
-                                                                : std::max(start, local.offset);
-  };
-  while (const auto at = search.index.next_probe(floor(), from, end, turn_.now)) {
+  const Offset local_floor = std::max(start, local.offset);
+  Offset floor = locate(replica, from) == Location::kRemote ? start : local_floor;
+  while (const auto at = search.index.next_probe(floor, from, end, turn_.now)) {
     // A gap that begins at the local start also covers a later multiple.
     if (*at == local.offset || is_in_full_node(local, *at)) {
       search.index.set_probed(*at);
       continue;
     }
-    if (!search.probe) search.probe = Probe{*at, turn_.now};
-    if (search.probe->disk) return nullptr;
-    if (take_probe(replica, search, read(replica, {search.probe->at, replica.commit, kProbeBytes})))
-      continue;
-    if (search.probe->disk) probe_reads_[search.probe->disk->ticket] = replica.spec.uid;
-    return nullptr;
+    if (search.reading) return nullptr;
+    const Outcome outcome = read(replica, {*at, replica.commit, kProbeBytes});
+    if (const auto* disk = std::get_if<DiskRead>(&outcome)) {
+      search.reading = *disk;
+      probe_reads_[disk->ticket] = disk->uid;
+      return nullptr;
+    }
+    if (const auto* error = std::get_if<Error>(&outcome); error && error->code == Code::kBusy)
+      return nullptr;
+    if (const auto* download = std::get_if<Download>(&outcome)) {
+      search.downloading = download->failure ? std::nullopt : at;
+      if (search.downloading && turn_.now < deadline) return nullptr;
+      floor = local_floor;
+    } else {
+      take_probe(replica, search.index, *at, outcome);
+    }
   }
   return &search.index;
 }
 
-bool PartitionLog::take_probe(const Replica& replica, GapSearch& search, Outcome outcome) const {
-  Probe& probe = *search.probe;
-  if (auto* disk = std::get_if<DiskRead>(&outcome)) {
-    probe.disk = std::move(*disk);
-    return false;
-  }
-  const auto* download = std::get_if<Download>(&outcome);
-  const auto* error = std::get_if<Error>(&outcome);
-  const bool is_busy = (download && !download->failure) || (error && error->code == Code::kBusy);
-  if (is_busy && turn_.now < probe.since.plus_ms(kMaxProbeWaitMs)) return false;
-  const Time retry_at = turn_.now.plus_ms(kRetryProbeMs);
+void PartitionLog::take_probe(const Replica& replica, GapIndex& index, Offset at,
+                              const Outcome& outcome) const {
   const auto* run = std::get_if<Run>(&outcome);
-  if (run && run->end > probe.at && run->location != Location::kSkipped) {
-    for_each_entry(run->entries, replica.spec.group, [&](const EntryView& entry) {
-      search.index.add(entry);
-      return true;
-    });
-    search.index.set_probed(probe.at);
-  } else {
-    search.index.set_probed(probe.at, retry_at);
-  }
-  // The other remote probes would fail or wait in the same way.
-  if (download) search.skips_archive_until = retry_at;
-  search.probe.reset();
-  return true;
+  if (run == nullptr || run->end <= at)
+    return index.set_probed(at, turn_.now.plus_ms(kRetryProbeMs));
+  for_each_entry(run->entries, replica.spec.group, [&](const EntryView& entry) {
+    index.add(entry);
+    return true;
+  });
+  index.set_probed(at);
 }
 
 void PartitionLog::on_read(const store::ReadDone& event) {
   const auto owner = probe_reads_.extract(event.ticket);
   if (owner.empty()) return;
   GapSearch& search = searches_.at(owner.mapped());
-  const DiskRead begun = *std::exchange(search.probe->disk, std::nullopt);
+  const DiskRead begun = *std::exchange(search.reading, std::nullopt);
   if (const Replica* replica = replicas_.find(begun.uid))
-    take_probe(*replica, search, finish(begun, event));
+    take_probe(*replica, search.index, begun.query.from, finish(begun, event));
 }
 
-std::optional<uint64_t> PartitionLog::count(const Replica& replica, Offset from, Offset to) {
+// The object may have left the cache before the next count.
+void PartitionLog::on_download(Uid uid) {
+  const auto search = searches_.find(uid);
+  if (search == searches_.end()) return;
+  const auto at = std::exchange(search->second.downloading, std::nullopt);
+  const Replica* replica = replicas_.find(uid);
+  if (at && replica && replica->leads()) gaps(*replica, *at, {});
+}
+
+std::optional<uint64_t> PartitionLog::count(const Replica& replica, Offset from, Offset to,
+                                            Time deadline) {
   from = std::max(from, replicas_.log_start(replica));
   if (from >= to) return 0;
-  const GapIndex* index = gaps(replica, from);
+  const GapIndex* index = gaps(replica, from, deadline);
   if (index == nullptr) return std::nullopt;
   uint64_t records = 0;
   const auto add = [&](Offset end, uint64_t at_most) {
@@ -114,14 +114,14 @@ std::optional<uint64_t> PartitionLog::count(const Replica& replica, Offset from,
 }
 
 std::optional<PartitionLog::Tail> PartitionLog::find_before(const Replica& replica, Offset end,
-                                                            uint64_t records) {
+                                                            uint64_t records, Time deadline) {
   const store::SharedPrefix& prefix = replica.stored->prefix;
   const Offset start = replicas_.log_start(replica);
   const Offset floor = prefix ? std::max(start, replica.stored->start.offset) : start;
   Tail tail{std::max(start, end)};
   while (tail.records < records && tail.from > floor) {
     Offset next{tail.from.value - std::min(records - tail.records, tail.from.value - floor.value)};
-    const GapIndex* index = gaps(replica, next);
+    const GapIndex* index = gaps(replica, next, deadline);
     if (index == nullptr) return std::nullopt;
     const auto gap = index->all().lower_bound(tail.from);
     if (gap != index->all().end() && gap->second.begin < tail.from) {

@@ -12,6 +12,7 @@ constexpr size_t kMaxRunningCounts = 16;
 constexpr size_t kMaxScannedRanges = 65'536;
 constexpr size_t kRangesPerStep = 16'384;
 constexpr int64_t kCountScanMs = 200;
+constexpr uint32_t kMaxArchiveWaitMs = 2000;
 constexpr uint64_t kCountReadBytes = 1u << 20;
 }  // namespace
 
@@ -26,7 +27,8 @@ void RecordCounts::handle(const ReplyTo& to, const wire::CountRecordsRequest& re
     return to.fail(Code::kTooLarge, "a request can count at most 4096 partitions");
   if (counts_.size() >= kMaxWaitingCounts)
     return to.fail(Code::kBusy, "1000 requests are already counting records: retry");
-  Count count{to, turn_.now.plus_ms(deadline_ms), turn_.now.plus_ms(kCountScanMs), request};
+  Count count{to, turn_.now.plus_ms(deadline_ms), turn_.now.plus_ms(kCountScanMs),
+              turn_.now.plus_ms(std::min(deadline_ms / 4, kMaxArchiveWaitMs)), request};
   for (const auto& item : request.items) count.answer.items.push_back({item.where});
   counts_.push_back(std::move(count));
 }
@@ -68,7 +70,8 @@ void RecordCounts::step(Count& count) {
     if (asked.last > 0) {
       if (ranges > kRangesPerStep) return;
       ranges += asked.last;
-      const auto tail = log_.find_before(*replica, std::min(asked.from, item.end), asked.last);
+      const auto tail = log_.find_before(*replica, std::min(asked.from, item.end), asked.last,
+                                         count.awaits_archive_until);
       count.awaits_gaps = !tail;
       if (!tail) return;
       item.records = tail->records;
@@ -111,7 +114,7 @@ bool RecordCounts::advance(Count& count, const Replica& replica) {
     take(count, log_.read(replica, {at, replica.commit, part ? 1 : kCountReadBytes}));
     return false;
   }
-  const auto records = log_.count(replica, at, end);
+  const auto records = log_.count(replica, at, end, count.awaits_archive_until);
   if (records) count.add({end, *records});
   count.awaits_gaps = !records;
   return records.has_value();

@@ -43,7 +43,7 @@ class RecordCounts {
   using Scan = std::tuple<GroupId, Index, Offset>;
   struct Count {
     ReplyTo to;
-    Time deadline, scans_until;
+    Time deadline, scans_until, awaits_archive_until;
     wire::CountRecordsRequest request;  ///< each `from` advances as it is counted
     wire::CountRecordsAnswer answer = {};
     size_t item = 0;

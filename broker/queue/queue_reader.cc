@@ -65,7 +65,8 @@ std::optional<QueueCounts> QueueReader::counts() const {
   if (replica == nullptr || !replica->leads()) return std::nullopt;
   const Offset unread =
       std::min(std::max(window_.cursor(), window_.state().end()), high_watermark_);
-  const auto records = context_.log.count(*replica, unread, high_watermark_);
+  const auto records =
+      context_.log.count(*replica, unread, high_watermark_, counts_await_archive_until_);
   if (!records) return std::nullopt;
   // The window counts every unread offset. The queue must not seem empty before it has read them.
   QueueCounts counts = window_.counts(high_watermark_);

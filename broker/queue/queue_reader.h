@@ -66,6 +66,7 @@ class QueueReader {
   size_t max_records_ = 0;
   size_t demand_ = 0;  ///< records, of the last fetch; 0 a while after it
   Time demand_ends_;
+  const Time counts_await_archive_until_ = context_.turn.now.plus_ms(2000);
   bool needs_read_ = false;
   UsageShare records_{context_.window_records}, windows_{context_.windows};
 };
