@@ -216,6 +216,7 @@ add_subdirectory(http)
 add_executable(strandlogd
   daemon/bucket_threads.cc
   daemon/cached_pid.cc
+  daemon/crash_trace.cc
   daemon/daemon_options.cc
   daemon/directory_labels.cc
   daemon/heap_trimmer.cc

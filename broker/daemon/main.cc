@@ -19,6 +19,7 @@
 #include "base/version.h"
 #include "broker/common/counters.h"
 #include "broker/daemon/bucket_threads.h"
+#include "broker/daemon/crash_trace.h"
 #include "broker/daemon/directory_labels.h"
 #include "broker/daemon/heap_trimmer.h"
 #include "broker/daemon/lost_space.h"
@@ -403,6 +404,7 @@ int main_with(const std::vector<std::string>& arguments) {
 }  // namespace strandlog::broker
 
 int main(int argc, char** argv) {
+  strandlog::broker::trace_crashes();
   const int code = strandlog::broker::main_with({argv + 1, argv + argc});
   strandlog::flush_log();
   return code;

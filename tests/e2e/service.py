@@ -4,6 +4,8 @@
 import json
 import os
 import pathlib
+import re
+import resource
 import signal
 import socket
 import subprocess
@@ -90,5 +92,19 @@ def initializes_only_if_needed():
         c.require(k.on_cluster("cat", "t").stdout == b"kept\n", "the record is gone")
 
 
+def a_crash_leaves_a_stack_trace():
+    with c.Cluster(1) as k:
+        k.dev("stop", 1)
+        broker = start_by_hand(k, 1)
+        resource.prlimit(broker.pid, resource.RLIMIT_CORE, (0, 0))
+        k.tells(1, "started")
+        broker.send_signal(signal.SIGSEGV)
+        c.require(broker.wait(c.DEADLINE) == -signal.SIGSEGV, "it ended in another way")
+        frames = re.findall(r"strandlogd\(\+(\w+)\)", pathlib.Path(k.path("1.log")).read_text())
+        lines = subprocess.check_output(["addr2line", "-e", broker.args[0]], input="\n".join(frames).encode())
+        c.require(re.search(rb"daemon/main\.cc:\d+", lines), lines)
+
+
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (notifies_and_reloads, initializes_only_if_needed)})
+    ROWS = (notifies_and_reloads, initializes_only_if_needed, a_crash_leaves_a_stack_trace)
+    c.main({row.__name__: row for row in ROWS})
