@@ -12,6 +12,7 @@ PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(outside CXX)
 # It has headers, warnings and target names of its own.
 include_directories(${{PROJECT_SOURCE_DIR}})
+set(Boost_USE_STATIC_LIBS ON)
 add_compile_options(-Werror -Wfloat-equal)
 foreach(name base broker client http raft security store wire wire_schema)
   add_library(${{name}} INTERFACE)
@@ -53,6 +54,8 @@ def fetch_content_gives_the_client_alone():
         built = {os.path.basename(path) for path in glob.glob(build + "/**/lib*.a", recursive=True)}
         parts = ("base", "wire", "wire_schema", "security", "client_core")
         c.require(built == {f"libstrandlog_{part}.a" for part in parts}, built)
+        run("cmake", "--install", build, "--prefix", k.path("prefix"))
+        c.require(glob.glob(k.path("prefix/lib*/libstrandlog.so.*")), "the library is not installed")
 
         k.on_cluster("topic", "create", "t")
         run(os.path.join(build, "produce"), k.servers, "t")
