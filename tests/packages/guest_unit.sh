@@ -13,7 +13,9 @@ has_restarted() { [[ $(property NRestarts) == 1 ]] && strandlog health; }
 
 step "install and start"
 systemctl --version | sed -n 1p
+groupadd --system strandlog # as after a manual installation
 dpkg -i strandlog.deb
+[[ -s /usr/share/doc/strandlog/copyright ]]
 fails systemctl is-active strandlog
 systemctl enable --now strandlog
 strandlog cluster init --if-needed --wait -s $STRANDLOG_SERVERS
