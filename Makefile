@@ -44,8 +44,9 @@ test-asan:
 test-tsan:
 	tools/test tsan
 
+# Only changed files, because versions of clang-format differ.
 format:
-	python3 tests/tidy/tidy.py --list | xargs clang-format-14 -i
+	git diff --name-only --diff-filter=d HEAD -- '*.cc' '*.h' | xargs -r clang-format -i
 
 tidy:
 	tests/tidy/run
@@ -69,7 +70,7 @@ chaos:
 # A build of its own, in which bugs can be switched on one at a time; each must be found. In the same
 # build places that tests must reach are counted.
 build-mutants:
-	cmake --preset release -B build-mutants -DSTRANDLOG_MUTANTS=ON
+	cmake --preset release -B build-mutants -DSTRANDLOG_MUTANTS=ON -DSTRANDLOG_WERROR=ON
 	cmake --build build-mutants --target strandlog-sim sim_test
 
 marks: build-mutants
