@@ -200,10 +200,8 @@ def completion_completes():
     same(candidates("produce", "x", "--wait"), ["--wait-timeout"])
     same(candidates("produce", "x", "--pat"), ["--patience"])
     same(candidates("-s", "a:1", "bro"), ["broker"])
-    if shutil.which("fish"):
-        subprocess.run(["fish", "-n"], input=run("completion", "fish").out, check=True)
-    if shutil.which("zsh"):
-        subprocess.run(["zsh", "-n"], input=run("completion", "zsh").out, check=True)
+    for shell in ("fish", "zsh"):
+        subprocess.run([shell, "-n"], input=run("completion", shell).out, check=True)
 
 
 def log_verify_and_dump():
