@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 
@@ -24,6 +25,7 @@ MEGABYTES = int(os.environ.get("E2E_MEGABYTES", "64"))
 SECONDS = float(os.environ.get("E2E_SECONDS", "15"))
 DEADLINE = 120.0
 POLL = os.environ.get("E2E_POLL_TIMEOUT", "1s")  # of one request in a polling loop
+polling = threading.local()  # `active` while wait_for() asks
 EXIT_SKIPPED = 77  # what ctest takes for a test that could not be run
 SANITIZERS = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "WARNING: ThreadSanitizer",
               "runtime error:")
@@ -56,6 +58,19 @@ def report(what, value, unit, limit=None):
     note(what=what, value=value, unit=unit, limit=limit)
 
 
+def poll_once(condition, is_last):
+    """A request that has timed out gives an empty result, which the condition may index."""
+    was_active, polling.active = getattr(polling, "active", False), True
+    try:
+        return condition()
+    except LookupError:
+        if is_last:
+            raise
+        return None
+    finally:
+        polling.active = was_active
+
+
 def wait_for(what, condition, deadline=DEADLINE, limit=None, began=None, quietly=False):
     """Polls until condition() is true-ish, reports how long it took, returns its value.
 
@@ -64,13 +79,14 @@ def wait_for(what, condition, deadline=DEADLINE, limit=None, began=None, quietly
     now = time.monotonic()
     began = now if began is None else began
     while True:
-        value = condition()
+        is_last = time.monotonic() - now >= deadline
+        value = poll_once(condition, is_last)
         end = time.monotonic()
         if value:
             if not quietly:
                 report(what, end - began, "s", limit)
             return value
-        require(end - now < deadline, f"{what}: not within {deadline:.0f} s")
+        require(not is_last, f"{what}: not within {deadline:.0f} s")
         time.sleep(min(max(0.05, (end - now) / 20), 0.25))  # most conditions start a process
 
 
@@ -208,15 +224,21 @@ class Cluster:
         status = json.loads(self.run("dev", "status", "--dir", self.dir, "-o", "json").stdout)
         return next(b["pid"] for b in status if b["broker"] == broker)
 
+    def query(self, *words):
+        """With a short timeout, and again with a long one unless wait_for() is going to repeat it."""
+        done = self.run("--timeout", POLL, *words, code=None)
+        if done.returncode == 4 and not getattr(polling, "active", False):
+            done = self.run("--timeout", "10s", *words, code=None)
+        return done
+
     def counters(self, broker):
         """What `status` counts; empty while the broker does not answer."""
-        done = self.run("-s", self.server(broker), "--timeout", POLL, "status", "-o", "json",
-                        code=None)
+        done = self.query("-s", self.server(broker), "status", "-o", "json")
         return json.loads(done.stdout)["counters"] if done.returncode == 0 else {}
 
     def events(self, broker):
         """Their names, oldest first; none while the broker does not answer."""
-        done = self.run("events", self.server(broker), "--timeout", POLL, "-o", "names", code=None)
+        done = self.query("events", self.server(broker), "-o", "names")
         return done.stdout.decode().split()
 
     def tells(self, broker, *names):
@@ -232,8 +254,7 @@ class Cluster:
 
         A paused broker must not hold up those who poll, so patience is short.
         """
-        done = self.on_cluster("--timeout", POLL, "topic", "describe", topic, "-o", "json",
-                               code=None)
+        done = self.query("-s", self.servers, "topic", "describe", topic, "-o", "json")
         return json.loads(done.stdout)["partitions"] if done.returncode == 0 else []
 
     def topics(self, broker):

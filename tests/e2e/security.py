@@ -134,7 +134,8 @@ def every_kind_of_login_works():
         k.on_cluster("--key-file", root, "user", "list")
         c.require(secure.request(k, "/metrics", tls=False)[0] == 200, "http.metrics.open has no effect")
         for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"):
-            c.require(kafka_can_list(secure.kafka_settings(k, "alice", mechanism=mechanism)), mechanism)
+            alice = secure.kafka_settings(k, "alice", mechanism=mechanism)
+            c.wait_for(mechanism, lambda settings=alice: kafka_can_list(settings))
             producer = kafka.KafkaProducer(  # it uses version 0 of SaslHandshake
                 bootstrap_servers=k.kafka_servers,
                 security_protocol="SASL_SSL",

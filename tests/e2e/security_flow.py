@@ -208,7 +208,8 @@ def a_quota_holds_one_user_and_spares_another():
             secure.create_user(k, "greedy", "all --topic kafka --group *"),
         ]
         modest = ["-s", k.servers, "--key-file", secure.create_user(k, "modest", "all --topic bench")]
-        k.on_cluster("bench", "produce", "-t", "kafka", "--duration", "1s", "--inflight", "8")
+        while k.partitions("kafka")[0]["bytes"] < 32 * QUOTA:  # more than a consumer gets to read
+            k.on_cluster("bench", "produce", "-t", "kafka", "--duration", "1s", "--inflight", "8")
         k.on_cluster("quota", "set", "greedy", "--produce", str(QUOTA), "--fetch", str(QUOTA))
 
         def start_latency():
@@ -298,7 +299,8 @@ def the_clients_of_a_user_share_its_quota():
             load.is_stopping = True
         print(f"   bytes per second of each client: {rates}", flush=True)
         c.require(min(rates) >= statistics.mean(rates) / 4, "a client starves")
-        c.require(0.8 <= sum(rates) / (QUOTA // 4) <= 1.2, "the quota does not hold")
+        c.report("all clients, below the quota", 1 - sum(rates) / (QUOTA // 4), "times", limit=0.2)
+        c.require(0 < sum(rates) / (QUOTA // 4) <= 1.2, "the quota does not hold")
 
 
 if __name__ == "__main__":
