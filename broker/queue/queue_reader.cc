@@ -65,12 +65,14 @@ std::optional<QueueCounts> QueueReader::counts() const {
   if (replica == nullptr || !replica->leads()) return std::nullopt;
   const Offset unread =
       std::min(std::max(window_.cursor(), window_.state().end()), high_watermark_);
-  const auto records =
-      context_.log.count(*replica, unread, high_watermark_, counts_await_archive_until_);
+  const bool knows_rest = rest_.from == unread && rest_.end <= high_watermark_;
+  const auto records = context_.log.count(*replica, knows_rest ? rest_.end : unread,
+                                          high_watermark_, counts_await_archive_until_);
   if (!records) return std::nullopt;
   // The window counts every unread offset. The queue must not seem empty before it has read them.
   QueueCounts counts = window_.counts(high_watermark_);
-  const uint64_t empty = high_watermark_.value - unread.value - *records;
+  const uint64_t empty =
+      high_watermark_.value - unread.value - *records - (knows_rest ? rest_.records : 0);
   if (empty > 0) counts.waiting = std::max(counts.waiting, empty + 1) - empty;
   return counts;
 }
@@ -101,6 +103,8 @@ void QueueReader::fill_window() {
          records = records.subspan(1))
       window_.add(records.front());
     if (records.empty()) window_.skip_to(chunk->end());
+    const Offset cursor = window_.cursor();
+    rest_ = {cursor, std::max(cursor, chunk->end()), chunk->records_from(cursor).size()};
   }
   records_.set(window_.size());
   windows_.set(window_.size() >= kMinWindowRecords ? 1 : 0);

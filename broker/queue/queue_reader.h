@@ -63,6 +63,12 @@ class QueueReader {
   DeadLetters dead_letters_;
   Offset end_;  ///< of what the queue may read
   Offset high_watermark_;
+  /// The rest of the chunk that last fed the window. The log cannot count a part of a compacted
+  /// entry.
+  struct {
+    Offset from, end;
+    uint64_t records = 0;
+  } rest_;
   size_t max_records_ = 0;
   size_t demand_ = 0;  ///< records, of the last fetch; 0 a while after it
   Time demand_ends_;
