@@ -89,7 +89,8 @@ TEST(GoldenBatch, ValidFilesHoldWhatTheirDescriptionSays) {
 
     ASSERT_TRUE(header.ok()) << header.error().text;
     ASSERT_TRUE(records.ok()) << records.error().text;
-    EXPECT_EQ(std::string(codec_name(*header->codec())), golden.said.at("codec"));
+    EXPECT_EQ(std::string(codec_name(*header->codec())),
+              golden.said.at("codec").get<std::string>());
     EXPECT_EQ(header->base_offset.value, golden.said.at("baseOffset"));
     EXPECT_EQ(header->leader_epoch, golden.said.at("leaderEpoch"));
     EXPECT_EQ(header->last_offset_delta, golden.said.at("lastOffsetDelta"));

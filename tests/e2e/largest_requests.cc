@@ -87,8 +87,8 @@ struct Filler {
   }
 
   void fill(DynamicStruct::Builder value, const std::string& path, uint32_t item) {
-    for (const Field& field : value.getSchema().getNonUnionFields())
-      fill_field(value, field, path, item);
+    const auto fields = value.getSchema().getNonUnionFields();
+    for (const Field& field : fields) fill_field(value, field, path, item);
   }
 
   void write(const Field& type) {
@@ -129,8 +129,8 @@ int main(int count, char** words) {
                      static_cast<uint32_t>(std::stoul(words[2])),
                      std::stoull(words[3]),
                      {}};
-  for (const Field& type :
-       capnp::Schema::from<strandlog::wire::schema::Request::Body>().getUnionFields()) {
+  const auto types = capnp::Schema::from<strandlog::wire::schema::Request::Body>().getUnionFields();
+  for (const Field& type : types) {
     Filler small = plain;
     small.write(type);
     for (const std::string& path : small.paths) {
