@@ -22,7 +22,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 SCRIPTS = ("one_broker", "three_brokers", "group_flow", "groups", "operations", "retention", "recovery",
            "returning", "resources", "hostile", "network", "disk_faults", "failover", "scale", "request_costs",
-           "command", "security_flow")
+           "command", "security_flow", "balance")
 FULL_SIZE = {"E2E_MEGABYTES": "500", "E2E_SECONDS": "60", "E2E_PARTITIONS": "50000"}
 NEEDED_BYTES = 8 << 30
 
