@@ -3,6 +3,8 @@
 
 import contextlib
 import os
+import pathlib
+import signal
 import subprocess
 import time
 
@@ -31,17 +33,27 @@ def browse_records(browser, later):
     c.wait_for("the older page", lambda: browser.offsets()[:1] == [50], quietly=True)
 
 
+def limit_rebuilds(k, rate):
+    for broker in (1, 2):
+        config = pathlib.Path(k.dir, f"broker-{broker}.conf")
+        name = "restore.max.bytes.per.second"
+        config.write_text(f"{config.read_text().partition(name)[0]}{name} = {rate}\n")
+        os.kill(k.pid(broker), signal.SIGHUP)
+
+
 def watch_a_rebuild(k, browser):
+    limit_rebuilds(k, "128KiB")  # it lasts until the browser has seen it
     browser.click("Overview")
     k.dev("kill", 3)
     browser.shows("degraded", "broker 3 at", "is unreachable", picture="degraded")
     k.dev("wipe", 3)
     k.dev("start", 3)
     browser.shows("Rebuilds and moves (", "copying")
-    c.wait_for("a rebuild is half done", lambda: any(0.2 < bar < 1 for bar in browser.progress()))
+    c.wait_for("a rebuild has progressed", lambda: any(0 < bar < 1 for bar in browser.progress()))
     browser.save("rebuilding")
     browser.click("Rebuilds")
     browser.shows("In progress (", "orders/", "Balancer", picture="rebuilds")
+    limit_rebuilds(k, 0)
     browser.shows("No replica is being rebuilt or moved.", "healthy")
     browser.click("Events")
     browser.shows("wiped", "move-done", picture="events")
@@ -49,7 +61,7 @@ def watch_a_rebuild(k, browser):
 
 def the_console_shows_a_cluster():
     with (
-        c.Cluster(settings={"restore.max.bytes.per.second": "2MiB"}) as k,
+        c.Cluster() as k,
         contextlib.closing(Browser(k)) as browser,
     ):
         k.on_cluster("topic", "create", "orders", "-p", "6")

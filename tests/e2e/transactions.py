@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import json
+import signal
 import struct
 import subprocess
 import time
@@ -373,18 +374,24 @@ def a_killed_replay_repeats_nothing():
         for topic in ("source", "t"):
             k.on_cluster("topic", "create", topic)
         values = [str(number) for number in range(8000)]
-        for first in range(0, len(values), 200):
-            web.produce(k, "source", "\n".join(values[first : first + 200]).encode())
-            time.sleep(0.1)
+        source = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "enable.idempotence": True})
+        for value in values:  # at their own pace, they outlast every wait below
+            source.produce("source", value, timestamp=1000 + 100 * int(value))
+        c.require(source.flush(c.DEADLINE) == 0, "the source is incomplete")
+
+        def stops_in_a_transaction(process):
+            process.send_signal(signal.SIGSTOP)
+            if read(k, "--read-uncommitted")[-1] != read(k)[-1]:
+                return True
+            process.send_signal(signal.SIGCONT)
+            return False
+
         replay = ("replay", "source", "--into", "t", "--name", "copy", "--exactly-once")
         for _ in range(2):
             before = len(read(k))
             process = k.launch("-s", k.servers, *replay, "--speed", "1x", stderr=subprocess.DEVNULL)
-            c.wait_for(
-                "the replay has committed records and others",
-                lambda before=before: len(read(k, "--read-uncommitted")) > len(read(k)) > before,
-                quietly=True,
-            )
+            c.wait_for("the replay has committed records", lambda before=before: len(read(k)) > before)
+            c.wait_for("it has written others", lambda process=process: stops_in_a_transaction(process))
             process.kill()
             process.wait()
         k.on_cluster(*replay)
