@@ -48,6 +48,17 @@ if(NOT STRANDLOG_SANITIZE)
   set_tests_properties(e2e_disk_faults e2e_hostile e2e_security_flow e2e_three_brokers e2e_recovery
     e2e_command e2e_retention e2e_security e2e_backups e2e_tiering e2e_transactions
     PROPERTIES COST 3000)
+  file(STRINGS long_cases.txt long_cases REGEX "^[a-z]")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS long_cases.txt)
+  foreach(line ${long_cases})
+    separate_arguments(line)
+    list(POP_FRONT line script case)
+    add_test(NAME long_${case} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py ${case})
+    get_test_property(e2e_${script} ENVIRONMENT environment)
+    set_tests_properties(long_${case} PROPERTIES LABELS long TIMEOUT 1800 SKIP_RETURN_CODE 77
+      RESOURCE_GROUPS clusters:1 ENVIRONMENT "${environment}")
+    set_property(TEST e2e_${script} APPEND PROPERTY ENVIRONMENT_MODIFICATION E2E_WITHOUT=path_list_append:${case})
+  endforeach()
   # More than one row of a member holds. tools/test-ageing takes the minutes to create 10,100 topics.
   set_property(TEST e2e_large_groups APPEND PROPERTY ENVIRONMENT E2E_PATTERN_TOPICS=1100)
   set_tests_properties(e2e_embedded PROPERTIES COST 1000 TIMEOUT 3600)

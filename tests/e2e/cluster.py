@@ -366,7 +366,7 @@ def check_same_lines(cluster, source, topic, partitions, possible_duplicates):
 def main(rows):
     """Runs the rows named on the command line, or all. Exit code 1 if one does not hold,
     EXIT_SKIPPED if none could be run."""
-    names = sys.argv[1:] or list(rows)
+    names = sys.argv[1:] or [name for name in rows if name not in os.environ.get("E2E_WITHOUT", "").split(":")]
     if names == ["--list"]:
         print("\n".join(rows))
         return
