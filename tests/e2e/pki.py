@@ -26,7 +26,16 @@ class Certificate:
         )
         builder = builder.not_valid_before(begin).not_valid_after(end)
         builder = builder.add_extension(x509.BasicConstraints(not names, None), critical=True)
-        if names:
+        # Since version 3.13, Python's clients require the key identifiers, and a CA's key usage.
+        for identifier in (
+            x509.SubjectKeyIdentifier.from_public_key(self.key.public_key()),
+            x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer.key.public_key()),
+        ):
+            builder = builder.add_extension(identifier, critical=False)
+        if not names:
+            signs = x509.KeyUsage(True, False, False, False, False, True, True, False, False)
+            builder = builder.add_extension(signs, critical=True)
+        else:
             builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
         if usage:
             builder = builder.add_extension(x509.ExtendedKeyUsage([usage]), critical=False)
