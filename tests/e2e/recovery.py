@@ -148,6 +148,7 @@ def record_that_all_lost_holds_up_no_repair():
             k.dev("wipe", broker)
             k.dev("start", broker)
             c.wait_for(f"broker {broker} has a copy again", lambda: k.in_sync("t", broker))
+            c.wait_for("the catalog has its voters again", lambda: k.json("restore", "status") == [])
         c.wait_for("read again from new disks alone", is_read)
         more = k.produced(k.start_produce("t", k.path("line")))
         c.require(more["acked"] == 1, f"{more}")
