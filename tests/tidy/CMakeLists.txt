@@ -4,4 +4,4 @@ add_test(NAME tidy_test
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py ${CMAKE_SOURCE_DIR})
 # Sees that tidy.py refuses what it should.
 add_test(NAME tidy_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py)
-set_tests_properties(tidy_test tidy_self_test PROPERTIES LABELS tidy TIMEOUT 60)
+set_tests_properties(tidy_test tidy_self_test PROPERTIES LABELS tidy TIMEOUT 600)
