@@ -18,7 +18,7 @@ class WorkerThread : public Worker {
   void start(std::function<void()> work) override {
     is_busy_ = true;
     thread_.submit([this, owned = std::move(work)]() mutable {
-      std::exchange(owned, {})();  // frees what it has captured before the caller goes on
+      std::exchange(owned, {})();  // frees what it has captured before the caller resumes
       is_busy_ = false;
     });
   }

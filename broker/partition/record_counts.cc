@@ -138,7 +138,7 @@ void RecordCounts::take(Count& count, const PartitionLog::Outcome& outcome) {
                                                                 : count_entries(count.scan, *run);
   }
   if (range.end <= std::get<Offset>(count.scan)) {
-    count.scans_until = {};  // it goes on with estimates
+    count.scans_until = {};  // the rest is estimated
     return;
   }
   if (scanned_.size() >= kMaxScannedRanges) scanned_.clear();
