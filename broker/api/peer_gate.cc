@@ -86,7 +86,9 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
 void PeerGate::refuse(LinkId link, const wire::PeerMessage& message, const std::string& why) {
   ++metrics_.counters[counter_name("peer_messages_refused_total")];
   if (refusals_.size() >= Peers::kMostPeers) refusals_.clear();
-  std::string& told = refusals_[{message.from, message.boot_id}];
+  auto& [told, address] = refusals_[{message.from, message.boot_id}];
+  // A process that has learned that its place is taken no longer sends its address.
+  if (message.registration) address = message.registration->address.client_address;
   if (told != why)
     reporter_.tell(events::kPeerRefused, {kv("broker", message.from), kv("why", why)});
   told = why;
@@ -94,10 +96,10 @@ void PeerGate::refuse(LinkId link, const wire::PeerMessage& message, const std::
   if (!message.cluster.is_nil() && message.cluster != broker_state_.cluster) return;
   bool is_second = is_doubled(message);
   if (is_second)
-    reporter_.conditions().raise(
-        condition_kind("broker-id-conflict"),
-        "refuses a second process with the ID of " + name_of(message.from) +
-            (message.registration ? ", at " + message.registration->address.client_address : ""));
+    reporter_.conditions().raise(condition_kind("broker-id-conflict"),
+                                 "refuses a second process with the ID of " +
+                                     name_of(message.from) +
+                                     (address.empty() ? "" : ", at " + address));
   bool released = message.outcast && control_.can_spare(message.from, message.store, is_second);
   auto place = released ? Peers::Place::kReleased : Peers::Place::kKept;
   if (!message.outcast && is_second && !is_current_store(message)) place = Peers::Place::kTaken;

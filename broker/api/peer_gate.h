@@ -92,7 +92,11 @@ class PeerGate {
   ControlPlane& control_;
   bool place_taken_ = false;  ///< the event has been reported
   std::map<std::pair<BrokerId, StoreId>, Second> doubled_;
-  std::map<std::pair<BrokerId, BootId>, std::string> refusals_;  ///< the last reason per process
+  struct Refusal {
+    std::string why;
+    std::string client_address;  ///< empty until the process has sent it
+  };
+  std::map<std::pair<BrokerId, BootId>, Refusal> refusals_;  ///< the last one per process
   bool rounds_to_keep_ = false;  ///< peers' durable group commits have moved since the last write
   Time keep_rounds_at_;
 };

@@ -67,6 +67,9 @@ def a_second_process_with_an_id_is_reported():
         }
         command = [os.path.join(c.BIN, "strandlogd"), *(f"--{name}={value}" for name, value in flags.items())]
         k.started.append(subprocess.Popen(command, env=k.env, stderr=subprocess.DEVNULL))
+        wait_for_reason(k, "a second process with the ID of broker 3")
+        refused = k.counters(1)["peer_messages_refused_total"]
+        c.wait_for("it keeps trying", lambda: k.counters(1)["peer_messages_refused_total"] >= refused + 5)
         wait_for_reason(k, "a second process with the ID of broker 3", address)
         k.started[-1].kill()
         c.wait_for("healthy again", lambda: k.on_cluster("health", code=None).returncode == 0)
