@@ -27,6 +27,7 @@ strandlog_library(tools
     cli/frame/ask.cc
     cli/frame/command.cc
     cli/frame/interrupt.cc
+    cli/frame/last_records.cc
     cli/frame/output.cc
     cli/frame/position.cc
     cli/frame/time_text.cc
@@ -41,7 +42,6 @@ strandlog_library(tools
     cli/records/bookmark.cc
     cli/records/consume.cc
     cli/records/input_warnings.cc
-    cli/records/last_records.cc
     cli/records/line_reader.cc
     cli/records/line_shape.cc
     cli/records/log.cc

@@ -4,8 +4,10 @@
 #include <algorithm>
 
 #include "base/decimal.h"
+#include "base/entry.h"
 #include "base/option_types.h"
 #include "base/printable.h"
+#include "tools/cli/frame/last_records.h"
 #include "tools/cli/frame/time_text.h"
 
 namespace strandlog::tools {
@@ -42,6 +44,25 @@ Result<Offsets> offsets_at(client::Client& client, const PositionText& time, con
   ASSIGN(auto offsets, lift(consumer.offsets(times)));
   for (auto& [where, offset] : offsets) offset = std::min(offset, ends.at(where).end);
   return offsets;
+}
+
+// The offsets of a gap never had records. If they counted, `trim --before -N` would keep too few.
+Result<Offsets> offsets_before_end(client::Client& client, const PositionText& position,
+                                   const Ends& ends) {
+  Offsets offsets, doubtful;
+  for (const auto& [where, range] : ends) {
+    const int64_t offset = offsets[where] = position.resolve(range);
+    const bool has_room_for_gap = std::cmp_greater(range.end, kLossMarkerOffsets);
+    if (has_room_for_gap && offset > range.start && offset < range.end) doubtful[where] = offset;
+  }
+  if (doubtful.empty()) return offsets;
+  ASSIGN(auto consumer, uncommitted_reader(client));
+  ASSIGN(const auto in_gaps, find_offsets_in_gaps(consumer, doubtful));
+  Ends searched;
+  for (const client::TopicPartition& where : in_gaps) searched[where] = ends.at(where);
+  ASSIGN(Offsets found, find_last_records(consumer, searched, position.count));
+  found.merge(offsets);
+  return found;
 }
 
 /// Advice to start a broker fits only when none has responded.
@@ -143,6 +164,8 @@ Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,
     invocation.note(option + " resolves to " + rfc3339(position.count));
     return offsets_at(client, position, ends);
   }
+  if (position.kind == PositionText::Kind::kBeforeEnd)
+    return offsets_before_end(client, position, ends);
   Offsets offsets;
   for (const auto& [where, range] : ends) offsets[where] = position.resolve(range);
   return offsets;

@@ -3,7 +3,7 @@
 
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
-#include "tools/cli/records/last_records.h"
+#include "tools/cli/frame/last_records.h"
 
 namespace strandlog::tools {
 namespace {

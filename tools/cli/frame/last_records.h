@@ -1,5 +1,7 @@
-// Finds where the last records of a partition begin, for `tail`.
+// Finds where the last records of a partition begin, for `tail` and the position -N.
 #pragma once
+
+#include <set>
 
 #include "tools/cli/frame/ask.h"
 
@@ -12,5 +14,10 @@ namespace strandlog::tools {
 Result<Offsets> find_last_records(client::Consumer& consumer,
                                   const std::map<client::TopicPartition, client::Ends>& ends,
                                   int64_t count);
+
+/// The partitions whose offset lies in the gap of a restore or a forced recovery. It reads once at
+/// each, and changes the consumer's assignment.
+Result<std::set<client::TopicPartition>> find_offsets_in_gaps(client::Consumer& consumer,
+                                                              const Offsets& offsets);
 
 }  // namespace strandlog::tools

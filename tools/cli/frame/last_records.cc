@@ -1,4 +1,4 @@
-#include "tools/cli/records/last_records.h"
+#include "tools/cli/frame/last_records.h"
 
 #include <algorithm>
 #include <deque>
@@ -84,6 +84,18 @@ Result<Offsets> find_last_records(client::Consumer& consumer,
     }
   }
   return offsets;
+}
+
+Result<std::set<client::TopicPartition>> find_offsets_in_gaps(client::Consumer& consumer,
+                                                              const Offsets& offsets) {
+  BackwardSearches searches;
+  for (const auto& [where, offset] : offsets) searches[where] = {offset, offset + 1, 1};
+  TRY(read_ranges(consumer, searches));
+  std::set<client::TopicPartition> in_gaps;
+  for (const auto& [where, search] : searches) {
+    if (search.jump) in_gaps.insert(where);
+  }
+  return in_gaps;
 }
 
 }  // namespace strandlog::tools
