@@ -98,6 +98,22 @@ Result<Offset> find_newest(ClusterReader& cluster, const TopicId& topic,
   return older < offsets.size() ? offsets[older] : reader.next();
 }
 
+/// A page that its size cuts short would lack the newest records, so it is read again with fewer.
+Result<Page> read_newest(ClusterReader& cluster, const TopicId& topic,
+                         const Metadata::Partition& partition, Query query, Offset start,
+                         Offset end) {
+  constexpr int kGentleRounds = 3;
+  for (int round = 0;; ++round) {
+    ASSIGN(const Offset from,
+           find_newest(cluster, topic, partition, static_cast<uint32_t>(query.limit), end));
+    ASSIGN(Page page,
+           read_page(cluster, topic, partition, query, std::min(std::max(from, start), end), end));
+    const uint64_t shown = page.records.size();
+    if (page.next >= end || shown == 0 || shown >= query.limit) return page;
+    query.limit = round < kGentleRounds ? shown : (shown + 1) / 2;
+  }
+}
+
 }  // namespace
 
 Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
@@ -117,12 +133,11 @@ Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
     ASSIGN(const auto found,
            only_item(cluster.call<wire::OffsetsForTimesAnswer>(partition.leader, request)));
     from = found.offset;
-  } else if (!query.offset) {
-    ASSIGN(from, find_newest(cluster, where.topic, partition, static_cast<uint32_t>(query.limit),
-                             log.end));
   }
   from = std::min(std::max(from, log.start), log.end);
-  ASSIGN(Page page, read_page(cluster, where.topic, partition, query, from, log.end));
+  ASSIGN(Page page, query.offset || query.time
+                        ? read_page(cluster, where.topic, partition, query, from, log.end)
+                        : read_newest(cluster, where.topic, partition, query, log.start, log.end));
   return Json{{"topic", topic},           {"partition", partition.partition},
               {"start", log.start.value}, {"end", log.end.value},
               {"next", page.next.value},  {"records", std::move(page.records)}};

@@ -163,6 +163,14 @@ def tail(log):
         same(log.printed("tail", "-n", str(count), "--follow=false"), log.values[-count:])
 
 
+def relative_positions(log):
+    """-N counts offsets, apart from those of a gap."""
+    if log.name in ("markers", "compacted", "skipped-compacted"):
+        return
+    for count in range(1, len(log.values) + 2):
+        same(log.printed("consume", f"--from=-{count}", "--to=end"), log.values[-count:])
+
+
 def console(log):
     rows = log.page("offset=0")
     same([row for row in rows if row is not None], log.values)
@@ -170,7 +178,18 @@ def console(log):
         same(log.page(f"limit={limit}"), rows[-limit:])
 
 
-READERS = (counts, console, native_fetch, kafka_fetch, offset_lookups, time_lookups, queue, replay, tail)
+READERS = (
+    counts,
+    console,
+    native_fetch,
+    kafka_fetch,
+    offset_lookups,
+    time_lookups,
+    queue,
+    replay,
+    tail,
+    relative_positions,
+)
 
 
 def check(k, *logs):
@@ -236,6 +255,20 @@ def lost_ranges():
         check(k, local.produce("de"), remote.produce("de").evict().produce("f"))
 
 
+def the_newest_page_of_large_records_has_the_newest():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "t")
+        web.produce(k, "t", b"".join(b"x" * (10_000 + 300 * number) + b"\n" for number in range(100)))
+        offsets = [record["offset"] for record in web.api(k, 1, "topics/t/records")["records"]]
+        c.require(len(offsets) > 1, offsets)
+        same(offsets, list(range(100 - len(offsets), 100)))
+
+
 if __name__ == "__main__":
-    ROWS = (local_and_compacted_ranges, remote_and_skipped_ranges, lost_ranges)
+    ROWS = (
+        local_and_compacted_ranges,
+        remote_and_skipped_ranges,
+        lost_ranges,
+        the_newest_page_of_large_records_has_the_newest,
+    )
     c.main({row.__name__: row for row in ROWS})
