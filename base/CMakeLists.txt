@@ -9,6 +9,7 @@ strandlog_library(base SHAREABLE
     health.cc
     log.cc
     log_writer.cc
+    moment.cc
     option_print.cc
     option_types.cc
     options.cc

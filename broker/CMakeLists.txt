@@ -167,6 +167,7 @@ strandlog_library(broker
     queue/dead_letters.cc
     queue/delivery_state.cc
     queue/delivery_window.cc
+    queue/not_before.cc
     queue/queue_fetches.cc
     queue/queue_log.cc
     queue/queue_offsets.cc

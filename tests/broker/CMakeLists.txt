@@ -75,6 +75,7 @@ strandlog_test(broker_test
     coordinator/queue_group_test.cc
     queue/delivery_state_test.cc
     queue/delivery_window_test.cc
+    queue/not_before_test.cc
   DEPS strandlog_broker fake_disk)
 
 add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)
