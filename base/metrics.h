@@ -70,6 +70,7 @@ struct QueueCounts {
   uint64_t dying = 0;  ///< they wait for the dead-letter topic
   uint64_t dead = 0;
   uint64_t oldest_ms = 0;  ///< the age of the oldest one that is available, in flight or dying
+  uint64_t revivable = 0;  ///< dead, and not redriven or purged since
   bool operator==(const QueueCounts&) const = default;
 
   uint64_t unfinished() const { return waiting + in_flight + delayed + dying; }
@@ -79,6 +80,7 @@ struct QueueCounts {
     delayed += other.delayed;
     dying += other.dying;
     dead += other.dead;
+    revivable += other.revivable;
     oldest_ms = std::max(oldest_ms, other.oldest_ms);
   }
 };

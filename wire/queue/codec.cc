@@ -46,6 +46,7 @@ void put(const QueueFetchRequest& value, schema::QueueFetchRequest::Builder buil
   builder.setLeaves(value.leaves);
   builder.setSkipsUnheld(value.skips_unheld);
   builder.setFollowsLeaders(value.follows_leaders);
+  builder.setHoldsJobs(value.holds_jobs);
   builder.setCatalogIndex(value.catalog_index);
 }
 
@@ -59,7 +60,8 @@ QueueFetchRequest get(schema::QueueFetchRequest::Reader reader, Reading& reading
           reader.getLeaves(),
           reader.getCatalogIndex(),
           reader.getSkipsUnheld(),
-          reader.getFollowsLeaders()};
+          reader.getFollowsLeaders(),
+          reader.getHoldsJobs()};
 }
 
 static void put(const QueueFetchAnswer::Item& value, schema::QueueFetchResult::Builder builder) {
@@ -85,32 +87,84 @@ static QueueFetchAnswer::Item get(schema::QueueFetchResult::Reader reader, Readi
 void put(const QueueFetchAnswer& value, schema::QueueFetchAnswer::Builder builder) {
   put_all(value.items, builder.initItems(count_of(value.items)));
   builder.setLockMs(value.lock_ms);
+  builder.setIsIsolated(value.is_isolated);
+  builder.setAwaitsIdle(value.awaits_idle);
 }
 
 QueueFetchAnswer get(schema::QueueFetchAnswer::Reader reader, Reading& reading) {
-  return {reading.all(reader.getItems()), reader.getLockMs()};
+  return {reading.all(reader.getItems()), reader.getLockMs(), reader.getIsIsolated(),
+          reader.getAwaitsIdle()};
+}
+
+static void put(const JobRange& value, schema::JobRange::Builder builder) {
+  builder.setBegin(value.begin.value);
+  builder.setEnd(value.end.value);
+}
+
+static JobRange get(schema::JobRange::Reader reader, Reading&) {
+  return {{reader.getBegin()}, {reader.getEnd()}};
+}
+
+static ListedJobs::State job_state(uint8_t number, Reading& reading) {
+  return reading.choice(number, ListedJobs::State::kWaiting, ListedJobs::State::kDead, "job state");
+}
+
+static QueueOffsetsRequest::Action job_action(uint8_t number, Reading& reading) {
+  using Action = QueueOffsetsRequest::Action;
+  return reading.choice(number, Action::kNone, Action::kPurge, "queue action");
+}
+
+static void put(const ListedJobs& value, schema::ListedJobs::Builder builder) {
+  put(value.offsets, builder.initOffsets());
+  builder.setCount(value.count);
+  builder.setState(static_cast<uint8_t>(value.state));
+  builder.setDeliveries(value.deliveries);
+  builder.setFailures(value.failures);
+  builder.setDueMs(value.due_ms);
+  builder.setHolder(value.holder);
+}
+
+static ListedJobs get(schema::ListedJobs::Reader reader, Reading& reading) {
+  return {get(reader.getOffsets(), reading),
+          reader.getCount(),
+          job_state(reader.getState(), reading),
+          reader.getDeliveries(),
+          reader.getFailures(),
+          reader.getDueMs(),
+          reader.getHolder()};
 }
 
 static void put(const QueueOffsetsRequest::Item& value,
                 schema::QueueOffsetsQuery::Builder builder) {
   put(value.where, builder.initWhere());
   builder.setStart(value.start.value);
+  put_all(value.ranges, builder.initRanges(count_of(value.ranges)));
 }
 
 static QueueOffsetsRequest::Item get(schema::QueueOffsetsQuery::Reader reader, Reading& reading) {
-  return {get(reader.getWhere(), reading), {reader.getStart()}};
+  return {get(reader.getWhere(), reading), {reader.getStart()}, reading.all(reader.getRanges())};
 }
 
 void put(const QueueOffsetsRequest& value, schema::QueueOffsetsRequest::Builder builder) {
   builder.setQueue(text_ptr(value.queue));
   put_all(value.items, builder.initItems(count_of(value.items)));
   builder.setResets(value.resets);
+  builder.setAction(static_cast<uint8_t>(value.action));
+  builder.setMaxJobs(value.max_jobs);
+  builder.setFiltersState(value.state.has_value());
+  if (value.state) builder.setState(static_cast<uint8_t>(*value.state));
   builder.setCatalogIndex(value.catalog_index);
 }
 
 QueueOffsetsRequest get(schema::QueueOffsetsRequest::Reader reader, Reading& reading) {
-  return {reading.text(reader.getQueue()), reading.all(reader.getItems()), reader.getResets(),
-          reader.getCatalogIndex()};
+  return {reading.text(reader.getQueue()),
+          reading.all(reader.getItems()),
+          reader.getResets(),
+          reader.getCatalogIndex(),
+          job_action(reader.getAction(), reading),
+          reader.getMaxJobs(),
+          reader.getFiltersState() ? std::optional(job_state(reader.getState(), reading))
+                                   : std::nullopt};
 }
 
 static void put(const QueueCounts& value, schema::QueueCounts::Builder builder) {
@@ -120,11 +174,12 @@ static void put(const QueueCounts& value, schema::QueueCounts::Builder builder) 
   builder.setDying(value.dying);
   builder.setDead(value.dead);
   builder.setOldestMs(value.oldest_ms);
+  builder.setRevivable(value.revivable);
 }
 
 static QueueCounts get(schema::QueueCounts::Reader reader, Reading&) {
-  return {reader.getWaiting(), reader.getInFlight(), reader.getDelayed(),
-          reader.getDying(),   reader.getDead(),     reader.getOldestMs()};
+  return {reader.getWaiting(), reader.getInFlight(), reader.getDelayed(),  reader.getDying(),
+          reader.getDead(),    reader.getOldestMs(), reader.getRevivable()};
 }
 
 static void put(const QueueOffsetsAnswer::Item& value,
@@ -133,13 +188,27 @@ static void put(const QueueOffsetsAnswer::Item& value,
   if (value.error) put(*value.error, builder.initError());
   builder.setStart(value.start.value);
   put(value.counts, builder.initCounts());
+  builder.setAction(static_cast<uint8_t>(value.action));
+  builder.setChanged(value.changed);
+  put_all(value.expired, builder.initExpired(count_of(value.expired)));
+  builder.setForgotten(value.forgotten);
+  put_all(value.jobs, builder.initJobs(count_of(value.jobs)));
+  builder.setSubscription(value.subscription);
+  builder.setOrderedPartitions(value.ordered_partitions);
 }
 
 static QueueOffsetsAnswer::Item get(schema::QueueOffsetsResult::Reader reader, Reading& reading) {
   return {get(reader.getWhere(), reading),
           reader.hasError() ? std::optional(get(reader.getError(), reading)) : std::nullopt,
           {reader.getStart()},
-          get(reader.getCounts(), reading)};
+          get(reader.getCounts(), reading),
+          job_action(reader.getAction(), reading),
+          reader.getChanged(),
+          reading.all(reader.getExpired()),
+          reader.getForgotten(),
+          reading.all(reader.getJobs()),
+          reader.getSubscription(),
+          reader.getOrderedPartitions()};
 }
 
 void put(const QueueOffsetsAnswer& value, schema::QueueOffsetsAnswer::Builder builder) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/metrics.h"
@@ -24,10 +25,18 @@ constexpr const char* kQueueRetryDelays = "share.retry.delays.ms";
 constexpr const char* kQueueSessionMs = "share.session.timeout.ms";
 constexpr const char* kDeadLetterTopic = "errors.deadletterqueue.topic.name";
 constexpr const char* kDeadLetterCopies = "errors.deadletterqueue.copy.record.enable";
+/// From feature level 15.
+constexpr const char* kQueueAssignsAll = "share.assign.all.enable";
+constexpr const char* kQueueCountsFailures = "share.count.failures.enable";
+constexpr const char* kQueueFixesTopics = "share.fixed.topics.enable";
+constexpr const char* kQueueAcceptsLate = "share.late.accept.enable";
+constexpr const char* kQueueHandsOverLocks = "share.lock.handover.enable";
+constexpr const char* kQueuePaused = "share.paused";
+constexpr const char* kQueueHoldsRetention = "share.retention.hold.enable";
 /// A topic config.
 constexpr const char* kTakesDeadLetters = "errors.deadletterqueue.group.enable";
 
-/// Record headers. Decimal milliseconds since 1970:
+/// Record headers. A time, as parse_not_before() reads it:
 constexpr const char* kNotBeforeHeader = "strandlog-not-before";
 /// "TOPIC/QUEUE": the other queues of that topic skip the record.
 constexpr const char* kOnlyQueueHeader = "strandlog-queue";
@@ -35,6 +44,15 @@ constexpr const char* kDeadLetterHeaders = "__dlq.errors.";
 
 constexpr size_t kMaxQueueItems = 4096;
 constexpr size_t kMaxQueueTopics = 1000;
+constexpr uint32_t kMaxListedJobs = 10'000;
+constexpr size_t kMaxJobRanges = 200'000;  ///< in one request or response
+
+/// FNV-1a of a member ID or a key. It is stored, so every build must compute the same.
+constexpr uint64_t queue_hash(std::string_view text) {
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const char byte : text) hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
+  return hash;
+}
 
 // ---------------------------------------------------------------------- for a partition's leader
 
@@ -75,7 +93,8 @@ struct QueueFetchRequest {
   /// Otherwise, as in Kafka, one record that the member does not hold fails its whole item.
   bool skips_unheld = false;
   bool follows_leaders =
-      false;  ///< the member acknowledges at a new leader, so its locks are stored
+      false;                ///< the member acknowledges at a new leader, so its locks are stored
+  bool holds_jobs = false;  ///< on any broker, so it must not get a suspect
   bool operator==(const QueueFetchRequest&) const = default;
 };
 
@@ -93,20 +112,55 @@ struct QueueFetchAnswer {
   };
   std::vector<Item> items;
   uint32_t lock_ms = 0;
+  /// It has one suspect. The member should take no other job until it has answered for that one.
+  bool is_isolated = false;
+  /// A suspect waits for this member, which should take no jobs elsewhere until it holds none.
+  bool awaits_idle = false;
   bool operator==(const QueueFetchAnswer&) const = default;
+};
+
+struct JobRange {
+  Offset begin, end;
+  bool operator==(const JobRange&) const = default;
+};
+
+/// One job, or several that the leader knows only together.
+struct ListedJobs {
+  enum class State : uint8_t { kWaiting = 0, kInFlight = 1, kDelayed = 2, kDying = 3, kDead = 4 };
+  JobRange offsets;
+  uint64_t count = 1;
+  State state = State::kWaiting;
+  uint16_t deliveries = 0;
+  uint16_t failures = 0;
+  int64_t due_ms = 0;   ///< when the first delay ends, or the lock
+  uint64_t holder = 0;  ///< the queue_hash() of the member ID
+  bool operator==(const ListedJobs&) const = default;
 };
 
 /// Describes a queue's progress, after a quorum has confirmed it.
 struct QueueOffsetsRequest {
+  /// What it does first. Those after kList need feature level 15.
+  enum class Action : uint8_t {
+    kNone = 0,
+    kList = 1,           ///< the jobs from `start` on
+    kRevive = 2,         ///< the dead jobs in `ranges`
+    kForgetExpired = 3,  ///< those in `ranges` whose records are deleted, and the `forgotten` count
+    kPurgeDead = 4,
+    kPurge = 5  ///< the waiting and delayed jobs
+  };
   struct Item {
     TopicPartition where;
     Offset start = {};
+    std::vector<JobRange> ranges = {};
     bool operator==(const Item&) const = default;
   };
   std::string queue;
   std::vector<Item> items = {};
   bool resets = false;  ///< first forgets all deliveries, and starts at `start`; only for brokers
   uint64_t catalog_index = 0;
+  Action action = Action::kNone;
+  uint32_t max_jobs = 0;  ///< with kList: entries per item. All items get kMaxListedJobs together
+  std::optional<ListedJobs::State> state = {};  ///< with kList: only these
   bool operator==(const QueueOffsetsRequest&) const = default;
 };
 
@@ -116,6 +170,16 @@ struct QueueOffsetsAnswer {
     std::optional<WireError> error = {};
     Offset start = {};  ///< all records below it are finished
     QueueCounts counts = {};
+    /// As requested, unless the leader is too old to know it.
+    QueueOffsetsRequest::Action action = QueueOffsetsRequest::Action::kNone;
+    uint64_t changed = 0;  ///< jobs that were revived or purged
+    /// With kRevive: dead jobs whose records are deleted. They may have dead letters.
+    std::vector<JobRange> expired = {};
+    uint64_t forgotten = 0;  ///< other dead jobs that it could not revive
+    std::vector<ListedJobs> jobs = {};
+    uint64_t subscription = 0;  ///< the ID under which the queue reads the topic
+    /// It has finished the jobs from before its topic grew to this many partitions.
+    uint32_t ordered_partitions = 0;
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
