@@ -34,6 +34,7 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
   if (!rule.policy.deletes) return rule;
   rule.retention_ms = retention_of(settings, kRetentionMs).value_or(config.retention_ms);
   if (is_paused) rule.retention_ms = -1;
+  rule.ages_below = context_.replicas.trim_gate().ages_below(replica->spec.uid);
   rule.retention_bytes = retention_of(settings, kRetentionBytes).value_or(config.retention_bytes);
   if (rule.retention_bytes >= 0) {
     rule.segment_bytes =

@@ -19,7 +19,8 @@ KeyScan::KeyScan(PassInput input)
     const auto& parts = prefix.parts;
     for (const auto& part : parts) positions_.push_back(positions_.back() + part.records);
     first_kept_ = prefix.find(floor_);
-    while (first_kept_ < parts.size() && is_expired(parts[first_kept_].appended_ms))
+    while (first_kept_ < parts.size() &&
+           is_expired(parts[first_kept_].appended_ms, parts[first_kept_].end))
       floor_ = parts[first_kept_++].end;
     // Parts that this pass has rewritten matter only if there is an older record to supersede.
     size_t first_open = first_kept_;
@@ -78,7 +79,7 @@ Result<void> KeyScan::take_entry(const EntryView& entry) {
       return {};
     }
     offset_ = header.next_offset();
-    if (is_expired(header.append_time_ms)) floor_ = std::max(floor_, offset_);
+    if (is_expired(header.append_time_ms, offset_)) floor_ = std::max(floor_, offset_);
     if (offset_ <= floor_ || header.kind != EntryKind::kData) return {};
     count_dirty(position_of(header.base_offset), header.record_count, entry.body.size());
   } else {
@@ -209,8 +210,9 @@ bool KeyScan::is_aborted(const EntryView& entry) const {
          found->second <= entry.header.base_offset;
 }
 
-bool KeyScan::is_expired(int64_t appended_ms) const {
-  return input_.rule.retention_ms >= 0 && input_.now_ms - appended_ms > input_.rule.retention_ms;
+bool KeyScan::is_expired(int64_t appended_ms, Offset end) const {
+  return end <= input_.rule.ages_below && input_.rule.retention_ms >= 0 &&
+         input_.now_ms - appended_ms > input_.rule.retention_ms;
 }
 
 KeyHash KeyScan::hash_of(ByteView key) {

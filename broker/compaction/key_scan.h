@@ -79,7 +79,7 @@ class KeyScan : public LogScan {
   Result<bool> for_each_record(const EntryView& entry, const store::CompactedPrefix::Part* part,
                                const std::function<bool(const RecordView&, uint64_t)>& visit);
   bool is_aborted(const EntryView& entry) const;
-  bool is_expired(int64_t appended_ms) const;
+  bool is_expired(int64_t appended_ms, Offset end) const;
   /// Moves on to the next thing to read.
   void advance();
   bool find_dirty_part();

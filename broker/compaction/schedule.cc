@@ -17,7 +17,9 @@ constexpr int64_t kMaxCatchUpWaitMs = 3'600'000;
 bool has_expired_parts(const CompactionRule& rule, const store::CompactedPrefix& prefix,
                        int64_t now_ms) {
   const int64_t age_ms = now_ms - prefix.parts.front().appended_ms;
-  if (rule.retention_ms >= 0 && age_ms - rule.retention_ms / 4 > rule.retention_ms) return true;
+  if (rule.retention_ms >= 0 && age_ms - rule.retention_ms / 4 > rule.retention_ms &&
+      prefix.parts.front().end <= rule.ages_below)
+    return true;
   const auto delay_ms = static_cast<int64_t>(prefix.bytes() / kPrefixBytesPerDelayMs);
   return std::any_of(prefix.parts.begin(), prefix.parts.end(), [&](const auto& part) {
     return part.tombstones_ms != 0 &&

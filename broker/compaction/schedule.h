@@ -12,12 +12,14 @@ struct CompactionRule {
   int64_t retention_ms = -1;  ///< both -1 unless the policy also deletes
   int64_t retention_bytes = -1;
   uint64_t segment_bytes = 0;
-  Offset deleted_below = {};  ///< by DeleteRecords, in this partition
+  Offset deleted_below = {};      ///< by DeleteRecords, in this partition
+  Offset ages_below{UINT64_MAX};  ///< later records do not expire by age
 
-  /// A pass that began under one rule deletes nothing that the other would keep.
+  /// A pass that began under the other rule deletes nothing that this one would keep.
   bool has_settings_of(const CompactionRule& other) const {
     return policy == other.policy && retention_ms == other.retention_ms &&
-           retention_bytes == other.retention_bytes;
+           retention_bytes == other.retention_bytes &&
+           (retention_ms < 0 || ages_below >= other.ages_below);
   }
 };
 

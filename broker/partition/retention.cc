@@ -49,7 +49,8 @@ std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
     if (piece.end.index > committed) break;
     if (rule.held_from && piece.end.next_offset > *rule.held_from) break;
     kept -= piece.bytes;
-    bool is_old = rule.ms >= 0 && piece.end.append_time_ms < now_ms - rule.ms;
+    bool is_old = rule.ms >= 0 && piece.end.append_time_ms < now_ms - rule.ms &&
+                  piece.end.next_offset <= rule.ages_below;
     bool is_last = &piece == &pieces.back();
     bool is_much =
         rule.bytes >= 0 && !is_last && kept >= static_cast<uint64_t>(rule.bytes) + prefix_bytes;
@@ -246,6 +247,8 @@ void Retention::enforce(const Replica& known) {
   rule.before = replica.stored->start.remote ? replicas_.log_start(replica) : replica.deleted_below;
   if (!turn_.clock.is_confirmed() || is_expiry_paused(catalog_, known.spec.topic, turn_.wall_ms))
     rule.ms = -1;
+  rule.ages_below = replicas_.trim_gate().ages_below(known.spec.uid);
+  report_long_hold(replica, rule);
   // The marker of a forced recovery can have no append time, and a trim takes all before it.
   if (const store::LogStart& now = replica.stored->start;
       now.has_remote() && now.remote->nodes.back().appended_ms >= turn_.wall_ms - rule.ms)
@@ -264,6 +267,29 @@ void Retention::enforce(const Replica& known) {
   ++metrics_.counters[counter_name("budget_deletions_recent")];
   reporter_.tell_of(replica.spec.uid, events::kBudgetDeleted,
                     {kv("from", from), kv("to", start->offset)});
+}
+
+// A job for later may outlive the retention on purpose. At twice that, the disk may not be planned
+// for what it keeps.
+void Retention::report_long_hold(const Replica& replica, const RetentionRule& rule) {
+  if (rule.ms < 0 || rule.ages_below >= replica.high_watermark) return;
+  const auto is_overdue = [&](Offset end, int64_t appended_ms) {
+    return end > rule.ages_below && appended_ms > 0 && (turn_.wall_ms - appended_ms) / 2 > rule.ms;
+  };
+  const store::ReplicaState& log = *replica.stored;
+  bool is_long = std::ranges::any_of(store_.pieces(replica.spec.uid), [&](const auto& piece) {
+    return is_overdue(piece.end.next_offset, piece.end.append_time_ms);
+  });
+  if (log.start.has_remote())
+    is_long |= is_overdue(log.start.remote->first.end.offset, log.start.remote->first.appended_ms);
+  if (log.prefix && !log.prefix->parts.empty())
+    is_long |= is_overdue(log.prefix->parts.front().end, log.prefix->parts.front().appended_ms);
+  const auto hold = replicas_.trim_gate().aging_hold(replica.spec.uid);
+  if (!is_long || !hold) return;
+  reporter_.conditions().raise(
+      condition_kind("queue-holds-retention"),
+      "keeps records of " + replica.spec.topic_name + "/" + std::to_string(replica.spec.partition) +
+          " for more than twice their retention, for the unfinished jobs of " + hold->name);
 }
 
 RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {

@@ -30,6 +30,7 @@ struct RetentionRule {
   Offset before = {};  ///< records below it may go in any case
   std::optional<uint64_t> most = {};     ///< pieces go until the kept log is no longer than this
   std::optional<Offset> held_from = {};  ///< no piece with this offset or a later one goes
+  Offset ages_below{UINT64_MAX};         ///< the same, but only for `ms`
 };
 
 /// Where a log may begin: behind pieces whose newest record is older than the rule says, behind
@@ -80,6 +81,7 @@ class Retention {
  private:
   RetentionRule rule_of(const store::ReplicaSpec& spec) const;
   void limit_segments(const Replica& replica);
+  void report_long_hold(const Replica& replica, const RetentionRule& rule);
   void enforce(const Replica& known);
   /// How long a log may be for all that are here to fit `disk.budget`; none: they do. One that is
   /// still to get its vote counts for nothing: it may be given up.

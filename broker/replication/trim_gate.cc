@@ -71,6 +71,20 @@ std::optional<Offset> TrimGate::held_from(Uid uid, TrimReason reason) const {
   return lowest;
 }
 
+std::optional<TrimGate::Hold> TrimGate::aging_hold(Uid uid) const {
+  std::optional<Hold> lowest;
+  for (Hold& one : holds(uid)) {
+    if (one.effect == Hold::Effect::kStopsAging && (!lowest || one.from < lowest->from))
+      lowest = std::move(one);
+  }
+  return lowest;
+}
+
+Offset TrimGate::ages_below(Uid uid) const {
+  const std::optional<Hold> lowest = aging_hold(uid);
+  return lowest ? lowest->from : Offset{UINT64_MAX};
+}
+
 Result<void> TrimGate::check(const Replica& leader, const Proposal& proposal) const {
   const store::ReplicaState& log = *leader.stored;
   if (!leader.leads()) return Error{Code::kNotLeader, "only the leader can trim a log"};

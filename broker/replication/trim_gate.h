@@ -44,6 +44,8 @@ class TrimGate {
     enum class Effect : uint8_t {
       /// Retention, the disk budget and tiering propose nothing beyond `from`.
       kStopsExpiry,
+      /// No record from `from` on expires by age. Limits on size still apply.
+      kStopsAging,
       /// This replica carries out no committed trim, for at most kMaxDelayMs and unless its disk is
       /// full. Readers see the new start at once.
       kDelaysRemoval,
@@ -51,7 +53,7 @@ class TrimGate {
     std::string name;
     Effect effect = Effect::kStopsExpiry;
     Time until{INT64_MAX};
-    Offset from = {};  ///< 0: the start must not change at all
+    Offset from = {};  ///< with kStopsExpiry, 0 means that the start must not change at all
   };
   static constexpr int64_t kMaxDelayMs = 60'000;
 
@@ -64,6 +66,10 @@ class TrimGate {
   std::vector<Hold> holds(Uid uid) const;
   /// The lowest offset that a hold keeps from trims with this reason.
   std::optional<Offset> held_from(Uid uid, TrimReason reason) const;
+  /// The lowest hold with kStopsAging. Whoever plans an expiry by age must stop there.
+  std::optional<Hold> aging_hold(Uid uid) const;
+  /// Its offset, or the highest one.
+  Offset ages_below(Uid uid) const;
 
   /// Appends the trim entry. kBusy: it is stale, held or too early, and may be planned again.
   /// kConflict: it would break an invariant. Otherwise as Replicas::propose().

@@ -7,7 +7,7 @@ namespace {
 
 std::optional<TierPlan::Expiry> plan_remote_expiry(const TierInput& input,
                                                    const store::RemoteLog& remote) {
-  TierPlan::Expiry expiry{remote.start};
+  TierPlan::Expiry expiry{.start = remote.start, .ages_below = input.ages_below};
   if (input.retention_ms >= 0) expiry.before_ms = input.now_ms - input.retention_ms;
   // The local size includes trim entries, so with it each expiry could cause the next one.
   const uint64_t total = remote.end().bytes;

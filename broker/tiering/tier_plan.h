@@ -12,6 +12,7 @@ struct TierInput {
   Index stable;  ///< the entries up to here are committed, and so are their transactions' markers
   TierSettings settings = {};
   int64_t retention_ms = -1, retention_bytes = -1;  ///< -1: nothing expires for it now
+  Offset ages_below{UINT64_MAX};                    ///< later records do not expire by age
   bool may_expire = true;
   bool is_over_budget = false;
   Index catalog_applied = {};
@@ -24,9 +25,11 @@ struct TierPlan {
     Offset start;
     int64_t before_ms = INT64_MIN;
     uint64_t to_bytes = 0;
+    Offset ages_below{UINT64_MAX};
 
     bool retains(const store::RemoteNode& node) const {
-      return node.end.offset > start && node.appended_ms >= before_ms && node.end.bytes > to_bytes;
+      const bool is_old = node.appended_ms < before_ms && node.end.offset <= ages_below;
+      return node.end.offset > start && !is_old && node.end.bytes > to_bytes;
     }
   };
   struct Copy {

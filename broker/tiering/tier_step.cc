@@ -32,6 +32,7 @@ TierInput TierStep::input(bool may_expire) const {
           .settings = TierSettings::of(settings_),
           .retention_ms = ages ? rule.ms : -1,
           .retention_bytes = rule.bytes,
+          .ages_below = context_.replicas.trim_gate().ages_below(replica_.spec.uid),
           .may_expire = may_expire,
           .is_over_budget = longest_for_voters(replica_, context_.health).has_value(),
           .catalog_applied = context_.catalog.applied(),
@@ -208,6 +209,9 @@ Result<void> TierStep::propose() {
   const CatalogTopic* topic = context_.catalog.topic(replica_.spec.topic);
   if (!topic || context_.catalog.settings_of(*topic, context_.config.id) != settings_)
     return Error{Code::kBusy, "the topic's settings have changed"};
+  if (plan_.expiry && context_.replicas.trim_gate().ages_below(replica_.spec.uid) <
+                          std::min(plan_.expiry->ages_below, remote_.start))
+    return Error{Code::kBusy, "a queue needs the expired records again"};
   ++remote_.version;
   next_.remote = std::make_shared<const store::RemoteLog>(remote_);
   const TrimReason reason =

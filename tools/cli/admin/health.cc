@@ -43,6 +43,8 @@ HealthFacts facts_of(const HealthFindings& findings) {
       for (const auto& [name, cause, runbook] : status->conditions) {
         // A limit makes no stop less safe, and raising it may take a restart.
         if (findings.in_danger.broker && runbook.ends_with("#a-limit-is-reached")) continue;
+        // Neither do an application's failing jobs.
+        if (findings.in_danger.broker && name.starts_with("queue-")) continue;
         reported.conditions.push_back({name, cause, runbook});
       }
       facts.brokers.back().status = std::move(reported);
