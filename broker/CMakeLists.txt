@@ -164,18 +164,22 @@ strandlog_library(broker
     partition/retention.cc
     partition/time_index.cc
     partition/time_lookups.cc
+    queue/dead_jobs.cc
     queue/dead_letters.cc
     queue/delivery_state.cc
     queue/delivery_window.cc
     queue/not_before.cc
+    queue/parked_spans.cc
     queue/queue_fetches.cc
     queue/queue_log.cc
+    queue/queue_members.cc
     queue/queue_offsets.cc
     queue/queue_partition.cc
     queue/queue_reader.cc
     queue/queues.cc
     queue/record_cache.cc
     queue/record_chunk.cc
+    queue/unloaded_jobs.cc
     repair/cut_logs.cc
     repair/mending.cc
     repair/scrub.cc
