@@ -55,7 +55,9 @@ constexpr uint32_t kLevelInSync = 14;
 constexpr uint32_t kLevelDropsOffsets = 14;
 /// Packed group commands, and members that span several rows.
 constexpr uint32_t kLevelLargeGroups = 14;
-constexpr uint32_t kSupportedFeatureLevel = 14;
+/// Extended delivery state, with parked and dead jobs, and the group configs that came with it.
+constexpr uint32_t kLevelSafeQueues = 15;
+constexpr uint32_t kSupportedFeatureLevel = 15;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -176,7 +176,7 @@ def group_configs() -> list[GroupConfig]:
     names = dict(re.findall(r'(k\w+) = "([\w.]+)";', text + source("wire/queue/messages.h")))
     pattern = (
         r'\{kGroup,\s*(?:wire::)?"?([\w.]+)"?,\s*k(\w+)'
-        r'(?:,\s*([^,}]+),\s*([^,}]+))?(?:,\s*"(\w*)")?\}'
+        r'(?:,\s*([^,}]+),\s*([^,}]+))?(?:,\s*"(\w*)")?(?:,\s*kLevel\w+)?\}'
     )
     rows = find(pattern, text, "the group configs")
     require_count(len(rows), text.count("{kGroup,"), "group configs")

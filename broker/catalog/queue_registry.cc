@@ -2,11 +2,20 @@
 
 #include <algorithm>
 
+#include "base/endian.h"
+
 namespace strandlog::broker {
 namespace {
 constexpr const char* kQueueExists = "/";
 
 std::string topic_name_in(const std::string& value) { return value.substr(0, value.find(',')); }
+
+/// No topic has this ID, so the row treats the name like that of a purged topic.
+TopicId id_of_awaited_topic(const std::string& name) {
+  TopicId id;
+  store_le<uint64_t>(id.bytes.data(), wire::queue_hash(name) | 1U);
+  return id;
+}
 }  // namespace
 
 bool is_queue(const Catalog& catalog, const std::string& name) {
@@ -58,10 +67,14 @@ std::optional<wire::ChangeConfigs> plan_subscriptions(const Catalog& catalog,
   std::vector<std::string> added;
   for (const std::string& name : topics) {
     const CatalogTopic* topic = catalog.topic_named(name);
-    if (!topic || is_internal_topic(name) || find_subscription(catalog, queue, topic->id)) continue;
-    // All records of a topic that was created again are newer than the queue.
-    const size_t partitions =
-        std::ranges::binary_search(known, name) ? 0 : topic->partitions.size();
+    const bool is_known = std::ranges::binary_search(known, name);
+    if (is_internal_topic(name)) continue;
+    if (!topic && !is_known && check_topic_name(name).ok() &&
+        row.size() + change.set.size() < wire::kMaxQueueTopics / 2)
+      change.set[id_of_awaited_topic(name).text()] = name + ",0";
+    if (!topic || find_subscription(catalog, queue, topic->id)) continue;
+    // All records of a topic that was created after its name was listed are newer than the queue.
+    const size_t partitions = is_known ? 0 : topic->partitions.size();
     change.set[topic->id.text()] = name + "," + std::to_string(partitions);
     added.push_back(name);
   }

@@ -29,8 +29,8 @@ std::optional<QueueSubscription> find_subscription(const Catalog& catalog, const
                                                    const TopicId& id);
 QueueRule queue_rule_of(const Catalog& catalog, const std::string& queue);
 
-/// The command that creates the queue and adds those of `topics` that exist. Nothing if it would
-/// change nothing.
+/// The command that creates the queue and adds `topics`. Of those that do not exist yet, it lists
+/// only the names. Nothing if it would change nothing.
 std::optional<wire::ChangeConfigs> plan_subscriptions(const Catalog& catalog,
                                                       const std::string& queue,
                                                       const std::vector<std::string>& topics);

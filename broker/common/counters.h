@@ -32,7 +32,7 @@ inline constexpr StatusMetric kStatusMetrics[] = {
     {"queue_dropped_records_total", "queue_dropped_records_total",
      "Offsets that were deleted before a queue had finished them."},
     {"queue_stalled_partitions", "queue_stalled_partitions",
-     "Partitions in which a queue has too many unfinished records to reach later ones."},
+     "Partitions in which a limit or the archive keeps a queue from its later records."},
     {"queue_window_records", "queue_window_records",
      "Unfinished records that queues track in memory."},
     {"queue_cache_bytes", "queue_cache_bytes", "Bytes of records that queues keep in memory."},

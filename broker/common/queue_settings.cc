@@ -43,9 +43,20 @@ bool may_take_dead_letters(const std::string& topic) {
 
 }  // namespace
 
-int64_t QueueRule::retry_delay_ms(size_t deliveries) const {
-  if (retry_delays_ms.empty() || deliveries == 0) return 0;
-  return retry_delays_ms[std::min(deliveries, retry_delays_ms.size()) - 1];
+int64_t QueueRule::retry_delay_ms(size_t failures) const {
+  if (retry_delays_ms.empty() || failures == 0) return 0;
+  return retry_delays_ms[std::min(failures, retry_delays_ms.size()) - 1];
+}
+
+// With the default of five failures, these delays outlast an outage of twelve minutes.
+SettingMap declared_queue_defaults() {
+  return {{wire::kQueueAcceptsLate, "true"},
+          {wire::kQueueAssignsAll, "true"},
+          {wire::kQueueCountsFailures, "true"},
+          {wire::kQueueFixesTopics, "true"},
+          {wire::kQueueHandsOverLocks, "true"},
+          {wire::kQueueHoldsRetention, "true"},
+          {wire::kQueueRetryDelays, "1000,15000,120000,600000"}};
 }
 
 QueueRule queue_rule_of(const SettingMap& configs) {
@@ -55,21 +66,29 @@ QueueRule queue_rule_of(const SettingMap& configs) {
     return std::string(find_dynamic_config(wire::ConfigEntity::Kind::kGroup, name)->fallback);
   };
   const auto number = [&](const char* name) { return *parse_decimal<uint32_t>(text(name)); };
+  const auto flag = [&](const char* name) { return lowercase(text(name)) == "true"; };
   QueueRule rule;
   rule.lock_ms = number(wire::kQueueLockMs);
   rule.max_locks = number(wire::kQueueMaxLocks);
   rule.delivery_limit = number(wire::kQueueDeliveryLimit);
   rule.heartbeat_ms = number(wire::kQueueHeartbeatMs);
   rule.session_ms = number(wire::kQueueSessionMs);
-  rule.may_renew = lowercase(text(wire::kQueueRenews)) == "true";
-  rule.orders_keys = lowercase(text(wire::kQueueKeyOrder)) == "true";
+  rule.may_renew = flag(wire::kQueueRenews);
+  rule.orders_keys = flag(wire::kQueueKeyOrder);
   rule.reads_committed = text(wire::kQueueIsolation) == "read_committed";
   rule.starts_at_earliest = text(wire::kQueueReset) == "earliest";
   rule.start_age_ms = parse_start_age(text(wire::kQueueReset));
   for (const std::string& delay : split_list(text(wire::kQueueRetryDelays)))
     rule.retry_delays_ms.push_back(*parse_decimal<int64_t>(delay));
   rule.dead_letter_topic = text(wire::kDeadLetterTopic);
-  rule.copies_dead_letters = lowercase(text(wire::kDeadLetterCopies)) == "true";
+  rule.copies_dead_letters = flag(wire::kDeadLetterCopies);
+  rule.counts_failures = flag(wire::kQueueCountsFailures);
+  rule.accepts_late = flag(wire::kQueueAcceptsLate);
+  rule.hands_over_locks = flag(wire::kQueueHandsOverLocks);
+  rule.holds_retention = flag(wire::kQueueHoldsRetention);
+  rule.assigns_all = flag(wire::kQueueAssignsAll);
+  rule.fixes_topics = flag(wire::kQueueFixesTopics);
+  rule.is_paused = flag(wire::kQueuePaused);
   return rule;
 }
 

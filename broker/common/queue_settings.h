@@ -21,12 +21,22 @@ struct QueueRule {
   bool reads_committed = false;
   bool starts_at_earliest = false;
   std::optional<int64_t> start_age_ms;   ///< by_duration
-  std::vector<int64_t> retry_delays_ms;  ///< by delivery count; the last one repeats
+  std::vector<int64_t> retry_delays_ms;  ///< by the number of failures; the last one repeats
   std::string dead_letter_topic;
   bool copies_dead_letters = false;
+  bool counts_failures = false;  ///< otherwise every delivery counts toward the limit
+  bool accepts_late = false;
+  bool hands_over_locks = false;
+  bool holds_retention = false;
+  bool assigns_all = false;
+  bool fixes_topics = false;
+  bool is_paused = false;
 
-  int64_t retry_delay_ms(size_t deliveries) const;
+  int64_t retry_delay_ms(size_t failures) const;
 };
+
+/// The configs that a queue gets when it is created by request, and not by a subscription.
+SettingMap declared_queue_defaults();
 
 /// `configs` must have passed check_dynamic_value().
 QueueRule queue_rule_of(const SettingMap& configs);

@@ -96,6 +96,10 @@ Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfi
     TRY(check_config(change.entity.kind, name, value));
   }
   TRY(check_queue_change(catalog, change));
+  for (const auto& [name, value] : change.set) {
+    if (const DynamicConfig* row = find_dynamic_config(change.entity.kind, name))
+      TRY(require_feature_level(catalog, row->level, name));
+  }
   if (change.set.empty()) return {};
   const DynamicConfigs::Rows& rows = catalog.configs().rows();
   if (rows.size() >= kMaxConfigEntities && !rows.contains(change.entity)) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 
@@ -77,6 +78,7 @@ Result<wire::QueueHeartbeatAnswer> QueueCoordinator::heartbeat(
   }
   if (live.change && live.change->to)
     return Error{Code::kBusy, "the queue is being changed: retry"};
+  TRY(check_is_fixed(request));
   ASSIGN(const auto* member, live.group.hear(request, host, context_.turn.now));
   if (live.refusal && request.action != Action::kWork && member->shown.assigned.empty()) {
     live.group.remove(request.member);
@@ -89,6 +91,21 @@ Result<wire::QueueHeartbeatAnswer> QueueCoordinator::heartbeat(
       request.action == Action::kWork ? topics_of_queue(catalog, request.queue)
                                       : std::vector<std::string>(),
       member->shown.assigned, catalog.applied().value};
+}
+
+// Otherwise one mistaken subscription would hand another topic's records to all workers.
+Result<void> QueueCoordinator::check_is_fixed(const wire::QueueHeartbeatRequest& request) const {
+  const Catalog& catalog = context_.catalog;
+  if (request.topics.empty() || !is_queue(catalog, request.queue) ||
+      !queue_rule_of(catalog, request.queue).fixes_topics)
+    return {};
+  const std::vector<std::string> own = topics_of_queue(catalog, request.queue);
+  for (const std::string& topic : request.topics) {
+    if (!std::ranges::binary_search(own, topic))
+      return Error{Code::kDenied, "queue \"" + request.queue + "\" does not read topic " + topic +
+                                      ": to add it, set " + wire::kQueueFixesTopics + "=false"};
+  }
+  return {};
 }
 
 // A member gets a topic only when the catalog lists it for the queue.
@@ -104,7 +121,7 @@ void QueueCoordinator::plan(const std::string& queue, Live& live) {
     for (uint32_t number = 0; number < topic->partitions.size(); ++number)
       partitions[name].push_back({topic->id, number});
   }
-  live.group.plan(partitions);
+  live.group.plan(partitions, queue_rule_of(catalog, queue).assigns_all);
   // One of these may have been deleted and created again.
   std::ranges::copy(topics_of_queue(catalog, queue), std::back_inserter(topics));
   const auto command = plan_subscriptions(catalog, queue, topics);
@@ -156,7 +173,13 @@ Result<std::deque<wire::ChangeConfigs>> QueueCoordinator::commands_for(
       return Error{Code::kStale, "the queue's coordinator does not know topic " + topic};
   }
   // The configs come first, because they decide where the queue starts.
-  if (!request.configs.empty()) commands.push_back({group, request.configs});
+  SettingMap configs = request.configs;
+  if (request.action == Action::kCreate && catalog.feature_level() >= kLevelSafeQueues) {
+    for (const auto& [name, value] : declared_queue_defaults()) {
+      if (!catalog.configs().of(group).contains(name)) configs.try_emplace(name, value);
+    }
+  }
+  if (!configs.empty()) commands.push_back({group, configs});
   if (auto command = plan_subscriptions(catalog, request.queue, request.topics)) {
     TRY(check_subscriptions(catalog, *command));
     commands.push_back(std::move(*command));
@@ -246,10 +269,32 @@ void QueueCoordinator::handle(const ReplyTo& to, const wire::DescribeQueuesReque
   to.answer(std::move(answer));
 }
 
+// A topic that is created again, or after its subscription, is read before any worker asks.
+void QueueCoordinator::follow_new_topics() {
+  const Catalog& catalog = context_.catalog;
+  if (!context_.broker_state.is_registered || followed_ == catalog.applied()) return;
+  followed_ = catalog.applied();
+  for (const std::string& queue : queue_names(catalog)) {
+    const std::vector<std::string> topics = topics_of_queue(catalog, queue);
+    const bool has_new_topic = std::ranges::any_of(topics, [&](const std::string& name) {
+      const CatalogTopic* topic = catalog.topic_named(name);
+      return topic && !is_being_restored(*topic) && !find_subscription(catalog, queue, topic->id);
+    });
+    const auto command = has_new_topic ? plan_subscriptions(catalog, queue, topics) : std::nullopt;
+    if (!command || !check_subscriptions(catalog, *command).ok()) continue;
+    followed_ = {};  // until the catalog has it, whoever the coordinator is by then
+    if (context_.locator.coordinator_of(queue) == context_.self.address.broker)
+      plan(queue, live_[queue]);
+  }
+}
+
 void QueueCoordinator::tick() {
   const Time now = context_.turn.now;
   const bool expires = now >= next_expiry_;
-  if (expires) next_expiry_ = now.plus_ms(1000);
+  if (expires) {
+    next_expiry_ = now.plus_ms(1000);
+    follow_new_topics();
+  }
   for (auto next = live_.begin(); next != live_.end();) {
     auto& [queue, live] = *next;
     advance_change(live);

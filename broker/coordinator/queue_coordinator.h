@@ -45,7 +45,9 @@ class QueueCoordinator {
   Result<wire::QueueHeartbeatAnswer> heartbeat(const CoordinatorLogs::Led& led,
                                                const wire::QueueHeartbeatRequest& request,
                                                const std::string& host);
+  Result<void> check_is_fixed(const wire::QueueHeartbeatRequest& request) const;
   void plan(const std::string& queue, Live& live);
+  void follow_new_topics();
   Result<std::deque<wire::ChangeConfigs>> commands_for(
       const CoordinatorLogs::Led& led, const wire::AlterQueueRequest& request) const;
   void advance_change(Live& live);
@@ -55,6 +57,7 @@ class QueueCoordinator {
   CoordinatorLogs& logs_;
   std::map<std::string, Live> live_;
   Time next_expiry_;
+  Index followed_;  ///< in the catalog
 };
 
 }  // namespace strandlog::broker

@@ -41,7 +41,7 @@ std::vector<std::string> QueueGroup::topics() const {
   return {all.begin(), all.end()};
 }
 
-void QueueGroup::plan(const PartitionsOf& partitions) {
+void QueueGroup::plan(const PartitionsOf& partitions, bool overlaps) {
   using Assigned = std::vector<wire::TopicPartition>;
   std::map<std::string, Assigned> planned;
   std::map<std::string, std::vector<Assigned*>> subscribers;
@@ -51,8 +51,17 @@ void QueueGroup::plan(const PartitionsOf& partitions) {
   }
   for (const auto& [topic, all] : partitions) {
     const std::vector<Assigned*>& takers = subscribers[topic];
-    for (size_t i = 0; !takers.empty() && i < std::max(all.size(), takers.size()); ++i)
-      takers[i % takers.size()]->push_back(all[i % all.size()]);
+    if (takers.empty()) continue;
+    if (!overlaps || all.size() >= kMaxSharedPartitions * takers.size()) {
+      for (size_t i = 0; i < std::max(all.size(), takers.size()); ++i)
+        takers[i % takers.size()]->push_back(all[i % all.size()]);
+      continue;
+    }
+    const size_t count = std::min(all.size(), kMaxSharedPartitions);
+    for (size_t i = 0; i < takers.size(); ++i) {
+      const size_t first = count < all.size() ? i * all.size() / takers.size() : 0;
+      for (size_t j = 0; j < count; ++j) takers[i]->push_back(all[(first + j) % all.size()]);
+    }
   }
   const uint32_t next_epoch = epoch_ + 1;
   for (auto& [id, member] : members_) {

@@ -14,6 +14,7 @@ namespace strandlog::broker {
 class QueueGroup {
  public:
   static constexpr size_t kMaxMembers = 2000;
+  static constexpr size_t kMaxSharedPartitions = 100;
   struct Member {
     wire::QueueMember shown;
     uint32_t epoch = 0;
@@ -30,7 +31,8 @@ class QueueGroup {
 
   bool needs_plan() const { return needs_plan_; }
   std::vector<std::string> topics() const;
-  void plan(const PartitionsOf& partitions);
+  /// With `overlaps`, each member gets up to kMaxSharedPartitions of a topic, or its even share.
+  void plan(const PartitionsOf& partitions, bool overlaps = false);
 
   uint32_t epoch() const { return epoch_; }
   const std::map<std::string, Member>& members() const { return members_; }
