@@ -77,6 +77,10 @@ enum class Mutant {
   kExpiryIgnoresPins,
   kHeardMeansInSync,
   kDropsOffsetsBeforePurge,
+  kQueueForgetsParkedJobs,
+  kQueueForgetsDeadJobs,
+  kQueueHoldsNoRecords,
+  kQueueCountsDeliveries,
 };
 
 #ifdef STRANDLOG_MUTANTS

@@ -168,6 +168,9 @@ strandlog_library(broker
     queue/dead_letters.cc
     queue/delivery_state.cc
     queue/delivery_window.cc
+    queue/delivery_window_admin.cc
+    queue/delivery_window_reads.cc
+    queue/growth_watch.cc
     queue/not_before.cc
     queue/parked_spans.cc
     queue/queue_fetches.cc
@@ -176,6 +179,7 @@ strandlog_library(broker
     queue/queue_offsets.cc
     queue/queue_partition.cc
     queue/queue_reader.cc
+    queue/queue_update.cc
     queue/queues.cc
     queue/record_cache.cc
     queue/record_chunk.cc

@@ -119,9 +119,21 @@ class AccessRules {
     return {};
   }
   Result<void> check(wire::QueueOffsetsRequest& request) {
+    using Action = wire::QueueOffsetsRequest::Action;
+    const bool purges = request.action == Action::kPurge || request.action == Action::kPurgeDead;
+    // Who may write to the topic could also produce the dead jobs again.
+    const bool redrives =
+        request.action == Action::kRevive || request.action == Action::kForgetExpired;
     const Operation operation = request.resets ? Operation::kRead : Operation::kDescribe;
-    TRY(on_group(operation, request.queue));
-    return on_items<wire::QueueOffsetsAnswer>(operation, request.items);
+    TRY(on_group(purges ? Operation::kDelete : operation, request.queue));
+    // Forgetting these jobs makes a redrive pass their letters, as moving its position does.
+    const auto names_jobs = [](const auto& item) { return !item.ranges.empty(); };
+    if (request.action == Action::kForgetExpired && std::ranges::any_of(request.items, names_jobs))
+      TRY(on_group(Operation::kRead, request.queue + ".redrive"));
+    return on_items<wire::QueueOffsetsAnswer>(redrives ? Operation::kWrite
+                                              : purges ? Operation::kRead
+                                                       : operation,
+                                              request.items);
   }
   Result<void> check(const wire::QueueHeartbeatRequest& request);
   Result<void> check(const wire::AlterQueueRequest& request) {

@@ -157,8 +157,12 @@ struct ChangeTexts {
     return {text};
   }
   Texts operator()(const wire::QueueOffsetsRequest& request) const {
-    if (!request.resets) return {};
-    return on_partitions("reset queue " + request.queue + " in", request.items);
+    constexpr std::array kVerbs = {
+        "", "", "redrive", "forget the expired dead jobs of", "purge the dead jobs of", "purge"};
+    const std::string verb =
+        request.resets ? "reset" : kVerbs.at(static_cast<size_t>(request.action));
+    if (verb.empty()) return {};
+    return on_partitions(verb + " queue " + request.queue + " in", request.items);
   }
   Texts operator()(const wire::AlterQueueRequest& request) const {
     constexpr std::array kVerbs = {"create", "add topics to", "remove topics from", "delete",

@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/mutant.h"
+#include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/task_group.h"
 #include "broker/log/offset_jump.h"
@@ -227,14 +228,20 @@ Async<> LogReplay::restore_queues() {
   for (auto& [queue, state] : states) {
     const auto subscription = find_subscription(context_.catalog, queue, replica_.spec.topic);
     if (!subscription) continue;
-    for (const DeliveryRange& range : state.ranges()) {
-      if (range.status == DeliveryRange::Status::kLocked)
-        state.assign({range.begin, range.end, DeliveryRange::Status::kRetry, range.deliveries});
+    if (state.is_extended)
+      CO_TRY(require_feature_level(context_.catalog, kLevelSafeQueues, "this backup's queues"));
+    for (DeliveryRange range : state.ranges()) {
+      if (range.status != DeliveryRange::Status::kLocked) continue;
+      range.status = DeliveryRange::Status::kRetry;
+      range.member = 0;
+      if (state.is_extended && range.excused < range.deliveries) ++range.excused;
+      state.assign(range);
     }
     // A later jump would count as waiting jobs until the queue reaches it.
     CO_TRY(jump_to_min_offset(context_.catalog, context_.replicas, replica_));
-    state.assign({point_.end, log_.next_offset});
-    snapshot.push_back({queue, subscription->id, true, state.start(), state.dead, state.ranges()});
+    // A done range behind unread records would make them pass for ones that the queue has seen.
+    if (state.end() >= point_.end) state.assign({point_.end, log_.next_offset});
+    snapshot.push_back(state.whole(queue, subscription->id));
   }
   if (snapshot.empty()) co_return {};
   const std::vector<uint8_t> body = encode_queue_updates(snapshot);

@@ -181,6 +181,8 @@ void add_queues(MetricWriter& out, const Metrics& metrics) {
       out.add("queue_records", "Records of the queue in the partitions that this broker leads.",
               records, {{"queue", name}, {"state", state}});
     }
+    out.add("queue_revivable_records", "Dead ones of them that wait for a redrive.",
+            counts.revivable, {{"queue", name}});
     out.add("queue_oldest_age_seconds",
             "Age of the oldest of them that is unfinished and not delayed.",
             static_cast<double>(counts.oldest_ms) / 1000, {{"queue", name}});

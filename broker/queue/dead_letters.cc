@@ -13,6 +13,14 @@ constexpr uint64_t kMaxDeadLetterWrites = 32;
 constexpr int64_t kWriteAgainMs = 500;
 // An election is not worth an event.
 constexpr uint64_t kFirstReportedFailure = 6, kFailuresPerReport = 600;
+
+const char* cause_of_death(DeliveryRange::Status status) {
+  if (status == DeliveryRange::Status::kRejected) return "a consumer rejected the record";
+  if (status == DeliveryRange::Status::kExhausted)
+    return "the record reached the delivery count limit";
+  return "the header strandlog-not-before has neither milliseconds since 1970 nor an ISO 8601 time "
+         "with a zone";
+}
 }  // namespace
 
 std::optional<Offset> DeadLetters::advance() {
@@ -31,6 +39,7 @@ std::optional<Offset> DeadLetters::build() {
       context_.dead_letter_writes >= kMaxDeadLetterWrites)
     return std::nullopt;
   const bool copies = window_.rule().copies_dead_letters && form_ != Form::kWithoutRecord;
+  are_kept_ = window_.can_keep_dead();
   BatchBuilder builder;
   for (const Offset offset : window_.dying()) {
     const RecordChunk* chunk = copies ? cache_.find(offset) : nullptr;
@@ -74,10 +83,10 @@ void DeadLetters::add_letter(BatchBuilder& builder, Offset offset, const RecordC
        {"__dlq.errors.offset", std::to_string(offset.value)},
        {"__dlq.errors.group", queue_},
        {"__dlq.errors.delivery.count", std::to_string(range.deliveries)},
-       {"__dlq.errors.message", range.status == DeliveryRange::Status::kRejected
-                                    ? "a consumer rejected the record"
-                                    : "the record reached the delivery count limit"}}};
+       {"__dlq.errors.message", cause_of_death(range.status)}}};
   for (const auto& [name, value] : added) letter.headers.push_back({name, view_of(value)});
+  const std::string kept_by = spec_.topic.text() + "/" + std::to_string(id_.value);
+  if (are_kept_) letter.headers.push_back({"__dlq.errors.revivable", view_of(kept_by)});
   CHECK(builder.add(letter).ok());
 }
 
@@ -114,7 +123,7 @@ void DeadLetters::finish(const Result<void>& result) {
   abandon();
   const Form tried = std::exchange(form_, Form::kMany);
   if (result.ok() || is_mutant(Mutant::kDeadLetterNotAwaited)) {
-    for (const Offset offset : offsets) window_.mark_dead(offset);
+    for (const Offset offset : offsets) window_.mark_dead(offset, are_kept_);
     context_.metrics.counters[counter_name("queue_dead_letters_total")] += offsets.size();
     failures_ = 0;
     if (tried != Form::kWithoutRecord) return;

@@ -14,8 +14,14 @@ namespace strandlog::broker {
 class DeadLetters {
  public:
   DeadLetters(QueueContext& context, const store::ReplicaSpec& spec, const std::string& queue,
-              DeliveryWindow& window, RecordCache& cache, QueueLog& log)
-      : context_(context), spec_(spec), queue_(queue), window_(window), cache_(cache), log_(log) {}
+              Index id, DeliveryWindow& window, RecordCache& cache, QueueLog& log)
+      : context_(context),
+        spec_(spec),
+        queue_(queue),
+        id_(id),
+        window_(window),
+        cache_(cache),
+        log_(log) {}
 
   /// Returns an offset if the cache must read it first.
   std::optional<Offset> advance();
@@ -34,11 +40,13 @@ class DeadLetters {
   QueueContext& context_;
   const store::ReplicaSpec& spec_;
   const std::string& queue_;
+  const Index id_;
   DeliveryWindow& window_;
   RecordCache& cache_;
   QueueLog& log_;
   Form form_ = Form::kMany;
   std::vector<Offset> offsets_;
+  bool are_kept_ = false;  ///< as dead jobs, which their letters say
   Bytes batch_;
   QueueLog::Barrier barrier_ = 0;
   PendingCall produce_;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "store/codec.h"
-
 namespace strandlog::broker {
 namespace {
 
@@ -11,58 +9,7 @@ uint64_t done_in(const DeliveryRange& range) {
   return range.status == DeliveryRange::Status::kDone ? range.end.value - range.begin.value : 0;
 }
 
-Error malformed_queue_entry() { return {Code::kCorruption, "malformed delivery state"}; }
-
-Result<DeliveryRange> read_delivery_range(store::FieldReader& reader, Offset start) {
-  const uint64_t distance = reader.varint(), length = reader.varint();
-  const auto status = static_cast<DeliveryRange::Status>(reader.number<uint8_t>());
-  const bool is_done = status == DeliveryRange::Status::kDone;
-  const uint64_t deliveries = is_done ? 0 : reader.varint();
-  const uint64_t retry_at_ms = is_done ? 0 : reader.varint();
-  const uint64_t member = status == DeliveryRange::Status::kLocked ? reader.number<uint64_t>() : 0;
-  if (!reader.ok() || length == 0 || status > DeliveryRange::Status::kLocked ||
-      deliveries >= INT16_MAX || std::max({distance, length, retry_at_ms}) >= store::kMaxNumber)
-    return malformed_queue_entry();
-  return DeliveryRange{start.plus(distance),
-                       start.plus(distance + length),
-                       status,
-                       static_cast<uint16_t>(deliveries),
-                       static_cast<int64_t>(retry_at_ms),
-                       member};
-}
-
 }  // namespace
-
-std::vector<uint8_t> encode_queue_updates(const std::vector<QueueUpdate>& updates) {
-  store::FieldWriter writer;
-  for (const QueueUpdate& update : updates) {
-    writer.blob(view_of(update.queue)).varint(update.id.value);
-    writer.number<uint8_t>(update.is_whole ? 1 : 0).varint(update.start.value).varint(update.dead);
-    writer.varint(update.ranges.size());
-    for (const DeliveryRange& range : update.ranges) {
-      writer.varint(range.begin.value - update.start.value);
-      writer.varint(range.end.value - range.begin.value).number(static_cast<uint8_t>(range.status));
-      if (range.status != DeliveryRange::Status::kDone)
-        writer.varint(range.deliveries).varint(static_cast<uint64_t>(range.retry_at_ms));
-      if (range.status == DeliveryRange::Status::kLocked) writer.number(range.member);
-    }
-  }
-  return writer.take();
-}
-
-Result<std::vector<QueueUpdate>> decode_queue_updates(ByteView body) {
-  std::vector<QueueUpdate> updates;
-  for (store::FieldReader reader(body); !reader.finished();) {
-    QueueUpdate update{std::string(text_of(reader.blob())), Index{reader.varint()},
-                       reader.number<uint8_t>() != 0, Offset{reader.varint()}, reader.varint()};
-    for (uint64_t left = reader.varint(); left > 0; --left) {
-      ASSIGN(update.ranges.emplace_back(), read_delivery_range(reader, update.start));
-    }
-    if (!reader.ok() || update.start.value >= store::kMaxNumber) return malformed_queue_entry();
-    updates.push_back(std::move(update));
-  }
-  return updates;
-}
 
 void DeliveryState::insert(const DeliveryRange& range) {
   if (range.begin >= range.end) return;
@@ -75,7 +22,13 @@ DeliveryRange DeliveryState::remove(Ranges::iterator at) {
   return ranges_.extract(at).mapped();
 }
 
+// A done range at the start is never stored, so this one has no neighbor to merge with.
+void DeliveryState::lower_start(Offset start) { insert({start, std::exchange(start_, start)}); }
+
 void DeliveryState::assign(DeliveryRange range) {
+  if (range.begin >= range.end) return;
+  if (range.status != DeliveryRange::Status::kDone && range.begin < start_)
+    lower_start(range.begin);
   range.begin = std::max(range.begin, start_);
   if (range.begin >= range.end) return;
   auto next = ranges_.upper_bound(range.begin);
@@ -103,6 +56,55 @@ void DeliveryState::apply(const QueueUpdate& update) {
   finish_below(update.start);
   for (const DeliveryRange& range : update.ranges) assign(range);
   dead = update.dead;
+  if (!update.extension) return;
+  const QueueUpdate::Extension& extension = *update.extension;
+  is_extended = true;
+  forgotten = extension.forgotten;
+  partitions = extension.partitions;
+  growths = extension.growths;
+  spans.apply(extension.released_ms, extension.spans);
+  for (const ParkedKey& key : extension.keys) keys.put(key);
+  for (const DeadJobs::Change& change : extension.dead) dead_jobs.apply(change);
+  forget_changes();
+}
+
+QueueUpdate DeliveryState::whole(const std::string& queue, Index id) const {
+  QueueUpdate update{queue, id, true, start_, dead, ranges()};
+  if (!is_extended) return update;
+  QueueUpdate::Extension all{spans.released_ms(), forgotten, partitions, growths};
+  for (const auto& [begin, span] : spans.all()) all.spans.push_back(span);
+  for (const auto& [hash, key] : keys.all()) all.keys.push_back(key);
+  for (const wire::JobRange& range : dead_jobs.ranges()) all.dead.push_back({range});
+  update.extension = std::move(all);
+  return update;
+}
+
+QueueUpdate DeliveryState::changes(const std::string& queue, Index id,
+                                   std::vector<DeliveryRange> ranges) const {
+  QueueUpdate update{queue, id, false, start_, dead, std::move(ranges)};
+  if (is_extended) {
+    update.extension =
+        QueueUpdate::Extension{spans.released_ms(), forgotten,      partitions,         growths,
+                               spans.changes(),     keys.changes(), dead_jobs.changes()};
+  }
+  return update;
+}
+
+bool DeliveryState::has_changes() const {
+  return spans.has_changes() || keys.has_changes() || !dead_jobs.changes().empty();
+}
+
+void DeliveryState::forget_changes() {
+  spans.forget_changes();
+  keys.forget_changes();
+  dead_jobs.forget_changes();
+}
+
+Offset DeliveryState::first_unfinished() const {
+  Offset first = start_;
+  if (!spans.all().empty()) first = std::min(first, spans.all().begin()->first);
+  if (!keys.by_begin().empty()) first = std::min(first, keys.by_begin().begin()->first);
+  return first;
 }
 
 const DeliveryRange* DeliveryState::find(Offset offset) const {

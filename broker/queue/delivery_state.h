@@ -1,47 +1,16 @@
-// DeliveryState: what a partition's log keeps of one queue, and the entries that carry it. Pure.
+// DeliveryState: what a partition's log keeps of one queue. Pure.
 #pragma once
 
 #include <map>
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/ids.h"
-#include "base/result.h"
+#include "broker/queue/queue_update.h"
 
 namespace strandlog::broker {
 
-struct DeliveryRange {
-  /// With kRejected and kExhausted, the records wait for the dead-letter topic.
-  enum class Status : uint8_t { kDone = 0, kRetry = 1, kRejected = 2, kExhausted = 3, kLocked = 4 };
-  Offset begin, end;
-  Status status = Status::kDone;
-  uint16_t deliveries = 0;
-  int64_t retry_at_ms = 0;  ///< in cluster time
-  uint64_t member = 0;      ///< with kLocked
-  bool operator==(const DeliveryRange&) const = default;
-
-  bool is_continued_by(const DeliveryRange& next) const {
-    return next == DeliveryRange{end, next.end, status, deliveries, retry_at_ms, member};
-  }
-};
-
-/// One queue's part of an entry. Byte format: store/format.md, "Entry bodies".
-struct QueueUpdate {
-  std::string queue;
-  Index id;               ///< QueueSubscription::id
-  bool is_whole = false;  ///< it replaces the queue's state
-  Offset start;
-  uint64_t dead = 0;
-  std::vector<DeliveryRange> ranges = {};  ///< a later one overrides an earlier one
-  bool operator==(const QueueUpdate&) const = default;
-};
-
-std::vector<uint8_t> encode_queue_updates(const std::vector<QueueUpdate>& updates);
-/// kCorruption.
-Result<std::vector<QueueUpdate>> decode_queue_updates(ByteView body);
-
-/// Everything below start() is done. An offset in no range has not been delivered.
+/// Everything below start() is done. An offset in no range has not been delivered. Parked and dead
+/// jobs count as done in the ranges, and return from there when they get another status.
 class DeliveryState {
  public:
   explicit DeliveryState(Offset start = {}) : start_(start) {}
@@ -49,8 +18,16 @@ class DeliveryState {
   void assign(DeliveryRange range);
   void finish_below(Offset offset) { assign({start_, offset}); }
   void apply(const QueueUpdate& update);
+  /// An update that replaces any other state by this one.
+  QueueUpdate whole(const std::string& queue, Index id) const;
+  /// An update with these ranges, and what the other parts have noted since forget_changes().
+  QueueUpdate changes(const std::string& queue, Index id, std::vector<DeliveryRange> ranges) const;
+  bool has_changes() const;
+  void forget_changes();
 
   Offset start() const { return start_; }
+  /// Like start(), but also below the parked jobs.
+  Offset first_unfinished() const;
   /// No range goes beyond it.
   Offset end() const { return ranges_.empty() ? start_ : ranges_.rbegin()->first; }
   /// Null if the offset is in no range.
@@ -58,14 +35,25 @@ class DeliveryState {
   /// The offsets that are done, including those below start().
   uint64_t done_count() const { return start_.value + done_above_start_; }
   size_t range_count() const { return ranges_.size(); }
+  /// The items that describe unfinished jobs.
+  size_t size() const { return ranges_.size() + spans.all().size() + keys.all().size(); }
   std::vector<DeliveryRange> ranges() const;
 
   uint64_t dead = 0;
+  /// Otherwise it is stored as below feature level 15, and the following parts are empty.
+  bool is_extended = false;
+  ParkedSpans spans;
+  ParkedKeys keys;
+  DeadJobs dead_jobs;
+  uint64_t forgotten = 0;       ///< dead jobs that can no longer be revived, until a redrive tells
+  uint32_t partitions = 0;      ///< of the topic, as an ordered queue last saw it
+  std::vector<Growth> growths;  ///< whose earlier jobs are unfinished in some partition
 
  private:
   using Ranges = std::map<Offset, DeliveryRange>;
   void insert(const DeliveryRange& range);
   DeliveryRange remove(Ranges::iterator at);
+  void lower_start(Offset start);
 
   Offset start_;
   Ranges ranges_;  ///< by their ends; no two could be merged

@@ -1,3 +1,4 @@
+// DeliveryWindow: the slots, their locks and their acknowledgements.
 #include "broker/queue/delivery_window.h"
 
 #include <algorithm>
@@ -7,48 +8,55 @@
 
 namespace strandlog::broker {
 
-DeliveryWindow::DeliveryWindow(DeliveryState state, QueueRule rule)
-    : state_(std::move(state)), rule_(std::move(rule)), cursor_(state_.start()) {}
+DeliveryWindow::DeliveryWindow(DeliveryState state, QueueRule rule, const QueueTime& time)
+    : state_(std::move(state)), rule_(std::move(rule)), time_(time) {
+  rewind();
+}
 
 void DeliveryWindow::set_rule(QueueRule rule) {
-  if (rule.orders_keys != rule_.orders_keys || rule.reads_committed != rule_.reads_committed)
-    rewind();
+  const bool rewinds =
+      rule.orders_keys != rule_.orders_keys || rule.reads_committed != rule_.reads_committed;
   rule_ = std::move(rule);
+  if (rewinds) rewind();
   while (rule_.dead_letter_topic.empty() && !dying_.empty()) mark_dead(*dying_.begin());
 }
 
-void DeliveryWindow::rewind() {
-  for (auto& [offset, slot] : slots_) leave_place(slot);
-  slots_.clear();
-  by_key_.clear();
-  cursor_ = state_.start();
+void DeliveryWindow::extend() {
+  if (std::exchange(state_.is_extended, true)) return;
+  if (rule_.dead_letter_topic.empty()) state_.forgotten = state_.dead;
+  while (!rule_.orders_keys && !scheduled_.empty()) {  // they are parked when they are read again
+    const auto slot = slots_.find(scheduled_.begin()->second);
+    unloaded_.add({slot->first, slot->first.plus(1)});
+    leave_place(slot->second);
+    remove(slot);
+  }
 }
 
 void DeliveryWindow::set_time(const QueueTime& time) {
   time_ = time;
+  unloaded_.set_time(time.now);
+  state_.spans.set_time(time.is_confirmed ? time.wall_ms : 0);
   while (time.is_confirmed && !scheduled_.empty() && scheduled_.begin()->first <= time.wall_ms)
     enqueue(slots_.at(scheduled_.begin()->second));
   while (!retrying_.empty() && retrying_.begin()->first <= time.now)
     enqueue(slots_.at(retrying_.begin()->second));
-  if (time.now >= first_expiry_) check_locks();
+  if (time.now >= first_expiry_) check_locks(time.now);
 }
 
-void DeliveryWindow::check_locks() {
+void DeliveryWindow::store_locks_now() { check_locks(time_.now.plus_ms(kStoreLockAfterMs)); }
+
+void DeliveryWindow::check_locks(Time store_until) {
   constexpr int64_t kCheckAgainMs = 20;
   first_expiry_ = Time{INT64_MAX};
   for (auto next = locks_.begin(); next != locks_.end();) {
     auto& [offset, held] = *next++;
     if (held.expires <= time_.now) {
-      const auto slot = slots_.find(offset);
-      slot->second.was_abandoned = true;
-      if (held.is_inherited && slot->second.deliveries > 0) --slot->second.deliveries;
-      retry(slot, true);
+      abandon(slots_.find(offset), held, true);
       continue;
     }
-    if (held.stored_at <= time_.now) {
+    if (held.stored_at <= store_until) {
       held.stored_at = Time{INT64_MAX};
-      change({offset, offset.plus(1), DeliveryRange::Status::kLocked, slots_.at(offset).deliveries,
-              0, held.member});
+      store(slots_.at(offset), DeliveryRange::Status::kLocked, 0, held.member);
     }
     first_expiry_ = std::min(
         {first_expiry_, held.expires, std::max(held.stored_at, time_.now.plus_ms(kCheckAgainMs))});
@@ -57,14 +65,16 @@ void DeliveryWindow::check_locks() {
 
 Time DeliveryWindow::next_deadline() const {
   constexpr int64_t kFarMs = 3'600'000;
-  Time next = first_expiry_;
+  Time next = std::min(first_expiry_, unloaded_.next_deadline());
   if (!retrying_.empty()) next = std::min(next, retrying_.begin()->first);
-  if (scheduled_.empty() || !time_.is_confirmed) return next;
-  return std::min(next,
-                  time_.now.plus_ms(std::min(scheduled_.begin()->first - time_.wall_ms, kFarMs)));
+  if (!time_.is_confirmed) return next;
+  int64_t wall_ms = state_.spans.next_time_ms().value_or(time_.wall_ms + kFarMs);
+  if (!scheduled_.empty()) wall_ms = std::min(wall_ms, scheduled_.begin()->first);
+  return std::min(next, time_.now.plus_ms(std::min(wall_ms - time_.wall_ms, kFarMs)));
 }
 
 void DeliveryWindow::change(const DeliveryRange& range) {
+  if (range.begin >= range.end) return;
   state_.assign(range);
   if (!changes_.empty() && changes_.back().is_continued_by(range)) {
     changes_.back().end = range.end;
@@ -73,54 +83,26 @@ void DeliveryWindow::change(const DeliveryRange& range) {
   }
 }
 
-std::vector<DeliveryRange> DeliveryWindow::changes() const {
+void DeliveryWindow::store(const Slot& slot, DeliveryRange::Status status, int64_t retry_at_ms,
+                           Member member) {
+  const Offset offset = slot.record.offset;
+  change({offset, offset.plus(1), status, slot.deliveries, retry_at_ms, member, slot.excused,
+          state_.is_extended ? slot.abandons : uint8_t{0}});
+}
+
+QueueUpdate DeliveryWindow::changes(const std::string& queue, Index id) const {
   std::vector<DeliveryRange> kept;
   for (DeliveryRange range : changes_) {
     range.begin = std::max(range.begin, state_.start());
     if (range.begin < range.end) kept.push_back(range);
   }
-  return kept;
+  return state_.changes(queue, id, std::move(kept));
 }
 
-void DeliveryWindow::move_cursor(Offset offset) {
-  cursor_ = std::max(offset, state_.start());
-  const DeliveryRange* known = state_.find(cursor_);
-  if (known && known->status == DeliveryRange::Status::kDone) cursor_ = known->end;
-}
-
-void DeliveryWindow::skip_to(Offset end) {
-  if (end <= cursor_) return;
-  change({cursor_, end});
-  move_cursor(end);
-}
-
-void DeliveryWindow::add(const QueuedRecord& record) {
-  skip_to(record.offset);
-  if (record.offset != cursor_) return;
-  const auto added = slots_.emplace_hint(slots_.end(), record.offset, Slot{record});
-  Slot& slot = added->second;
-  if (!rule_.orders_keys || is_mutant(Mutant::kQueueIgnoresKeys)) slot.record.key = 0;
-  if (slot.record.key != 0) by_key_.emplace(slot.record.key, record.offset);
-  move_cursor(record.offset.plus(1));
-  if (const DeliveryRange* known = state_.find(record.offset)) {
-    slot.deliveries = known->deliveries;
-    if (known->status == DeliveryRange::Status::kLocked)
-      return start_lock(slot,
-                        {known->member, time_.now.plus_ms(rule_.lock_ms), Time{INT64_MAX}, true});
-    if (known->status != DeliveryRange::Status::kRetry) return give_up(added, known->status);
-    // The previous leader's clock may have been wrong.
-    slot.retry_at = time_.now.plus_ms(std::clamp<int64_t>(known->retry_at_ms - time_.wall_ms, 0,
-                                                          rule_.retry_delay_ms(slot.deliveries)));
-  }
-  enqueue(slot);
-}
-
-uint64_t DeliveryWindow::drop_below(Offset start) {
-  log_start_ = start;
-  const uint64_t done = state_.done_count();
-  while (!slots_.empty() && slots_.begin()->first < start) finish(slots_.begin());
-  skip_to(start);
-  return state_.done_count() - done;
+void DeliveryWindow::forget_changes() {
+  changes_.clear();
+  has_new_counts_ = false;
+  state_.forget_changes();
 }
 
 void DeliveryWindow::leave_place(Slot& slot) {
@@ -139,6 +121,9 @@ void DeliveryWindow::leave_place(Slot& slot) {
                                                      : available_.find(offset));
       available_bytes_ -= slot.record.bytes;
       break;
+    case Place::kSuspect:
+      suspects_.erase(offset);
+      break;
     case Place::kLocked:
       locks_.erase(offset);
       break;
@@ -151,13 +136,16 @@ void DeliveryWindow::leave_place(Slot& slot) {
 void DeliveryWindow::enqueue(Slot& slot) {
   leave_place(slot);
   const QueuedRecord& record = slot.record;
-  if (record.key != 0 && by_key_.lower_bound({record.key, {}})->second != record.offset) return;
+  if (!slot.has_turn) return;
   if (record.not_before_ms > (time_.is_confirmed ? time_.wall_ms : 0)) {
     slot.place = Place::kScheduled;
     scheduled_.emplace(record.not_before_ms, record.offset);
   } else if (slot.retry_at > time_.now) {
     slot.place = Place::kRetrying;
     retrying_.emplace(slot.retry_at, record.offset);
+  } else if (rule_.counts_failures && slot.abandons >= kSuspectAbandons) {
+    slot.place = Place::kSuspect;
+    suspects_.insert(record.offset);
   } else {
     slot.place = Place::kAvailable;
     available_.insert(available_.end(), record.offset);
@@ -182,28 +170,55 @@ DeliveryWindow::Locks::iterator DeliveryWindow::accept_run(Locks::iterator held,
     remove(slot++);
   }
   change(run);
+  endings_.accepted += run.end.value - run.begin.value;
   return held;
 }
 
+// The turn goes to the key's oldest slot. That may be a revived job, which had to wait for this
+// one.
 void DeliveryWindow::remove(Slots::iterator slot) {
   const QueuedRecord record = slot->second.record;
+  const bool had_turn = slot->second.has_turn;
   slots_.erase(slot);
   if (record.key == 0) return;
-  const auto next = by_key_.erase(by_key_.find({record.key, record.offset}));
-  if (next == by_key_.end() || next->first != record.key) return;
-  if (Slot& successor = slots_.at(next->second); successor.place == Place::kBehindKey)
-    enqueue(successor);
+  by_key_.erase({record.key, record.offset});
+  const auto next = by_key_.lower_bound({record.key, {}});
+  if (next == by_key_.end() || next->first != record.key) {
+    if (const ParkedKey* parked = state_.keys.find(record.key))
+      idle_keys_.emplace(parked->begin, record.key);
+  } else if (had_turn) {
+    Slot& successor = slots_.at(next->second);
+    successor.has_turn = true;
+    if (successor.place == Place::kBehindKey) enqueue(successor);
+  }
 }
 
-void DeliveryWindow::retry(Slots::iterator slot, bool is_delayed) {
-  auto& [offset, failed] = *slot;
-  if (failed.deliveries >= rule_.delivery_limit)
+void DeliveryWindow::retry(Slots::iterator slot, int64_t max_delay_ms) {
+  Slot& failed = slot->second;
+  if (failed.failures() >= rule_.delivery_limit)
     return give_up(slot, DeliveryRange::Status::kExhausted);
-  const int64_t delay_ms = is_delayed ? rule_.retry_delay_ms(failed.deliveries) : 0;
+  const int64_t delay_ms = std::min(rule_.retry_delay_ms(failed.failures()), max_delay_ms);
   failed.retry_at = time_.now.plus_ms(delay_ms);
-  change({offset, offset.plus(1), DeliveryRange::Status::kRetry, failed.deliveries,
-          delay_ms == 0 ? 0 : std::max<int64_t>(time_.wall_ms + delay_ms, 0)});
+  store(failed, DeliveryRange::Status::kRetry,
+        delay_ms == 0 ? 0 : std::max<int64_t>(time_.wall_ms + delay_ms, 0));
   enqueue(failed);
+}
+
+// A worker can vanish for any of its jobs, or for none. So only an isolated job gets the blame.
+void DeliveryWindow::abandon(Slots::iterator slot, Lock held, bool has_expired) {
+  Slot& job = slot->second;
+  const bool counts_failures = rule_.counts_failures && !is_mutant(Mutant::kQueueCountsDeliveries);
+  if (has_expired && rule_.accepts_late) {
+    job.late_holder = held.member;
+    has_late_holders_ = true;
+  }
+  if (job.abandons < UINT8_MAX && !(counts_failures && held.is_inherited)) ++job.abandons;
+  job.was_excused = counts_failures && !held.is_isolated && job.failures() > 0;
+  if (job.was_excused) ++job.excused;
+  // The backoff is for dependencies that are down. A job that kills workers should end sooner.
+  if (counts_failures) return retry(slot, job.was_excused ? 0 : rule_.lock_ms);
+  if (has_expired && held.is_inherited && job.failures() > 0) --job.deliveries;
+  retry(slot, has_expired ? INT64_MAX : 0);
 }
 
 void DeliveryWindow::give_up(Slots::iterator slot, DeliveryRange::Status why) {
@@ -211,46 +226,91 @@ void DeliveryWindow::give_up(Slots::iterator slot, DeliveryRange::Status why) {
   leave_place(slot->second);
   slot->second.place = Place::kDying;
   dying_.insert(offset);
+  if (why != DeliveryRange::Status::kRejected) ++endings_.failed;
   if (rule_.dead_letter_topic.empty()) return mark_dead(offset);
-  change({offset, offset.plus(1), why, slot->second.deliveries});
+  store(slot->second, why);
 }
 
-void DeliveryWindow::mark_dead(Offset offset) {
+bool DeliveryWindow::can_keep_dead() const {
+  return state_.is_extended && state_.dead_jobs.ranges().size() < limits_.dead_ranges;
+}
+
+void DeliveryWindow::mark_dead(Offset offset, bool is_kept) {
   if (!dying_.contains(offset)) return;
   ++state_.dead;
   discard(offset);
+  if (!is_kept || !state_.is_extended || is_mutant(Mutant::kQueueForgetsDeadJobs)) return;
+  DeadJobs& dead = state_.dead_jobs;
+  dead.add({offset, offset.plus(1)});
+  while (rule_.dead_letter_topic.empty() && dead.ranges().size() > limits_.dead_ranges)
+    state_.forgotten += length_of(dead.remove(dead.ranges().front()).front());
 }
 
 bool DeliveryWindow::must_go_alone(Offset offset) const {
+  if (rule_.counts_failures) return false;
   const Slot& slot = slots_.at(offset);
-  return slot.was_abandoned && slot.deliveries + 1U >= rule_.delivery_limit;
+  return slot.abandons > 0 && slot.failures() + 1U >= rule_.delivery_limit;
 }
 
 void DeliveryWindow::start_lock(Slot& slot, const Lock& lock) {
   leave_place(slot);
   slot.place = Place::kLocked;
+  slot.late_holder = 0;
   locks_.emplace_hint(locks_.end(), slot.record.offset, lock);
   first_expiry_ = std::min({first_expiry_, lock.expires, lock.stored_at});
 }
 
 uint16_t DeliveryWindow::lock(Offset offset, Member member, bool outlives_leader) {
+  constexpr uint16_t kMaxDeliveries = 30'000;  // Kafka's field has 15 bits
   Slot& slot = slots_.at(offset);
-  CHECK(slot.place == Place::kAvailable);
+  CHECK(slot.place == Place::kAvailable || slot.place == Place::kSuspect);
   start_lock(slot, {member, time_.now.plus_ms(rule_.lock_ms),
-                    outlives_leader ? time_.now.plus_ms(kStoreLockAfterMs) : Time{INT64_MAX}});
-  return ++slot.deliveries;
+                    outlives_leader ? time_.now.plus_ms(kStoreLockAfterMs) : Time{INT64_MAX}, false,
+                    slot.place == Place::kSuspect});
+  if (slot.deliveries < kMaxDeliveries || slot.excused == 0) return ++slot.deliveries;
+  --slot.excused;
+  return slot.deliveries;
+}
+
+bool DeliveryWindow::holds(Member member, Offset offset) const {
+  const auto held = locks_.find(offset);
+  return held != locks_.end() && held->second.member == member;
+}
+
+bool DeliveryWindow::holds_any(Member member) const {
+  return std::ranges::any_of(locks_, [&](const auto& one) { return one.second.member == member; });
 }
 
 void DeliveryWindow::unlock(const wire::AcquiredRange& range, Member member) {
   for (Offset at = range.first; at < range.first.plus(range.count); at = at.plus(1)) {
-    const auto held = locks_.find(at);
-    if (held == locks_.end() || held->second.member != member) continue;
+    if (!holds(member, at)) continue;
     Slot& slot = slots_.at(at);
     if (slot.deliveries != range.deliveries) continue;
     --slot.deliveries;
-    if (state_.find(at)) change({at, at.plus(1), DeliveryRange::Status::kRetry, slot.deliveries});
+    if (state_.find(at)) store(slot, DeliveryRange::Status::kRetry);
     enqueue(slot);
   }
+}
+
+bool DeliveryWindow::reclaim(const std::vector<wire::Acknowledgement>& all, Member member) {
+  if (!has_late_holders_) return false;
+  bool has_any = false;
+  Offset end;
+  for (const auto& [first, count, kind] : all) {
+    if (first < end || first.value > INT64_MAX) break;  // acknowledge() refuses it
+    end = first.plus(count);
+    for (auto at = slots_.lower_bound(first); at != slots_.end() && at->first < end; ++at) {
+      Slot& slot = at->second;
+      if (slot.late_holder != member || slot.place == Place::kDying) continue;
+      if (slot.was_excused) --slot.excused;
+      if (slot.abandons > 0) --slot.abandons;
+      start_lock(slot,
+                 {member, time_.now.plus_ms(rule_.lock_ms), time_.now.plus_ms(kStoreLockAfterMs),
+                  false, rule_.counts_failures && !slot.was_excused});
+      has_any = true;
+    }
+  }
+  return has_any;
 }
 
 // Retention may have removed a record that a worker holds, and a gap is no record.
@@ -266,7 +326,8 @@ Result<std::vector<wire::Acknowledgement>> DeliveryWindow::find_unheld(
       return Error{Code::kUnsupported, "share.renew.acknowledge.enable is false"};
     end = first.plus(count);
     if (kind == Kind::kGap) continue;
-    if (cursor_ < std::min(end, state_.end()))
+    if (!unloaded_.urgent().empty() && *unloaded_.urgent().begin() < end &&
+        unloaded_.overlaps(first, end))
       return Error{Code::kBusy, "the new leader is reading the queue's locked records: retry"};
     Offset at = std::max(first, log_start_);
     for (auto held = locks_.lower_bound(at); at < end; ++held) {
@@ -281,6 +342,11 @@ Result<std::vector<wire::Acknowledgement>> DeliveryWindow::find_unheld(
   return unheld;
 }
 
+Error DeliveryWindow::lacks_lock(Offset offset) {
+  return {Code::kConflict, "this member does not hold offset " + std::to_string(offset.value) +
+                               ": its lock has expired, or the leader has changed"};
+}
+
 Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement>& all,
                                          Member member,
                                          std::vector<wire::Acknowledgement>* unheld) {
@@ -289,9 +355,7 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
   if (unheld != nullptr) {
     *unheld = std::move(missing);
   } else if (!missing.empty()) {
-    return Error{Code::kConflict, "this member does not hold offset " +
-                                      std::to_string(missing.front().first.value) +
-                                      ": its lock has expired, or the leader has changed"};
+    return lacks_lock(missing.front().first);
   }
   for (const auto& [first, count, kind] : all) {
     auto next = locks_.lower_bound(first);
@@ -299,13 +363,16 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
       const auto [offset, held] = *next++;
       if (held.member != member) continue;
       if (kind == Kind::kRenew) {
-        start_lock(slots_.at(offset), {member, time_.now.plus_ms(rule_.lock_ms), held.stored_at});
+        start_lock(slots_.at(offset), {member, time_.now.plus_ms(rule_.lock_ms), held.stored_at,
+                                       false, held.is_isolated});
       } else if (kind == Kind::kAccept) {
         next = accept_run(std::prev(next), first.plus(count));
       } else if (kind == Kind::kReject) {
         give_up(slots_.find(offset), DeliveryRange::Status::kRejected);
       } else {  // also a gap: the record exists, so its client has failed to read it
-        retry(slots_.find(offset), true);
+        const auto slot = slots_.find(offset);
+        if (rule_.counts_failures) slot->second.abandons = 0;
+        retry(slot, INT64_MAX);
       }
     }
   }
@@ -315,26 +382,20 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
 void DeliveryWindow::release_all(Member member) {
   for (auto next = locks_.begin(); next != locks_.end();) {
     const auto [offset, held] = *next++;
-    if (held.member != member) continue;
-    slots_.at(offset).was_abandoned = true;
-    retry(slots_.find(offset), false);
+    if (held.member == member) abandon(slots_.find(offset), held, false);
   }
 }
 
-QueueCounts DeliveryWindow::counts(Offset log_end) const {
-  QueueCounts counts{0, locks_.size(), scheduled_.size() + retrying_.size(), dying_.size(),
-                     state_.dead};
-  counts.waiting =
-      std::max({log_end, cursor_, state_.end()}).value - state_.done_count() - counts.unfinished();
-  const auto consider = [&](Offset offset) {
-    const QueuedRecord& record = slots_.at(offset).record;
-    const int64_t age_ms = time_.wall_ms - std::max(record.appended_ms, record.not_before_ms);
-    if (age_ms > 0) counts.oldest_ms = std::max(counts.oldest_ms, static_cast<uint64_t>(age_ms));
-  };
-  if (!available_.empty()) consider(*available_.begin());
-  if (!locks_.empty()) consider(locks_.begin()->first);
-  if (!dying_.empty()) consider(*dying_.begin());
-  return counts;
+bool DeliveryWindow::release_inherited(Member member) {
+  if (inheritors_.erase(member) == 0) return false;
+  for (auto next = locks_.begin(); next != locks_.end();) {
+    const auto [offset, held] = *next++;
+    if (held.member != member || !held.is_inherited) continue;
+    const auto slot = slots_.find(offset);
+    if (slot->second.failures() > 0) ++slot->second.excused;
+    retry(slot, 0);
+  }
+  return true;
 }
 
 }  // namespace strandlog::broker

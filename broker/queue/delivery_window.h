@@ -2,23 +2,16 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include "base/env.h"
 #include "broker/common/queue_settings.h"
 #include "broker/queue/delivery_state.h"
+#include "broker/queue/unloaded_jobs.h"
 
 namespace strandlog::broker {
-
-/// What decides when a record may be delivered.
-struct QueuedRecord {
-  Offset offset;
-  uint64_t key = 0;  ///< a hash; 0: it has none
-  int64_t not_before_ms = 0;
-  int64_t appended_ms = 0;
-  uint32_t bytes = 0;
-};
 
 struct QueueTime {
   Time now;
@@ -26,9 +19,9 @@ struct QueueTime {
   bool is_confirmed = true;  ///< otherwise no not-before time passes
 };
 
-/// Below cursor(), every offset is either done or has a slot here. So memory depends on the number
-/// of unfinished records that have been read, and not on the backlog or on the distance between
-/// them. A new leader starts with the stored state, and reads the unfinished records again.
+/// Below cursor(), every offset is done, has a slot here, is parked in the state, or is unloaded.
+/// Only jobs with a slot can be delivered. So memory depends neither on the backlog nor on the jobs
+/// that are not due. A new leader starts with the stored state and no slots.
 ///
 /// Changes take effect at once. The caller must commit them before it tells a client of anything.
 class DeliveryWindow {
@@ -36,82 +29,163 @@ class DeliveryWindow {
   using Member = uint64_t;
   /// Most jobs end sooner, and their locks never reach the log.
   static constexpr int64_t kStoreLockAfterMs = 100;
+  /// So many deliveries in a row without an acknowledgement make a job a suspect.
+  static constexpr uint8_t kSuspectAbandons = 2;
 
-  DeliveryWindow(DeliveryState state, QueueRule rule);
+  struct Limits {
+    size_t slots = SIZE_MAX;
+    size_t ranges = SIZE_MAX;  ///< with so many in the state, it takes no further jobs
+    size_t dead_ranges = SIZE_MAX;
+    size_t demand = SIZE_MAX;  ///< it reads until more jobs than this are available
+  };
+  /// Where the window wants records from.
+  struct Read {
+    enum class For : uint8_t { kUnloaded, kKey, kSpan, kCursor };
+    For purpose = For::kCursor;
+    Offset from;
+  };
+
+  DeliveryWindow(DeliveryState state, QueueRule rule, const QueueTime& time);
 
   const QueueRule& rule() const { return rule_; }
   /// If the order or the isolation changes, it calls rewind().
   void set_rule(QueueRule rule);
+  void set_limits(const Limits& limits);
+  /// Lets it park jobs and keep dead ones. Requires feature level 15.
+  void extend();
   /// Forgets all that is not in state(), as a new leader would.
   void rewind();
   /// Ends the locks and delays whose time has come. The other calls use this time too.
   void set_time(const QueueTime& time);
   Time next_deadline() const;
 
-  // ---- reading the log
+  // ---- reading the log: delivery_window_reads.cc
   Offset cursor() const { return cursor_; }
-  /// The offsets from the cursor to `end` have nothing to deliver.
-  void skip_to(Offset end);
-  /// The next record of the log. One that is done already is ignored.
-  void add(const QueuedRecord& record);
+  /// Nothing if it has enough, or wants no offset in [begin, end).
+  std::optional<Read> next_read(Offset begin, Offset end) const;
+  /// Requires the result of next_read(), and a run from there. Returns how many records it has
+  /// looked at.
+  size_t feed(const Read& read, const RecordRun& run);
+  /// Whether records in this range may be read or delivered again.
+  bool needs(Offset begin, Offset end) const;
+  /// A limit or a growth keeps it from records below `end` although it has nothing to deliver.
+  bool is_stalled(Offset end) const;
   /// The log no longer has this record, which has a slot.
   void discard(Offset offset) { finish(slots_.find(offset)); }
   /// The log now begins at `start`. Returns the number of unfinished offsets below it.
   uint64_t drop_below(Offset start);
   size_t size() const { return slots_.size(); }
 
+  // ---- the order of keys when partitions are added: delivery_window_reads.cc
+  /// Jobs from `end` on wait until end_growth(), if the topic has grown.
+  void follow_growth(uint32_t partitions, Offset end);
+  /// The most partitions for which no earlier job is left here, apart from scheduled ones.
+  uint32_t ordered_partitions() const;
+  /// Requires a growth, which every partition has finished.
+  void end_growth();
+
   // ---- workers
+  /// Without the suspects.
   const std::set<Offset>& available() const { return available_; }
-  uint64_t available_bytes() const { return available_bytes_; }
-  bool may_lock() const { return !available_.empty() && locks_.size() < rule_.max_locks; }
-  /// Its worker has vanished, and the next delivery is the last. It may be what kills workers.
+  /// They may be what kills workers, so each goes alone to a member that holds nothing.
+  const std::set<Offset>& suspects() const { return suspects_; }
+  bool may_lock() const { return !available_.empty() && has_free_lock(); }
+  bool may_lock_suspect() const { return !suspects_.empty() && has_free_lock(); }
+  /// For a queue that counts deliveries: its worker has vanished, and the next delivery is the
+  /// last.
   bool must_go_alone(Offset offset) const;
-  /// Requires an available record. Returns its delivery count. A lock that `outlives_leader` is
-  /// stored.
+  /// Requires an available record or a suspect. Returns its delivery count. A lock that
+  /// `outlives_leader` is stored within kStoreLockAfterMs.
   uint16_t lock(Offset offset, Member member, bool outlives_leader = false);
+  void store_locks_now();
+  bool holds(Member member, Offset offset) const;
+  bool holds_any(Member member) const;
   /// Takes back a lock that the member was never told of.
   void unlock(const wire::AcquiredRange& range, Member member);
+  /// Gives the member those of its expired locks again that nobody has taken. True if it had any.
+  bool reclaim(const std::vector<wire::Acknowledgement>& all, Member member);
   /// Changes nothing after an error: kInvalidArgument, kConflict if the member lacks a lock, or
   /// kBusy until its stored locks have been read.
   /// With `unheld`, the records without a lock are listed there instead.
   Result<void> acknowledge(const std::vector<wire::Acknowledgement>& all, Member member,
                            std::vector<wire::Acknowledgement>* unheld = nullptr);
-  /// The deliveries count, but the records are not delayed.
+  static Error lacks_lock(Offset offset);
+  /// The member has left without acknowledging its records.
   void release_all(Member member);
+  /// Ends the locks that an earlier leader gave to a member that cannot acknowledge them here.
+  /// False if it had none.
+  bool release_inherited(Member member);
 
-  // ---- dead letters
+  // ---- dead jobs
   const std::set<Offset>& dying() const { return dying_; }
+  /// Otherwise only its dead letter can bring the next dead job back.
+  bool can_keep_dead() const;
   /// Does nothing unless the record is dying.
-  void mark_dead(Offset offset);
+  void mark_dead(Offset offset, bool is_kept = true);
+  struct Endings {
+    uint64_t accepted = 0;
+    uint64_t failed = 0;  ///< they have died although no worker rejected them
+  };
+  /// Since the last call.
+  Endings take_endings() { return std::exchange(endings_, {}); }
+
+  // ---- operators: delivery_window_admin.cc. Those that change jobs return their number.
+  QueueCounts counts(Offset log_end) const;
+  /// The first `limit` entries from `from` on.
+  std::vector<wire::ListedJobs> list(Offset from, Offset log_end,
+                                     std::optional<wire::ListedJobs::State> state,
+                                     size_t limit) const;
+  /// Requires that the log has these offsets.
+  uint64_t revive(wire::JobRange range);
+  /// It also clears the count of forgotten jobs.
+  uint64_t forget_dead(const std::vector<wire::JobRange>& ranges);
+  /// Ends the jobs below `end` that are neither locked nor dying.
+  void purge(Offset end);
 
   // ---- storing
   const DeliveryState& state() const { return state_; }
-  bool has_changes() const { return !changes_.empty(); }
-  /// Since forget_changes(), without what lies below the state's start.
-  std::vector<DeliveryRange> changes() const;
-  void forget_changes() { changes_.clear(); }
-  QueueCounts counts(Offset log_end) const;
+  bool has_changes() const { return !changes_.empty() || has_new_counts_ || state_.has_changes(); }
+  /// Since forget_changes().
+  QueueUpdate changes(const std::string& queue, Index id) const;
+  void forget_changes();
 
  private:
-  enum class Place : uint8_t { kBehindKey, kScheduled, kRetrying, kAvailable, kLocked, kDying };
+  enum class Place : uint8_t {
+    kBehindKey,
+    kScheduled,
+    kRetrying,
+    kAvailable,
+    kSuspect,
+    kLocked,
+    kDying
+  };
   struct Slot {
     QueuedRecord record;
     Time retry_at = {};
+    Member late_holder = 0;  ///< its lock has expired, and nobody has got the job since
     uint16_t deliveries = 0;
+    uint16_t excused = 0;
+    uint8_t abandons = 0;
     Place place = Place::kBehindKey;
-    bool was_abandoned = false;
+    bool has_turn = true;  ///< one slot of each key has it
+    bool was_excused = false;
+
+    uint16_t failures() const { return deliveries - excused; }
   };
   struct Lock {
     Member member = 0;
     Time expires;
     Time stored_at;             ///< never, once it is stored
     bool is_inherited = false;  ///< and not renewed, so the member may never have got the record
+    bool is_isolated = false;
   };
   using Locks = std::map<Offset, Lock>;
   using Slots = std::map<Offset, Slot>;
 
+  bool has_free_lock() const { return locks_.size() < rule_.max_locks && !rule_.is_paused; }
   void change(const DeliveryRange& range);
-  void move_cursor(Offset offset);
+  void store(const Slot& slot, DeliveryRange::Status status, int64_t retry_at_ms = 0,
+             Member member = 0);
   /// Takes the slot out of the index of its place.
   void leave_place(Slot& slot);
   /// Makes it available, unless its key or a delay holds it back.
@@ -121,27 +195,52 @@ class DeliveryWindow {
   Locks::iterator accept_run(Locks::iterator held, Offset end);
   /// Requires that it has left its place.
   void remove(Slots::iterator slot);
-  void retry(Slots::iterator slot, bool is_delayed);
+  void retry(Slots::iterator slot, int64_t max_delay_ms);
+  void abandon(Slots::iterator slot, Lock held, bool has_expired);
   void give_up(Slots::iterator slot, DeliveryRange::Status why);
   void start_lock(Slot& slot, const Lock& lock);
-  void check_locks();
+  void check_locks(Time store_until);
   Result<std::vector<wire::Acknowledgement>> find_unheld(
       const std::vector<wire::Acknowledgement>& all, Member member) const;
+
+  // delivery_window_reads.cc
+  bool wants_jobs(size_t demand) const;
+  Offset readable_end(Offset end) const;
+  bool has_room_for_key(uint64_t key) const;
+  size_t slots_of_key(uint64_t key, size_t limit) const;
+  void put_key(const ParkedKey& parked);
+  /// Gives the record a slot, with what the state knows of it.
+  void load(const QueuedRecord& record, Time retry_at = {});
+  void unpark(const QueuedRecord& record);
+  void skip_to(Offset end);
+  /// The next record of the log.
+  void add(const QueuedRecord& record);
+  size_t feed_cursor(const RecordRun& run);
+  size_t feed_unloaded(const RecordRun& run);
+  size_t feed_keys(const RecordRun& run);
+  void unload_retries();
 
   DeliveryState state_;
   QueueRule rule_;
   QueueTime time_;
+  Limits limits_;
   Offset cursor_;
   Offset log_start_;
   Slots slots_;
-  std::set<std::pair<uint64_t, Offset>> by_key_;  ///< all slots with a key, if keys are ordered
+  UnloadedJobs unloaded_;
+  std::set<std::pair<uint64_t, Offset>> by_key_;     ///< all slots with a key, if keys are ordered
+  std::set<std::pair<Offset, uint64_t>> idle_keys_;  ///< parked, and without a slot
   std::set<std::pair<int64_t, Offset>> scheduled_;
   std::set<std::pair<Time, Offset>> retrying_;
-  std::set<Offset> available_, dying_;
+  std::set<Offset> available_, suspects_, dying_;
   uint64_t available_bytes_ = 0;
   Locks locks_;
-  Time first_expiry_{INT64_MAX};  ///< no lock expires earlier, or is due to be stored
+  std::set<Member> inheritors_;    ///< members that may have inherited locks
+  bool has_late_holders_ = false;  ///< a lock has expired in this term
+  Time first_expiry_{INT64_MAX};   ///< no lock expires earlier, or is due to be stored
+  Endings endings_;
   std::vector<DeliveryRange> changes_;
+  bool has_new_counts_ = false;  ///< the state's `forgotten`, `partitions` or `growths`
 };
 
 }  // namespace strandlog::broker

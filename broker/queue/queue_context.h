@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 
+#include "base/conditions/kinds.h"
 #include "broker/common/job_pool.h"
 #include "broker/log/partition_log.h"
 #include "broker/view/shard_context.h"
@@ -40,10 +41,12 @@ struct QueueContext : ShardContext {
   std::set<Uid> decoding = {};         ///< those that wait for the pool
   std::map<uint64_t, Uid> loads = {};  ///< by the tickets of their reads
   std::set<Uid> starved = {};          ///< they wait for one of the kMaxReads
+  std::map<TopicId, std::vector<std::string>> queues_of_topics = {};  ///< from the catalog
   uint64_t last_ticket = kQueueTickets;
   // Limited for the whole broker:
   uint64_t window_records = 0;
   uint64_t windows = 0;  ///< that have more than a few records
+  uint64_t state_size = 0;
   uint64_t cached_bytes = 0;
   uint64_t reads = 0;
   uint64_t dead_letter_writes = 0;
@@ -57,6 +60,12 @@ struct QueueContext : ShardContext {
       changed.insert(uid);
     });
     return pending;
+  }
+  /// `what` is followed by "of queue … in …".
+  void raise(const ConditionKind& kind, const std::string& what, const std::string& queue,
+             const store::ReplicaSpec& spec) {
+    reporter.conditions().raise(kind, what + " of queue \"" + queue + "\" in " + spec.topic_name +
+                                          "/" + std::to_string(spec.partition));
   }
 };
 

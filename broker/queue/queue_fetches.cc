@@ -12,12 +12,17 @@ constexpr uint32_t kMaxAcquiredBytes = 8u << 20;
 constexpr uint64_t kFetchBytesPerWaitingItem = 1024;
 // After its wait, a request without records waits this long for a read that has begun.
 constexpr int64_t kWaitForReadMs = 500;
+// A request that could take some records waits this long for a read that would give it more.
+constexpr int64_t kFillMs = 100;
 
-// FNV-1a. It is stored, so every build must compute the same.
-uint64_t hash_of_member(const std::string& id) {
-  uint64_t hash = 0xcbf29ce484222325;
-  for (const uint8_t byte : view_of(id)) hash = (hash ^ byte) * 0x100000001b3;
-  return hash;
+uint64_t ended_jobs_in(const std::vector<wire::QueueFetchRequest::Item>& items) {
+  using Kind = wire::Acknowledgement::Kind;
+  uint64_t jobs = 0;
+  for (const auto& item : items) {
+    for (const wire::Acknowledgement& one : item.acknowledgements)
+      jobs += one.kind == Kind::kGap || one.kind == Kind::kRenew ? 0 : one.count;
+  }
+  return jobs;
 }
 }  // namespace
 
@@ -57,7 +62,8 @@ void QueueFetches::handle(const ReplyTo& to, wire::QueueFetchRequest request, ui
   Pending& pending = pending_[id];
   pending.to = to;
   pending.may_take = std::move(may_take);
-  pending.member = hash_of_member(request.member);
+  pending.member = wire::queue_hash(request.member);
+  pending.key = {pending.member, request.queue};
   pending.budget = {std::min(request.max_records, kMaxAcquiredRecords),
                     std::min(request.max_bytes, kMaxAcquiredBytes)};
   pending.budget.follows_leaders = request.follows_leaders;
@@ -73,8 +79,15 @@ void QueueFetches::handle(const ReplyTo& to, wire::QueueFetchRequest request, ui
     parked_[item.uid][id] = pending.items.size() - 1;
   }
   waiting_items_ += asked.size();
-  // A random beginning gives every partition its turn.
-  const size_t first = asked.size() > 1 ? context_.random.next() % asked.size() : 0;
+  if (const uint64_t ended = ended_jobs_in(asked); ended > 0) {
+    members_.on_acknowledged(pending.key, ended, pending.is_late, context_.turn.now,
+                             pending.lock_ms);
+  }
+  pending.budget.records = members_.batch_limit(pending.key, pending.budget.records);
+  // A random beginning gives every partition its turn. A suspect needs a response of its own.
+  size_t first = asked.size() > 1 ? context_.random.next() % asked.size() : 0;
+  for (size_t i = 0; i < asked.size() && !pending.items[first].has_suspect; ++i)
+    first = (first + 1) % asked.size();
   bool has_news = false;
   for (size_t i = 0; i < asked.size(); ++i)
     has_news |= look(pending, pending.items[(first + i) % asked.size()]);
@@ -95,18 +108,28 @@ void QueueFetches::acknowledge(Pending& pending, const wire::QueueFetchRequest::
   item.term = led.queues->term();
   QueueReader* reader = led.queues->find(pending.request.queue);
   if (reader) pending.lock_ms = reader->window().rule().lock_ms;
+  item.has_suspect = reader && item.fetches && reader->has_prompt_suspect();
   if (!asked.acknowledgements.empty()) {
     Result<void> applied =
         Error{Code::kConflict, "this member holds no records here: the leader may have changed"};
     if (!led.queues->is_loaded()) applied = Error{Code::kBusy, "the new leader is loading: retry"};
-    auto* unheld = pending.request.skips_unheld ? &item.result.unheld : nullptr;
-    if (reader)
-      applied = reader->window().acknowledge(asked.acknowledgements, pending.member, unheld);
-    if (applied.ok()) {
-      item.barrier = led.queues->log().barrier();
-    } else {
-      item.result.refusal = queue_error(applied.error());
+    // What a late batch has finished counts, even if other workers have got a part of it.
+    const bool is_lenient = reader && reader->window().rule().accepts_late;
+    std::vector<wire::Acknowledgement> unheld;
+    if (reader) {
+      DeliveryWindow& window = reader->window();
+      pending.is_late |= is_lenient && window.reclaim(asked.acknowledgements, pending.member);
+      applied = window.acknowledge(asked.acknowledgements, pending.member,
+                                   pending.request.skips_unheld || is_lenient ? &unheld : nullptr);
+      pending.is_late |= is_lenient && !unheld.empty();
     }
+    if (applied.ok()) item.barrier = led.queues->log().barrier();
+    if (pending.request.skips_unheld) {
+      item.result.unheld = std::move(unheld);
+    } else if (!unheld.empty()) {
+      applied = DeliveryWindow::lacks_lock(unheld.front().first);
+    }
+    if (!applied.ok()) item.result.refusal = queue_error(applied.error());
   }
   if (reader && pending.request.leaves) reader->window().release_all(pending.member);
 }
@@ -144,18 +167,72 @@ bool QueueFetches::take(Pending& pending, Item& item, const QueuePartitions::Led
   item.is_reading = !opened.ok() && opened.error().code == Code::kBusy;
   if (!opened.ok()) return false;
   QueueReader& reader = **opened;
-  pending.lock_ms = reader.window().rule().lock_ms;
-  if (reader.window().may_lock() && !pending.may_take()) return true;
+  DeliveryWindow& window = reader.window();
+  const QueueRule& rule = window.rule();
+  pending.lock_ms = rule.lock_ms;
+  // A Kafka client fetches when it has finished its batch. With key order, that is not sure enough.
+  if (rule.hands_over_locks && !rule.orders_keys && !pending.request.follows_leaders &&
+      window.release_inherited(pending.member))
+    context_.changed.insert(item.uid);
+  if (pending.awaits_idle || holds_suspect(pending)) return false;
+  const bool can_fill = pending.budget.records > 0 && reader.prepare(pending.budget);
+  const bool has_suspect = reader.has_prompt_suspect();
+  if ((has_suspect || window.may_lock()) && !pending.may_take()) return true;
+  if (has_suspect && (is_idle(pending) || reader.reserves(pending.member)))
+    return offer_suspect(pending, item, reader);
+  if (can_fill && window.may_lock() && !pending.fill_ends)
+    pending.fill_ends = context_.turn.now.plus_ms(kFillMs);
+  const bool waits_to_fill =
+      can_fill && pending.budget.is_untouched && context_.turn.now < pending.fill_ends;
   const bool has_memory = held_bytes_ < context_.config.max_fetch_bytes / 4;
-  if (pending.budget.records > 0 && has_memory) {
+  if (pending.budget.records > 0 && has_memory && !waits_to_fill) {
     item.taken = reader.take(pending.member, pending.budget);
     held_bytes_ += total_bytes(item.taken.batches);
   }
-  item.result.has_more = reader.window().may_lock();
+  item.result.has_more = window.may_lock();
   item.is_reading = reader.is_reading() || !has_memory;
   if (item.taken.ranges.empty()) return item.result.has_more && pending.request.max_records == 0;
   item.barrier = led.queues->log().barrier();
   return true;
+}
+
+bool QueueFetches::offer_suspect(Pending& pending, Item& item, QueueReader& reader) {
+  if (!is_idle(pending)) {
+    pending.awaits_idle = true;
+    return pending.request.holds_jobs;  // other clients cannot use that news
+  }
+  item.result.has_more = true;
+  if (pending.request.max_records == 0) return true;
+  item.taken = reader.take_suspect(pending.member, pending.budget);
+  item.is_reading = item.taken.ranges.empty();
+  if (item.is_reading) return false;
+  held_bytes_ += total_bytes(item.taken.batches);
+  pending.is_isolated = true;
+  members_.set_suspect(pending.key, QueueMembers::Job{item.uid, item.taken.ranges.front().first},
+                       context_.turn.now.plus_ms(pending.lock_ms));
+  item.barrier = partitions_.find(item.uid).queues->log().barrier();
+  return true;
+}
+
+QueueReader* QueueFetches::reader_of(const Pending& pending, Uid uid) {
+  const auto led = partitions_.find(uid);
+  return led.queues ? led.queues->find(pending.request.queue) : nullptr;
+}
+
+bool QueueFetches::holds_suspect(const Pending& pending) {
+  const auto job = members_.suspect_of(pending.key);
+  if (!job) return false;
+  const QueueReader* reader = reader_of(pending, job->partition);
+  const bool holds = reader && reader->window().holds(pending.member, job->offset);
+  members_.set_suspect(pending.key, holds ? job : std::nullopt, context_.turn.now);
+  return holds;
+}
+
+bool QueueFetches::is_idle(const Pending& pending) {
+  return !pending.request.holds_jobs && std::ranges::none_of(pending.items, [&](const Item& item) {
+    const QueueReader* reader = reader_of(pending, item.uid);
+    return reader && reader->window().holds_any(pending.member);
+  });
 }
 
 void QueueFetches::fail(const Pending& pending, Item& item, const Error& error) {
@@ -199,7 +276,8 @@ void QueueFetches::settle(uint64_t id) {
 void QueueFetches::respond(uint64_t id) {
   Pending pending = std::move(pending_.extract(id).mapped());
   waiting_items_ -= pending.items.size();
-  wire::QueueFetchAnswer answer{{}, pending.lock_ms};
+  wire::QueueFetchAnswer answer{
+      {}, pending.lock_ms, pending.is_isolated, pending.awaits_idle && pending.request.holds_jobs};
   std::vector<Bytes> frames;
   uint64_t& delivered = context_.metrics.counters[counter_name("queue_deliveries_total")];
   for (Item& item : pending.items) {
@@ -216,6 +294,7 @@ void QueueFetches::respond(uint64_t id) {
     frames.insert(frames.end(), item.taken.batches.begin(), item.taken.batches.end());
     answer.items.push_back(std::move(item.result));
   }
+  if (!frames.empty()) members_.on_delivered(pending.key, context_.turn.now);
   held_bytes_ -= total_bytes(frames);
   pending.to.answer(std::move(answer), std::move(frames));
 }

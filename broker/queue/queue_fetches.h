@@ -1,6 +1,7 @@
 // QueueFetches: the requests that acknowledge and acquire records.
 #pragma once
 
+#include "broker/queue/queue_members.h"
 #include "broker/queue/queue_partition.h"
 
 namespace strandlog::broker {
@@ -17,6 +18,7 @@ class QueueFetches {
   /// The partition has advanced, or this broker no longer leads it.
   void on_changed(Uid uid);
   void expire();
+  void forget_silent_members() { members_.expire(context_.turn.now); }
   Time next_deadline() const {
     return deadlines_.empty() ? Time{INT64_MAX} : deadlines_.begin()->first;
   }
@@ -30,17 +32,23 @@ class QueueFetches {
     Term term = {};
     QueueLog::Barrier barrier = 0;  ///< 0: it waits for none
     QueueReader::Taken taken = {};
+    bool has_suspect = false;  ///< when the request arrived
   };
   struct Pending {
     ReplyTo to;
     std::function<bool()> may_take;
     wire::QueueFetchRequest request;  ///< without its items
     DeliveryWindow::Member member = 0;
+    QueueMembers::Key key;
     QueueReader::Budget budget;
     std::vector<Item> items;
     Time wait_ends, expires, deadline;
-    bool is_waiting = true;  ///< for records
+    bool is_waiting = true;         ///< for records
+    std::optional<Time> fill_ends;  ///< until then, it waits for reads that would give it more
     uint32_t lock_ms = 0;
+    bool is_late = false;  ///< a lock had expired before its acknowledgement
+    bool is_isolated = false;
+    bool awaits_idle = false;
   };
 
   Result<void> check(const wire::QueueFetchRequest& request) const;
@@ -50,6 +58,10 @@ class QueueFetches {
   /// True if the request has something to tell, and so waits for no further records.
   bool look(Pending& pending, Item& item);
   bool take(Pending& pending, Item& item, const QueuePartitions::Led& led);
+  bool offer_suspect(Pending& pending, Item& item, QueueReader& reader);
+  QueueReader* reader_of(const Pending& pending, Uid uid);
+  bool holds_suspect(const Pending& pending);
+  bool is_idle(const Pending& pending);
   void fail(const Pending& pending, Item& item, const Error& error);
   /// Responds, or sets the next deadline.
   void settle(uint64_t id);
@@ -57,6 +69,7 @@ class QueueFetches {
 
   QueueContext& context_;
   QueuePartitions& partitions_;
+  QueueMembers members_;
   uint64_t last_id_ = 0;
   size_t waiting_items_ = 0;
   uint64_t held_bytes_ = 0;

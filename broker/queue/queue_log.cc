@@ -63,8 +63,13 @@ void QueueLog::apply(const Replica& replica, const store::ReadResult& result) {
     return;
   }
   for (const QueueUpdate& update : *updates) {
+    // A lost entry may have parked jobs, which the later changes would pass over.
+    const auto known = loaded_.find(update.queue);
+    if (update.extension && !update.is_whole && has_lost_state_ &&
+        (known == loaded_.end() || known->second.lacks_entry))
+      continue;
     Loaded& queue = loaded_[update.queue];
-    if (queue.id != update.id) queue = {update.id, DeliveryState()};
+    if (queue.id != update.id || update.is_whole) queue = {update.id, DeliveryState()};
     queue.state.apply(update);
   }
 }
@@ -72,6 +77,7 @@ void QueueLog::apply(const Replica& replica, const store::ReadResult& result) {
 // Without an entry, records are delivered again, and none is skipped.
 void QueueLog::skip_lost(const Replica& replica) {
   loaded_to_ = reading_;
+  for (auto& [name, queue] : loaded_) queue.lacks_entry = true;
   if (std::exchange(has_lost_state_, true)) return;
   if (reading_ == replica.stored->queue_entries.newest_snapshot().index) loaded_to_ = Index{};
   context_.reporter.tell_of(replica.spec.uid, events::kQueueStateLost, {kv("entry", reading_)});

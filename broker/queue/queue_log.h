@@ -20,6 +20,7 @@ class QueueLog {
   struct Loaded {
     Index id;
     DeliveryState state;
+    bool lacks_entry = false;
   };
 
   explicit QueueLog(QueueContext& context) : context_(context) {}

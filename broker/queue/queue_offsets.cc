@@ -1,17 +1,51 @@
 #include "broker/queue/queue_offsets.h"
 
-namespace strandlog::broker {
+#include "broker/catalog/feature_level.h"
 
-void QueueOffsets::handle(const ReplyTo& to, wire::QueueOffsetsRequest request,
-                          uint32_t deadline_ms) {
+namespace strandlog::broker {
+namespace {
+
+/// Also after the trims that are not committed yet.
+Offset coming_log_start(const Replicas& replicas, const Replica& replica) {
+  Offset start = replicas.log_start(replica);
+  for (const store::WantedTrim& trim : replica.stored->trims)
+    start = std::max(start, trim.prefix ? trim.prefix->start : trim.start.first_readable());
+  return start;
+}
+
+}  // namespace
+
+Result<void> QueueOffsets::check(const ReplyTo& to,
+                                 const wire::QueueOffsetsRequest& request) const {
+  using Action = wire::QueueOffsetsRequest::Action;
   if (request.items.size() > wire::kMaxQueueItems)
-    return to.fail(Code::kTooLarge, "a request can name at most 4096 partitions of a queue");
+    return Error{Code::kTooLarge, "a request can name at most 4096 partitions of a queue"};
   if (request.resets && !to.principal.is_via_broker)
-    return to.fail(Code::kDenied, "only a queue's coordinator can reset its offsets");
+    return Error{Code::kDenied, "only a queue's coordinator can reset its offsets"};
+  if (request.resets && request.action != Action::kNone)
+    return Error{Code::kInvalidArgument, "a reset cannot have another action"};
+  if (request.action > Action::kList)
+    TRY(require_feature_level(context_.catalog, kLevelSafeQueues, "changing a queue's jobs"));
+  size_t ranges = 0;
+  std::set<wire::TopicPartition> named;
+  for (const auto& item : request.items) {
+    ranges += item.ranges.size();
+    if (request.action != Action::kNone && !named.insert(item.where).second)
+      return Error{Code::kInvalidArgument, "a partition is named twice"};
+  }
+  if (ranges > wire::kMaxJobRanges)
+    return Error{Code::kTooLarge, "a request can name at most 200000 ranges of jobs"};
   size_t items = 0;
   for (const Pending& other : pending_) items += other.steps.size();
   if (pending_.size() >= 1000 || items >= 20'000)
-    return to.fail(Code::kBusy, "too many requests are already describing queues: retry");
+    return Error{Code::kBusy, "too many requests are already describing queues: retry"};
+  return {};
+}
+
+void QueueOffsets::handle(const ReplyTo& to, wire::QueueOffsetsRequest request,
+                          uint32_t deadline_ms) {
+  if (const auto valid = check(to, request); !valid.ok())
+    return to.fail(valid.error().code, valid.error().text);
   Pending pending{to, context_.turn.now.plus_ms(deadline_ms), std::move(request)};
   for (const auto& item : pending.request.items) pending.answer.items.push_back({item.where});
   pending.steps.resize(pending.request.items.size());
@@ -20,6 +54,46 @@ void QueueOffsets::handle(const ReplyTo& to, wire::QueueOffsetsRequest request,
 
 void QueueOffsets::advance(bool retries) {
   pending_.remove_if([&](Pending& pending) { return advance(pending, retries); });
+}
+
+void QueueOffsets::act(Pending& pending, size_t item, const Replica& replica,
+                       QueueReader& reader) const {
+  using Action = wire::QueueOffsetsRequest::Action;
+  const wire::QueueOffsetsRequest& request = pending.request;
+  std::vector<wire::JobRange> ranges = std::move(pending.request.items[item].ranges);
+  auto& result = pending.answer.items[item];
+  DeliveryWindow& window = reader.window();
+  const Offset start = coming_log_start(context_.replicas, replica);
+  result.action = request.action;
+  switch (request.action) {
+    case Action::kNone:
+      break;
+    case Action::kList:
+      result.jobs = window.list(
+          request.items[item].start, replica.high_watermark, request.state,
+          std::min<size_t>(request.max_jobs, wire::kMaxListedJobs / request.items.size()));
+      break;
+    case Action::kRevive:
+      result.forgotten = window.state().forgotten;
+      for (const auto& [begin, end] : ranges) {
+        result.changed += window.revive({std::max(begin, start), end});
+        for (const auto& gone :
+             window.state().dead_jobs.within({begin, std::min(end, start)}, pending.expired_left)) {
+          result.expired.push_back(gone);
+          --pending.expired_left;
+        }
+      }
+      break;
+    case Action::kForgetExpired:
+      for (wire::JobRange& range : ranges) range.end = std::min(range.end, start);
+      [[fallthrough]];
+    case Action::kPurgeDead:
+      result.changed = window.forget_dead(ranges);
+      break;
+    case Action::kPurge:
+      result.changed = reader.purge();
+      break;
+  }
 }
 
 void QueueOffsets::begin(Pending& pending, size_t item) {
@@ -41,10 +115,24 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
     return;
   }
   context_.changed.insert(led.replica->spec.uid);
-  const auto counts = (*reader)->counts();
-  if (!counts && !request.resets) return;
-  result.start = (*reader)->window().state().start();
-  result.counts = counts.value_or(QueueCounts{});
+  if (!request.resets && !(*reader)->counts()) return;
+  if (request.action == wire::QueueOffsetsRequest::Action::kRevive) {
+    // A redrive that knew only a part of the expired jobs would pass the letters of the others.
+    const wire::JobRange gone{{}, coming_log_start(context_.replicas, *led.replica)};
+    if ((*reader)->window().state().dead_jobs.within(gone).size() > pending.expired_left) {
+      result.error =
+          queue_error({Code::kBusy, "the response has no room for this partition: retry"});
+      return;
+    }
+  }
+  act(pending, item, *led.replica, **reader);
+  if (request.action > wire::QueueOffsetsRequest::Action::kList)
+    led.queues->advance(*led.replica);  // revived jobs need their hold at once
+  const DeliveryWindow& window = (*reader)->window();
+  result.start = window.state().first_unfinished();
+  result.counts = (*reader)->counts().value_or(QueueCounts{});
+  result.subscription = (*reader)->id().value;
+  result.ordered_partitions = window.ordered_partitions();
   pending.steps[item] = {led.replica->spec.uid, led.queues->term(), led.queues->log().barrier()};
 }
 

@@ -1,4 +1,4 @@
-// QueueOffsets: the requests that describe or reset a queue's progress.
+// QueueOffsets: the requests that describe a queue's progress, list its jobs, or change them.
 #pragma once
 
 #include <list>
@@ -30,7 +30,10 @@ class QueueOffsets {
     wire::QueueOffsetsRequest request;
     wire::QueueOffsetsAnswer answer = {};
     std::vector<Step> steps = {};
+    size_t expired_left = wire::kMaxJobRanges;  ///< ranges that the response can still take
   };
+  Result<void> check(const ReplyTo& to, const wire::QueueOffsetsRequest& request) const;
+  void act(Pending& pending, size_t item, const Replica& replica, QueueReader& reader) const;
   void begin(Pending& pending, size_t item);
   /// True if it has responded.
   bool advance(Pending& pending, bool retries);

@@ -2,18 +2,29 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
+#include "broker/catalog/backup_rows.h"
 #include "broker/catalog/queue_registry.h"
 
 namespace strandlog::broker {
 namespace {
-// They also keep a snapshot within one entry.
-constexpr size_t kMaxWindowRecords = 50'000, kMaxPartitionRecords = 500'000;
 constexpr int64_t kIdleAdvanceMs = 1000;
+constexpr int64_t kHandOverMs = 2000;
+// Until the state is loaded, any record may be an unfinished job.
+constexpr const char* kLoadingHold = "queues";
+
+std::string hold_of_queue(const std::string& queue) { return "queue " + queue; }
 
 Error queues_are_loading() {
   return {Code::kBusy, "the partition's leader is loading its queues: retry"};
 }
 }  // namespace
+
+QueuePartition::QueuePartition(QueueContext& context, const Replica& replica)
+    : context_(context), spec_(replica.spec), term_(replica.group->term()), log_(context) {
+  context_.replicas.trim_gate().hold(spec_.uid,
+                                     {kLoadingHold, TrimGate::Hold::Effect::kStopsAging});
+}
 
 // A catalog from before a restart may have outdated configs.
 bool QueuePartition::load(const Replica& replica) {
@@ -21,8 +32,11 @@ bool QueuePartition::load(const Replica& replica) {
   auto loaded = log_.load(replica);
   if (!loaded) return false;
   is_loaded_ = true;
-  for (auto& [name, queue] : *loaded)
-    readers_.try_emplace(name, context_, spec_, log_, name, std::move(queue));
+  for (auto& [name, queue] : *loaded) {
+    const auto added = readers_.try_emplace(name, context_, spec_, log_, name, std::move(queue));
+    added.first->second.is_new = log_.has_lost_state();  // later changes need a base
+  }
+  context_.replicas.trim_gate().release(spec_.uid, kLoadingHold);  // advance() places the others
   follow_catalog();
   if (!log_.has_lost_state()) return true;
   for (const std::string& name : queue_names(context_.catalog)) {
@@ -43,22 +57,55 @@ void QueuePartition::follow_catalog() {
     reader.is_active = is_current && catalog.topic(spec_.topic) != nullptr;
     if (!reader.is_active) reader.suspend();
     if (is_current) reader.set_rule(queue_rule_of(catalog, name));
-    next = is_current || followed_ < reader.id() ? std::next(next) : readers_.erase(next);
+    const bool stays = is_current || followed_ < reader.id();
+    if (!stays) release_hold(name);
+    next = stays ? std::next(next) : readers_.erase(next);
   }
 }
 
-size_t QueuePartition::window_limit() const {
-  return std::min(kMaxWindowRecords, kMaxPartitionRecords / readers_.size());
+// Counts, holds and reports of dropped jobs must not depend on a worker's first request.
+void QueuePartition::open_subscriptions(const Replica& replica) {
+  const auto queues = context_.queues_of_topics.find(spec_.topic);
+  if (queues == context_.queues_of_topics.end()) return;
+  for (const std::string& queue : queues->second) {
+    if (readers_.contains(queue)) continue;
+    const CatalogTopic* topic = context_.catalog.topic(spec_.topic);
+    if (topic == nullptr || is_being_restored(*topic)) return;  // the restore brings their state
+    (void)open(replica, queue, 0).ok();  // after an error, the next call tries again
+  }
+}
+
+void QueuePartition::update_hold(const std::string& queue, const QueueReader& reader) {
+  const bool may_hold = reader.window().rule().holds_retention || followed_ < reader.id();
+  if (!may_hold || is_mutant(Mutant::kQueueHoldsNoRecords)) return release_hold(queue);
+  const Offset from = reader.window().state().first_unfinished();
+  const auto [held, is_new] = holds_.try_emplace(queue, from);
+  if (std::exchange(held->second, from) == from && !is_new) return;
+  context_.replicas.trim_gate().hold(
+      spec_.uid,
+      {hold_of_queue(queue), TrimGate::Hold::Effect::kStopsAging, Time{INT64_MAX}, from});
+}
+
+void QueuePartition::release_hold(const std::string& queue) {
+  if (holds_.erase(queue) > 0)
+    context_.replicas.trim_gate().release(spec_.uid, hold_of_queue(queue));
+}
+
+void QueuePartition::release_holds() {
+  context_.replicas.trim_gate().release(spec_.uid, kLoadingHold);
+  while (!holds_.empty()) release_hold(std::string(holds_.begin()->first));
 }
 
 void QueuePartition::advance(const Replica& replica) {
   if (!is_loaded_ && !load(replica)) return;
   log_.on_commit(replica.commit);
   follow_catalog();
+  open_subscriptions(replica);
   next_deadline_ = context_.turn.now.plus_ms(kIdleAdvanceMs);
   for (auto& [name, reader] : readers_) {
+    if (reader.is_active) reader.advance(replica, readers_.size());
+    update_hold(name, reader);
     if (!reader.is_active) continue;
-    reader.advance(replica, window_limit());
     const bool is_busy = reader.is_reading() || !reader.window().dying().empty();
     next_deadline_ = std::min(next_deadline_, is_busy ? Time{} : reader.window().next_deadline());
   }
@@ -104,13 +151,26 @@ std::optional<Offset> QueuePartition::offset_at_age(const std::string& queue, in
 QueueReader& QueuePartition::create(const Replica& replica, const std::string& queue, Index id,
                                     Offset start) {
   QueueLog::Loaded loaded{id, DeliveryState(std::max(start, context_.replicas.log_start(replica)))};
+  DeliveryState& state = loaded.state;
+  const auto subscription = find_subscription(context_.catalog, queue, spec_.topic);
+  if (const auto old = readers_.find(queue); old != readers_.end()) {
+    // Their dead letters say that the queue keeps them.
+    for (const auto& range : old->second.window().state().dead_jobs.within({{}, state.start()}))
+      state.dead_jobs.add(range);
+  } else if (subscription && spec_.partition >= subscription->partitions &&
+             context_.catalog.feature_level() >= kLevelSafeQueues) {
+    // All its jobs are later than the growth that has added it.
+    const CatalogTopic* topic = context_.catalog.topic(spec_.topic);
+    state.partitions = topic ? static_cast<uint32_t>(topic->partitions.size()) : 0;
+    if (state.partitions > 1) state.growths.push_back({state.partitions, {}});
+  }
   readers_.erase(queue);
   QueueReader& reader =
       readers_.try_emplace(queue, context_, spec_, log_, queue, std::move(loaded)).first->second;
   reader.is_new = reader.is_active = true;
   context_.changed.insert(spec_.uid);
-  reader.set_rule(queue_rule_of(context_.catalog, queue));
-  reader.advance(replica, window_limit());
+  reader.advance(replica, readers_.size());
+  update_hold(queue, reader);
   return reader;
 }
 
@@ -124,8 +184,8 @@ std::vector<uint8_t> QueuePartition::encode(bool is_snapshot) const {
     const DeliveryWindow& window = reader.window();
     const bool is_whole = is_snapshot || reader.is_new;
     if (!is_whole && !window.has_changes()) continue;
-    updates.push_back({name, reader.id(), is_whole, window.state().start(), window.state().dead,
-                       is_whole ? window.state().ranges() : window.changes()});
+    updates.push_back(is_whole ? window.state().whole(name, reader.id())
+                               : window.changes(name, reader.id()));
   }
   return encode_queue_updates(updates);
 }
@@ -143,9 +203,12 @@ Result<void> QueuePartition::append(Replica& replica, bool is_snapshot, ByteView
 void QueuePartition::flush(Replica& replica) {
   bool has_changes = false;
   size_t ranges = 0;
-  for (const auto& [name, reader] : readers_) {
-    has_changes |= reader.is_new || reader.window().has_changes();
-    ranges += 1 + reader.window().state().range_count();
+  for (auto& [name, reader] : readers_) {
+    DeliveryWindow& window = reader.window();
+    // The append fails during a transfer, so no job is delivered without a stored lock.
+    if (context_.turn.now < handing_over_until_) window.store_locks_now();
+    has_changes |= reader.is_new || window.has_changes();
+    ranges += 1 + window.state().size() + window.state().dead_jobs.ranges().size();
   }
   if (has_changes) {
     const bool is_snapshot = QueueLog::is_snapshot_due(replica, ranges);
@@ -162,6 +225,11 @@ void QueuePartition::flush(Replica& replica) {
   log_.start_barrier(replica, has_changes);
 }
 
+void QueuePartition::hand_over(Replica& replica) {
+  handing_over_until_ = context_.turn.now.plus_ms(kHandOverMs);
+  flush(replica);
+}
+
 Result<void> QueuePartition::write_snapshot(Replica& replica) {
   if (!is_loaded_) return queues_are_loading();
   return readers_.empty() ? Result<void>() : append(replica, true, encode(true));
@@ -173,6 +241,7 @@ QueuePartitions::Led QueuePartitions::find(Uid uid) {
   Replica* replica = context_.replicas.find(uid);
   if (replica && replica->leads() && replica->group->term() == found->second.term())
     return {replica, &found->second};
+  found->second.release_holds();
   partitions_.erase(found);
   context_.changed.insert(uid);
   return {};

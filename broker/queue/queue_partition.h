@@ -8,9 +8,9 @@ namespace strandlog::broker {
 /// Each method requires that `replica` still leads in term().
 class QueuePartition {
  public:
-  QueuePartition(QueueContext& context, const Replica& replica)
-      : context_(context), spec_(replica.spec), term_(replica.group->term()), log_(context) {}
+  QueuePartition(QueueContext& context, const Replica& replica);
 
+  const store::ReplicaSpec& spec() const { return spec_; }
   Term term() const { return term_; }
   bool is_loaded() const { return is_loaded_; }
   QueueLog& log() { return log_; }
@@ -31,6 +31,10 @@ class QueuePartition {
   void advance(const Replica& replica);
   /// Appends the changes, and starts the barrier.
   void flush(Replica& replica);
+  /// Before a transfer of the leadership: stores the locks that are too young to be stored yet.
+  void hand_over(Replica& replica);
+  /// Call it before the partition is destroyed, unless the broker is stopping.
+  void release_holds();
   /// For TrimGate::propose().
   Result<void> write_snapshot(Replica& replica);
   /// When advance() has work even if nothing happens. It is looked at once per tick.
@@ -41,7 +45,9 @@ class QueuePartition {
   void follow_catalog();
   QueueReader& create(const Replica& replica, const std::string& queue, Index id, Offset start);
   std::optional<Offset> offset_at_age(const std::string& queue, int64_t age_ms);
-  size_t window_limit() const;
+  void open_subscriptions(const Replica& replica);
+  void update_hold(const std::string& queue, const QueueReader& reader);
+  void release_hold(const std::string& queue);
   std::vector<uint8_t> encode(bool is_snapshot) const;
   Result<void> append(Replica& replica, bool is_snapshot, ByteView body);
 
@@ -53,7 +59,9 @@ class QueuePartition {
   Index followed_;  ///< in the catalog
   std::map<std::string, QueueReader> readers_;
   std::map<std::string, PendingCall> time_lookups_;
+  std::map<std::string, Offset> holds_;  ///< by queue, as the trim gate has them
   std::optional<Error> blocked_;
+  Time handing_over_until_;
   Time next_deadline_;
 };
 

@@ -2,17 +2,23 @@
 
 #include <algorithm>
 
+#include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
-constexpr uint64_t kReadAheadBytes = 2u << 20;
 constexpr uint32_t kLongReadBytes = 1u << 20, kShortReadBytes = 128u << 10;
 constexpr size_t kRecordsAddedPerStep = 10'000;
 constexpr int64_t kDemandMs = 1000;
 // The windows together take about half as much memory as the fetches may. Each gets some records.
 constexpr uint64_t kFetchBytesPerWindowRecord = 512;
 constexpr size_t kMinWindowRecords = 200;
+constexpr size_t kMaxWindowRecords = 50'000;
+// For all queues of a partition. They keep a snapshot within one entry.
+constexpr size_t kMaxPartitionRecords = 500'000, kMaxPartitionRanges = 400'000;
+constexpr size_t kMaxPartitionDeadRanges = 100'000;
+constexpr size_t kMinRanges = 8192;
+constexpr int64_t kReserveMs = 5000;
 }  // namespace
 
 QueueReader::QueueReader(QueueContext& context, const store::ReplicaSpec& spec, QueueLog& log,
@@ -21,9 +27,14 @@ QueueReader::QueueReader(QueueContext& context, const store::ReplicaSpec& spec, 
       spec_(spec),
       name_(std::move(name)),
       id_(loaded.id),
-      window_(std::move(loaded.state), {}),
+      window_(std::move(loaded.state), queue_rule_of(context.catalog, name_), time()),
       cache_(context, spec, name_),
-      dead_letters_(context, spec, name_, window_, cache_, log) {}
+      dead_letters_(context, spec, name_, id_, window_, cache_, log) {}
+
+QueueTime QueueReader::time() const {
+  const Turn& turn = context_.turn;
+  return {turn.now, turn.wall_ms, turn.clock.is_confirmed()};
+}
 
 void QueueReader::set_rule(QueueRule rule) {
   if (rule.reads_committed != window_.rule().reads_committed) cache_.clear();
@@ -34,37 +45,80 @@ void QueueReader::suspend() {
   window_.rewind();
   records_.set(0);
   windows_.set(0);
+  state_size_.set(0);
   cache_.clear();
   dead_letters_.abandon();
 }
 
-void QueueReader::advance(const Replica& replica, size_t max_records) {
-  const Turn& turn = context_.turn;
-  max_records_ = max_records;
+void QueueReader::advance(const Replica& replica, size_t queues) {
+  queues_ = queues;
   high_watermark_ = replica.high_watermark;
   end_ = window_.rule().reads_committed ? replica.stable().end : replica.high_watermark;
-  if (turn.now >= demand_ends_) demand_ = 0;
-  window_.set_time({turn.now, turn.wall_ms, turn.clock.is_confirmed()});
+  local_start_ = replica.has_remote() ? replica.stored->start.offset : Offset{};
+  if (context_.turn.now >= demand_ends_) demand_ = 0;
+  if (context_.catalog.feature_level() >= kLevelSafeQueues) window_.extend();
+  window_.set_time(time());
+  report_losses(replica);
+  report_deaths();
+  growth_.advance(replica);
+  if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
+  fill_window();
+  const std::optional<Offset> dying = dead_letters_.advance();
+  auto wanted = next_read({}, dying);
+  needs_read_ = wanted || window_.next_read({}, end_);
+  if (wanted && wanted->from < prompt_start() && !cache_.may_read_remote())
+    wanted = next_read(prompt_start(), dying);
+  if (!wanted) return;
+  wanted->is_remote = wanted->from < local_start_;
+  cache_.read(*wanted, window_.rule().reads_committed);
+}
+
+void QueueReader::report_losses(const Replica& replica) {
   const Offset start = context_.replicas.log_start(replica);
   if (const uint64_t dropped = window_.drop_below(start); dropped > 0) {
     context_.metrics.counters[counter_name("queue_dropped_records_total")] += dropped;
     context_.reporter.tell_of(
         spec_.uid, events::kQueueRecordsDropped,
         {kv("queue", name_), kv("why", "deleted"), kv("below", start), kv("records", dropped)});
+    context_.raise(condition_kind("queue-jobs-dropped"), "has deleted unfinished jobs", name_,
+                   spec_);
   }
-  if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
-  fill_window();
-  const std::optional<Offset> dying = dead_letters_.advance();
-  const auto wanted = dying ? RecordCache::Wanted{*dying, kShortReadBytes, true} : next_read();
-  needs_read_ = wanted || wants_more();
-  if (wanted) cache_.read(*wanted, window_.rule().reads_committed);
+}
+
+// With a dead-letter topic, a few dead jobs are routine. It is a fault when a tenth of all die.
+void QueueReader::report_deaths() {
+  constexpr uint64_t kManyDeaths = 10;
+  constexpr int64_t kHalfLifeMs = 60'000;
+  if (context_.turn.now >= halve_endings_) {
+    halve_endings_ = context_.turn.now.plus_ms(kHalfLifeMs);
+    recent_ = {recent_.accepted / 2, recent_.failed / 2};
+  }
+  const auto [accepted, failed] = window_.take_endings();
+  recent_ = {recent_.accepted + accepted, recent_.failed + failed};
+  const bool are_many = recent_.failed >= kManyDeaths && 9 * recent_.failed >= recent_.accepted;
+  if (failed > 0 && (are_many || window_.rule().dead_letter_topic.empty()))
+    context_.raise(condition_kind("queue-jobs-dying"), "has given up on jobs", name_, spec_);
+}
+
+bool QueueReader::is_stalled() const {
+  if (window_.is_stalled(end_)) return true;
+  const auto read = window_.next_read({}, end_);
+  return read && read->from < prompt_start();
+}
+
+uint64_t QueueReader::purge() {
+  const auto unfinished = [this] {
+    return counts().value_or(window_.counts(high_watermark_)).unfinished();
+  };
+  const uint64_t before = unfinished();
+  window_.purge(end_);
+  return before - std::min(before, unfinished());
 }
 
 std::optional<QueueCounts> QueueReader::counts() const {
   const Replica* replica = context_.replicas.find(spec_.uid);
   if (replica == nullptr || !replica->leads()) return std::nullopt;
-  const Offset unread =
-      std::min(std::max(window_.cursor(), window_.state().end()), high_watermark_);
+  const Offset unread = std::min(window_.cursor(), high_watermark_);
   const bool knows_rest = rest_.from == unread && rest_.end <= high_watermark_;
   const auto records = context_.log.count(*replica, knows_rest ? rest_.end : unread,
                                           high_watermark_, counts_await_archive_until_);
@@ -77,75 +131,137 @@ std::optional<QueueCounts> QueueReader::counts() const {
   return counts;
 }
 
-bool QueueReader::is_full() const {
+void QueueReader::update_limits() {
   const uint64_t budget = context_.config.max_fetch_bytes / kFetchBytesPerWindowRecord;
-  const size_t size = window_.size();
-  if (size >= max_records_) return true;
-  if (size < kMinWindowRecords || context_.window_records < budget / 2) return false;
-  // The second half is for the windows below their even share.
-  return context_.window_records >= budget || size * context_.windows >= budget / 2;
-}
-
-// Even without workers, it finds the oldest record, and those that an earlier leader has delivered.
-bool QueueReader::wants_more() const {
-  if (window_.cursor() >= end_ || is_full()) return false;
-  return window_.cursor() < window_.state().end() ||
-         (window_.available().size() <= demand_ && window_.available_bytes() < kReadAheadBytes);
+  DeliveryWindow::Limits limits{std::min(kMaxWindowRecords, kMaxPartitionRecords / queues_),
+                                kMaxPartitionRanges / queues_, kMaxPartitionDeadRanges / queues_,
+                                demand_};
+  if (context_.window_records >= budget / 2) {
+    // The second half is for the windows below their even share.
+    const uint64_t share =
+        context_.window_records < budget ? budget / 2 / std::max<uint64_t>(context_.windows, 1) : 0;
+    limits.slots = std::min(limits.slots, std::max(kMinWindowRecords, share));
+  }
+  if (context_.state_size >= 2 * budget) limits.ranges = std::min(limits.ranges, kMinRanges);
+  window_.set_limits(limits);
 }
 
 void QueueReader::fill_window() {
-  size_t added = 0;
-  while (wants_more() && added < kRecordsAddedPerStep) {
-    const RecordChunk* chunk = cache_.find(window_.cursor());
+  update_limits();
+  size_t steps = 0;
+  while (steps < kRecordsAddedPerStep) {
+    auto read = window_.next_read({}, end_);
+    if (read && read->from < prompt_start() && cache_.find(read->from) == nullptr)
+      read = window_.next_read(prompt_start(), end_);
+    const RecordChunk* chunk = read ? cache_.find(read->from) : nullptr;
     if (chunk == nullptr) break;
-    auto records = chunk->records_from(window_.cursor());
-    for (; !records.empty() && wants_more() && ++added < kRecordsAddedPerStep;
-         records = records.subspan(1))
-      window_.add(records.front());
-    if (records.empty()) window_.skip_to(chunk->end());
+    RecordRun run{read->from, chunk->end(), chunk->records_from(read->from)};
+    if (run.records.size() > kRecordsAddedPerStep) {
+      run.end = run.records[kRecordsAddedPerStep].offset;
+      run.records = run.records.first(kRecordsAddedPerStep);
+    }
+    steps += 1 + window_.feed(*read, run);
     const Offset cursor = window_.cursor();
-    rest_ = {cursor, std::max(cursor, chunk->end()), chunk->records_from(cursor).size()};
+    if (read->purpose == DeliveryWindow::Read::For::kCursor)
+      rest_ = {cursor, std::max(cursor, chunk->end()), chunk->records_from(cursor).size()};
   }
   records_.set(window_.size());
   windows_.set(window_.size() >= kMinWindowRecords ? 1 : 0);
-  if (added >= kRecordsAddedPerStep) context_.changed.insert(spec_.uid);
+  state_size_.set(window_.state().size());
+  if (steps >= kRecordsAddedPerStep) context_.changed.insert(spec_.uid);
 }
 
 // Looking further ahead could evict what is needed first.
-std::optional<RecordCache::Wanted> QueueReader::next_read() {
+std::optional<RecordCache::Wanted> QueueReader::next_read(Offset begin,
+                                                          std::optional<Offset> dying) {
+  if (dying && *dying >= begin) return {{*dying, kShortReadBytes, true}};
+  if (demand_ > 0 && window_.may_lock_suspect()) {
+    const Offset suspect = *window_.suspects().begin();
+    if (suspect >= begin && cache_.find(suspect) == nullptr)
+      return {{suspect, kShortReadBytes, true}};
+  }
   const std::set<Offset>& available = window_.available();
-  if (demand_ > 0 && window_.may_lock()) {
-    const RecordChunk* first = cache_.find(*available.begin());
-    if (first == nullptr) return {{*available.begin(), kShortReadBytes, true}};
+  const auto oldest = available.lower_bound(begin);
+  if (demand_ > 0 && window_.may_lock() && oldest != available.end()) {
+    const RecordChunk* first = cache_.find(*oldest);
+    if (first == nullptr) return {{*oldest, kShortReadBytes, true}};
     const auto next = available.lower_bound(first->end());
     if (next != available.end() && cache_.find(*next) == nullptr)
       return {{*next, kShortReadBytes, false}};
   }
-  if (!wants_more() || cache_.find(window_.cursor()) != nullptr) return std::nullopt;
-  const bool is_long = demand_ > 0 && window_.cursor() >= window_.state().end();
-  return {{window_.cursor(), is_long ? kLongReadBytes : kShortReadBytes, available.empty()}};
+  const auto read = window_.next_read(begin, end_);
+  if (!read || cache_.find(read->from) != nullptr) return std::nullopt;
+  const bool is_long = read->purpose == DeliveryWindow::Read::For::kCursor &&
+                       (demand_ > 0 || !window_.state().spans.all().empty());
+  return {{read->from, is_long ? kLongReadBytes : kShortReadBytes, oldest == available.end()}};
+}
+
+bool QueueReader::prepare(const Budget& budget) {
+  demand_ = std::min(budget.records, window_.rule().max_locks);
+  demand_ends_ = context_.turn.now.plus_ms(kDemandMs);
+  fill_window();
+  const bool wants_read = window_.next_read(prompt_start(), end_).has_value();
+  needs_read_ |= wants_read;
+  return wants_read && window_.available().size() < demand_;
 }
 
 QueueReader::Taken QueueReader::take(DeliveryWindow::Member member, Budget& budget) {
-  demand_ = std::min(budget.records, window_.rule().max_locks);
-  demand_ends_ = context_.turn.now.plus_ms(kDemandMs);
-  if (!window_.may_lock()) {
-    needs_read_ |= wants_more();
-    return {};
-  }
-  fill_window();
   Taken taken;
   const std::set<Offset>& available = window_.available();
   // The oldest record is worth its read. Later ones that are not in memory wait for the next fetch.
   auto next = available.begin();
   while (next != available.end() && budget.records > 0 && window_.may_lock()) {
     const RecordChunk* chunk = cache_.find(*next);
-    if (chunk == nullptr && taken.ranges.empty()) break;
-    if (chunk != nullptr) take_from(*chunk, member, budget, taken);
-    next = available.lower_bound(chunk ? chunk->end() : cache_.next_after(*next));
+    Offset after = chunk ? chunk->end() : cache_.next_after(*next);
+    if (chunk != nullptr) {
+      take_from(*chunk, member, budget, taken);
+    } else if (*next < prompt_start()) {
+      after = std::min(after, prompt_start());
+    } else if (taken.ranges.empty()) {
+      break;
+    }
+    next = available.lower_bound(after);
   }
-  needs_read_ |= window_.may_lock() || wants_more();
+  needs_read_ |= window_.may_lock() || window_.next_read({}, end_);
   return taken;
+}
+
+QueueReader::Taken QueueReader::take_suspect(DeliveryWindow::Member member, Budget& budget) {
+  Taken taken;
+  const Offset offset = *window_.suspects().begin();
+  const RecordChunk* chunk = cache_.find(offset);
+  const RecordChunk::Record* record = chunk ? chunk->find(offset) : nullptr;
+  if (record != nullptr) {
+    taken.batches.push_back(chunk->pack({&record, 1}));
+    lock(offset, member, budget, taken);
+    budget.records = 0;
+    reserved_until_ = {};
+  } else if (chunk != nullptr) {  // compaction has removed it
+    window_.discard(offset);
+  }
+  needs_read_ |= record == nullptr;
+  return taken;
+}
+
+bool QueueReader::reserves(DeliveryWindow::Member member) {
+  if (reserved_ != member && context_.turn.now < reserved_until_) return false;
+  reserved_ = member;
+  reserved_until_ = context_.turn.now.plus_ms(kReserveMs);
+  return true;
+}
+
+// A Kafka client cannot acknowledge at the next leader, so its locks are stored only on request.
+void QueueReader::lock(Offset offset, DeliveryWindow::Member member, const Budget& budget,
+                       Taken& taken) {
+  const QueueRule& rule = window_.rule();
+  const uint16_t deliveries = window_.lock(
+      offset, member, budget.follows_leaders || rule.orders_keys || rule.hands_over_locks);
+  wire::AcquiredRange* last = taken.ranges.empty() ? nullptr : &taken.ranges.back();
+  if (last && last->first.plus(last->count) == offset && last->deliveries == deliveries) {
+    ++last->count;
+  } else {
+    taken.ranges.push_back({offset, 1, deliveries});
+  }
 }
 
 void QueueReader::take_from(const RecordChunk& chunk, DeliveryWindow::Member member, Budget& budget,
@@ -175,16 +291,7 @@ void QueueReader::take_from(const RecordChunk& chunk, DeliveryWindow::Member mem
     budget.records = is_alone ? 0 : budget.records - 1;
     budget.bytes -= record->bytes;
     of_batch.push_back(record);
-    // A Kafka client cannot end a lock at the next leader. Only the order is worth waiting for
-    // that.
-    const uint16_t deliveries =
-        window_.lock(offset, member, budget.follows_leaders || window_.rule().orders_keys);
-    wire::AcquiredRange* last = taken.ranges.empty() ? nullptr : &taken.ranges.back();
-    if (last && last->first.plus(last->count) == offset && last->deliveries == deliveries) {
-      ++last->count;
-    } else {
-      taken.ranges.push_back({offset, 1, deliveries});
-    }
+    lock(offset, member, budget, taken);
   }
   end_batch();
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/queue/dead_letters.h"
+#include "broker/queue/growth_watch.h"
 
 namespace strandlog::broker {
 
@@ -30,27 +31,45 @@ class QueueReader {
   void set_rule(QueueRule rule);
   /// Frees its part of the broker's memory and reads, for a topic that can be undeleted.
   void suspend();
-  /// Follows the log and the time. The window holds at most `max_records`.
-  void advance(const Replica& replica, size_t max_records);
+  /// Follows the log and the time. The partition's limits are shared by so many queues.
+  void advance(const Replica& replica, size_t queues);
+  /// Reads ahead for a request. True if that will soon give it more than it could take now.
+  bool prepare(const Budget& budget);
   /// Locks records that are in memory, and reads ahead for the next call.
   Taken take(DeliveryWindow::Member member, Budget& budget);
+  /// The same for one suspect. Requires has_prompt_suspect().
+  Taken take_suspect(DeliveryWindow::Member member, Budget& budget);
+  /// One busy member at a time must finish its jobs to take a suspect. True if it is this one.
+  bool reserves(DeliveryWindow::Member member);
+  /// Returns the number of jobs that it has ended.
+  uint64_t purge();
   /// A read may make more records available in a moment.
   bool is_reading() const { return needs_read_ || cache_.is_reading(); }
   /// Nothing while the log's gaps are being searched.
   std::optional<QueueCounts> counts() const;
-  /// The window is full, and keeps later records from workers that could take them.
-  bool is_stalled() const {
-    return window_.available().empty() && is_full() && window_.cursor() < end_;
+  /// A limit or the archive keeps records from workers that could take them.
+  bool is_stalled() const;
+  /// A suspect can be locked, and does not wait for the archive.
+  bool has_prompt_suspect() {
+    if (!window_.may_lock_suspect()) return false;
+    const Offset first = *window_.suspects().begin();
+    return first >= prompt_start() || cache_.find(first) != nullptr;
   }
 
   bool is_new = false;     ///< the log does not have its state yet
   bool is_active = false;  ///< this broker's catalog has its ID
 
  private:
-  bool is_full() const;
-  bool wants_more() const;
+  QueueTime time() const;
+  void update_limits();
+  void report_losses(const Replica& replica);
+  void report_deaths();
+  /// Records below it are not worth waiting for.
+  Offset prompt_start() const { return cache_.awaits_archive() ? local_start_ : Offset{}; }
   void fill_window();
-  std::optional<RecordCache::Wanted> next_read();
+  /// What the cache should read next, from `begin` on.
+  std::optional<RecordCache::Wanted> next_read(Offset begin, std::optional<Offset> dying);
+  void lock(Offset offset, DeliveryWindow::Member member, const Budget& budget, Taken& taken);
   void take_from(const RecordChunk& chunk, DeliveryWindow::Member member, Budget& budget,
                  Taken& taken);
 
@@ -61,20 +80,27 @@ class QueueReader {
   DeliveryWindow window_;
   RecordCache cache_;
   DeadLetters dead_letters_;
+  GrowthWatch growth_{context_, spec_, name_, window_};
   Offset end_;  ///< of what the queue may read
   Offset high_watermark_;
+  Offset local_start_;  ///< 0 unless the archive has the records below it
   /// The rest of the chunk that last fed the window. The log cannot count a part of a compacted
   /// entry.
   struct {
     Offset from, end;
     uint64_t records = 0;
   } rest_;
-  size_t max_records_ = 0;
+  size_t queues_ = 1;
   size_t demand_ = 0;  ///< records, of the last fetch; 0 a while after it
   Time demand_ends_;
+  DeliveryWindow::Member reserved_ = 0;
+  Time reserved_until_;
+  DeliveryWindow::Endings recent_;
+  Time halve_endings_;
   const Time counts_await_archive_until_ = context_.turn.now.plus_ms(2000);
   bool needs_read_ = false;
-  UsageShare records_{context_.window_records}, windows_{context_.windows};
+  UsageShare records_{context_.window_records}, windows_{context_.windows},
+      state_size_{context_.state_size};
 };
 
 }  // namespace strandlog::broker

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/backup_rows.h"
 #include "broker/common/counters.h"
 #include "broker/queue/queue_fetches.h"
 #include "broker/queue/queue_offsets.h"
@@ -19,6 +20,10 @@ class QueueService final : public Queues {
       : context_{context, log, pool} {
     context.replicas.trim_gate().set_queue_snapshot_writer([this](Replica& replica) {
       return partitions_.open(replica).queues->write_snapshot(replica);
+    });
+    context.replicas.set_before_transfer([this](Replica& replica) {
+      if (const auto led = partitions_.find(replica.spec.uid); led.queues)
+        led.queues->hand_over(replica);
     });
   }
 
@@ -41,6 +46,7 @@ class QueueService final : public Queues {
   void tick() override {
     const bool has_new_catalog =
         std::exchange(seen_catalog_, context_.catalog.applied()) != context_.catalog.applied();
+    if (has_new_catalog) follow_subscriptions();
     for (const auto& [uid, partition] : partitions_.all()) {
       if (has_new_catalog || partition.next_deadline() <= context_.turn.now)
         context_.changed.insert(uid);
@@ -49,6 +55,7 @@ class QueueService final : public Queues {
     if (context_.turn.now < next_metrics_) return;
     next_metrics_ = context_.turn.now.plus_ms(kQueueMetricsMs);
     update_metrics();
+    fetches_.forget_silent_members();
     const auto is_full = [this](const auto& one) { return context_.health.is_full(one.first); };
     if (std::ranges::none_of(context_.catalog.brokers(), is_full)) context_.bytes_on_full_disks = 0;
   }
@@ -58,7 +65,9 @@ class QueueService final : public Queues {
     if (const auto led = partitions_.find(event.uid); led.queues) {
       if (event.kind == ReplicaEvent::Kind::kReadReady) led.queues->log().on_read_index(event.read);
       context_.changed.insert(event.uid);
-    } else if (replica && replica->leads() && !replica->stored->queue_entries.list.empty()) {
+    } else if (replica && replica->leads() &&
+               (!replica->stored->queue_entries.list.empty() ||
+                context_.queues_of_topics.contains(replica->spec.topic))) {
       partitions_.open(*context_.replicas.find(event.uid));
     }
   }
@@ -89,6 +98,24 @@ class QueueService final : public Queues {
   }
 
  private:
+  void follow_subscriptions() {
+    auto& queues_of_topics = context_.queues_of_topics;
+    queues_of_topics.clear();
+    for (const auto& [queue, topics] : context_.catalog.configs().tables().subscriptions) {
+      for (const auto& [id, subscription] : topics) {
+        const CatalogTopic* topic = context_.catalog.topic(id);
+        if (topic != nullptr && !is_being_restored(*topic)) queues_of_topics[id].push_back(queue);
+      }
+    }
+    for (const auto& [id, queues] : queues_of_topics) {
+      for (const CatalogPartition& partition : context_.catalog.topic(id)->partitions) {
+        const wire::CatalogReplica* own = partition.on(context_.self.address.broker);
+        Replica* replica = own ? context_.replicas.find(own->uid) : nullptr;
+        if (replica && replica->leads()) partitions_.open(*replica);
+      }
+    }
+  }
+
   void wake_starved() {
     std::set<Uid>& starved = context_.starved;
     for (uint64_t reads = context_.reads; reads < QueueContext::kMaxReads && !starved.empty();
@@ -107,7 +134,10 @@ class QueueService final : public Queues {
       for (const auto& [name, reader] : partition.readers()) {
         if (!reader.is_active) continue;
         if (const auto counts = reader.counts()) metrics.queues[name].add(*counts);
-        stalled += reader.is_stalled() ? 1 : 0;
+        if (!reader.is_stalled()) continue;
+        ++stalled;
+        context_.raise(condition_kind("queue-stalled"), "cannot reach the later jobs", name,
+                       partition.spec());
       }
     }
     metrics.counters[counter_name("queue_stalled_partitions")] = stalled;

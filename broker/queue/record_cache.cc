@@ -34,7 +34,7 @@ void RecordCache::clear() {
 
 void RecordCache::read(const Wanted& wanted, bool reads_committed) {
   constexpr uint32_t kReadWhileShortBytes = 16u << 10;
-  if (job_ || context_.turn.now < read_again_) return;
+  if (job_ || context_.turn.now < (wanted.is_remote ? read_remote_again_ : read_again_)) return;
   if (context_.reads >= QueueContext::kMaxReads) {
     context_.starved.insert(spec_.uid);
     return;
@@ -52,6 +52,7 @@ void RecordCache::read(const Wanted& wanted, bool reads_committed) {
   fetch_ = context_.call(spec_.uid, {{}, std::move(request)});
   job_ = std::make_shared<Job>();
   job_->input = {spec_.group, spec_.topic_name, queue_, wanted.from};
+  job_->is_remote = wanted.is_remote;
   job_->input.max_unpacked_bytes = context_.config.max_unpacked_bytes;
   reads_.set(1);
 }
@@ -78,10 +79,9 @@ bool RecordCache::poll(const DeliveryWindow& window) {
   const Time unused =
       context_.turn.now.plus_ms(is_short ? -kUnusedChunkWhileShortMs : -kUnusedChunkMs);
   for (auto at = chunks_.begin(); at != chunks_.end();) {
-    const DeliveryRange* range = window.state().find(at->second.chunk.begin());
-    const bool is_done = range && range->status == DeliveryRange::Status::kDone;
-    const Offset done_to = is_done ? range->end : window.state().start();
-    at = at->first <= done_to || at->second.used < unused ? evict(at) : std::next(at);
+    const bool is_kept =
+        at->second.used >= unused && window.needs(at->second.chunk.begin(), at->first);
+    at = is_kept ? std::next(at) : evict(at);
   }
   if (fetch_ && *fetch_) decode(std::move(**std::exchange(fetch_, nullptr)));
   if (!job_ || fetch_) return false;
@@ -90,11 +90,13 @@ bool RecordCache::poll(const DeliveryWindow& window) {
     return false;
   }
   reads_.set(0);
-  auto chunk = std::move(std::exchange(job_, nullptr)->chunk);
-  if (chunk && chunk->begin() < chunk->end()) {
-    insert(std::move(*chunk), window);
+  const std::shared_ptr<Job> job = std::exchange(job_, nullptr);
+  const bool has_read = job->chunk && job->chunk->begin() < job->chunk->end();
+  if (job->is_remote) awaits_archive_ = !has_read;
+  if (has_read) {
+    insert(std::move(*job->chunk), window);
   } else {
-    read_again_ = context_.turn.now.plus_ms(kReadAgainMs);
+    (job->is_remote ? read_remote_again_ : read_again_) = context_.turn.now.plus_ms(kReadAgainMs);
   }
   return true;
 }
@@ -105,6 +107,7 @@ void RecordCache::insert(RecordChunk chunk, const DeliveryWindow& window) {
     ++context_.metrics.counters[counter_name("queue_dropped_records_total")];  // at least one
     context_.reporter.tell_of(spec_.uid, events::kQueueRecordsDropped,
                               {kv("queue", queue_), kv("why", "lost"), kv("below", end)});
+    context_.raise(condition_kind("queue-jobs-dropped"), "has lost unfinished jobs", queue_, spec_);
   }
   for (auto at = chunks_.upper_bound(chunk.begin());
        at != chunks_.end() && at->second.chunk.begin() < end;)

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <map>
 
+#include "broker/queue/delivery_window.h"
 #include "broker/queue/queue_context.h"
 #include "broker/queue/record_chunk.h"
 
@@ -17,6 +18,7 @@ class RecordCache {
     Offset from;
     uint32_t bytes = 0;
     bool is_urgent = false;  ///< otherwise it only reads ahead
+    bool is_remote = false;
   };
 
   RecordCache(QueueContext& context, const store::ReplicaSpec& spec, const std::string& queue)
@@ -31,6 +33,9 @@ class RecordCache {
   /// Takes a finished read, and evicts what the window needs least. True if one has finished.
   bool poll(const DeliveryWindow& window);
   bool is_reading() const { return job_ != nullptr; }
+  /// The last read from the archive has returned nothing, so others should not wait for the next.
+  bool awaits_archive() const { return awaits_archive_; }
+  bool may_read_remote() const { return context_.turn.now >= read_remote_again_; }
   void clear();
 
  private:
@@ -38,6 +43,7 @@ class RecordCache {
     RecordChunk::Input input;
     std::optional<RecordChunk> chunk;
     std::atomic<bool> is_done = false;
+    bool is_remote = false;
   };
   struct Cached {
     RecordChunk chunk;
@@ -54,7 +60,8 @@ class RecordCache {
   Chunks chunks_;  ///< by their ends; they do not overlap
   PendingCall fetch_;
   std::shared_ptr<Job> job_;
-  Time read_again_;
+  Time read_again_, read_remote_again_;
+  bool awaits_archive_ = false;
   UsageShare bytes_{context_.cached_bytes}, reads_{context_.reads};
 };
 

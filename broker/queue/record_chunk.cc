@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
-#include "base/decimal.h"
 #include "base/mutant.h"
 #include "base/record_batch.h"
+#include "broker/queue/not_before.h"
 #include "broker/replication/entry_runs.h"
+#include "wire/queue/messages.h"
 
 namespace strandlog::broker {
 namespace {
@@ -31,16 +32,19 @@ bool is_aborted_batch(const BatchHeader& batch,
 /// False if the record is meant for another queue.
 bool apply_headers(const RecordChunk::Input& input, const std::vector<HeaderView>& headers,
                    QueuedRecord& record) {
+  bool is_readable = true;
   for (const HeaderView& header : headers) {
     const std::string_view value = text_of(header.value.value_or(ByteView()));
     if (header.key == wire::kNotBeforeHeader) {
-      record.not_before_ms =
-          std::max(record.not_before_ms, parse_decimal<int64_t>(value).value_or(0));
+      const std::optional<int64_t> ms = parse_not_before(value);
+      is_readable &= ms.has_value();
+      record.not_before_ms = std::max(record.not_before_ms, ms.value_or(0));
     } else if (header.key == wire::kOnlyQueueHeader && value.starts_with(input.topic + "/") &&
                value.substr(input.topic.size() + 1) != input.queue) {
       return false;
     }
   }
+  if (!is_readable) record.not_before_ms = QueuedRecord::kUnreadableTime;
   return true;
 }
 
@@ -93,9 +97,9 @@ void RecordChunk::add_batch(const Input& input, const EntryHeader& entry, Bytes 
     const uint8_t* first = is_compressed ? unpacked.data() : records.data();
     const auto next =
         static_cast<uint32_t>(view.encoded_headers.data() + view.encoded_headers.size() - first);
-    Record record{{view.offset, 0, 0, entry.append_time_ms, next - position}, number, position};
+    Record record{view.offset, 0, 0, entry.append_time_ms, next - position, number, position};
     position = next;
-    if (view.key) record.key = std::hash<std::string_view>()(text_of(*view.key)) | 1U;
+    if (view.key) record.key = wire::queue_hash(text_of(*view.key)) | 1U;
     headers.clear();
     decode_headers(view, kMaxHeadersRead, headers);
     if (view.offset >= begin_ && apply_headers(input, headers, record)) records_.push_back(record);
@@ -108,7 +112,8 @@ void RecordChunk::add_batch(const Input& input, const EntryHeader& entry, Bytes 
     const Offset first = std::max(begin_, header->base_offset);
     batch_end = std::min(batch_end, first.plus(kMaxUndecodableRecords));
     for (Offset at = first; at < batch_end; at = at.plus(1))
-      records_.push_back({{at, 0, 0, entry.append_time_ms, entry.body_bytes}, number});
+      records_.push_back(
+          {at, 0, QueuedRecord::kUndecodable, entry.append_time_ms, entry.body_bytes, number});
     end_ = batch_end;
   } else if (is_compressed) {
     batch_bytes_ += unpacked.size();

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/entry.h"
-#include "broker/queue/delivery_window.h"
+#include "broker/queue/queued_record.h"
 #include "wire/transaction/messages.h"
 
 namespace strandlog::broker {
@@ -24,10 +24,7 @@ class RecordChunk {
 
     bool has_compressed_batch() const;
   };
-  struct Record : QueuedRecord {
-    uint32_t batch = 0;
-    uint32_t position = 0;  ///< in the batch's uncompressed records
-  };
+  using Record = QueuedRecord;
 
   /// Stops early at 4 MiB of memory, but not inside a batch.
   explicit RecordChunk(const Input& input);

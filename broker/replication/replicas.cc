@@ -321,6 +321,7 @@ std::vector<raft::Member> Replicas::caught_up_followers(const Replica& replica) 
 }
 
 Result<void> Replicas::transfer(Replica& replica, Uid target) {
+  if (before_transfer_) before_transfer_(replica);
   host_.touch(replica.spec.uid);
   return replica.group->transfer_to(target);
 }

@@ -111,6 +111,11 @@ class Replicas {
   /// All throttled learners share one allowance.
   void set_throttle(Throttle throttle) { throttle_ = std::move(throttle); }
 
+  /// It is called for a leader that can still append, just before a transfer begins.
+  void set_before_transfer(std::function<void(Replica&)> call) {
+    before_transfer_ = std::move(call);
+  }
+
   /// Starts the raft group of a replica that the store holds. `active`: it may vote and ack.
   void open(Uid uid, bool active);
   void activate(Uid uid);
@@ -298,6 +303,7 @@ class Replicas {
   Time now_;  ///< as settle() was told
   RestorePace pace_{config_};
   Throttle throttle_;
+  std::function<void(Replica&)> before_transfer_;
   TrimGate trim_gate_{*this, now_};
   TokenBucket throttled_bytes_;
   Time throttled_until_;                  ///< while a throttle holds sends back: when to look again

@@ -8,10 +8,12 @@ endif()
 add_library(fuzz_world STATIC damage.cc repairs.cc runs.cc sample_store.cc)
 target_link_libraries(fuzz_world PUBLIC strandlog_flags fake_disk strandlog_store)
 
+set(queue_sources dead_jobs.cc delivery_state.cc not_before.cc parked_spans.cc queue_update.cc)
+list(TRANSFORM queue_sources PREPEND ${PROJECT_SOURCE_DIR}/broker/queue/)
 add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
-  archive.cc queue_state.cc ${PROJECT_SOURCE_DIR}/broker/queue/delivery_state.cc
+  archive.cc queue_state.cc ${queue_sources}
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
     strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket fuzz_world)

@@ -244,7 +244,20 @@ class Cases {
     return {{{kSecretQueue, "m", {{where, true}}, 1}, {group(kRead, kSecretQueue), topic(kRead)}}};
   }
   List<wire::QueueOffsetsRequest> of(Type<wire::QueueOffsetsRequest>) const {
-    return {{{kSecretQueue, {{where}}}, {group(kDescribe, kSecretQueue), topic(kDescribe)}}};
+    using Action = wire::QueueOffsetsRequest::Action;
+    const auto request = [&](Action action) {
+      return wire::QueueOffsetsRequest{kSecretQueue, {{where}}, false, 0, action};
+    };
+    const auto describes = group(kDescribe, kSecretQueue);
+    const auto deletes = group(client::AclOperation::kDelete, kSecretQueue);
+    return {{request(Action::kNone), {describes, topic(kDescribe)}},
+            {request(Action::kList), {describes, topic(kDescribe)}},
+            {request(Action::kRevive), {describes, topic(kWrite)}},
+            {request(Action::kForgetExpired), {describes, topic(kWrite)}},
+            {{kSecretQueue, {{where, {}, {{{0}, {1}}}}}, false, 0, Action::kForgetExpired},
+             {describes, group(kRead, std::string(kSecretQueue) + ".redrive"), topic(kWrite)}},
+            {request(Action::kPurgeDead), {deletes, topic(kRead)}},
+            {request(Action::kPurge), {deletes, topic(kRead)}}};
   }
   List<wire::QueueHeartbeatRequest> of(Type<wire::QueueHeartbeatRequest>) const {
     return {{{kSecretQueue, "m"}, {group(kRead, kSecretQueue), topic(kRead)}}};

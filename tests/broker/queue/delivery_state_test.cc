@@ -30,8 +30,8 @@ TEST(DeliveryState, AgreesWithAModelAndMergesItsRanges) {
     for (size_t step = 0, start = 0; step < 100; ++step) {
       const DeliveryRange range = random_delivery_range(dice);
       state.assign(range);
-      for (size_t at = std::max(start, range.begin.value); at < range.end.value; ++at)
-        model[at] = value_of(range);
+      for (size_t at = range.begin.value; at < range.end.value; ++at) model[at] = value_of(range);
+      start = 0;
       while (model[start] == 0) ++start;
 
       size_t runs = 0;
@@ -52,6 +52,17 @@ TEST(DeliveryState, AnEntryDecodesWholeOrNotAtAll) {
     Dice dice(seed);
     QueueUpdate update{"q", {dice.next()}, dice.percent(50), {}, dice.next()};
     while (dice.percent(80)) update.ranges.push_back(random_delivery_range(dice));
+    if (dice.percent(50)) {
+      const Offset at{dice.below(1000)};
+      update.extension = QueueUpdate::Extension{
+          dice.between(0, 1000),
+          dice.below(9),
+          3,
+          {{4, at}},
+          {{at, at.plus(9), 2, 500, 600, dice.percent(50), dice.percent(50)}},
+          {{dice.next(), at, at.plus(1), 1}},
+          {{{at, at.plus(2)}, dice.percent(50)}}};
+    }
     const std::vector<uint8_t> body = encode_queue_updates({update});
 
     EXPECT_EQ(decode_queue_updates(body).value(), std::vector{update});
@@ -67,6 +78,52 @@ TEST(DeliveryState, TheFormatIsFixed) {
 
   EXPECT_EQ(encode_queue_updates({update}),
             (std::vector<uint8_t>{1, 0, 0, 0, 'q', 7, 1, 0xac, 2, 2, 2, 1, 3, 0, 4, 1, 1, 3, 9}));
+}
+
+TEST(DeliveryState, TheExtendedFormatIsFixed) {
+  const QueueUpdate update{"q",
+                           {7},
+                           false,
+                           {30},
+                           2,
+                           {{{31}, {32}, DeliveryRange::Status::kRetry, 3, 9, 0, 2, 1}},
+                           QueueUpdate::Extension{40,
+                                                  5,
+                                                  6,
+                                                  {{6, {8}}},
+                                                  {{{10}, {14}, 3, 50, 57, true}},
+                                                  {{0x41, {20}, {22}, 2}},
+                                                  {{{{4}, {6}}}}}};
+
+  EXPECT_EQ(encode_queue_updates({update}),
+            (std::vector<uint8_t>{1, 0,  0,    0, 'q', 7, 2, 30, 2,  1, 1, 1,  1, 3, 9, 2,
+                                  1, 40, 5,    6, 1,   6, 8, 1,  10, 4, 3, 50, 7, 1, 1, 20,
+                                  2, 2,  0x41, 0, 0,   0, 0, 0,  0,  0, 1, 4,  2, 1}));
+}
+
+TEST(DeadJobs, AgreesWithAModel) {
+  Dice dice(1);
+  DeadJobs dead;
+  std::set<uint64_t> model;
+  for (int step = 0; step < 2000; ++step) {
+    const Offset begin{dice.below(90)};
+    const DeadJobs::Change change{{begin, begin.plus(dice.below(8))}, dice.percent(50)};
+    dead.apply(change);
+    for (uint64_t at = begin.value; at < change.range.end.value; ++at) {
+      if (change.is_dead) {
+        model.insert(at);
+      } else {
+        model.erase(at);
+      }
+    }
+    std::set<uint64_t> listed;
+    for (const auto& [first, end] : dead.ranges()) {
+      ASSERT_FALSE(model.contains(end.value)) << "two ranges touch";
+      for (uint64_t at = first.value; at < end.value; ++at) listed.insert(at);
+    }
+    ASSERT_EQ(listed, model);
+    ASSERT_EQ(dead.count(), model.size());
+  }
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/broker/queue/fill_window.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -11,14 +13,24 @@ class DeliveryWindowTest : public testing::Test {
   using enum wire::Acknowledgement::Kind;
   using Offsets = std::vector<uint64_t>;
 
+  /// As a new leader, of a log whose records have these keys.
   void open(const SettingMap& configs, const Offsets& keys) {
-    window_ = DeliveryWindow(window_.state(), queue_rule_of(configs));
+    window_ =
+        DeliveryWindow(window_.state(), queue_rule_of(configs), {Time{}.plus_ms(now_ms_), now_ms_});
+    window_.extend();
+    log_.clear();
+    for (uint64_t offset = 0; offset < keys.size(); ++offset)
+      log_.push_back({{offset}, keys[offset]});
     wait(0);
-    for (uint64_t offset = 0; offset < keys.size(); ++offset) window_.add({{offset}, keys[offset]});
+  }
+  void append(const QueuedRecord& record) {
+    log_.push_back(record);
+    fill_window(window_, log_);
   }
   void wait(int64_t ms) {
     now_ms_ += ms;
     window_.set_time({Time{}.plus_ms(now_ms_), now_ms_});
+    fill_window(window_, log_);
   }
   Offsets take(DeliveryWindow::Member member = 1) {
     Offsets taken;
@@ -32,7 +44,8 @@ class DeliveryWindowTest : public testing::Test {
     return window_.acknowledge({{{offset}, 1, kind}}, 1).ok();
   }
 
-  DeliveryWindow window_{DeliveryState(), {}};
+  DeliveryWindow window_{DeliveryState(), {}, {}};
+  std::vector<QueuedRecord> log_;
   int64_t now_ms_ = 0;
   int deliveries_ = 0;
 };
@@ -41,7 +54,7 @@ TEST_F(DeliveryWindowTest, AHeldRecordStopsNoOthersAndCostsOneRange) {
   open({{wire::kQueueMaxLocks, "2"}}, {0});
   take(2);
   for (uint64_t offset = 1; offset < 10'000; ++offset) {
-    window_.add({{offset}});
+    append({{offset}});
     ASSERT_EQ(take(), Offsets{offset});
     ASSERT_TRUE(acknowledge(offset, kAccept));
   }
@@ -83,7 +96,7 @@ TEST_F(DeliveryWindowTest, DelaysAndCountsOutliveTheLeader) {
 
   EXPECT_EQ(window_.counts({1}).dying, 1U);
   window_.mark_dead({0});
-  EXPECT_EQ(window_.counts({1}), QueueCounts{.dead = 1});
+  EXPECT_EQ(window_.counts({1}), (QueueCounts{.dead = 1, .revivable = 1}));
 }
 
 TEST_F(DeliveryWindowTest, TheNextLeaderKeepsStoredLocks) {
@@ -113,7 +126,7 @@ TEST_F(DeliveryWindowTest, AKeyWaitsForItsOldestRecordAndOthersGoOn) {
 
 TEST_F(DeliveryWindowTest, ANotBeforeTimeNeedsAConfirmedClock) {
   open({}, {});
-  window_.add({{0}, 0, 100});
+  append({{0}, 0, 100});
   window_.set_time({{}, 5000, false});
   wait(99);
   EXPECT_EQ(take(), Offsets{});
@@ -151,6 +164,124 @@ TEST_F(DeliveryWindowTest, RetentionCountsWhatWasUnfinished) {
   EXPECT_EQ(window_.drop_below({10}), 9U);
   EXPECT_TRUE(acknowledge(2, kAccept));
   EXPECT_EQ(window_.cursor(), Offset{10});
+}
+
+TEST_F(DeliveryWindowTest, OnlyAnIsolatedJobIsBlamedForAVanishedWorker) {
+  const SettingMap configs = {{wire::kQueueCountsFailures, "true"},
+                              {wire::kQueueDeliveryLimit, "1"}};
+  open(configs, {0, 0});
+  for (int crash = 0; crash < DeliveryWindow::kSuspectAbandons; ++crash) {
+    ASSERT_EQ(take(), (Offsets{0, 1}));
+    wait(30'000);
+    open(configs, {0, 0});
+  }
+  EXPECT_EQ(take(), Offsets{});
+  ASSERT_EQ(window_.suspects().size(), 2U);
+
+  window_.lock({0}, 1);
+  window_.release_all(1);
+
+  EXPECT_EQ(window_.counts({2}),
+            (QueueCounts{.waiting = 1, .dead = 1, .oldest_ms = 60'000, .revivable = 1}));
+}
+
+TEST_F(DeliveryWindowTest, ALateAcceptCountsUntilAnotherMemberHasTheJob) {
+  open({{wire::kQueueAcceptsLate, "true"}}, {0, 0});
+  take();
+  wait(30'000);
+  window_.lock({0}, 2);
+
+  EXPECT_FALSE(window_.reclaim({{{0}, 2}}, 3));
+  EXPECT_TRUE(window_.reclaim({{{0}, 2}}, 1));
+  EXPECT_FALSE(acknowledge(0, kAccept));
+  EXPECT_TRUE(acknowledge(1, kAccept));
+}
+
+TEST_F(DeliveryWindowTest, ARevivedJobWaitsForTheRunningJobOfItsKey) {
+  const SettingMap configs = {{wire::kQueueKeyOrder, "true"}};
+  open(configs, {7, 7, 7});
+  take();
+  ASSERT_TRUE(acknowledge(0, kReject));
+  window_.lock({1}, 1, true);
+  ASSERT_EQ(window_.revive({{0}, {3}}), 1U);
+  wait(DeliveryWindow::kStoreLockAfterMs);
+  ASSERT_EQ(take(), Offsets{});
+  open(configs, {7, 7, 7});
+  ASSERT_EQ(take(), Offsets{});
+
+  ASSERT_TRUE(acknowledge(1, kAccept));
+
+  EXPECT_EQ(take(), Offsets{0});
+  EXPECT_EQ(deliveries_, 1);
+}
+
+TEST_F(DeliveryWindowTest, DeadJobsBeyondTheLimitOrTheLogAreCountedAsForgotten) {
+  open({}, {0, 0, 0, 0, 0});
+  window_.set_limits({.dead_ranges = 2});
+  for (const uint64_t offset : take())
+    ASSERT_TRUE(acknowledge(offset, offset % 2 == 0 ? kReject : kAccept));
+  window_.drop_below({3});
+
+  EXPECT_EQ(window_.state().forgotten, 2U);
+  EXPECT_EQ(window_.revive({{3}, {5}}), 1U);
+}
+
+TEST_F(DeliveryWindowTest, AnUnreadableTimeKillsAJobUntilItIsRevived) {
+  open({}, {});
+  append({{0}, 0, QueuedRecord::kUnreadableTime});
+  ASSERT_EQ(take(), Offsets{});
+  EXPECT_EQ(window_.take_endings().failed, 1U);
+
+  window_.revive({{0}, {1}});
+  wait(0);
+
+  EXPECT_EQ(take(), Offsets{0});
+}
+
+TEST_F(DeliveryWindowTest, AnEarlierFeatureLevelParksNothingAndTheNextOneParksItsJobs) {
+  window_ = DeliveryWindow(DeliveryState(), queue_rule_of({}), {});
+  window_.set_limits({.slots = 4});
+  wait(1);
+  for (const uint64_t offset : {0U, 1U, 2U, 3U}) append({{offset}, 0, 100'000});
+  append({{4}});
+  ASSERT_TRUE(window_.is_stalled({5}));
+  ASSERT_FALSE(window_.state().whole("q", {}).extension);
+
+  window_.extend();
+  wait(0);
+
+  EXPECT_EQ(take(), Offsets{4});
+  ASSERT_TRUE(acknowledge(4, kAccept));
+  wait(100'000);
+  EXPECT_EQ(take(), (Offsets{0, 1, 2, 3}));
+}
+
+TEST_F(DeliveryWindowTest, APurgeLeavesOnlyTheJobsInFlight) {
+  open({}, {0, 0});
+  append({{2}, 0, 1'000'000});
+  window_.lock({0}, 1);
+
+  window_.purge({10});
+
+  EXPECT_EQ(window_.counts({10}), QueueCounts{.in_flight = 1});
+  EXPECT_TRUE(acknowledge(0, kAccept));
+  EXPECT_EQ(window_.state().first_unfinished(), Offset{10});
+}
+
+TEST_F(DeliveryWindowTest, JobsFromAfterAGrowthWaitForItsEnd) {
+  open({{wire::kQueueKeyOrder, "true"}}, {7});
+  window_.follow_growth(1, {1});
+  window_.follow_growth(4, {1});
+  append({{1}, 8});
+  ASSERT_EQ(take(), Offsets{0});
+  EXPECT_LT(window_.ordered_partitions(), 4U);
+  ASSERT_TRUE(acknowledge(0, kAccept));
+  EXPECT_EQ(window_.ordered_partitions(), 4U);
+
+  window_.end_growth();
+  wait(0);
+
+  EXPECT_EQ(take(), Offsets{1});
 }
 
 TEST(QueueRule, ParsesDurations) {

@@ -1,0 +1,346 @@
+// DeliveryWindow: which records it reads, and which of them get a slot.
+#include <algorithm>
+#include <bit>
+
+#include "base/mutant.h"
+#include "broker/queue/delivery_window.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr uint64_t kReadAheadBytes = 2u << 20;
+// Among scheduled jobs, the few that are due must not stop the search for later ones.
+constexpr size_t kAvailableWhileParking = 1000;
+constexpr size_t kSlotsOfBusyKey = 64;
+constexpr size_t kMaxGrowths = 16;
+constexpr size_t kMaxUnjoinedSpans = 16 * ParkedSpans::kMaxSpans;
+
+/// Rounds up by at most an eighth of the delay, so that jobs which failed together share a range.
+int64_t rounded_retry_time(int64_t retry_at_ms, int64_t delay_ms) {
+  const auto step = static_cast<int64_t>(
+      std::bit_floor(static_cast<uint64_t>(std::clamp<int64_t>(delay_ms / 8, 1, 60'000))));
+  return (retry_at_ms + step - 1) / step * step;
+}
+
+}  // namespace
+
+void DeliveryWindow::rewind() {
+  for (auto& [offset, slot] : slots_) leave_place(slot);
+  slots_.clear();
+  by_key_.clear();
+  idle_keys_ = state_.keys.by_begin();
+  unloaded_ = {};
+  unloaded_.set_time(time_.now);
+  cursor_ = state_.start();
+  for (const DeliveryRange& range : state_.ranges()) {
+    unloaded_.add({std::exchange(cursor_, range.end), range.begin});
+    if (range.status == DeliveryRange::Status::kDone) continue;
+    // The previous leader's clock may have been wrong.
+    const int64_t wait_ms =
+        std::clamp<int64_t>(range.retry_at_ms - time_.wall_ms, 0,
+                            rule_.retry_delay_ms(range.deliveries - range.excused));
+    unloaded_.add({range.begin, range.end, time_.now.plus_ms(wait_ms), range.retry_at_ms,
+                   range.status != DeliveryRange::Status::kRetry});
+  }
+}
+
+void DeliveryWindow::set_limits(const Limits& limits) {
+  limits_ = limits;
+  unload_retries();
+}
+
+// An ordered queue must know the key of every unfinished job, so its retries keep their slots.
+void DeliveryWindow::unload_retries() {
+  while (!rule_.orders_keys && retrying_.size() > limits_.slots / 4) {
+    const auto at = slots_.find(retrying_.rbegin()->second);
+    Slot& slot = at->second;
+    const int64_t stored_ms = state_.find(at->first)->retry_at_ms;
+    const int64_t retry_at_ms =
+        rounded_retry_time(stored_ms, rule_.retry_delay_ms(slot.failures()));
+    if (retry_at_ms != stored_ms) store(slot, DeliveryRange::Status::kRetry, retry_at_ms);
+    unloaded_.add({at->first, at->first.plus(1), slot.retry_at.plus_ms(retry_at_ms - stored_ms),
+                   retry_at_ms});
+    leave_place(slot);
+    remove(at);
+  }
+}
+
+bool DeliveryWindow::wants_jobs(size_t demand) const {
+  return slots_.size() < limits_.slots && available_.size() <= demand &&
+         available_bytes_ < kReadAheadBytes;
+}
+
+Offset DeliveryWindow::readable_end(Offset end) const {
+  return state_.growths.empty() ? end : std::min(end, state_.growths.front().offset);
+}
+
+// Even without workers, it finds the oldest job, and those that an earlier leader has delivered.
+std::optional<DeliveryWindow::Read> DeliveryWindow::next_read(Offset begin, Offset end) const {
+  using enum Read::For;
+  if (const auto at = unloaded_.urgent().lower_bound(begin); at != unloaded_.urgent().end())
+    return Read{kUnloaded, *at};
+  if (rule_.orders_keys && !unloaded_.all().empty()) {
+    const Offset first = unloaded_.all().begin()->first;
+    const bool can_read = slots_.size() < limits_.slots && first >= begin;
+    return can_read ? std::optional(Read{kUnloaded, first}) : std::nullopt;
+  }
+  const bool is_wanted = wants_jobs(limits_.demand);
+  std::optional<Read> oldest;
+  const auto consider = [&](Read read) {
+    if (is_wanted && (!oldest || read.from < oldest->from)) oldest = read;
+  };
+  // Only their records tell whether these jobs are scheduled, which the counts need without a
+  // worker.
+  if (const auto at = unloaded_.due().lower_bound(begin);
+      at != unloaded_.due().end() && (is_wanted || slots_.size() < limits_.slots / 4))
+    oldest = Read{kUnloaded, *at};
+  // Each of the other jobs can add ranges, if it fails.
+  if (state_.range_count() >= limits_.ranges) return oldest;
+  if (const auto at = idle_keys_.lower_bound({begin, 0}); at != idle_keys_.end())
+    consider({kKey, at->first});
+  if (const auto from = state_.spans.next_due(begin)) consider({kSpan, *from});
+  if (oldest || cursor_ < begin || cursor_ >= readable_end(end) ||
+      state_.spans.all().size() >= kMaxUnjoinedSpans)
+    return oldest;
+  const bool searches = !state_.spans.all().empty() && wants_jobs(kAvailableWhileParking);
+  return is_wanted || searches ? std::optional(Read{kCursor, cursor_}) : std::nullopt;
+}
+
+bool DeliveryWindow::is_stalled(Offset end) const {
+  if (!available_.empty() || rule_.is_paused || next_read({}, end)) return false;
+  return cursor_ < end || !unloaded_.due().empty() || !idle_keys_.empty() ||
+         state_.spans.next_due({});
+}
+
+bool DeliveryWindow::needs(Offset begin, Offset end) const {
+  if (end <= state_.first_unfinished()) return false;
+  const auto slot = slots_.lower_bound(begin);
+  return end > cursor_ || (slot != slots_.end() && slot->first < end) ||
+         unloaded_.overlaps(begin, end) || state_.size() > state_.range_count();
+}
+
+size_t DeliveryWindow::feed(const Read& read, const RecordRun& run) {
+  switch (read.purpose) {
+    case Read::For::kUnloaded:
+      return feed_unloaded(run);
+    case Read::For::kKey:
+      return feed_keys(run);
+    case Read::For::kCursor:
+      return feed_cursor(run);
+    case Read::For::kSpan:
+      break;
+  }
+  for (const QueuedRecord& record : state_.spans.release(run, limits_.slots - slots_.size()))
+    unpark(record);
+  return run.records.size();
+}
+
+size_t DeliveryWindow::feed_cursor(const RecordRun& run) {
+  const Offset end = readable_end(run.end);
+  size_t count = 0;
+  for (const QueuedRecord& record : run.records) {
+    if (record.offset >= end) break;
+    const size_t demand = state_.spans.all().empty()
+                              ? limits_.demand
+                              : std::max(limits_.demand, kAvailableWhileParking);
+    if (!wants_jobs(demand)) return count;
+    add(record);
+    ++count;
+  }
+  skip_to(end);
+  return count;
+}
+
+void DeliveryWindow::skip_to(Offset end) {
+  if (end > cursor_) change({std::exchange(cursor_, end), end});
+}
+
+void DeliveryWindow::add(const QueuedRecord& record) {
+  skip_to(record.offset);
+  cursor_ = record.offset.plus(1);
+  if (!state_.is_extended) return load(record);
+  const ParkedKey* parked = state_.keys.find(record.key);
+  const bool is_ordered = parked != nullptr || (rule_.orders_keys && record.key != 0);
+  if (!is_ordered && state_.spans.is_late(record)) {
+    if (!is_mutant(Mutant::kQueueForgetsParkedJobs)) state_.spans.park(record, rule_.orders_keys);
+    return change({record.offset, cursor_});
+  }
+  state_.spans.pass(record);
+  // A key is parked behind one of its slots, so there are no more parked keys than slots.
+  if (!is_ordered || (!parked && has_room_for_key(record.key))) return load(record);
+  put_key({record.key, parked ? parked->begin : record.offset, cursor_,
+           parked ? parked->count + 1 : 1});
+  change({record.offset, cursor_});
+}
+
+// The fuller the window is, the fewer slots a key gets. Half of them stay free for other keys.
+bool DeliveryWindow::has_room_for_key(uint64_t key) const {
+  if (slots_.size() < limits_.slots / 4) return true;
+  const size_t quota = slots_.size() < limits_.slots / 2 ? kSlotsOfBusyKey : 1;
+  return slots_of_key(key, quota) < quota;
+}
+
+size_t DeliveryWindow::slots_of_key(uint64_t key, size_t limit) const {
+  size_t count = 0;
+  for (auto at = by_key_.lower_bound({key, {}});
+       at != by_key_.end() && at->first == key && count < limit; ++at)
+    ++count;
+  return count;
+}
+
+void DeliveryWindow::put_key(const ParkedKey& parked) {
+  if (const ParkedKey* old = state_.keys.find(parked.key)) idle_keys_.erase({old->begin, old->key});
+  const bool has_jobs = parked.begin < parked.end;
+  state_.keys.put(has_jobs ? parked : ParkedKey{parked.key});
+  if (has_jobs && slots_of_key(parked.key, 1) == 0) idle_keys_.emplace(parked.begin, parked.key);
+}
+
+void DeliveryWindow::unpark(const QueuedRecord& record) {
+  const DeliveryRange* known = state_.find(record.offset);
+  const bool is_done =
+      known ? known->status == DeliveryRange::Status::kDone : record.offset < state_.start();
+  if (!is_done) return;  // it is undecodable, and was not parked
+  change({record.offset, record.offset.plus(1), DeliveryRange::Status::kRetry});
+  load(record);
+  if (record.not_before_ms == QueuedRecord::kUnreadableTime)
+    give_up(slots_.find(record.offset), DeliveryRange::Status::kUnreadableTime);
+}
+
+void DeliveryWindow::load(const QueuedRecord& record, Time retry_at) {
+  const auto added = slots_.emplace_hint(slots_.end(), record.offset, Slot{record, retry_at});
+  Slot& slot = added->second;
+  if (!rule_.orders_keys || is_mutant(Mutant::kQueueIgnoresKeys)) slot.record.key = 0;
+  if (const uint64_t key = slot.record.key; key != 0) {
+    slot.has_turn = slots_of_key(key, 1) == 0;
+    by_key_.emplace(key, record.offset);
+    if (const ParkedKey* parked = state_.keys.find(key)) idle_keys_.erase({parked->begin, key});
+  }
+  const DeliveryRange* known = state_.find(record.offset);
+  if (known == nullptr) {
+    // Once it is revived, the state knows it, and it runs at once.
+    if (record.not_before_ms == QueuedRecord::kUnreadableTime && state_.is_extended)
+      return give_up(added, DeliveryRange::Status::kUnreadableTime);
+    return enqueue(slot);
+  }
+  slot.deliveries = known->deliveries;
+  slot.excused = known->excused;
+  slot.abandons = known->abandons;
+  if (known->is_dying()) return give_up(added, known->status);
+  if (known->status != DeliveryRange::Status::kLocked) return enqueue(slot);
+  inheritors_.insert(known->member);
+  start_lock(slot, {known->member, time_.now.plus_ms(rule_.lock_ms), Time{INT64_MAX}, true});
+}
+
+size_t DeliveryWindow::feed_unloaded(const RecordRun& run) {
+  UnloadedJobs::Range range = unloaded_.take(run.begin);
+  Offset end = std::min(range.end, run.end);
+  std::span records(run.records.begin(),
+                    std::ranges::lower_bound(run.records, end, {}, &QueuedRecord::offset));
+  if (!range.is_urgent && records.size() > limits_.slots - slots_.size()) {
+    end = records[limits_.slots - slots_.size()].offset;
+    records = records.first(limits_.slots - slots_.size());
+  }
+  const bool parks = state_.is_extended && !rule_.orders_keys && !range.is_urgent &&
+                     state_.keys.all().empty() && time_.is_confirmed &&
+                     state_.spans.park_apart(records);
+  for (const QueuedRecord& record : records) {
+    if (parks && state_.spans.is_late(record)) continue;
+    change({range.begin, record.offset});
+    load(record, range.due);
+    range.begin = record.offset.plus(1);
+  }
+  change({range.begin, end});
+  range.begin = end;
+  unloaded_.add(range);
+  return records.size();
+}
+
+// One read serves every key that continues in it, so that keys at the same pace share their reads.
+size_t DeliveryWindow::feed_keys(const RecordRun& run) {
+  std::map<uint64_t, ParkedKey> open;
+  const auto& by_begin = state_.keys.by_begin();
+  for (auto at = by_begin.lower_bound({run.begin, 0}); at != by_begin.end() && at->first < run.end;
+       ++at)
+    open[at->second] = *state_.keys.find(at->second);
+  size_t count = open.size();
+  for (const QueuedRecord& record : run.records) {
+    if (open.empty()) break;
+    ++count;
+    if (record.not_before_ms == QueuedRecord::kUndecodable) unpark(record);
+    const auto found = open.find(record.key);
+    if (found == open.end() || record.offset < found->second.begin) continue;
+    ParkedKey& parked = found->second;
+    if (record.offset < parked.end && slots_.size() < limits_.slots &&
+        has_room_for_key(record.key)) {
+      unpark(record);
+      if (parked.count > 1) --parked.count;
+      continue;
+    }
+    if (std::exchange(parked.begin, record.offset) != record.offset) put_key(parked);
+    open.erase(found);
+  }
+  for (auto& [key, parked] : open) put_key({key, run.end, parked.end, parked.count});
+  return count;
+}
+
+uint64_t DeliveryWindow::drop_below(Offset start) {
+  log_start_ = start;
+  const auto& dead = state_.dead_jobs.ranges();
+  // With a dead-letter topic, a redrive can still copy these jobs from their letters.
+  if (rule_.dead_letter_topic.empty() && !dead.empty() && dead.front().begin < start) {
+    for (const wire::JobRange& range : state_.dead_jobs.remove({{}, start}))
+      state_.forgotten += length_of(range);
+  }
+  if (state_.first_unfinished() >= start) return 0;
+  const uint64_t done = state_.done_count();
+  while (!slots_.empty() && slots_.begin()->first < start) finish(slots_.begin());
+  while (!unloaded_.all().empty() && unloaded_.all().begin()->first < start) {
+    UnloadedJobs::Range range = unloaded_.take(unloaded_.all().begin()->first);
+    range.begin = start;
+    unloaded_.add(range);
+  }
+  change({state_.start(), start});
+  cursor_ = std::max(cursor_, start);
+  uint64_t dropped = state_.done_count() - done + state_.spans.drop_below(start);
+  const auto& keys = state_.keys.by_begin();
+  while (!keys.empty() && keys.begin()->first < start) {
+    const ParkedKey parked = *state_.keys.find(keys.begin()->second);
+    dropped += parked.end <= start ? parked.count : 1;
+    put_key({parked.key, start, parked.end, std::max<uint64_t>(parked.count - 1, 1)});
+  }
+  return dropped;
+}
+
+void DeliveryWindow::follow_growth(uint32_t partitions, Offset end) {
+  if (!state_.is_extended) return;
+  if (!rule_.orders_keys) {
+    has_new_counts_ |= std::exchange(state_.partitions, 0) != 0;
+    state_.growths.clear();
+    return;
+  }
+  if (partitions <= state_.partitions) return;
+  if (state_.growths.size() >= kMaxGrowths) {
+    state_.growths.back().partitions = partitions;
+  } else if (state_.partitions != 0) {
+    state_.growths.push_back({partitions, end});
+  }
+  state_.partitions = partitions;
+  has_new_counts_ = true;
+}
+
+// A job for next month must not stop the whole queue, so its key's order is not kept.
+uint32_t DeliveryWindow::ordered_partitions() const {
+  if (state_.growths.empty()) return state_.partitions;
+  const auto& [partitions, offset] = state_.growths.front();
+  const bool is_finished = cursor_ >= offset && unloaded_.all().empty() && idle_keys_.empty() &&
+                           available_.empty() && suspects_.empty() && locks_.empty() &&
+                           retrying_.empty() && dying_.empty();
+  return is_finished ? partitions : partitions - 1;
+}
+
+void DeliveryWindow::end_growth() {
+  state_.growths.erase(state_.growths.begin());
+  has_new_counts_ = true;
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,174 @@
+#include "broker/queue/queue_update.h"
+
+#include <algorithm>
+
+#include "store/codec.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2;
+constexpr uint8_t kKeylessSpan = 1, kSpanPrecedesKeyed = 2;
+
+Error malformed_queue_entry() { return {Code::kCorruption, "malformed delivery state"}; }
+
+void write_delivery_range(store::FieldWriter& writer, const QueueUpdate& update,
+                          const DeliveryRange& range) {
+  writer.varint(range.begin.value - update.start.value);
+  writer.varint(range.end.value - range.begin.value).number(static_cast<uint8_t>(range.status));
+  if (range.status == DeliveryRange::Status::kDone) return;
+  writer.varint(range.deliveries).varint(static_cast<uint64_t>(range.retry_at_ms));
+  if (range.status == DeliveryRange::Status::kLocked) writer.number(range.member);
+  if (update.extension) writer.varint(range.excused).number(range.abandons);
+}
+
+void write_extension(store::FieldWriter& writer, const QueueUpdate::Extension& extension) {
+  const auto write_offsets = [&](Offset begin, Offset end) {
+    writer.varint(begin.value).varint(end.value - begin.value);
+  };
+  writer.varint(static_cast<uint64_t>(extension.released_ms)).varint(extension.forgotten);
+  writer.varint(extension.partitions).varint(extension.growths.size());
+  for (const Growth& growth : extension.growths)
+    writer.varint(growth.partitions).varint(growth.offset.value);
+  writer.varint(extension.spans.size());
+  for (const ParkedSpan& span : extension.spans) {
+    write_offsets(span.begin, span.end);
+    writer.varint(span.count).varint(static_cast<uint64_t>(span.first_ms));
+    writer.varint(static_cast<uint64_t>(span.last_ms - span.first_ms));
+    writer.number<uint8_t>((span.is_keyless ? kKeylessSpan : 0) |
+                           (span.precedes_keyed ? kSpanPrecedesKeyed : 0));
+  }
+  writer.varint(extension.keys.size());
+  for (const ParkedKey& key : extension.keys) {
+    write_offsets(key.begin, key.end);
+    writer.varint(key.count).number(key.key);
+  }
+  writer.varint(extension.dead.size());
+  for (const auto& [range, is_dead] : extension.dead) {
+    write_offsets(range.begin, range.end);
+    writer.number<uint8_t>(is_dead ? 1 : 0);
+  }
+}
+
+/// After a malformed field, it reads no further list items.
+class UpdateReader {
+ public:
+  explicit UpdateReader(ByteView body) : reader_(body) {}
+
+  bool ok() const { return is_valid_ && reader_.ok(); }
+  bool finished() const { return reader_.finished(); }
+
+  QueueUpdate update() {
+    QueueUpdate update{std::string(text_of(reader_.blob())), Index{reader_.varint()}, false, {}};
+    const uint8_t flags = byte(kWholeUpdate | kExtendedUpdate);
+    update.is_whole = (flags & kWholeUpdate) != 0;
+    update.start = Offset{number()};
+    update.dead = reader_.varint();
+    const bool is_extended = (flags & kExtendedUpdate) != 0;
+    update.ranges = list([&] { return range(update.start, is_extended); });
+    if (is_extended) update.extension = extension();
+    return update;
+  }
+
+ private:
+  uint64_t number(uint64_t max = store::kMaxNumber - 1) {
+    const uint64_t value = reader_.varint();
+    is_valid_ &= value <= max;
+    return std::min(value, max);
+  }
+  int64_t time() { return static_cast<int64_t>(number()); }
+  uint8_t byte(uint8_t max) {
+    const auto value = reader_.number<uint8_t>();
+    is_valid_ &= value <= max;
+    return std::min(value, max);
+  }
+  wire::JobRange offsets() {
+    const Offset begin{number()};
+    return {begin, begin.plus(number())};
+  }
+  template <class Read>
+  std::vector<std::invoke_result_t<Read>> list(Read read) {
+    std::vector<std::invoke_result_t<Read>> items;
+    for (uint64_t left = reader_.varint(); left > 0 && ok(); --left) items.push_back(read());
+    return items;
+  }
+
+  DeliveryRange range(Offset start, bool is_extended) {
+    using Status = DeliveryRange::Status;
+    const auto [begin, end] = offsets();
+    is_valid_ &= begin < end;
+    const Status last = is_extended ? Status::kUnreadableTime : Status::kLocked;
+    DeliveryRange range{start.plus(begin.value), start.plus(end.value),
+                        static_cast<Status>(byte(static_cast<uint8_t>(last)))};
+    if (range.status == Status::kDone) return range;
+    range.deliveries = static_cast<uint16_t>(number(INT16_MAX - 1));
+    range.retry_at_ms = time();
+    if (range.status == Status::kLocked) range.member = reader_.number<uint64_t>();
+    if (!is_extended) return range;
+    range.excused = static_cast<uint16_t>(number(range.deliveries));
+    range.abandons = byte(UINT8_MAX);
+    return range;
+  }
+
+  ParkedSpan span() {
+    const auto [begin, end] = offsets();
+    ParkedSpan span{begin, end, number(), time()};
+    span.last_ms = span.first_ms + time();
+    const uint8_t flags = byte(kKeylessSpan | kSpanPrecedesKeyed);
+    span.is_keyless = (flags & kKeylessSpan) != 0;
+    span.precedes_keyed = (flags & kSpanPrecedesKeyed) != 0;
+    is_valid_ &= span.count == 0 || begin < end;
+    return span;
+  }
+
+  ParkedKey key() {
+    const auto [begin, end] = offsets();
+    const uint64_t count = number();
+    is_valid_ &= count == 0 || begin < end;
+    return {reader_.number<uint64_t>(), begin, end, count};
+  }
+
+  QueueUpdate::Extension extension() {
+    const auto partitions = [this] { return static_cast<uint32_t>(number(UINT32_MAX)); };
+    return {time(),
+            number(),
+            partitions(),
+            list([&] {
+              return Growth{partitions(), Offset{number()}};
+            }),
+            list([this] { return span(); }),
+            list([this] { return key(); }),
+            list([this] {
+              return DeadJobs::Change{offsets(), byte(1) != 0};
+            })};
+  }
+
+  store::FieldReader reader_;
+  bool is_valid_ = true;
+};
+
+}  // namespace
+
+std::vector<uint8_t> encode_queue_updates(const std::vector<QueueUpdate>& updates) {
+  store::FieldWriter writer;
+  for (const QueueUpdate& update : updates) {
+    writer.blob(view_of(update.queue)).varint(update.id.value);
+    writer.number<uint8_t>((update.is_whole ? kWholeUpdate : 0) |
+                           (update.extension ? kExtendedUpdate : 0));
+    writer.varint(update.start.value).varint(update.dead).varint(update.ranges.size());
+    for (const DeliveryRange& range : update.ranges) write_delivery_range(writer, update, range);
+    if (update.extension) write_extension(writer, *update.extension);
+  }
+  return writer.take();
+}
+
+Result<std::vector<QueueUpdate>> decode_queue_updates(ByteView body) {
+  std::vector<QueueUpdate> updates;
+  for (UpdateReader reader(body); !reader.finished();) {
+    updates.push_back(reader.update());
+    if (!reader.ok()) return malformed_queue_entry();
+  }
+  return updates;
+}
+
+}  // namespace strandlog::broker
