@@ -69,6 +69,33 @@ Result<QueueDescription> Admin::describe_queue(const std::string& name) {
 Result<void> Admin::delete_queue(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_queue(name);
 }
+Result<QueueDescription> Admin::alter_queue(const QueueChange& change) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).alter_queue(change);
+}
+Result<QueueDescription> Admin::pause_queue(const std::string& name) {
+  return alter_queue({name, {{wire::kQueuePaused, "true"}}});
+}
+Result<QueueDescription> Admin::resume_queue(const std::string& name) {
+  return alter_queue({name, {}, {wire::kQueuePaused}});
+}
+Result<std::vector<JobDescription>> Admin::list_jobs(const std::string& queue,
+                                                     const JobQuery& query) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).list_jobs(queue, query);
+}
+Result<RedriveResult> Admin::redrive_queue(const std::string& name,
+                                           const std::vector<JobRange>& jobs) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).redrive_queue(name, jobs);
+}
+Result<void> Admin::forget_expired_jobs(const std::string& queue,
+                                        const std::vector<JobRange>& expired) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).forget_expired_jobs(queue, expired);
+}
+Result<uint64_t> Admin::purge_queue(const std::string& name) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).purge_queue(name, false);
+}
+Result<uint64_t> Admin::purge_dead_jobs(const std::string& queue) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).purge_queue(queue, true);
+}
 Result<void> Admin::delete_topic(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_topic(name);
 }

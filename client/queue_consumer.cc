@@ -100,9 +100,7 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl {
   }
 
   Result<std::vector<Job>> poll(size_t max_jobs, int64_t wait_ms);
-  void acknowledge(const Job& job, AckKind kind) {
-    partitions_[job.where].pending[Offset{static_cast<uint64_t>(job.offset)}] = kind;
-  }
+  void acknowledge(const Job& job, AckKind kind);
   std::vector<FailedAcknowledgement> commit(bool leaves);
 
  private:
@@ -111,7 +109,9 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl {
     std::string address;  ///< of its leader, as far as is known
     std::map<Offset, AckKind> pending;
     std::optional<Error> failure = {};  ///< of the last attempt to send `pending`
+    std::map<int64_t, Time> held = {};  ///< unacknowledged offsets, and when their locks end
   };
+  bool holds_jobs();
   void send_pending(bool leaves, int64_t timeout_ms, std::vector<FailedAcknowledgement>& failed);
   std::vector<Job> fetch(QueueWatch::Source source, size_t max_jobs);
   void check(const Port::Ask& ask, const Reply& reply, std::vector<FailedAcknowledgement>& failed);
@@ -127,6 +127,27 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl {
   int64_t lock_ms_ = 0;
 };
 
+void QueueConsumer::Impl::acknowledge(const Job& job, AckKind kind) {
+  Partition& partition = partitions_[job.where];
+  partition.pending[Offset{static_cast<uint64_t>(job.offset)}] = kind;
+  if (kind == AckKind::kRenew) {
+    partition.held[job.offset] = runtime_.now().plus_ms(job.lock_timeout.count());
+  } else {
+    partition.held.erase(job.offset);
+  }
+}
+
+bool QueueConsumer::Impl::holds_jobs() {
+  const Time now = runtime_.now();
+  bool holds_any = false;
+  for (auto& [where, partition] : partitions_) {
+    auto& held = partition.held;
+    while (!held.empty() && held.begin()->second <= now) held.erase(held.begin());
+    holds_any |= !held.empty();
+  }
+  return holds_any;
+}
+
 Result<std::vector<Job>> QueueConsumer::Impl::poll(size_t max_jobs, int64_t wait_ms) {
   if (max_jobs == 0)
     return public_error(strandlog::Code::kInvalidArgument, "max_jobs must be at least 1");
@@ -134,6 +155,7 @@ Result<std::vector<Job>> QueueConsumer::Impl::poll(size_t max_jobs, int64_t wait
   const Time deadline = runtime_.now().plus_ms(std::clamp<int64_t>(wait_ms, 0, kLongestMs));
   std::vector<Job> jobs;
   do {
+    watch_->set_holds_jobs(holds_jobs());
     auto source = watch_->next(std::max<int64_t>(deadline.us - runtime_.now().us + 999, 0) / 1000);
     if (!source.ok()) return source.error();
     if (*source) jobs = fetch(std::move(**source), max_jobs);
@@ -158,9 +180,14 @@ std::vector<Job> QueueConsumer::Impl::fetch(QueueWatch::Source source, size_t ma
     blank.where = named(item.where);
     lock_ms_ = answer->lock_ms;
     blank.lock_timeout = milliseconds(answer->lock_ms);
-    partitions_[blank.where] = {item.where, source.address, {}};
+    Partition& partition = partitions_[blank.where];
+    partition = {item.where, source.address, {}, {}, std::move(partition.held)};
+    const size_t first = jobs.size();
     for (uint32_t i = 0; i < item.frames && batch != reply.blobs.end(); ++i)
       add_jobs(*batch++, item.acquired, blank, jobs);
+    const Time lock_ends = runtime_.now().plus_ms(lock_ms_);
+    for (size_t i = first; i < jobs.size(); ++i)
+      partition.held.insert_or_assign(partition.held.end(), jobs[i].offset, lock_ends);
   }
   return jobs;
 }
@@ -242,10 +269,14 @@ void QueueConsumer::Impl::check(const Port::Ask& ask, const Reply& reply,
 }
 
 Result<QueueConsumer> Client::queue_consumer(const std::string& queue) {
+  return queue_consumer(queue, impl_->config.client_id);
+}
+
+Result<QueueConsumer> Client::queue_consumer(const std::string& queue, const std::string& worker) {
   Runtime& runtime = impl_->runtime;
   const int64_t timeout_ms = impl_->config.request_timeout.count();
   wire::QueueHeartbeatRequest member{queue, runtime.random().uuid<GroupId>().text()};
-  member.client = impl_->config.client_id.substr(0, 255);
+  member.client = worker.substr(0, 255);
   auto answer = ask_about_queue(runtime, queue, member, timeout_ms);
   if (!answer.ok()) return answer.error();
   auto* joined = std::get_if<wire::QueueHeartbeatAnswer>(&*answer);

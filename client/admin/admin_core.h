@@ -60,6 +60,11 @@ class AdminCore {
   Result<std::vector<QueueDescription>> list_queues();
   Result<QueueDescription> describe_queue(const std::string& name);
   Result<void> delete_queue(const std::string& name);
+  Result<QueueDescription> alter_queue(const QueueChange& change);
+  Result<std::vector<JobDescription>> list_jobs(const std::string& queue, const JobQuery& query);
+  Result<RedriveResult> redrive_queue(const std::string& name, const std::vector<JobRange>& jobs);
+  Result<void> forget_expired_jobs(const std::string& queue, const std::vector<JobRange>& expired);
+  Result<uint64_t> purge_queue(const std::string& name, bool purges_dead);
   Result<BrokerStatus> broker_status(const std::string& address);
   Result<BrokerEvents> broker_events(const std::string& address, EventCursor after);
 
@@ -95,6 +100,16 @@ class AdminCore {
                       const wire::MetadataAnswer::Partition& partition);
   std::set<std::string> all_addresses(const wire::MetadataAnswer& metadata);
   Result<void> write_off_catalog(const wire::MetadataAnswer& metadata, bool dry_run);
+  struct FoundQueue {
+    wire::DescribeQueuesAnswer::Queue described;
+    uint64_t catalog_index = 0;
+    std::map<TopicPartition, wire::QueueOffsetsRequest::Item> items = {};  ///< all its partitions
+  };
+  using QueueResults = std::map<TopicPartition, wire::QueueOffsetsAnswer::Item>;
+  Result<FoundQueue> find_queue(const std::string& name);
+  Result<QueueDescription> describe_queue(const FoundQueue& queue);
+  /// Sends `request` with the queue's items to their leaders.
+  Result<QueueResults> ask_queue(const FoundQueue& queue, wire::QueueOffsetsRequest request);
   /// Sends what the catalog's leader carries out; an attempt more does no harm.
   Result<void> operate(wire::RequestBody request);
 

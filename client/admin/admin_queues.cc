@@ -9,12 +9,43 @@ namespace strandlog::client {
 namespace {
 
 QueueProgress progress_of(const QueueCounts& counts) {
-  return {counts.waiting, counts.in_flight, counts.delayed,
-          counts.dying,   counts.dead,      milliseconds(counts.oldest_ms)};
+  return {counts.waiting,  counts.in_flight, counts.delayed,
+          counts.dying,    counts.dead,      milliseconds(counts.oldest_ms),
+          counts.revivable};
 }
 
 QueueDescription queue_of(const wire::DescribeQueuesAnswer::Queue& queue) {
   return {{queue.name, queue.topics, queue.configs}, queue.member_count};
+}
+
+using QueueAction = wire::QueueOffsetsRequest::Action;
+constexpr wire::JobRange kAllJobs{{}, {INT64_MAX}};
+
+wire::QueueOffsetsRequest queue_request(QueueAction action) {
+  wire::QueueOffsetsRequest request;
+  request.action = action;
+  return request;
+}
+
+Error not_in_queue(const TopicPartition& where) {
+  return public_error(strandlog::Code::kNotFound, "the queue has no partition " + where.topic +
+                                                      "/" + std::to_string(where.partition));
+}
+
+Result<void> add_job_ranges(std::span<const JobRange> ranges,
+                            std::map<TopicPartition, wire::QueueOffsetsRequest::Item>& items) {
+  for (const auto& [where, begin, end] : ranges) {
+    if (begin < 0 || end < begin)
+      return public_error(strandlog::Code::kInvalidArgument, "a range of jobs has invalid offsets");
+    const auto item = items.find(where);
+    if (item == items.end()) return not_in_queue(where);
+    item->second.ranges.push_back({{static_cast<uint64_t>(begin)}, {static_cast<uint64_t>(end)}});
+  }
+  return {};
+}
+
+JobRange job_range_of(const TopicPartition& where, const wire::JobRange& range) {
+  return {where, static_cast<int64_t>(range.begin.value), static_cast<int64_t>(range.end.value)};
 }
 
 }  // namespace
@@ -47,38 +78,162 @@ Result<std::vector<QueueDescription>> AdminCore::list_queues() {
   return all;
 }
 
-Result<QueueDescription> AdminCore::describe_queue(const std::string& name) {
+Result<AdminCore::FoundQueue> AdminCore::find_queue(const std::string& name) {
   const auto answer =
       ask_about_queue(port_, name, wire::DescribeQueuesRequest{0, name}, timeouts_.request_ms);
   if (!answer.ok()) return answer.error();
   const auto* found = std::get_if<wire::DescribeQueuesAnswer>(&*answer);
   if (found == nullptr || found->queues.empty())
     return public_error(strandlog::Code::kInternal, "the coordinator's response has no queue");
-  QueueDescription queue = queue_of(found->queues.front());
-  std::set<TopicPartition> partitions;
-  for (const std::string& topic : queue.topics) {
+  FoundQueue queue{found->queues.front(), found->catalog_index};
+  for (const std::string& topic : queue.described.topics) {
     const auto summary = find_topic(topic);
     if (!summary.ok() && summary.error().code != Code::kNotFound) return summary.error();
     for (uint32_t number = 0; summary.ok() && number < summary->partitions; ++number)
-      partitions.insert({topic, static_cast<int32_t>(number)});
+      queue.items[{topic, static_cast<int32_t>(number)}];
   }
-  QueueCounts total;
+  return queue;
+}
+
+Result<AdminCore::QueueResults> AdminCore::ask_queue(const FoundQueue& queue,
+                                                     wire::QueueOffsetsRequest request) {
+  request.queue = queue.described.name;
+  request.catalog_index = queue.catalog_index;
+  QueueResults results;
   LeaderRounds<wire::QueueOffsetsRequest, wire::QueueOffsetsAnswer> rounds(
       port_, timeouts_.request_ms,
-      [&](wire::QueueOffsetsRequest& request, const wire::TopicPartition& where, const auto&) {
-        request.queue = name;
-        request.catalog_index = found->catalog_index;
-        request.items.push_back({where});
+      [&](wire::QueueOffsetsRequest& part, const wire::TopicPartition& where,
+          const TopicPartition& named) {
+        if (part.items.empty()) part = request;
+        part.items.push_back(queue.items.at(named));
+        part.items.back().where = where;
       },
       [&](const TopicPartition& where, const wire::QueueOffsetsAnswer::Item& item) {
-        queue.partitions[where] = {progress_of(item.counts),
-                                   static_cast<int64_t>(item.start.value)};
-        total.add(item.counts);
+        results[where] = item;
         return true;
       });
+  std::set<TopicPartition> partitions;
+  for (const auto& [where, item] : queue.items) partitions.insert(where);
   if (auto error = rounds.run(std::move(partitions))) return *error;
+  if (std::ranges::any_of(results,
+                          [&](const auto& one) { return one.second.action != request.action; }))
+    return public_error(strandlog::Code::kUnsupported, "a broker is too old for this: upgrade it");
+  return results;
+}
+
+Result<QueueDescription> AdminCore::describe_queue(const FoundQueue& found) {
+  const auto results = ask_queue(found, {});
+  if (!results.ok()) return results.error();
+  QueueDescription queue = queue_of(found.described);
+  QueueCounts total;
+  for (const auto& [where, item] : *results) {
+    queue.partitions[where] = {progress_of(item.counts), static_cast<int64_t>(item.start.value),
+                               item.subscription};
+    total.add(item.counts);
+  }
   queue.total = progress_of(total);
   return queue;
+}
+
+Result<QueueDescription> AdminCore::describe_queue(const std::string& name) {
+  const auto found = find_queue(name);
+  return found.ok() ? describe_queue(*found) : found.error();
+}
+
+Result<QueueDescription> AdminCore::alter_queue(const QueueChange& change) {
+  auto found = find_queue(change.name);
+  if (!found.ok()) return found.error();
+  const wire::ChangeConfigs request{
+      {wire::ConfigEntity::Kind::kGroup, change.name}, change.set, change.unset};
+  const auto done =
+      body_of<wire::DoneAnswer>(port_.ask_any(request, timeouts_.request_ms, timeouts_.request_ms));
+  if (!done.ok()) return done.error();
+  port_.require_catalog(done->catalog_index);
+  found->catalog_index = done->catalog_index;  // the leaders respond when they have applied it
+  auto& configs = found->described.configs;
+  for (const std::string& name : change.unset) configs.erase(name);
+  for (const auto& [name, value] : change.set) configs[name] = value;
+  return describe_queue(*found);
+}
+
+Result<std::vector<JobDescription>> AdminCore::list_jobs(const std::string& queue,
+                                                         const JobQuery& query) {
+  if (query.from < 0)
+    return public_error(strandlog::Code::kInvalidArgument, "an offset cannot be negative");
+  auto found = find_queue(queue);
+  if (!found.ok()) return found.error();
+  if (query.partition) {
+    if (!found->items.contains(*query.partition)) return not_in_queue(*query.partition);
+    found->items = {{*query.partition, {}}};
+  }
+  for (auto& [where, item] : found->items) item.start = Offset{static_cast<uint64_t>(query.from)};
+  wire::QueueOffsetsRequest request = queue_request(QueueAction::kList);
+  request.max_jobs = query.limit;
+  if (query.state) request.state = static_cast<wire::ListedJobs::State>(*query.state);
+  const auto results = ask_queue(*found, std::move(request));
+  if (!results.ok()) return results.error();
+  std::map<uint64_t, wire::QueueMember> members;
+  for (const wire::QueueMember& member : found->described.members)
+    members[wire::queue_hash(member.id)] = member;
+  std::vector<JobDescription> jobs;
+  for (const auto& [where, item] : *results) {
+    for (const wire::ListedJobs& one : item.jobs) {
+      const wire::QueueMember& holder = members[one.holder];
+      jobs.push_back({job_range_of(where, one.offsets), one.count, static_cast<JobState>(one.state),
+                      one.deliveries, one.failures, one.due_ms, holder.id, holder.client,
+                      holder.host});
+    }
+  }
+  return jobs;
+}
+
+Result<RedriveResult> AdminCore::redrive_queue(const std::string& name,
+                                               const std::vector<JobRange>& jobs) {
+  auto found = find_queue(name);
+  if (!found.ok()) return found.error();
+  if (auto added = add_job_ranges(jobs, found->items); !added.ok()) return added.error();
+  if (jobs.empty()) {
+    for (auto& [where, item] : found->items) item.ranges = {kAllJobs};
+  }
+  std::erase_if(found->items, [](const auto& one) { return one.second.ranges.empty(); });
+  const auto results = ask_queue(*found, queue_request(QueueAction::kRevive));
+  if (!results.ok()) return results.error();
+  RedriveResult result;
+  for (const auto& [where, item] : *results) {
+    result.revived += item.changed;
+    if (jobs.empty()) result.forgotten += item.forgotten;
+    for (const wire::JobRange& range : item.expired)
+      result.expired.push_back(job_range_of(where, range));
+  }
+  return result;
+}
+
+Result<void> AdminCore::forget_expired_jobs(const std::string& queue,
+                                            const std::vector<JobRange>& expired) {
+  auto found = find_queue(queue);
+  if (!found.ok()) return found.error();
+  std::span rest(expired);
+  do {
+    const auto part = rest.first(std::min(rest.size(), wire::kMaxJobRanges));
+    rest = rest.subspan(part.size());
+    for (auto& [where, item] : found->items) item.ranges.clear();
+    if (auto added = add_job_ranges(part, found->items); !added.ok()) return added;
+    const auto results = ask_queue(*found, queue_request(QueueAction::kForgetExpired));
+    if (!results.ok()) return results.error();
+  } while (!rest.empty());
+  return {};
+}
+
+Result<uint64_t> AdminCore::purge_queue(const std::string& name, bool purges_dead) {
+  auto found = find_queue(name);
+  if (!found.ok()) return found.error();
+  for (auto& [where, item] : found->items) item.ranges = {kAllJobs};
+  const auto results =
+      ask_queue(*found, queue_request(purges_dead ? QueueAction::kPurgeDead : QueueAction::kPurge));
+  if (!results.ok()) return results.error();
+  uint64_t count = 0;
+  for (const auto& [where, item] : *results) count += item.changed;
+  return count;
 }
 
 Result<void> AdminCore::delete_queue(const std::string& name) {

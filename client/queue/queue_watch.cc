@@ -8,6 +8,8 @@ constexpr uint32_t kWatchMs = 2000;
 constexpr int64_t kWatchGraceMs = 2000;
 constexpr int64_t kRefreshLeadersMs = 100;
 constexpr int64_t kNewPartitionsMs = 5000;
+// Another worker may take the suspect meanwhile.
+constexpr int64_t kAskForSuspectMs = 500;
 }  // namespace
 
 void QueueWatch::refresh() {
@@ -45,12 +47,27 @@ void QueueWatch::find_leaders(Core& core) {
   }
   doubts_leaders_ = false;
   std::erase_if(leaders_, [](const auto& one) { return one.second.items.empty(); });
+  if (!leaders_.contains(suspect_at_)) suspect_at_.clear();
+}
+
+void QueueWatch::set_holds_jobs(bool holds_jobs) {
+  gate_.with([&] {
+    holds_jobs_ = holds_jobs;
+    holds_suspect_ &= holds_jobs;
+  });
+}
+
+bool QueueWatch::may_fetch_from(const std::string& address) const {
+  if (holds_suspect_) return false;
+  return suspect_at_.empty() ||
+         (address == suspect_at_ && (!holds_jobs_ || runtime_.now() >= ask_for_suspect_));
 }
 
 wire::QueueFetchRequest QueueWatch::request_for(Leader& leader) const {
   wire::QueueFetchRequest request{heartbeat_.queue, heartbeat_.member, leader.items};
   request.catalog_index = joined_.catalog_index;
   request.follows_leaders = true;
+  request.holds_jobs = holds_jobs_;
   auto& items = request.items;
   if (items.size() > wire::kMaxQueueItems) {
     const auto first = static_cast<ptrdiff_t>(runtime_.random().next() % items.size());
@@ -114,7 +131,15 @@ void QueueWatch::hear(const std::string& address, const Reply& reply) {
       has_failed |= item.error.has_value();
       leader.has_jobs |= !item.error && (item.has_more || item.frames > 0);
     }
+    const bool awaits_idle = answer.ok() && answer->awaits_idle;
+    leader.has_jobs |= awaits_idle;
     if (reply.answer.throttle_ms > 0 || leader.items.empty()) leader.has_jobs = false;
+    if (answer.ok() && answer->is_isolated) holds_jobs_ = holds_suspect_ = true;
+    if (address == suspect_at_) suspect_at_.clear();
+    if (awaits_idle && holds_jobs_ && leader.has_jobs && suspect_at_.empty()) {
+      suspect_at_ = address;
+      ask_for_suspect_ = runtime_.now().plus_ms(kAskForSuspectMs);
+    }
     leader.not_before = runtime_.now().plus_ms(
         std::max<int64_t>(reply.answer.throttle_ms, has_failed ? kRefreshLeadersMs : 0));
     doubts_leaders_ |= has_failed;
@@ -124,7 +149,9 @@ void QueueWatch::hear(const std::string& address, const Reply& reply) {
 }
 
 Result<std::optional<QueueWatch::Source>> QueueWatch::next(int64_t wait_ms) {
-  const auto has_jobs = [](const auto& one) { return one.second.has_jobs; };
+  const auto has_jobs = [this](const auto& one) {
+    return one.second.has_jobs && may_fetch_from(one.first);
+  };
   refresh();
   gate_.wait_ms(std::min(wait_ms, kRefreshLeadersMs), [&] {
     return has_news_ || runtime_.interrupted() || std::ranges::any_of(leaders_, has_jobs);

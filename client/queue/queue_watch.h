@@ -29,6 +29,8 @@ class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
   Gate& gate() { return gate_; }
   /// Updates the leaders, and sends what is due.
   void refresh();
+  /// Whether the worker has unacknowledged jobs. It decides about suspects.
+  void set_holds_jobs(bool holds_jobs);
   /// The leaders that have jobs take turns. Nothing if none has any within `wait_ms`.
   Result<std::optional<Source>> next(int64_t wait_ms);
   /// Takes the result of a fetch.
@@ -50,6 +52,7 @@ class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
   void watch(Core& core, Time now, const std::string& address, Leader& leader);
   void send_heartbeat(Core& core, Time now);
   void note_failure(const Error& error);
+  bool may_fetch_from(const std::string& address) const;
   wire::QueueFetchRequest request_for(Leader& leader) const;
 
   Runtime& runtime_;
@@ -61,6 +64,10 @@ class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
   std::string last_address_;
   bool has_news_ = true;  ///< since the last refresh
   bool doubts_leaders_ = false;
+  bool holds_jobs_ = false;
+  bool holds_suspect_ = false;
+  std::string suspect_at_;  ///< the leader that waits until this worker holds nothing
+  Time ask_for_suspect_;
   Time next_refresh_, next_heartbeat_;
   std::optional<Error> failure_;
 };

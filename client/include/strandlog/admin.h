@@ -22,7 +22,8 @@ struct TopicSpec {
 struct QueueSpec {
   std::string name;
   std::vector<std::string> topics;
-  /// Group configs, such as share.auto.offset.reset. A dead-letter topic must be created
+  /// Group configs, such as share.auto.offset.reset. Those that are left out get the defaults of
+  /// `strandlog queue create` for retries, locks and retention. A dead-letter topic must be created
   /// separately.
   std::map<std::string, std::string> configs = {};
 };
@@ -34,16 +35,57 @@ struct QueueProgress {
   uint64_t dying = 0;      ///< not written to the dead-letter topic yet
   uint64_t dead = 0;       ///< since the queue was created or reset
   milliseconds oldest{0};  ///< the age of the oldest unfinished job that is not delayed
+  uint64_t revivable = 0;  ///< dead, and not redriven or purged since
   uint64_t unfinished() const { return waiting + in_flight + delayed + dying; }
 };
 
 struct QueueDescription : QueueSpec {
   struct Partition : QueueProgress {
-    int64_t start = 0;  ///< all records below it are finished
+    int64_t start = 0;          ///< all records below it are finished
+    uint64_t subscription = 0;  ///< changes when the topic is added to the queue again
   };
   uint32_t members = 0;
   QueueProgress total = {};
   std::map<TopicPartition, Partition> partitions = {};
+};
+
+struct QueueChange {
+  std::string name;
+  std::map<std::string, std::string> set = {};  ///< group configs
+  std::vector<std::string> unset = {};
+};
+
+/// The offsets from `begin` up to, but not including, `end`.
+struct JobRange {
+  TopicPartition where;
+  int64_t begin = 0, end = 0;
+};
+
+enum class JobState : uint8_t { kWaiting, kInFlight, kDelayed, kDying, kDead };
+
+/// One job, or `count` jobs in the range that the leader knows only together.
+struct JobDescription : JobRange {
+  uint64_t count = 1;
+  JobState state = JobState::kWaiting;
+  int32_t deliveries = 0;
+  int32_t failures = 0;
+  int64_t due_ms = 0;  ///< since 1970: when the first delay ends, or the lock; 0: neither
+  /// Of a job in flight. They are empty if that worker is no longer a member.
+  std::string member = {}, client_id = {}, host = {};
+};
+
+struct JobQuery {
+  std::optional<JobState> state = {};
+  std::optional<TopicPartition> partition = {};
+  int64_t from = 0;      ///< an offset in each partition
+  uint32_t limit = 100;  ///< entries per partition. A leader lists at most 10,000 in all
+};
+
+struct RedriveResult {
+  uint64_t revived = 0;
+  /// Dead jobs whose records are deleted. Only their dead letters can bring them back.
+  std::vector<JobRange> expired = {};
+  uint64_t forgotten = 0;  ///< other dead jobs that cannot be revived
 };
 
 /// What is to be different about a topic; the rest stays as it is.
@@ -391,6 +433,25 @@ class STRANDLOG_API Admin {
   Result<QueueDescription> describe_queue(const std::string& name);
   /// Deletes its progress and configs, but no records. kConflict while it has members.
   Result<void> delete_queue(const std::string& name);
+  /// Returns when every leader uses the new configs. Workers may keep running.
+  Result<QueueDescription> alter_queue(const QueueChange& change);
+  /// A paused queue delivers nothing. Its workers can still acknowledge the jobs that they hold.
+  Result<QueueDescription> pause_queue(const std::string& name);
+  Result<QueueDescription> resume_queue(const std::string& name);
+  /// Unfinished and dead jobs, by partition and offset.
+  Result<std::vector<JobDescription>> list_jobs(const std::string& queue,
+                                                const JobQuery& query = {});
+  /// Makes the dead ones among `jobs`, or all dead jobs, waiting again, without failures. It writes
+  /// no records.
+  Result<RedriveResult> redrive_queue(const std::string& name,
+                                      const std::vector<JobRange>& jobs = {});
+  /// A redrive reports the expired and forgotten jobs until this call. It removes all forgotten
+  /// ones, and the expired ones among `expired`.
+  Result<void> forget_expired_jobs(const std::string& queue, const std::vector<JobRange>& expired);
+  /// Ends the waiting and delayed jobs, and returns their number. It deletes no records.
+  Result<uint64_t> purge_queue(const std::string& name);
+  /// The same for the dead jobs, which a redrive then no longer returns.
+  Result<uint64_t> purge_dead_jobs(const std::string& queue);
 
   /// Waits for connect_timeout at most, or for `patience`.
   Result<BrokerStatus> broker_status(const std::string& address,

@@ -60,6 +60,9 @@ class STRANDLOG_API Client {
   Result<Consumer> consumer(ConsumerConfig config);
   /// Joins a queue. kNotFound unless it exists; see Admin::create_queue().
   Result<QueueConsumer> queue_consumer(const std::string& queue);
+  /// Admin::list_jobs() shows `worker`, such as a host name and a process ID, instead of the client
+  /// ID.
+  Result<QueueConsumer> queue_consumer(const std::string& queue, const std::string& worker);
   Admin admin();
   /// For a program that wants to end: every call that waits, now or later, of this client and of
   /// what it made, answers kInterrupted at once instead of waiting on, poll() also when it has

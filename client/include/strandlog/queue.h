@@ -9,7 +9,8 @@
 
 namespace strandlog::client {
 
-/// A record with this header is not delivered before its value: decimal milliseconds since 1970.
+/// A record with this header is not delivered before its value: decimal milliseconds since 1970,
+/// or ISO 8601 with a zone. With any other value, its job is dead at once.
 constexpr const char* kNotBeforeHeader = "strandlog-not-before";
 
 struct Job : ConsumedRecord {
@@ -36,12 +37,14 @@ class STRANDLOG_API QueueConsumer {
 
   /// Returns as soon as it has a job, or none after `wait`. A leader that stops responding can add
   /// the request timeout. It first sends the pending acknowledgements, without reporting failures.
-  /// Errors do not pass by themselves: kNotFound, kDenied, kInterrupted.
+  /// A job that may have crashed workers runs alone: to get one, or while it holds one, the
+  /// consumer gets no others until it has acknowledged all that it holds. Errors do not pass by
+  /// themselves: kNotFound, kDenied, kInterrupted.
   Result<std::vector<Job>> poll(size_t max_jobs = 1, milliseconds wait = milliseconds{500});
 
   // The next commit() or poll() sends these. Of several for one job, the last counts.
   void accept(const Job& job);
-  /// The job returns after its retry delay, unless this was its last delivery.
+  /// The job returns after its retry delay, unless this was its last allowed failure.
   void release(const Job& job);
   /// The job is dead at once.
   void reject(const Job& job);
