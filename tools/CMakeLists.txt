@@ -33,7 +33,10 @@ strandlog_library(tools
     cli/frame/time_text.cc
     cli/frame/waiting.cc
     cli/help.cc
+    cli/queue/job_guardian.cc
     cli/queue/job_process.cc
+    cli/queue/jobs.cc
+    cli/queue/letter_copier.cc
     cli/queue/queue.cc
     cli/queue/redrive.cc
     cli/queue/work.cc

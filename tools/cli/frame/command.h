@@ -119,6 +119,8 @@ std::vector<Command> backup_commands();
 std::vector<Command> queue_commands();
 Command queue_work_command();
 Command queue_redrive_command();
+Command queue_jobs_command();
+Command queue_purge_command();
 std::vector<Command> log_commands();
 std::vector<Command> top_commands();
 std::vector<Command> completion_commands();

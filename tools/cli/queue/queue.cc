@@ -1,4 +1,4 @@
-// queue: creates, shows and deletes queues.
+// queue: creates, shows, changes and deletes queues.
 #include "base/option_types.h"
 #include "tools/cli/frame/ask.h"
 
@@ -17,12 +17,13 @@ Json with_progress(Json object, const client::QueueProgress& progress) {
                  {"delayed", progress.delayed},
                  {"dying", progress.dying},
                  {"dead", progress.dead},
-                 {"oldest_ms", progress.oldest.count()}});
+                 {"oldest_ms", progress.oldest.count()},
+                 {"revivable", progress.revivable}});
   return object;
 }
 
 Table progress_table(std::vector<std::string> head) {
-  head.insert(head.end(), {"WAITING", "IN FLIGHT", "DELAYED", "DEAD", "OLDEST"});
+  head.insert(head.end(), {"WAITING", "IN FLIGHT", "DELAYED", "DEAD", "OLDEST", "REVIVABLE"});
   return Table(std::move(head));
 }
 
@@ -32,7 +33,8 @@ void add_progress_row(Table& table, std::vector<std::string> row,
   row.insert(row.end(),
              {std::to_string(one.waiting), std::to_string(one.in_flight),
               std::to_string(one.delayed), std::to_string(one.dead) + dying,
-              one.oldest.count() == 0 ? "-" : std::to_string(one.oldest.count() / 1000) + " s"});
+              one.oldest.count() == 0 ? "-" : std::to_string(one.oldest.count() / 1000) + " s",
+              std::to_string(one.revivable)});
   table.add(std::move(row));
 }
 
@@ -40,11 +42,17 @@ Report report_of_queues(const std::vector<client::QueueDescription>& all) {
   Report report{.document = Json::array()};
   Table table = progress_table({"QUEUE", "TOPICS", "WORKERS"});
   for (const auto& queue : all) {
-    report.document.push_back(
-        with_progress({{"queue", queue.name}, {"topics", queue.topics}, {"members", queue.members}},
-                      queue.total));
+    const auto paused = queue.configs.find("share.paused");
+    const bool is_paused = paused != queue.configs.end() && lowercase(paused->second) == "true";
+    report.document.push_back(with_progress({{"queue", queue.name},
+                                             {"topics", queue.topics},
+                                             {"members", queue.members},
+                                             {"paused", is_paused}},
+                                            queue.total));
     report.names.push_back(queue.name);
-    add_progress_row(table, {queue.name, with_commas(queue.topics), std::to_string(queue.members)},
+    add_progress_row(table,
+                     {queue.name + (is_paused ? " (paused)" : ""), with_commas(queue.topics),
+                      std::to_string(queue.members)},
                      queue.total);
   }
   report.table = table.text();
@@ -69,6 +77,7 @@ Report report_of_queue(const client::QueueDescription& queue) {
   return report;
 }
 
+/// Of the options that `create` and `set` share.
 Result<std::map<std::string, std::string>> queue_configs(const OptionValues& values) {
   std::vector<std::string> delays;
   const Option delay{.name = "retry-delays",
@@ -80,12 +89,12 @@ Result<std::map<std::string, std::string>> queue_configs(const OptionValues& val
     ASSIGN(const int64_t ms, parse_option_text(delay, text));
     delays.push_back(std::to_string(ms));
   }
-  std::map<std::string, std::string> configs = {
-      {"share.auto.offset.reset", values.text("from") == "start" ? "earliest" : "latest"},
-      {"share.delivery.count.limit", std::to_string(values.integer("max-deliveries"))},
-      {"share.isolation.level", "read_committed"},
-      {"share.key.order.enable", values.flag("ordered") ? "true" : "false"},
-      {"share.record.lock.duration.ms", std::to_string(values.duration("lock-timeout").count())}};
+  std::map<std::string, std::string> configs;
+  if (values.has("max-deliveries"))
+    configs["share.delivery.count.limit"] = std::to_string(values.integer("max-deliveries"));
+  if (values.has("lock-timeout"))
+    configs["share.record.lock.duration.ms"] =
+        std::to_string(values.duration("lock-timeout").count());
   if (!delays.empty()) configs["share.retry.delays.ms"] = with_commas(delays);
   if (values.has("dead-letter-topic")) {
     configs["errors.deadletterqueue.topic.name"] = values.text("dead-letter-topic");
@@ -97,7 +106,13 @@ Result<std::map<std::string, std::string>> queue_configs(const OptionValues& val
 // A letter is larger than its record.
 Result<void> ensure_dead_letter_topic(const Invocation& invocation, client::Admin& admin) {
   const std::string& name = invocation.values.text("dead-letter-topic");
-  if (admin.find_topic(name).ok()) return {};
+  if (admin.find_topic(name).ok()) {
+    auto topic = admin.describe_topic(name);
+    if (topic.ok() && topic->settings["cleanup.policy"].find("compact") != std::string::npos)
+      print_warning("topic " + name +
+                    " is compacted, so it takes no dead letters until that changes");
+    return {};
+  }
   const auto created =
       lift(admin.create_topic({name,
                                1,
@@ -113,7 +128,12 @@ Result<void> ensure_dead_letter_topic(const Invocation& invocation, client::Admi
 Result<Exit> create_queue(Invocation& invocation) {
   client::QueueSpec spec{invocation.positionals[0], invocation.values.list("topic")};
   if (spec.topics.empty()) return Error{Code::kInvalidArgument, "--topic is required"};
-  ASSIGN(spec.configs, queue_configs(invocation.values));
+  const OptionValues& values = invocation.values;
+  ASSIGN(spec.configs, queue_configs(values));
+  spec.configs.insert(
+      {{"share.auto.offset.reset", values.text("from") == "start" ? "earliest" : "latest"},
+       {"share.isolation.level", "read_committed"},
+       {"share.key.order.enable", values.flag("ordered") ? "true" : "false"}});
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   for (const std::string& topic : spec.topics) TRY(find_topic(invocation, admin, topic));
@@ -154,6 +174,43 @@ Result<Exit> describe_queue(Invocation& invocation) {
   return Exit::kDone;
 }
 
+Result<Exit> set_queue(Invocation& invocation) {
+  const std::vector<std::string>& words = invocation.positionals;
+  client::QueueChange change{words[0], {}, invocation.values.list("unset")};
+  ASSIGN(change.set, queue_configs(invocation.values));
+  for (auto word = words.begin() + 1; word != words.end(); ++word) {
+    const size_t equals = word->find('=');
+    if (equals == std::string::npos)
+      return Error{Code::kInvalidArgument, "a config is \"" + *word + "\", expected KEY=VALUE"};
+    change.set[word->substr(0, equals)] = word->substr(equals + 1);
+  }
+  if (change.set.empty() && change.unset.empty())
+    return Error{Code::kInvalidArgument,
+                 "nothing to set: give an option, KEY=VALUE or --unset KEY"};
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  if (invocation.values.has("dead-letter-topic") && admin.describe_queue(change.name).ok())
+    TRY(ensure_dead_letter_topic(invocation, admin));
+  const auto queue = lift(admin.alter_queue(change));
+  if (!queue.ok()) return explained(invocation, queue.error(), "queue list");
+  invocation.print(report_of_queue(*queue));
+  return Exit::kDone;
+}
+
+template <bool pauses>
+Result<Exit> pause_queue(Invocation& invocation) {
+  const std::string& name = invocation.positionals[0];
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  const auto queue = lift(pauses ? admin.pause_queue(name) : admin.resume_queue(name));
+  if (!queue.ok()) return explained(invocation, queue.error(), "queue list");
+  Report report = report_of_queue(*queue);
+  report.table = (pauses ? "paused queue " : "resumed queue ") + printable(name) + " with " +
+                 counted(queue->total.in_flight, "job") + " in flight\n";
+  invocation.print(report);
+  return Exit::kDone;
+}
+
 Result<Exit> delete_queue(Invocation& invocation) {
   const std::string& name = invocation.positionals[0];
   ASSIGN(auto client, invocation.connect());
@@ -178,15 +235,15 @@ OptionTable queue_options() {
            .fallback = "5",
            .min = 1,
            .max = 1000,
-           .help = "a job is dead after this many failed deliveries"},
+           .help = "a job is dead after this many failures"},
           {.name = "retry-delays",
            .type = OptionType::kList,
            .unit = "LIST",
-           .help = "the delay after each failure, such as 1s,30s,10m; the last one repeats"},
+           .help = "the delay after each failure, or 0; the last one repeats. A new queue has "
+                   "1s,15s,2m,10m"},
           {.name = "dead-letter-topic",
            .unit = "TOPIC",
-           .help = "copy dead jobs to this topic, which is created if needed; otherwise they are "
-                   "only counted"},
+           .help = "copy dead jobs to this topic, which is created if needed"},
           {.name = "ordered",
            .type = OptionType::kBool,
            .help = "deliver the jobs of each key one at a time, in order"},
@@ -199,13 +256,28 @@ OptionTable queue_options() {
            .help = "a job goes to another worker if its own is silent for this long"}};
 }
 
+OptionTable queue_set_options() {
+  OptionTable options;
+  for (Option option : queue_options()) {
+    if (option.name == "topic" || option.name == "from" || option.name == "ordered") continue;
+    option.fallback = {};
+    options.push_back(std::move(option));
+  }
+  options.push_back({.name = "unset",
+                     .type = OptionType::kList,
+                     .unit = "KEY",
+                     .help = "remove this group config, so that Kafka's default applies"});
+  return options;
+}
+
 }  // namespace
 
 std::vector<Command> queue_commands() {
   const Positional name{.name = "NAME",
                         .help = "the queue, which Kafka clients see as a share group"};
-  const std::string progress = R"("waiting","in_flight","delayed","dying","dead","oldest_ms")";
-  const std::string summary = R"({"queue","topics","members",)" + progress;
+  const std::string progress =
+      R"("waiting","in_flight","delayed","dying","dead","oldest_ms","revivable")";
+  const std::string summary = R"({"queue","topics","members","paused",)" + progress;
   const std::string details =
       summary + R"(,"configs","partitions":[{"topic","partition","start",)" + progress + "}]}";
   return {
@@ -232,8 +304,34 @@ std::vector<Command> queue_commands() {
        .json = details,
        .exits = asking({{Exit::kNotFound, "no such queue"}}),
        .handler = describe_queue},
+      {.path = "queue set",
+       .summary = "change a queue's retries, locks or other group configs while it runs",
+       .options = queue_set_options(),
+       .positionals =
+           {name,
+            {.name = "KEY=VALUE", .help = "group configs", .required = false, .repeated = true}},
+       .examples = {"strandlog queue set mail --max-deliveries 10 --retry-delays 1s,1m"},
+       .json = details,
+       .exits = asking({{Exit::kNotFound, "no such queue"}}),
+       .handler = set_queue},
+      {.path = "queue pause",
+       .summary = "stop delivering a queue's jobs; those in flight can finish",
+       .positionals = {name},
+       .examples = {"strandlog queue pause mail"},
+       .json = details,
+       .exits = asking({{Exit::kNotFound, "no such queue"}}),
+       .handler = pause_queue<true>},
+      {.path = "queue resume",
+       .summary = "deliver a paused queue's jobs again",
+       .positionals = {name},
+       .examples = {"strandlog queue resume mail"},
+       .json = details,
+       .exits = asking({{Exit::kNotFound, "no such queue"}}),
+       .handler = pause_queue<false>},
+      queue_jobs_command(),
       queue_work_command(),
       queue_redrive_command(),
+      queue_purge_command(),
       {.path = "queue delete",
        .summary = "permanently delete a queue's progress and configs, but no records",
        .positionals = {name},

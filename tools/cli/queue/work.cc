@@ -1,10 +1,15 @@
 // queue work: runs a command for each job of a queue.
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
 #include <csignal>
 #include <list>
 
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/queue/job_guardian.h"
+#include "tools/cli/queue/job_names.h"
 #include "tools/cli/queue/job_process.h"
 
 namespace strandlog::tools {
@@ -13,11 +18,12 @@ namespace {
 class JobRunner {
  public:
   JobRunner(const Invocation& invocation, client::Admin admin, client::QueueConsumer queue,
-            std::string program)
+            std::string program, const JobGuardian& guardian)
       : invocation_(invocation),
         admin_(std::move(admin)),
         queue_(std::move(queue)),
-        program_(std::move(program)) {}
+        program_(std::move(program)),
+        guardian_(guardian) {}
 
   /// After an error or a signal, it takes no further jobs and finishes those that run.
   Result<Exit> run() {
@@ -49,10 +55,13 @@ class JobRunner {
     Clock::time_point confirmed;  ///< the last one that has succeeded
     bool is_renewing = false;
     bool is_held = true;
+    Clock::time_point started = renewed;
+    std::optional<Clock::time_point> stopped = {};  ///< when it got SIGTERM
   };
+  static constexpr std::chrono::seconds kKillAfter{10};
 
   static std::string job_name(const client::TopicPartition& where, int64_t offset) {
-    return "job " + name_of(where) + "@" + std::to_string(offset);
+    return "job " + name_of(client::JobRange{where, offset, offset + 1});
   }
 
   /// The end of a process is noticed within an eighth of its run time.
@@ -82,6 +91,7 @@ class JobRunner {
     }
     const std::vector<std::string>& words = invocation_.positionals;
     ASSIGN(const pid_t process, start_job(program_, {words.begin() + 1, words.end()}, job));
+    guardian_.watch(process);
     job.value.reset();
     running_.push_back({std::move(job), process, last_start_, last_start_});
     return {};
@@ -94,9 +104,30 @@ class JobRunner {
     return found == running_.end() ? nullptr : &*found;
   }
 
+  static void stop(Running& one) {
+    if (one.stopped) return;
+    one.stopped = Clock::now();
+    kill(-one.process, SIGTERM);
+  }
+
+  /// Like failure_of_job(). A job that was stopped has failed, and leaves no process behind.
+  std::optional<std::string> check_process(Running& one) const {
+    const std::optional<std::string> failure = failure_of_job(one.process);
+    if (one.stopped && (failure || Clock::now() >= *one.stopped + kKillAfter))
+      kill(-one.process, SIGKILL);
+    if (failure) {
+      guardian_.forget(one.process);
+      return one.stopped ? "a timeout" : failure;
+    }
+    const OptionValues& values = invocation_.values;
+    if (values.has("job-timeout") && Clock::now() >= one.started + values.duration("job-timeout"))
+      stop(one);
+    return std::nullopt;
+  }
+
   /// True if its process has ended.
   bool acknowledge(Running& one) {
-    const std::optional<std::string> failure = failure_of_job(one.process);
+    const std::optional<std::string> failure = check_process(one);
     if (!one.is_held) return failure.has_value();
     if (!failure) {
       // Renewing often also tells soon that a lock is gone.
@@ -133,7 +164,7 @@ class JobRunner {
         continue;
       print_warning("stopping " + job_name(where, offset) + ": " + error.text);
       one->is_held = false;
-      kill(-one->process, SIGTERM);
+      stop(*one);
     }
     for (Running& one : running_) {
       if (std::exchange(one.is_renewing, false)) one.confirmed = one.renewed;
@@ -144,19 +175,29 @@ class JobRunner {
   client::Admin admin_;
   client::QueueConsumer queue_;
   const std::string program_;
+  const JobGuardian& guardian_;
   std::list<Running> running_;
   Clock::time_point last_start_;
   uint64_t succeeded_ = 0, failed_ = 0;
 };
 
+/// "PID@HOST", by which `queue jobs` shows the holder of a job.
+std::string worker_name() {
+  std::array<char, 200> host{};
+  gethostname(host.data(), host.size() - 1);
+  return std::to_string(getpid()) + "@" + host.data();
+}
+
 Result<Exit> work_on_queue(Invocation& invocation) {
   ASSIGN(std::string program, find_program(invocation.positionals[1]));
   std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit statuses are lost
+  ASSIGN(const auto guardian, JobGuardian::start());
   ASSIGN(auto client, invocation.connect());
-  auto queue = lift(client.queue_consumer(invocation.positionals[0]));
+  auto queue = lift(client.queue_consumer(invocation.positionals[0], worker_name()));
   if (!queue.ok()) return explained(invocation, queue.error(), "queue list");
   const OnInterrupt finishes_running_jobs({});
-  return JobRunner(invocation, client.admin(), std::move(*queue), std::move(program)).run();
+  return JobRunner(invocation, client.admin(), std::move(*queue), std::move(program), *guardian)
+      .run();
 }
 
 }  // namespace
@@ -170,8 +211,14 @@ Command queue_work_command() {
                    .type = OptionType::kInteger,
                    .fallback = "1",
                    .min = 1,
-                   .max = 1000,
+                   .max = JobGuardian::kMaxJobs,
                    .help = "run this many commands at a time"},
+                  {.name = "job-timeout",
+                   .type = OptionType::kDuration,
+                   .unit = "s",
+                   .min = 1,
+                   .max = 2'592'000'000,
+                   .help = "a job that runs longer gets SIGTERM, 10 s later SIGKILL, and fails"},
                   {.name = "until-empty",
                    .type = OptionType::kBool,
                    .help = "exit when no job is waiting, delayed, or in flight on any worker"}},

@@ -8,8 +8,10 @@
 #include <thread>
 
 #include "base/option_types.h"
+#include "strandlog/queue.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/frame/time_text.h"
 #include "tools/cli/records/deliveries.h"
 #include "tools/cli/records/input_warnings.h"
 #include "tools/cli/records/line_reader.h"
@@ -96,6 +98,7 @@ class Feed {
   Result<void> run(client::Producer& producer, int descriptor, const OptionValues& values,
                    uint32_t partitions) {
     producer_ = &producer;
+    if (values.has("delay")) delay_ = values.duration("delay");
     if (values.text("format") == "raw") return run_raw(descriptor);
     return run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet"),
                      partitions);
@@ -157,6 +160,9 @@ class Feed {
   Result<void> send(client::Record record, uint64_t line) {
     pace();
     if (interrupted()) return {};
+    if (delay_)
+      record.headers.push_back(
+          {client::kNotBeforeHeader, std::to_string(wall_now_ms() + delay_->count())});
     std::optional<Deliveries::Timed> timed;
     if (offered_++ % kMeasuredEvery == 0) timed = deliveries_.timed(line);
     const auto sent = producer_->send(
@@ -184,6 +190,7 @@ class Feed {
   Deliveries& deliveries_;
   LineShape shape_;
   std::optional<double> rate_;
+  std::optional<milliseconds> delay_;
   Clock::time_point begun_;
   uint64_t offered_ = 0;
   uint64_t refused_ = 0;
@@ -328,6 +335,12 @@ std::vector<Command> produce_commands() {
                     .type = OptionType::kRepeated,
                     .unit = "KEY=VALUE",
                     .help = "header of every record; may be repeated"},
+                   {.name = "delay",
+                    .type = OptionType::kDuration,
+                    .unit = "s",
+                    .min = 0,
+                    .max = 315'360'000'000,
+                    .help = "queues deliver each record only this long after it is sent"},
                    {.name = "partition",
                     .flag = 'p',
                     .type = OptionType::kInteger,

@@ -1,0 +1,228 @@
+#include "tools/cli/queue/letter_copier.h"
+
+#include <algorithm>
+
+#include "base/decimal.h"
+#include "strandlog/queue.h"
+
+namespace strandlog::tools {
+namespace {
+
+constexpr std::string_view kLetterPrefix = "__dlq.errors.";
+
+std::string letter_field(const client::ConsumedRecord& letter, const char* field) {
+  const auto found =
+      std::ranges::find(letter.headers, std::string(kLetterPrefix) + field, &client::Header::key);
+  return found == letter.headers.end() ? "" : found->value.value_or("");
+}
+
+LetterCopier::Job job_of_letter(const client::ConsumedRecord& letter) {
+  return {{letter_field(letter, "topic"),
+           parse_decimal<int32_t>(letter_field(letter, "partition")).value_or(-1)},
+          parse_decimal<int64_t>(letter_field(letter, "offset")).value_or(-1)};
+}
+
+std::string name_of_job(const LetterCopier::Job& job) {
+  return "job " + name_of(job.first) + "@" + std::to_string(job.second);
+}
+
+}  // namespace
+
+Result<void> LetterCopier::open(const std::string& topic) {
+  auto admin = client_.admin();
+  ASSIGN(const auto found, find_topic(invocation_, admin, topic));
+  for (const std::string& name : queue_.topics) {
+    if (const auto source = admin.find_topic(name); source.ok()) topic_ids_[name] = source->id;
+  }
+  client::ProducerConfig producing;
+  producing.max_message_bytes = producing.max_request_size = kMostMessageBytes;
+  producing.transactional_id = group_;
+  producing.max_block = std::max(invocation_.timeout(), client::milliseconds(30'000));
+  ASSIGN(producer_, lift(client_.producer(producing)));
+  TRY(lift(producer_->init_transactions()));
+  client::ConsumerConfig consuming;
+  consuming.group_id = group_;
+  consuming.enable_auto_commit = false;
+  ASSIGN(letters_, lift(client_.consumer(consuming)));
+  ASSIGN(positions_, lift(letters_->committed({topic})));
+  std::vector<client::TopicPartition> partitions;
+  partitions.reserve(found.partitions);
+  for (int32_t number = 0; number < static_cast<int32_t>(found.partitions); ++number)
+    partitions.push_back({topic, number});
+  ASSIGN(ends_, lift(letters_->ends(partitions)));
+  return {};
+}
+
+Result<void> LetterCopier::run(const std::vector<client::JobRange>& expired) {
+  for (const client::JobRange& range : expired) expired_[{range.where, range.end}] = range.begin;
+  for (const auto& [where, log] : ends_) {
+    int64_t next = std::max(positions_[where], log.start);
+    TRY(lift(letters_->assign({{where, client::Position::at(next)}})));
+    while (next < log.end) {
+      ASSIGN(Records letters, read(*letters_, where, next, 200));
+      std::erase_if(letters, [this, end = log.end](const auto& letter) {
+        return letter.offset >= end || letter_field(letter, "group") != queue_.name;
+      });
+      TRY(step(letters, where, std::min(next, log.end)));
+    }
+  }
+  return {};
+}
+
+// If a topic refuses one copy, the step is repeated letter by letter.
+Result<void> LetterCopier::step(const Records& letters, const client::TopicPartition& where,
+                                int64_t next) {
+  std::vector<client::Record> copies;
+  std::vector<const client::ConsumedRecord*> copied;
+  for (const client::ConsumedRecord& letter : letters) {
+    ASSIGN(auto copy, copy_of(letter));
+    if (!copy) continue;
+    copies.push_back(std::move(*copy));
+    copied.push_back(&letter);
+  }
+  const auto is_refused = [](const Result<void>& result) {
+    return !result.ok() && result.error().code == Code::kTooLarge;
+  };
+  if (const auto all = commit(copies, where, next); !is_refused(all)) {
+    if (all.ok()) outcome_.copied += copies.size();
+    return all;
+  }
+  for (size_t i = 0; i < copies.size(); ++i) {
+    const client::ConsumedRecord& letter = *copied[i];
+    const auto one = commit({copies[i]}, where, letter.offset + 1);
+    if (!is_refused(one)) {
+      TRY(one);
+      ++outcome_.copied;
+      continue;
+    }
+    const Job job = job_of_letter(letter);
+    print_warning("cannot return " + name_of_job(job) + ": " + one.error().text);
+    outcome_.failed.insert(job);
+    TRY(commit({{where.topic, where.partition, letter.key, letter.value, letter.headers,
+                 letter.timestamp_ms}},
+               where, letter.offset + 1));
+  }
+  return commit({}, where, next);
+}
+
+Result<void> LetterCopier::commit(const std::vector<client::Record>& records,
+                                  const client::TopicPartition& where, int64_t next) {
+  TRY(lift(producer_->begin_transaction()));
+  Result<void> result = lift(producer_->send_offsets({{where, next}}, {group_}));
+  for (size_t i = 0; result.ok() && i < records.size(); ++i)
+    result = lift(producer_->send(records[i]));
+  if (result.ok()) result = lift(producer_->commit_transaction());
+  if (!result.ok() && result.error().code == Code::kTooLarge)
+    TRY(lift(producer_->abort_transaction()));
+  return result;
+}
+
+Result<LetterCopier::Records> LetterCopier::read(client::Consumer& consumer,
+                                                 const client::TopicPartition& where, int64_t& next,
+                                                 size_t count) const {
+  constexpr client::milliseconds kStep{100};
+  for (auto left = invocation_.timeout(); left.count() > 0; left -= kStep) {
+    ASSIGN(client::Polled polled, lift(consumer.poll(count, kStep)));
+    for (const client::ConsumerEvent& event : polled.events) {
+      if (event.kind == client::ConsumerEvent::Kind::kError) return lifted(event.error);
+    }
+    ASSIGN(const int64_t position, lift(consumer.position(where)));
+    if (std::exchange(next, position) < position) return std::move(polled.records);
+  }
+  return Error{Code::kTimeout, "cannot read " + name_of(where) + " in time: retry"};
+}
+
+Result<LetterCopier::Records> LetterCopier::read_original(const client::TopicPartition& where,
+                                                          int64_t offset, int64_t died_ms) {
+  client::ConsumerConfig config;
+  config.isolation_level = client::IsolationLevel::kReadUncommitted;
+  config.max_partition_fetch_bytes = 4096;
+  ASSIGN(auto consumer, lift(client_.consumer(config)));
+  // A record that is younger than the letter belongs to a new topic of the same name.
+  TRY(lift(consumer.assign({{where, client::Position::at_time(died_ms + 1)}})));
+  ASSIGN(const int64_t first_younger, lift(consumer.position(where)));
+  if (offset >= first_younger) return Records();
+  TRY(lift(consumer.assign({{where, client::Position::at(offset)}})));
+  int64_t next = offset;
+  auto records = read(consumer, where, next, 1);
+  if (records.ok() ? !records->empty() && records->front().offset != offset
+                   : records.error().code == Code::kOutOfRange)
+    return Records();
+  return records;
+}
+
+// Skipping is final, and a deleted topic can still return.
+Result<void> LetterCopier::check_skipping(const std::string& topic) {
+  // The queue's description omits the topics that this user may not see.
+  const auto found = client_.admin().find_topic(topic);
+  if (!found.ok() && found.error().code == client::Code::kDenied) return lifted(found.error());
+  if (invocation_.values.flag("force") || std::ranges::count(queue_.topics, topic) == 0) return {};
+  return Error{Code::kConflict, "topic " + topic +
+                                    " is deleted: undelete or create it, or add --force to skip "
+                                    "its dead jobs permanently"};
+}
+
+Result<void> LetterCopier::check_copying(const std::string& topic) {
+  if (invocation_.values.flag("force") || !may_copy_to_.insert(topic).second) return {};
+  ASSIGN(auto source, lift(client_.admin().describe_topic(topic)));
+  if (source.settings["cleanup.policy"].find("compact") == std::string::npos) return {};
+  return Error{Code::kConflict, "topic " + topic +
+                                    " is compacted, so the copies of dead jobs would replace the "
+                                    "newer values of their keys; to do that, add --force"};
+}
+
+// A letter says which state of the queue keeps its job: "TOPIC-ID/SUBSCRIPTION".
+Result<bool> LetterCopier::needs_copy(const client::ConsumedRecord& letter, const Job& job) {
+  const auto range = expired_.upper_bound(job);
+  const bool is_expired =
+      range != expired_.end() && range->first.first == job.first && range->second <= job.second;
+  if (is_expired) return outcome_.settled.insert(job).second;
+  const std::string kept_by = letter_field(letter, "revivable");
+  const auto partition = queue_.partitions.find(job.first);
+  if (kept_by.empty() || partition == queue_.partitions.end() || job.second < 0) return true;
+  const std::string topic = topic_ids_[job.first.topic] + "/";
+  if (kept_by.starts_with(topic))
+    return kept_by != topic + std::to_string(partition->second.subscription);
+  // A restored topic has a new ID too, but it has the record, and the queue's state with it.
+  ASSIGN(const Records original, read_original(job.first, job.second, letter.timestamp_ms));
+  return original.empty();
+}
+
+Result<std::optional<client::Record>> LetterCopier::copy_of(const client::ConsumedRecord& letter) {
+  const Job job = job_of_letter(letter);
+  const auto& [source, offset] = job;
+  ASSIGN(const bool is_needed, needs_copy(letter, job));
+  if (!is_needed) return {std::nullopt};
+  const auto partitions = static_cast<int32_t>(std::ranges::count_if(
+      queue_.partitions, [&](const auto& one) { return one.first.topic == job.first.topic; }));
+  if (partitions == 0) TRY(check_skipping(source.topic));
+  Records found;
+  if (partitions > 0 && source.partition >= 0 && offset >= 0) {
+    if (letter.key || letter.value) {
+      found.push_back(letter);
+    } else if (source.partition < partitions) {
+      ASSIGN(found, read_original(source, offset, letter.timestamp_ms));
+    }
+  }
+  if (found.empty()) {
+    outcome_.missing.insert(job);
+    print_warning(name_of_job(job) + " no longer exists");
+    return {std::nullopt};
+  }
+  TRY(check_copying(source.topic));
+  auto& headers = found[0].headers;
+  // Its time has come, or was unreadable.
+  std::erase_if(headers, [](const client::Header& one) {
+    return one.key.starts_with(kLetterPrefix) || one.key == "strandlog-queue" ||
+           one.key == client::kNotBeforeHeader;
+  });
+  headers.push_back({"strandlog-queue", source.topic + "/" + queue_.name});
+  return {client::Record{source.topic,
+                         source.partition % partitions,
+                         std::move(found[0].key),
+                         std::move(found[0].value),
+                         std::move(headers),
+                         {}}};
+}
+
+}  // namespace strandlog::tools
