@@ -22,6 +22,12 @@ Result<Json> get_topic_settings(ClusterReader& cluster, const std::string& name)
 
 // api_queues.cc
 Result<Json> get_queues(ClusterReader& cluster);
+/// With its first jobs in that state, or in any if it is empty.
+Result<Json> get_queue(ClusterReader& cluster, const std::string& name, const std::string& state);
+Result<Json> post_queue_configs(ClusterReader& cluster, const std::string& name,
+                                const std::string& text);
+Result<Json> post_redrive(ClusterReader& cluster, const std::string& name, const std::string& text);
+Result<Json> post_purge(ClusterReader& cluster, const std::string& name, const std::string& text);
 
 // api_groups.cc
 Result<Json> get_groups_of_topic(ClusterReader& cluster, const std::string& topic);

@@ -50,6 +50,9 @@ PostHandler post_handler_of(const Path& path) {
   if (is_part(path, "topics", "settings")) return post_settings;
   if (is_part(path, "topics", "records")) return post_record;
   if (is_part(path, "topics", "search")) return post_search;
+  if (is_part(path, "queues", "configs")) return post_queue_configs;
+  if (is_part(path, "queues", "redrive")) return post_redrive;
+  if (is_part(path, "queues", "purge")) return post_purge;
   return is_part(path, "groups", "offsets") ? post_offsets : nullptr;
 }
 
@@ -80,6 +83,9 @@ Result<Json> call_endpoint(ClusterReader& cluster, const Target& target) {
   if (path.size() == 1 && collection != kCollections.end()) return collection->second(cluster);
   if (path.size() == 2 && path[0] == "topics") return get_topic(cluster, path[1]);
   if (path.size() == 2 && path[0] == "groups") return get_group(cluster, path[1]);
+  if (path.size() == 2 && path[0] == "queues") return get_queue(cluster, path[1], "");
+  if (path.size() == 4 && path[0] == "queues" && path[2] == "jobs")
+    return get_queue(cluster, path[1], path[3]);
   if (is_part(target.path, "topics", "settings")) return get_topic_settings(cluster, path[1]);
   if (is_part(target.path, "topics", "groups")) return get_groups_of_topic(cluster, path[1]);
   if (is_part(target.path, "topics", "records")) return get_records(cluster, path[1], target.query);

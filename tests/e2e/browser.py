@@ -103,5 +103,6 @@ class Browser:
         return file.read_bytes()
 
     def require_no_complaints(self):
-        complaints = [line["message"] for line in self.driver.get_log("browser")]
+        messages = (line["message"] for line in self.driver.get_log("browser"))
+        complaints = [text for text in messages if not text.startswith("chrome://")]  # its own start page
         c.require(not complaints, f"the browser complained: {complaints}")

@@ -11,6 +11,7 @@ import threading
 
 import cluster as c
 import confluent_kafka
+import queues
 import secure
 import web
 from browser import Browser
@@ -206,11 +207,38 @@ def a_foreign_page_changes_nothing():
         site.shutdown()
 
 
+def a_queue_is_paused_redriven_and_purged():
+    with c.Cluster(1, {"http.anonymous.writes": "true"}) as k, contextlib.closing(Browser(k)) as browser:
+        queues.create(k, "mail", "--max-deliveries=1")
+        web.produce(k, "mail", b"bad\ngood\nbad\n")
+        queues.work(k, "mail", "grep good")
+        web.produce(k, "mail", b"later\n" * 3, "--delay=1d")
+
+        def act(button, result):
+            for text in (button, "Review", "Confirm"):
+                browser.press(text)
+            browser.shows(result)
+            browser.press("Close")
+
+        browser.driver.get(k.http(1) + "/#/queues")
+        browser.shows("Revivable")
+        browser.click("mail")
+        browser.shows("mail/0@0", "mail/0@2", "mail/0@3-5", "share.retry.delays.ms", picture="queue")
+        act("Pause", "Paused.")
+        act("Redrive", "Jobs returned to the queue: 1.")
+        act("Purge", "Jobs purged: 4.")
+        act("Redrive all", "Jobs returned to the queue: 1.")
+        act("Resume", "Resumed.")
+        queues.same(queues.work(k, "mail"), [b"bad"])
+        browser.require_no_complaints()
+
+
 if __name__ == "__main__":
     ROWS = (
         one_record_among_a_million_is_found_and_tailed,
         actions_need_the_permission_and_a_confirmation,
         records_of_aborted_and_open_transactions_are_marked,
         a_foreign_page_changes_nothing,
+        a_queue_is_paused_redriven_and_purged,
     )
     c.main({row.__name__: row for row in ROWS})

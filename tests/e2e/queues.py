@@ -2,6 +2,7 @@
 """The queue commands, and what the HTTP port shows of a queue."""
 
 import base64
+import json
 import os
 import pathlib
 import signal
@@ -62,6 +63,7 @@ def failed_jobs_are_retried_and_die_and_return():
 
         same([k.json("queue", "redrive", "q")["redriven"] for _ in range(2)], [3, 0])
         same(work(k, "q"), [b"bad"] * 3)
+        same(len(k.on_cluster("cat", "q").stdout.split()), 6)
         same(len(work(k, "other")), 6)
 
 
@@ -98,14 +100,94 @@ def a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy():
         same(worker.wait(c.DEADLINE), 0)
         same(k.on_cluster("cat", "dead").stdout.split(), [b"small"])
         k.tells(1, "dead-letter-too-large")
+        k.on_cluster("topic", "set", "q", "cleanup.policy=compact,delete", "max.message.bytes=10000")
+        k.on_cluster("queue", "redrive", "q")
+        same(work(k, "q"), [large, b"small"])
+
+
+def expired_jobs_return_from_their_letters_one_by_one():
+    with c.Cluster(1) as k:
+        create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
+        k.on_cluster("queue", "create", "letterless", "--topic=q", "--max-deliveries=1")
+        large = base64.b64encode(os.urandom(200_000))
+        for job in (b"chosen", b"first", large, b"last"):
+            web.produce(k, "q", b"k:" + job, "-K", ":")
+        work(k, "q", "false")
+        work(k, "letterless", "false")
+        k.on_cluster("queue", "redrive", "q", "q/0@0")
+        same(work(k, "q"), [b"chosen"])
+        k.on_cluster("topic", "trim", "q", "--before=4", "--yes")
+
+        def redrive(name, code):
+            done = k.on_cluster("queue", "redrive", name, "-o", "json", code=code)
+            return list(json.loads(done.stdout).values())
+
+        same([redrive("letterless", 7), redrive("letterless", 0)], [[0, 4, 0], [0, 0, 0]])
         k.on_cluster("topic", "set", "q", "cleanup.policy=compact")
         k.on_cluster("queue", "redrive", "q", code=6)
         k.on_cluster("topic", "set", "q", "cleanup.policy=delete", "max.message.bytes=10000")
-        refusal = k.on_cluster("queue", "redrive", "q", code=1).stderr
-        c.require(b"max.message.bytes" in refusal, refusal)
+        same(redrive("q", 7), [2, 0, 1])
         k.on_cluster("topic", "set", "q", "max.message.bytes=1000000")
-        k.on_cluster("queue", "redrive", "q")
-        same(work(k, "q"), [large, b"small"])
+        same([redrive("q", 0), redrive("q", 0)], [[1, 0, 0], [0, 0, 0]])
+        same(work(k, "q"), [b"first", b"last", large])
+        same(k.json("queue", "describe", "q")["revivable"], 0)
+
+
+def operators_pause_list_change_and_purge():
+    with c.Cluster() as k:
+        create(k, "q", "--max-deliveries=1")
+        web.produce(k, "q", b"bad\nbad\nbad\n")
+        work(k, "q", "false")
+        k.on_cluster("queue", "set", "q", "--max-deliveries=3", "--retry-delays=1h")
+        web.produce(k, "q", b"fails\nruns\nwaits\n")
+        web.produce(k, "q", b"later\n", "--delay=1d")
+        script = f"grep -q runs && until [ -e {k.path('go')} ]; do sleep 0.1; done"
+        worker = k.launch("-s", k.servers, "queue", "work", "q", "-q", "--", "sh", "-c", script)
+
+        def jobs(*flags):
+            rows = k.json("queue", "jobs", "q", *flags)
+            return [(one["offset"], one["count"], one["state"], one["failures"]) for one in rows]
+
+        running = [(0, 3, "dead", None), (3, 1, "delayed", 1), (4, 1, "in_flight", 0)]
+        c.wait_for("the second job runs", lambda: jobs()[:3] == running)
+        same(k.json("queue", "jobs", "q", "--state=in_flight")[0]["client"].split("@")[0], str(worker.pid))
+        same(jobs("--from=q/0@3", "--limit=1"), running[1:2])
+        same(k.json("queue", "pause", "q")["paused"], True)
+        pathlib.Path(k.path("go")).touch()
+        c.wait_for("it has ended", lambda: k.json("queue", "describe", "q")["in_flight"] == 0)
+        same(jobs("--state=waiting"), [(5, 1, "waiting", 0)])
+
+        k.on_cluster("queue", "purge", "q", code=2)
+        same(k.json("queue", "purge", "q", "--yes")["purged"], 3)
+        k.on_cluster("queue", "redrive", "q", "q/0@1", "q/0@5", code=7)
+        same(k.json("queue", "purge", "q", "--dead", "--yes")["purged"], 2)
+        worker.kill()
+        k.dev("kill", k.leader("q"))
+        c.wait_for("a new leader", lambda: k.on_cluster("queue", "resume", "q", code=None).returncode == 0)
+        same(work(k, "q"), [b"bad"])
+        same(jobs(), [])
+
+
+def the_json_api_does_the_same():
+    with c.Cluster(1, {"http.anonymous.writes": "true"}) as k:
+        create(k, "q", "--max-deliveries=1")
+        web.produce(k, "q", b"a\nb\nc\n")
+        work(k, "q", "false")
+        same([(one["offset"], one["count"]) for one in web.api(k, 1, "queues/q/jobs/dead")["jobs"]], [(0, 3)])
+        chosen = {"topic": "q", "partition": 0, "offset": 1}
+        same(web.post(k, 1, "queues/q/redrive", chosen)["redriven"], 1)
+        same(web.post(k, 1, "queues/q/purge", {})["purged"], 1)
+        same(web.post(k, 1, "queues/q/redrive", {})["redriven"], 2)
+        web.post(k, 1, "queues/q/configs", {"configs": {"share.delivery.count.limit": 7}})
+        same(web.api(k, 1, "queues/q")["configs"]["share.delivery.count.limit"], "7")
+        for status, path, body in (
+            (404, "queues/none/purge", {}),
+            (404, "queues/q/redrive", chosen | {"partition": 1}),
+            (400, "queues/q/redrive", {"offset": 1}),
+            (400, "queues/q/configs", {"configs": {"share.paused": "maybe"}}),
+        ):
+            web.post(k, 1, path, body, status)
+        same(work(k, "q"), [b"a", b"c"])
 
 
 def the_redrive_position_outlives_other_groups():
@@ -207,7 +289,14 @@ def mistakes_change_nothing():
             (2, "create new --topic q --dead-letter-topic q"),
             (2, "create new --topic q --dead-letter-topic __groups"),
             (2, "work q -- no-such-program"),
-            (3, "redrive q"),
+            (3, "redrive new"),
+            (2, "redrive q 7"),
+            (3, "redrive q q/1@0"),
+            (2, "set q"),
+            (2, "set q share.paused=maybe"),
+            (3, "set new --max-deliveries 2"),
+            (3, "pause new"),
+            (3, "purge new --yes"),
             (3, "delete new"),
         ):
             k.on_cluster("queue", *words.split(), code=code)
@@ -223,6 +312,9 @@ if __name__ == "__main__":
         failed_jobs_are_retried_and_die_and_return,
         a_slow_job_keeps_its_lock_and_its_key,
         a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy,
+        expired_jobs_return_from_their_letters_one_by_one,
+        operators_pause_list_change_and_purge,
+        the_json_api_does_the_same,
         the_redrive_position_outlives_other_groups,
         redrive_waits_for_a_deleted_topic,
         redrive_takes_no_original_from_a_recreated_topic,

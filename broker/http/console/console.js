@@ -2,6 +2,7 @@
 import {get, LoginNeeded} from "./api.js";
 import {loginForm, showUser} from "./login.js";
 import * as pages from "./pages.js";
+import {queue, queues} from "./queues.js";
 import {records} from "./records.js";
 import {search} from "./search.js";
 import {badge, el, pause} from "./ui.js";
@@ -13,7 +14,8 @@ const errorLine = document.querySelector("#error");
 function pageFor(section, name, view) {
   if (section === "topics" && name) return view === "records" ? records : view === "search" ? search : pages.topic;
   if (section === "groups" && name) return pages.group;
-  const lists = ["brokers", "topics", "groups", "queues", "transactions", "rebuilds", "events", "access"];
+  if (section === "queues") return name ? queue : queues;
+  const lists = ["brokers", "topics", "groups", "transactions", "rebuilds", "events", "access"];
   return lists.includes(section) ? pages[section] : pages.overview;
 }
 

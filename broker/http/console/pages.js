@@ -197,27 +197,6 @@ export async function group(query, name) {
   ];
 }
 
-function age(ms) {
-  const [size, unit] = [[86400e3, "d"], [3600e3, "h"], [60e3, "min"]].find(([one]) => ms >= 2 * one) ?? [1e3, "s"];
-  return ms ? `${Math.round(ms / size)} ${unit}` : "-";
-}
-
-export async function queues(query) {
-  const found = await get("queues");
-  return [el("h1", {}, "Queues"), card(null,
-    found.complete ? null : el("p", {}, badge("warn", "Some queues or partitions are missing from this list.")),
-    table([
-      ["Queue", row => row.queue],
-      ["Topics", row => el("span", {}, ...row.topics.flatMap(topic => [link(topic, "topics", topic), " "]))],
-      ["Workers", row => count(row.member_count), "number"],
-      ["Waiting", row => count(row.waiting), "number"],
-      ["In flight", row => count(row.in_flight), "number"],
-      ["Delayed", row => count(row.delayed), "number"],
-      ["Dead", row => count(row.dead) + (row.dying ? ` (+${count(row.dying)} unwritten)` : ""), "number"],
-      ["Oldest", row => age(row.oldest_ms), "number"],
-    ], found.queues, "There are no queues.", query))];
-}
-
 export async function transactions(query) {
   const found = await get("transactions");
   return [el("h1", {}, "Transactions"), card(null,
