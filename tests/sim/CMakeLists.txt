@@ -39,6 +39,7 @@ add_library(sim STATIC
   network.cc
   plan.cc
   program.cc
+  job_workload.cc
   queue_workload.cc
   backup_checker.cc
   tier_workload.cc

@@ -314,6 +314,22 @@ const std::vector<MutantRow>& all_mutants() {
        "a topic loses its offsets while it can be undeleted",
        {"I49"},
        "Ageing.*"},
+      {Mutant::kQueueForgetsParkedJobs,
+       "69",
+       "a queue passes a scheduled job without parking it",
+       {"I50"},
+       "Queue.*"},
+      {Mutant::kQueueForgetsDeadJobs,
+       "70",
+       "a queue only counts its dead jobs",
+       {"I50"},
+       "Queue.*"},
+      {Mutant::kQueueHoldsNoRecords, "71", "retention deletes unfinished jobs", {"I50"}, "Queue.*"},
+      {Mutant::kQueueCountsDeliveries,
+       "72",
+       "every job of a vanished worker gets the blame",
+       {"I50"},
+       "Queue.*"},
   };
   return all;
 }

@@ -3,6 +3,8 @@
 
 #include "client/admin/log_trim.h"
 #include "store/format/segment_format.h"
+#include "tests/sim/backup_story.h"
+#include "tests/sim/job_workload.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/story.h"
 
@@ -33,6 +35,48 @@ std::vector<std::string> queue_lives_through_faults() {
 TEST(Queue, KeysStayInOrderThroughFaults) {
   tell(queue_lives_through_faults,
        {Mutant::kQueueIgnoresKeys, Mutant::kQueueDeliversAborted, Mutant::kQueueSkipsChanges});
+}
+
+std::vector<std::string> jobs_live_through_crashes_and_deploys() {
+  broker::BrokerConfig config = Story::small_files();
+  config.retention_check_ms = 500;
+  Story story(3, config);
+  JobWorkload jobs(story.cluster, 1, 3, 300);
+  for (size_t broker : {1U, 2U, 3U}) {
+    story.wait_ms(10'000);
+    story.kill(broker);
+    story.wait_ms(2500);
+    story.start(broker);
+  }
+  jobs.finish();
+  if (story.cluster.violations().empty()) story.expect(jobs.redriven() > 0, "no job has died");
+  return story.end();
+}
+
+TEST(Queue, AJobEndsOnlyBySuccessOrByItsOwnFailures) {
+  tell(jobs_live_through_crashes_and_deploys,
+       {Mutant::kQueueForgetsParkedJobs, Mutant::kQueueForgetsDeadJobs,
+        Mutant::kQueueHoldsNoRecords, Mutant::kQueueCountsDeliveries});
+}
+
+TEST(Queue, ARestoreKeepsScheduledSuspectAndDeadJobs) {
+  tell([] {
+    BackupStory story(with_backups(kNoBackupDueMs, kNoBackupDueMs));
+    client::AdminCore admin = story.cluster.admin();
+    JobWorkload jobs(story.cluster, 2, 3, 300);
+    story.wait_ms(40'000);
+    jobs.stop_producing();
+    story.checker.create_point();
+    jobs.expect_repeats();
+    story.expect(admin.delete_topic(JobWorkload::kKeptTopic).ok(), "the topic is not deleted");
+    wire::BackupRequest request{wire::BackupRequest::Action::kRestore};
+    request.topic = request.new_name = JobWorkload::kKeptTopic;
+    story.expect_soon([&] { return admin.backup(request).ok(); }, "the restore does not begin");
+    story.wait_ms(20'000);
+    jobs.finish();
+    story.expect(jobs.redriven() > 0, "no job has died");
+    return story.cluster.violations();
+  });
 }
 
 /// A queue on the story's topic, with 60 jobs in partition 0.
@@ -198,6 +242,34 @@ TEST(Queue, ACorruptSnapshotFallsBackToThePreviousOne) {
     story.expect(story.events(1, "queue-state-lost") == 1, "no event");
     return story.end_at(9);
   });
+}
+
+TEST(Queue, ATransferStoresEvenTheYoungestLock) {
+  tell([] {
+    QueueStory story;
+    const size_t heir = story.followers(0).first;
+    story.expect(story.take(story.leader(0)) == 0, "no job");
+    story.expect(story.cluster.admin().transfer_leader("t", 0, static_cast<int32_t>(heir)).ok(),
+                 "no transfer");
+    story.wait_ms(1000);
+    const auto queue = story.cluster.admin().describe_queue(QueueStory::kName);
+    story.expect(queue.ok() && queue->total.in_flight == 1, "the lock is gone");
+    story.expect(story.accept(heir, 0), "the new leader refuses the accept");
+    return story.end_at(1);
+  });
+}
+
+TEST(Queue, KeepsItsEarlierRulesAndFormatBelowItsSecondFeatureLevel) {
+  broker::BrokerConfig config = Story::small_files();
+  config.max_feature_level = kLevelSafeQueues - 1;
+  Story story(3, config);
+  story.wait_ms(3000);
+  client::AdminCore admin = story.cluster.admin();
+
+  EXPECT_TRUE(admin.create_queue({"q", {"t"}}).value().configs.empty());
+  EXPECT_EQ(admin.alter_queue({"q", {{wire::kQueuePaused, "true"}}}).error().code,
+            client::Code::kUnsupported);
+  EXPECT_EQ(admin.redrive_queue("q", {}).error().code, client::Code::kUnsupported);
 }
 
 TEST(Queue, NeedsItsFeatureLevel) {

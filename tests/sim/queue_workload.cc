@@ -18,11 +18,11 @@ constexpr int64_t kQueueRecoveryMs = 180'000;
 
 QueueWorkload::QueueWorkload(SimCluster& cluster, uint64_t seed, uint32_t replication,
                              int64_t pause_ms)
-    : cluster_(cluster), dice_(seed), pause_ms_(pause_ms) {
+    : cluster_(cluster), dice_(seed), pause_ms_(pause_ms), has_kafka_rules_(seed % 2 == 1) {
   const std::map<std::string, std::string> kept = {{"retention.ms", "-1"},
                                                    {"retention.bytes", "-1"}};
   cluster_.wait_for(30'000,
-                    [&] { return cluster_.broker(1).shard().feature_level() >= kLevelQueues; });
+                    [&] { return cluster_.broker(1).shard().feature_level() >= kLevelSafeQueues; });
   for (const client::TopicSpec& topic : std::vector<client::TopicSpec>{
            {kTrimmedJobs, 2, replication, kept},
            {kCompactedJobs,
@@ -43,6 +43,9 @@ QueueWorkload::QueueWorkload(SimCluster& cluster, uint64_t seed, uint32_t replic
         {wire::kQueueIsolation, "read_committed"},
         {wire::kQueueKeyOrder, "true"},
         {wire::kQueueLockMs, "2000"},
+        {wire::kQueueCountsFailures, has_kafka_rules_ ? "false" : "true"},
+        {wire::kQueueAcceptsLate, has_kafka_rules_ ? "false" : "true"},
+        {wire::kQueueHoldsRetention, "false"},
         {wire::kQueueDeliveryLimit, std::to_string(kJobDeliveries)},
         {wire::kQueueRetryDelays, "0,300,1500"},
         {wire::kDeadLetterTopic, kDeadJobs},
@@ -133,19 +136,24 @@ void QueueWorkload::work(ClientProcess& process) {
 }
 
 void QueueWorkload::handle(client::QueueConsumer& queue, const std::vector<client::Job>& jobs) {
-  std::map<std::pair<client::TopicPartition, int64_t>, Fate*> ended;
+  std::map<std::pair<client::TopicPartition, int64_t>, Fate*> ended, released;
   for (const client::Job& job : jobs) {
     Fate& fate = fate_of(job);
     if (dice_.percent(2)) continue;  // its lock expires
     if (dice_.percent(fate.is_poison ? 85 : 10)) {
       queue.release(job);
+      released[{job.where, job.offset}] = &fate;
       continue;
     }
     fate.was_accepted = !fate.is_poison;
     fate.is_poison ? queue.reject(job) : queue.accept(job);
     ended[{job.where, job.offset}] = &fate;
   }
-  for (const auto& failed : queue.commit()) ended.erase({failed.where, failed.offset});
+  for (const auto& failed : queue.commit()) {
+    ended.erase({failed.where, failed.offset});
+    released.erase({failed.where, failed.offset});
+  }
+  for (const auto& [place, fate] : released) ++fate->releases;
   for (const auto& [place, fate] : ended) fate->confirmed = cluster_.schedule().now();
   confirmed_ += ended.size();
 }
@@ -158,7 +166,8 @@ void QueueWorkload::check(const client::Job& job, Time asked) {
   if (fate.confirmed && *fate.confirmed <= asked)
     cluster_.violated("I41: " + name + " has returned after its confirmed end");
   if (fate.is_aborted) cluster_.violated("I42: " + name + " was aborted, and is delivered");
-  if (job.deliveries > kJobDeliveries) cluster_.violated("I42: " + name + " exceeds the limit");
+  if (fate.releases >= kJobDeliveries || (has_kafka_rules_ && job.deliveries > kJobDeliveries))
+    cluster_.violated("I42: " + name + " exceeds the limit");
   std::map<int64_t, Time>& of_key = received_[{job.where, *job.key}];
   if (std::any_of(of_key.upper_bound(job.offset), of_key.end(),
                   [&](const auto& later) { return later.second <= asked; }))

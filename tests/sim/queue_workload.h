@@ -14,8 +14,7 @@ namespace strandlog::sim {
 ///
 /// I41: no fetch returns a job whose accept or reject was confirmed before the fetch began.
 /// I42: every committed job that its topic keeps is accepted or has a dead letter. No aborted job
-/// is
-///      delivered, and none more often than the limit.
+///      is delivered, and none after as many failures as the limit.
 /// I43: the jobs of a key are delivered one at a time, in order.
 class QueueWorkload {
  public:
@@ -35,6 +34,7 @@ class QueueWorkload {
     bool must_end = false;
     bool was_accepted = false;  ///< whether that was confirmed or not
     bool has_letter = false;
+    int32_t releases = 0;  ///< that were confirmed
     std::optional<Time> confirmed = {};
   };
 
@@ -53,6 +53,7 @@ class QueueWorkload {
   SimCluster& cluster_;
   Dice dice_;
   const int64_t pause_ms_;
+  const bool has_kafka_rules_;  ///< every delivery counts, and a late accept does not
   bool is_stopping_ = false, is_over_ = false;
   uint64_t confirmed_ = 0, dead_letters_ = 0;
   std::deque<Fate> fates_;  ///< by the number that is the job's value

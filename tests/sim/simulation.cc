@@ -1,9 +1,11 @@
 // The life of a simulated cluster.
 #include "tests/sim/simulation.h"
 
+#include "base/conditions/kinds.h"
 #include "tests/sim/backup_checker.h"
 #include "tests/sim/bank_workload.h"
 #include "tests/sim/injector.h"
+#include "tests/sim/job_workload.h"
 #include "tests/sim/kafka_consumers.h"
 #include "tests/sim/kafka_workload.h"
 #include "tests/sim/queue_workload.h"
@@ -65,9 +67,14 @@ class Life {
     if (is_well() && kafka_consumers_) kafka_consumers_->finish();
     if (is_well() && bank_) bank_->finish();
     if (is_well() && queue_) queue_->finish();
+    if (is_well() && jobs_) jobs_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
-    if (is_well() && plan_.drawn.empty() && !plan_.small_broker) cluster_.expect_healthy();
+    if (is_well() && plan_.drawn.empty() && !plan_.small_broker) {
+      // The queues' workloads let jobs die and expire, which health shows for up to this long.
+      if (plan_.has_queue) cluster_.run_ms(condition_kind("queue-jobs-dropped").hold_ms);
+      cluster_.expect_healthy();
+    }
     if (is_well()) cluster_.check_health_during_cuts(Dice(plan_.seed + 9));
     if (is_well() && plan_.config.balance.is_enabled) cluster_.expect_balance();
     if (is_well()) cluster_.expect_redundancy();
@@ -119,6 +126,8 @@ class Life {
       bank_.emplace(cluster_, plan_.seed + 4, plan_.replication, 500);
     if (is_well() && plan_.has_queue)
       queue_.emplace(cluster_, plan_.seed + 6, plan_.replication, 1000);
+    if (is_well() && plan_.has_queue)
+      jobs_.emplace(cluster_, plan_.seed + 10, plan_.replication, 1500);
     if (is_well() && plan_.is_tiered) tiers_.emplace(cluster_, *bucket_, plan_.seed + 8);
     cluster_.note(knobs_of(plan_.config));
     if (const auto& small = plan_.small_broker) {
@@ -241,6 +250,7 @@ class Life {
   std::optional<KafkaConsumers> kafka_consumers_;
   std::optional<BankWorkload> bank_;
   std::optional<QueueWorkload> queue_;
+  std::optional<JobWorkload> jobs_;
   std::optional<TierWorkload> tiers_;
   std::shared_ptr<bool> looking_ = std::make_shared<bool>(true);
   bool is_promise_due_ = false;  ///< the next one is looked at
