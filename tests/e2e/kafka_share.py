@@ -9,12 +9,16 @@ from kafka.record import MemoryRecords
 from kafka_clients import same
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
+TOPIC_DENIED = 29
 INVALID_CONFIG, INVALID_REQUEST, NON_EMPTY, INVALID_STATE, NO_SESSION, BAD_EPOCH = 40, 42, 68, 121, 122, 123
 
 
 class Member:
-    def __init__(self, connection, name):
+    def __init__(self, connection, name, joins=True):
         self.connection, self.ids, self.epoch = connection, {"group": "g", "member_id": name}, -1
+        if not joins:  # only the coordinator takes a join, and fetches do not need one
+            self.topic = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"][0]["id"]
+            return
         table.call(connection, "FindCoordinator", keys=["g"])
         self.topic = c.wait_for("assigned", self.join, quietly=True)[0]["id"]
 
@@ -30,9 +34,9 @@ class Member:
         topics = [{"id": self.topic, "partitions": [{"index": index, "acknowledgements": listed}]}]
         return self.call(api, session_epoch=self.epoch, topics=topics, **values)["topics"][0]["partitions"][0]
 
-    def fetch(self, count, index=0):
+    def fetch(self, count, index=0, wait_ms=20_000):
         got = self.in_session(
-            "ShareFetch", index=index, max_records=count, max_bytes=1 << 20, max_wait_ms=20_000
+            "ShareFetch", index=index, max_records=count, max_bytes=1 << 20, max_wait_ms=wait_ms
         )
         batches, self.offsets = MemoryRecords(got["records"]), []
         while batch := batches.next_batch():
@@ -103,6 +107,89 @@ def offsets_are_administered_while_the_group_is_empty():
         same(k.json("queue", "list"), [])
 
 
+def declare(k, *flags, partitions=1):
+    k.on_cluster("topic", "create", "t", "-p", str(partitions))
+    k.on_cluster("queue", "create", "g", "--topic=t", *flags)
+
+
+def await_in_flight(k, count):
+    c.wait_for(f"{count} jobs are in flight", lambda: k.json("queue", "describe", "g")["in_flight"] == count)
+
+
+def deploys_use_up_no_attempts():
+    with c.Cluster(1) as k:
+        declare(k, "--max-deliveries=1")
+        web.produce(k, "t", b"job\n" * 20, "--compression=none")
+        for deploy in range(6):
+            with wire.Connection(k, 1) as connection:
+                member = Member(connection, f"deploy-{deploy}")
+                first = member.fetch(20)[0][0]
+                same(member.acknowledge((first, first, [ACCEPT])), 0)
+            await_in_flight(k, 0)
+        queue = k.json("queue", "describe", "g")
+        same((queue["waiting"], queue["dead"]), (14, 0))
+
+
+def a_late_accept_counts_and_halves_the_next_batch():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        declare(k, "--lock-timeout=1s")
+        web.produce(k, "t", b"job\n" * 30, "--compression=none")
+        slow = Member(connection, "slow")
+        same(slow.fetch(10), [(0, 9, 1)])
+        await_in_flight(k, 0)
+        same(slow.acknowledge((0, 9, [ACCEPT])), 0)
+        same(slow.fetch(10), [(10, 14, 1)])
+
+
+def a_lock_outlives_its_leader_until_its_member_fetches_again():
+    with c.Cluster(settings={"balance.enable": "false"}) as k:
+        declare(k, "--lock-timeout=10m")
+        web.produce(k, "t", b"job")
+        old = k.leader("t")
+        new = old % 3 + 1
+
+        with wire.Connection(k, old) as before, wire.Connection(k, new) as a, wire.Connection(k, new) as b:
+            same(Member(before, "first", joins=False).fetch(1), [(0, 0, 1)])
+            k.on_cluster("partition", "transfer-leader", "t/0", "--to", str(new))
+            await_in_flight(k, 1)
+            same(Member(a, "second", joins=False).fetch(1, wait_ms=500), [])
+            same(Member(b, "first", joins=False).fetch(1), [(0, 0, 2)])
+
+
+def a_declared_queue_keeps_its_topics_and_shares_all_partitions():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        declare(k, partitions=3)
+        k.on_cluster("topic", "create", "audit")
+        members = [Member(connection, name) for name in ("first", "second")]
+        same([one.join()[0]["partitions"] for one in members], [[0, 1, 2]] * 2)
+        same(members[0].call("ShareGroupHeartbeat", topic_names=["audit"])["error"], TOPIC_DENIED)
+        same(k.json("queue", "describe", "g")["topics"], ["t"])
+
+
+def a_fetch_is_filled_from_a_topic_that_is_newer_than_its_subscription():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        table.call(connection, "FindCoordinator", keys=["g"])
+
+        def has_subscribed():
+            table.call(connection, "ShareGroupHeartbeat", group="g", member_id="early", topic_names=["t"])
+            return [one["topics"] for one in k.json("queue", "list")] == [["t"]]
+
+        c.wait_for("the queue lists the topic", has_subscribed)
+        table.call(connection, "ShareGroupHeartbeat", group="g", member_id="early", member_epoch=-1)
+        k.on_cluster("topic", "create", "t")
+        for _ in range(10):
+            web.produce(k, "t", (b"x" * 1000 + b"\n") * 40, "--compression=none")
+        same(Member(connection, "later").fetch(500), [(0, 399, 1)])
+
+
 if __name__ == "__main__":
-    rows = (records_are_acquired_acknowledged_and_released, offsets_are_administered_while_the_group_is_empty)
+    rows = (
+        records_are_acquired_acknowledged_and_released,
+        offsets_are_administered_while_the_group_is_empty,
+        deploys_use_up_no_attempts,
+        a_late_accept_counts_and_halves_the_next_batch,
+        a_lock_outlives_its_leader_until_its_member_fetches_again,
+        a_declared_queue_keeps_its_topics_and_shares_all_partitions,
+        a_fetch_is_filled_from_a_topic_that_is_newer_than_its_subscription,
+    )
     c.main({row.__name__: row for row in rows})

@@ -259,6 +259,24 @@ def check_queue(k):
     c.wait_for("the queue has its jobs", lambda: k.json("queue", "describe", "work").items() >= expected)
 
 
+def add_ordered_queue(k):
+    """Feature level 15: a parked key, and a growth whose earlier jobs are unfinished."""
+    k.on_cluster("topic", "create", "ordered")
+    k.on_cluster("queue", "create", "turns", "--topic=ordered", "--ordered")
+    k.produce("ordered", b"hot:never", "-K", ":", "-H", "strandlog-not-before=99999999999999")
+    k.produce("ordered", b"hot:\n" * 13_000 + b"other:", "-K", ":", "-z", "zstd")
+    c.wait_for("the key is parked", lambda: k.json("queue", "describe", "turns")["oldest_ms"] > 0)
+    k.on_cluster("topic", "add-partitions", "ordered", "-p", "2")
+    k.produce("ordered", b"other:", "-K", ":", "-p", "1")
+
+
+def check_ordered_queue(k):
+    dead = k.json("queue", "jobs", "work", "--state=dead")
+    c.require([one["offset"] for one in dead] == list(range(2, 18, 3)), dead)
+    expected = {"waiting": 13_002, "delayed": 1}.items()
+    c.wait_for("the ordered queue has its jobs", lambda: k.json("queue", "describe", "turns").items() >= expected)
+
+
 def add_backup(k, programs):
     """Feature level 12: a restored topic, and an archive that the fixture keeps in the data directory."""
     k.stop()
@@ -327,6 +345,7 @@ def make(programs, name):
         k.on_cluster("offsets", "set", "readers", "long", "--to", str(COMMITTED), "--yes")
         add_kafka_state(k)
         add_queue(k)
+        add_ordered_queue(k)
         k.on_cluster("topic", "create", "large")
         for value in LARGE:  # feature level 4: the journal only refers to them
             k.produce("large", value + b"\n", "-z", "none")
@@ -367,12 +386,15 @@ def check_contents(k, appended, level):
         "keyed": 1,
         "large": 4,
         "long": 1,
+        "ordered": 15,
         "restored": 12,
         "steps": 8,
         "table": 7,
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 15:
+        check_ordered_queue(k)
     if level >= 14:
         check_large_group(k)
     if level >= 12:
