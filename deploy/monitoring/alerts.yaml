@@ -180,8 +180,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A queue on {{ $labels.instance }} has too many unfinished jobs to reach later ones"
-          description: "Look for delayed jobs or a failing key in `strandlog queue list`."
+          summary: "A queue on {{ $labels.instance }} cannot reach its later jobs"
+          description: "`strandlog health` names the queue, and `strandlog queue jobs` shows what it waits for."
 
       # A busy queue can have dying jobs at every scrape, but then its count of dead ones changes.
       - alert: StrandlogDeadLettersFailing
@@ -199,7 +199,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has deleted jobs that a queue had not finished"
-          description: "The queue-records-dropped events in `strandlog events` name the queue. Raise retention, or add workers."
+          description: "The queue-records-dropped events in `strandlog events` name the queue. Raise the limit that deleted them, or add workers."
 
       # The controller knows backup.interval, so it decides what is overdue. The maximum outlasts a change of controller.
       - alert: StrandlogBackupFailing
