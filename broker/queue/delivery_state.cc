@@ -62,6 +62,7 @@ void DeliveryState::apply(const QueueUpdate& update) {
   forgotten = extension.forgotten;
   partitions = extension.partitions;
   growths = extension.growths;
+  dead_holds = extension.dead_holds;
   spans.apply(extension.released_ms, extension.spans);
   for (const ParkedKey& key : extension.keys) keys.put(key);
   for (const DeadJobs::Change& change : extension.dead) dead_jobs.apply(change);
@@ -75,6 +76,7 @@ QueueUpdate DeliveryState::whole(const std::string& queue, Index id) const {
   for (const auto& [begin, span] : spans.all()) all.spans.push_back(span);
   for (const auto& [hash, key] : keys.all()) all.keys.push_back(key);
   for (const wire::JobRange& range : dead_jobs.ranges()) all.dead.push_back({range});
+  all.dead_holds = dead_holds;
   update.extension = std::move(all);
   return update;
 }
@@ -83,9 +85,9 @@ QueueUpdate DeliveryState::changes(const std::string& queue, Index id,
                                    std::vector<DeliveryRange> ranges) const {
   QueueUpdate update{queue, id, false, start_, dead, std::move(ranges)};
   if (is_extended) {
-    update.extension =
-        QueueUpdate::Extension{spans.released_ms(), forgotten,      partitions,         growths,
-                               spans.changes(),     keys.changes(), dead_jobs.changes()};
+    update.extension = QueueUpdate::Extension{
+        spans.released_ms(), forgotten,      partitions,          growths,
+        spans.changes(),     keys.changes(), dead_jobs.changes(), dead_holds};
   }
   return update;
 }

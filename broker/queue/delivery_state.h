@@ -45,6 +45,7 @@ class DeliveryState {
   ParkedSpans spans;
   ParkedKeys keys;
   DeadJobs dead_jobs;
+  std::vector<DeadHold> dead_holds;
   uint64_t forgotten = 0;       ///< dead jobs that can no longer be revived, until a redrive tells
   uint32_t partitions = 0;      ///< of the topic, as an ordered queue last saw it
   std::vector<Growth> growths;  ///< whose earlier jobs are unfinished in some partition

@@ -242,14 +242,51 @@ void DeliveryWindow::mark_dead(Offset offset, bool is_kept) {
   if (!is_kept || !state_.is_extended || is_mutant(Mutant::kQueueForgetsDeadJobs)) return;
   DeadJobs& dead = state_.dead_jobs;
   dead.add({offset, offset.plus(1)});
+  if (rule_.dead_letter_topic.empty() && limits_.retention_ms > 0) hold_dead(offset);
   while (rule_.dead_letter_topic.empty() && dead.ranges().size() > limits_.dead_ranges)
     state_.forgotten += length_of(dead.remove(dead.ranges().front()).front());
+}
+
+// A job that has outlived its retention would otherwise be deleted as it dies. It gets between half
+// a retention and a whole one, so that the deaths of each half share one hold.
+void DeliveryWindow::hold_dead(Offset offset) {
+  constexpr size_t kMaxDeadHolds = 4;
+  constexpr int64_t kLongestPeriodMs = int64_t{365} * 86'400'000;
+  const int64_t period_ms = std::clamp<int64_t>(limits_.retention_ms / 2, 1, kLongestPeriodMs);
+  const int64_t until_ms = (std::max<int64_t>(time_.wall_ms, 0) / period_ms + 2) * period_ms;
+  std::vector<DeadHold>& holds = state_.dead_holds;
+  std::erase_if(holds, [this](const DeadHold& one) {
+    return time_.is_confirmed && one.until_ms <= time_.wall_ms;
+  });
+  if (holds.empty() || (holds.back().until_ms != until_ms && holds.size() < kMaxDeadHolds))
+    return holds.push_back({offset, until_ms});
+  holds.back() = {std::min(holds.back().from, offset), std::max(holds.back().until_ms, until_ms)};
+}
+
+Offset DeliveryWindow::held_from() const {
+  Offset from = state_.first_unfinished();
+  for (const DeadHold& hold : state_.dead_holds) {
+    if (time_.is_confirmed && hold.until_ms <= time_.wall_ms) continue;
+    for (const wire::JobRange& first : state_.dead_jobs.within({hold.from, from}, 1))
+      from = first.begin;
+  }
+  return from;
 }
 
 bool DeliveryWindow::must_go_alone(Offset offset) const {
   if (rule_.counts_failures) return false;
   const Slot& slot = slots_.at(offset);
   return slot.abandons > 0 && slot.failures() + 1U >= rule_.delivery_limit;
+}
+
+bool DeliveryWindow::is_doubtful(Offset offset) const {
+  const DeliveryRange* known = rule_.counts_failures ? state_.find(offset) : nullptr;
+  return known != nullptr && known->abandons + 1 == kSuspectAbandons;
+}
+
+int64_t DeliveryWindow::isolation_ms(Offset offset) const {
+  constexpr int64_t kFirstIsolationMs = 10'000;
+  return kFirstIsolationMs << std::clamp(slots_.at(offset).abandons - kSuspectAbandons, 0, 16);
 }
 
 void DeliveryWindow::start_lock(Slot& slot, const Lock& lock) {

@@ -30,13 +30,14 @@ class DeliveryWindow {
   /// Most jobs end sooner, and their locks never reach the log.
   static constexpr int64_t kStoreLockAfterMs = 100;
   /// So many deliveries in a row without an acknowledgement make a job a suspect.
-  static constexpr uint8_t kSuspectAbandons = 2;
+  static constexpr uint8_t kSuspectAbandons = 3;
 
   struct Limits {
     size_t slots = SIZE_MAX;
     size_t ranges = SIZE_MAX;  ///< with so many in the state, it takes no further jobs
     size_t dead_ranges = SIZE_MAX;
-    size_t demand = SIZE_MAX;  ///< it reads until more jobs than this are available
+    size_t demand = SIZE_MAX;   ///< it reads until more jobs than this are available
+    int64_t retention_ms = -1;  ///< of the topic
   };
   /// Where the window wants records from.
   struct Read {
@@ -94,6 +95,12 @@ class DeliveryWindow {
   /// For a queue that counts deliveries: its worker has vanished, and the next delivery is the
   /// last.
   bool must_go_alone(Offset offset) const;
+  /// It is one abandoned delivery short of a suspect.
+  bool is_doubtful(Offset offset) const;
+  /// How long a worker may be kept from other jobs for this suspect. It doubles with each crash.
+  int64_t isolation_ms(Offset offset) const;
+  /// Its worker gets other jobs too, so the locked suspect is not blamed if that worker vanishes.
+  void end_isolation(Offset offset) { locks_.at(offset).is_isolated = false; }
   /// Requires an available record or a suspect. Returns its delivery count. A lock that
   /// `outlives_leader` is stored within kStoreLockAfterMs.
   uint16_t lock(Offset offset, Member member, bool outlives_leader = false);
@@ -122,6 +129,8 @@ class DeliveryWindow {
   bool can_keep_dead() const;
   /// Does nothing unless the record is dying.
   void mark_dead(Offset offset, bool is_kept = true);
+  /// The first offset that must not expire by age: an unfinished job, or one that died recently.
+  Offset held_from() const;
   struct Endings {
     uint64_t accepted = 0;
     uint64_t failed = 0;  ///< they have died although no worker rejected them
@@ -198,6 +207,7 @@ class DeliveryWindow {
   void retry(Slots::iterator slot, int64_t max_delay_ms);
   void abandon(Slots::iterator slot, Lock held, bool has_expired);
   void give_up(Slots::iterator slot, DeliveryRange::Status why);
+  void hold_dead(Offset offset);
   void start_lock(Slot& slot, const Lock& lock);
   void check_locks(Time store_until);
   Result<std::vector<wire::Acknowledgement>> find_unheld(

@@ -174,7 +174,11 @@ bool QueueFetches::take(Pending& pending, Item& item, const QueuePartitions::Led
   if (rule.hands_over_locks && !rule.orders_keys && !pending.request.follows_leaders &&
       window.release_inherited(pending.member))
     context_.changed.insert(item.uid);
-  if (pending.awaits_idle || holds_suspect(pending)) return false;
+  if (pending.awaits_idle) return false;
+  if (holds_suspect(pending)) {
+    pending.awaits_idle = pending.request.holds_jobs;
+    return pending.awaits_idle;
+  }
   const bool can_fill = pending.budget.records > 0 && reader.prepare(pending.budget);
   const bool has_suspect = reader.has_prompt_suspect();
   if ((has_suspect || window.may_lock()) && !pending.may_take()) return true;
@@ -197,19 +201,25 @@ bool QueueFetches::take(Pending& pending, Item& item, const QueuePartitions::Led
 }
 
 bool QueueFetches::offer_suspect(Pending& pending, Item& item, QueueReader& reader) {
-  if (!is_idle(pending)) {
+  const bool isolates = is_idle(pending);
+  if (!isolates && !reader.has_waited_for_idle()) {
     pending.awaits_idle = true;
     return pending.request.holds_jobs;  // other clients cannot use that news
   }
   item.result.has_more = true;
-  if (pending.request.max_records == 0) return true;
+  if (pending.budget.records == 0) return true;
   item.taken = reader.take_suspect(pending.member, pending.budget);
   item.is_reading = item.taken.ranges.empty();
   if (item.is_reading) return false;
   held_bytes_ += total_bytes(item.taken.batches);
-  pending.is_isolated = true;
-  members_.set_suspect(pending.key, QueueMembers::Job{item.uid, item.taken.ranges.front().first},
-                       context_.turn.now.plus_ms(pending.lock_ms));
+  const Offset offset = item.taken.ranges.front().first;
+  const Time until = context_.turn.now.plus_ms(reader.window().isolation_ms(offset));
+  pending.is_isolated = isolates;
+  if (isolates) {
+    members_.set_suspect(pending.key, QueueMembers::Job{item.uid, offset, until}, until);
+  } else {
+    reader.window().end_isolation(offset);
+  }
   item.barrier = partitions_.find(item.uid).queues->log().barrier();
   return true;
 }
@@ -222,10 +232,13 @@ QueueReader* QueueFetches::reader_of(const Pending& pending, Uid uid) {
 bool QueueFetches::holds_suspect(const Pending& pending) {
   const auto job = members_.suspect_of(pending.key);
   if (!job) return false;
-  const QueueReader* reader = reader_of(pending, job->partition);
-  const bool holds = reader && reader->window().holds(pending.member, job->offset);
-  members_.set_suspect(pending.key, holds ? job : std::nullopt, context_.turn.now);
-  return holds;
+  QueueReader* reader = reader_of(pending, job->partition);
+  if (reader && reader->window().holds(pending.member, job->offset)) {
+    if (context_.turn.now < job->isolated_until) return true;
+    reader->window().end_isolation(job->offset);
+  }
+  members_.set_suspect(pending.key, std::nullopt, context_.turn.now);
+  return false;
 }
 
 bool QueueFetches::is_idle(const Pending& pending) {

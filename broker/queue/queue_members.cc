@@ -20,8 +20,8 @@ std::optional<QueueMembers::Job> QueueMembers::suspect_of(const Key& key) const 
   return found == entries_.end() ? std::nullopt : found->second.suspect;
 }
 
-void QueueMembers::set_suspect(const Key& key, std::optional<Job> job, Time lock_ends) {
-  if (Entry* entry = keep(key, lock_ends)) entry->suspect = job;
+void QueueMembers::set_suspect(const Key& key, std::optional<Job> job, Time until) {
+  if (Entry* entry = keep(key, until)) entry->suspect = job;
 }
 
 uint32_t QueueMembers::batch_limit(const Key& key, uint32_t wanted) const {

@@ -17,12 +17,13 @@ class QueueMembers {
   struct Job {
     Uid partition;
     Offset offset;
+    Time isolated_until;
   };
   static constexpr size_t kMaxEntries = 100'000;
 
   /// The last suspect that the member has got. It may have ended since.
   std::optional<Job> suspect_of(const Key& key) const;
-  void set_suspect(const Key& key, std::optional<Job> job, Time lock_ends);
+  void set_suspect(const Key& key, std::optional<Job> job, Time until);
 
   /// How many of the jobs that it asks for the member may get.
   uint32_t batch_limit(const Key& key, uint32_t wanted) const;

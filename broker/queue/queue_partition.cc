@@ -78,7 +78,7 @@ void QueuePartition::open_subscriptions(const Replica& replica) {
 void QueuePartition::update_hold(const std::string& queue, const QueueReader& reader) {
   const bool may_hold = reader.window().rule().holds_retention || followed_ < reader.id();
   if (!may_hold || is_mutant(Mutant::kQueueHoldsNoRecords)) return release_hold(queue);
-  const Offset from = reader.window().state().first_unfinished();
+  const Offset from = reader.window().held_from();
   const auto [held, is_new] = holds_.try_emplace(queue, from);
   if (std::exchange(held->second, from) == from && !is_new) return;
   context_.replicas.trim_gate().hold(

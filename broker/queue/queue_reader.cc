@@ -29,7 +29,9 @@ QueueReader::QueueReader(QueueContext& context, const store::ReplicaSpec& spec, 
       id_(loaded.id),
       window_(std::move(loaded.state), queue_rule_of(context.catalog, name_), time()),
       cache_(context, spec, name_),
-      dead_letters_(context, spec, name_, id_, window_, cache_, log) {}
+      dead_letters_(context, spec, name_, id_, window_, cache_, log) {
+  read_retention();
+}
 
 QueueTime QueueReader::time() const {
   const Turn& turn = context_.turn;
@@ -39,6 +41,13 @@ QueueTime QueueReader::time() const {
 void QueueReader::set_rule(QueueRule rule) {
   if (rule.reads_committed != window_.rule().reads_committed) cache_.clear();
   window_.set_rule(std::move(rule));
+  read_retention();
+}
+
+void QueueReader::read_retention() {
+  if (const CatalogTopic* topic = context_.catalog.topic(spec_.topic))
+    retention_ms_ =
+        retention_of(context_.catalog.settings_of(*topic, context_.config.id), kRetentionMs);
 }
 
 void QueueReader::suspend() {
@@ -60,6 +69,7 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   window_.set_time(time());
   report_losses(replica);
   report_deaths();
+  if (window_.suspects().empty()) awaits_idle_since_.reset();
   growth_.advance(replica);
   if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
   fill_window();
@@ -135,7 +145,7 @@ void QueueReader::update_limits() {
   const uint64_t budget = context_.config.max_fetch_bytes / kFetchBytesPerWindowRecord;
   DeliveryWindow::Limits limits{std::min(kMaxWindowRecords, kMaxPartitionRecords / queues_),
                                 kMaxPartitionRanges / queues_, kMaxPartitionDeadRanges / queues_,
-                                demand_};
+                                demand_, retention_ms_.value_or(context_.config.retention_ms)};
   if (context_.window_records >= budget / 2) {
     // The second half is for the windows below their even share.
     const uint64_t share =
@@ -246,8 +256,15 @@ QueueReader::Taken QueueReader::take_suspect(DeliveryWindow::Member member, Budg
 bool QueueReader::reserves(DeliveryWindow::Member member) {
   if (reserved_ != member && context_.turn.now < reserved_until_) return false;
   reserved_ = member;
+  if (!awaits_idle_since_) awaits_idle_since_ = context_.turn.now;
   reserved_until_ = context_.turn.now.plus_ms(kReserveMs);
   return true;
+}
+
+bool QueueReader::has_waited_for_idle() const {
+  return awaits_idle_since_ &&
+         context_.turn.now >=
+             awaits_idle_since_->plus_ms(window_.isolation_ms(*window_.suspects().begin()));
 }
 
 // A Kafka client cannot acknowledge at the next leader, so its locks are stored only on request.
@@ -289,6 +306,7 @@ void QueueReader::take_from(const RecordChunk& chunk, DeliveryWindow::Member mem
     }
     budget.is_untouched = false;
     budget.records = is_alone ? 0 : budget.records - 1;
+    if (window_.is_doubtful(offset) && --budget.doubtful_records == 0) budget.records = 0;
     budget.bytes -= record->bytes;
     of_batch.push_back(record);
     lock(offset, member, budget, taken);

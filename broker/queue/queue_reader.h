@@ -16,6 +16,8 @@ class QueueReader {
     size_t frames = wire::kMaxBlobFrames;
     bool is_untouched = true;      ///< the first record may exceed `bytes`
     bool follows_leaders = false;  ///< the member can acknowledge at the next leader
+    /// Small batches clear most of the jobs of two vanished workers without isolating each.
+    uint32_t doubtful_records = 32;
   };
   struct Taken {
     std::vector<wire::AcquiredRange> ranges;
@@ -41,6 +43,8 @@ class QueueReader {
   Taken take_suspect(DeliveryWindow::Member member, Budget& budget);
   /// One busy member at a time must finish its jobs to take a suspect. True if it is this one.
   bool reserves(DeliveryWindow::Member member);
+  /// No member has become idle in time, so the suspect goes to a busy one.
+  bool has_waited_for_idle() const;
   /// Returns the number of jobs that it has ended.
   uint64_t purge();
   /// A read may make more records available in a moment.
@@ -61,6 +65,7 @@ class QueueReader {
 
  private:
   QueueTime time() const;
+  void read_retention();
   void update_limits();
   void report_losses(const Replica& replica);
   void report_deaths();
@@ -91,10 +96,12 @@ class QueueReader {
     uint64_t records = 0;
   } rest_;
   size_t queues_ = 1;
-  size_t demand_ = 0;  ///< records, of the last fetch; 0 a while after it
+  std::optional<int64_t> retention_ms_;  ///< of the topic; nothing: the broker's setting
+  size_t demand_ = 0;                    ///< records, of the last fetch; 0 a while after it
   Time demand_ends_;
   DeliveryWindow::Member reserved_ = 0;
   Time reserved_until_;
+  std::optional<Time> awaits_idle_since_;
   DeliveryWindow::Endings recent_;
   Time halve_endings_;
   const Time counts_await_archive_until_ = context_.turn.now.plus_ms(2000);

@@ -48,6 +48,9 @@ void write_extension(store::FieldWriter& writer, const QueueUpdate::Extension& e
     write_offsets(range.begin, range.end);
     writer.number<uint8_t>(is_dead ? 1 : 0);
   }
+  writer.varint(extension.dead_holds.size());
+  for (const DeadHold& hold : extension.dead_holds)
+    writer.varint(hold.from.value).varint(static_cast<uint64_t>(hold.until_ms));
 }
 
 /// After a malformed field, it reads no further list items.
@@ -140,6 +143,9 @@ class UpdateReader {
             list([this] { return key(); }),
             list([this] {
               return DeadJobs::Change{offsets(), byte(1) != 0};
+            }),
+            list([this] {
+              return DeadHold{Offset{number()}, time()};
             })};
   }
 

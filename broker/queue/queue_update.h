@@ -50,8 +50,16 @@ struct Growth {
   bool operator==(const Growth&) const = default;
 };
 
+/// Retention by age spares the dead jobs from `from` on, which died recently, until that time.
+struct DeadHold {
+  Offset from;
+  int64_t until_ms = 0;
+  bool operator==(const DeadHold&) const = default;
+};
+
 struct QueueUpdate {
-  /// From feature level 15. The last three lists are changes, and the rest replaces what was there.
+  /// From feature level 15. The spans, keys and dead jobs are changes, and the rest replaces what
+  /// was there.
   struct Extension {
     int64_t released_ms = 0;
     uint64_t forgotten = 0;
@@ -60,6 +68,7 @@ struct QueueUpdate {
     std::vector<ParkedSpan> spans = {};
     std::vector<ParkedKey> keys = {};
     std::vector<DeadJobs::Change> dead = {};
+    std::vector<DeadHold> dead_holds = {};
     bool operator==(const Extension&) const = default;
   };
 

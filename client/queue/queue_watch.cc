@@ -8,7 +8,7 @@ constexpr uint32_t kWatchMs = 2000;
 constexpr int64_t kWatchGraceMs = 2000;
 constexpr int64_t kRefreshLeadersMs = 100;
 constexpr int64_t kNewPartitionsMs = 5000;
-// Another worker may take the suspect meanwhile.
+// Another worker may take the suspect meanwhile, and an isolation has a time limit.
 constexpr int64_t kAskForSuspectMs = 500;
 }  // namespace
 
@@ -51,14 +51,10 @@ void QueueWatch::find_leaders(Core& core) {
 }
 
 void QueueWatch::set_holds_jobs(bool holds_jobs) {
-  gate_.with([&] {
-    holds_jobs_ = holds_jobs;
-    holds_suspect_ &= holds_jobs;
-  });
+  gate_.with([&] { holds_jobs_ = holds_jobs; });
 }
 
 bool QueueWatch::may_fetch_from(const std::string& address) const {
-  if (holds_suspect_) return false;
   return suspect_at_.empty() ||
          (address == suspect_at_ && (!holds_jobs_ || runtime_.now() >= ask_for_suspect_));
 }
@@ -131,10 +127,10 @@ void QueueWatch::hear(const std::string& address, const Reply& reply) {
       has_failed |= item.error.has_value();
       leader.has_jobs |= !item.error && (item.has_more || item.frames > 0);
     }
-    const bool awaits_idle = answer.ok() && answer->awaits_idle;
+    const bool awaits_idle = answer.ok() && (answer->awaits_idle || answer->is_isolated);
     leader.has_jobs |= awaits_idle;
     if (reply.answer.throttle_ms > 0 || leader.items.empty()) leader.has_jobs = false;
-    if (answer.ok() && answer->is_isolated) holds_jobs_ = holds_suspect_ = true;
+    if (answer.ok() && answer->is_isolated) holds_jobs_ = true;
     if (address == suspect_at_) suspect_at_.clear();
     if (awaits_idle && holds_jobs_ && leader.has_jobs && suspect_at_.empty()) {
       suspect_at_ = address;

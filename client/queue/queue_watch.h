@@ -65,8 +65,7 @@ class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
   bool has_news_ = true;  ///< since the last refresh
   bool doubts_leaders_ = false;
   bool holds_jobs_ = false;
-  bool holds_suspect_ = false;
-  std::string suspect_at_;  ///< the leader that waits until this worker holds nothing
+  std::string suspect_at_;  ///< the leader that isolates a suspect on this worker, or wants to
   Time ask_for_suspect_;
   Time next_refresh_, next_heartbeat_;
   std::optional<Error> failure_;

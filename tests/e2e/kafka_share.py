@@ -119,15 +119,18 @@ def await_in_flight(k, count):
 def deploys_use_up_no_attempts():
     with c.Cluster(1) as k:
         declare(k, "--max-deliveries=1")
-        web.produce(k, "t", b"job\n" * 20, "--compression=none")
+        web.produce(k, "t", b"job\n" * 100, "--compression=none")
+        sizes = []
         for deploy in range(6):
             with wire.Connection(k, 1) as connection:
                 member = Member(connection, f"deploy-{deploy}")
-                first = member.fetch(20)[0][0]
+                [(first, last, _)] = member.fetch(100)
+                sizes.append(last - first + 1)
                 same(member.acknowledge((first, first, [ACCEPT])), 0)
             await_in_flight(k, 0)
+        same(sizes, [100, 99, 32, 1, 1, 1])
         queue = k.json("queue", "describe", "g")
-        same((queue["waiting"], queue["dead"]), (14, 0))
+        same((queue["waiting"], queue["dead"]), (94, 0))
 
 
 def a_late_accept_counts_and_halves_the_next_batch():

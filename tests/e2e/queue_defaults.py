@@ -7,6 +7,7 @@ import os
 import pathlib
 import signal
 import subprocess
+import time
 
 import cluster as c
 import web
@@ -50,18 +51,37 @@ def a_job_that_kills_its_worker_dies_alone():
         create(k, "q", "--lock-timeout=3s", "--max-deliveries=2", partitions=3)
         for number in range(9):
             web.produce(k, "q", b"poison" if number == 4 else b"job%d" % number, "-p", str(number % 3))
-        # Until the third crash, no other job ends before the poison acts.
+        # Until the jobs are suspects, no other job ends before the poison acts.
         script = """if [ $job = poison ]; then sleep 0.5; echo x >> crashes; kill -9 $PPID; exec sleep 60; fi
-            if [ $(cat crashes 2>/dev/null | wc -l) -lt 2 ]; then sleep 60; fi; sleep 0.7; echo $job >> done"""
+            if [ $(cat crashes 2>/dev/null | wc -l) -lt 3 ]; then sleep 60; fi; sleep 0.7; echo $job >> done"""
 
         def has_finished():
             return start_worker(k, "q", script, "--jobs=9", "--until-empty").wait(c.DEADLINE) == 0
 
-        c.require(any(has_finished() for _ in range(6)), "the worker keeps crashing")
+        c.require(any(has_finished() for _ in range(8)), "the worker keeps crashing")
         same(len(set(lines(k, "done"))), 8)
         same(k.on_cluster("queue", "jobs", "q", "-o", "names").stdout, b"q/1@1\n")
         await_condition(k, 'has given up on jobs of queue "q" in q/1')
         c.wait_for("a broker may stop", lambda: k.on_cluster("health", "--if-stop=1", code=None).returncode == 0)
+
+
+def a_long_suspect_idles_its_worker_only_for_a_while():
+    with c.Cluster(1) as k:
+        create(k, "q", "--lock-timeout=2s", "--max-deliveries=1")
+        web.produce(k, "q", b"long")
+        script = "[ $job = long ] && echo $$ >> pids && exec sleep 600; echo $job >> done"
+        for stop in range(3):  # as systemd does it, with a signal to each process
+            worker = start_worker(k, "q", script)
+            c.wait_for("the job runs", lambda stop=stop: len(lines(k, "pids")) > stop)
+            worker.terminate()
+            time.sleep(0.2)
+            os.kill(int(lines(k, "pids")[-1]), signal.SIGTERM)
+            worker.wait(c.DEADLINE)
+        start_worker(k, "q", script, "--jobs=2")
+        c.wait_for("the suspect runs", lambda: len(lines(k, "pids")) == 4)
+        web.produce(k, "q", b"short")
+        c.wait_for("the other slot is used", lambda: lines(k, "done") == ["short"])
+        same(counts(k)["dead"], 0)
 
 
 def has_ended(pid):
@@ -206,6 +226,7 @@ if __name__ == "__main__":
     rows = (
         an_outage_delays_the_backlog_and_kills_none_of_it,
         a_job_that_kills_its_worker_dies_alone,
+        a_long_suspect_idles_its_worker_only_for_a_while,
         a_job_ends_with_its_worker_or_its_time_limit,
         unfinished_jobs_hold_retention_by_age_but_not_by_size,
         new_partitions_and_topics_are_counted_without_a_worker,

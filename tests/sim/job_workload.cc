@@ -165,7 +165,7 @@ void JobWorkload::finish() {
   if (await_idle()) {
     check_dead();
     is_fixed_ = true;
-    const auto redrive = cluster_.admin().redrive_queue(kQueue);
+    const auto redrive = cluster_.admin().redrive_queue(kQueue, {});
     redriven_ = redrive.ok() ? redrive->revived : 0;
     const auto is_missing = [](const Fate& fate) {
       return fate.is_stored && fate.kind == Fate::Kind::kCrashes && !fate.was_accepted;

@@ -182,7 +182,7 @@ TEST_F(DeliveryWindowTest, OnlyAnIsolatedJobIsBlamedForAVanishedWorker) {
   window_.release_all(1);
 
   EXPECT_EQ(window_.counts({2}),
-            (QueueCounts{.waiting = 1, .dead = 1, .oldest_ms = 60'000, .revivable = 1}));
+            (QueueCounts{.waiting = 1, .dead = 1, .oldest_ms = 90'000, .revivable = 1}));
 }
 
 TEST_F(DeliveryWindowTest, ALateAcceptCountsUntilAnotherMemberHasTheJob) {
@@ -224,6 +224,20 @@ TEST_F(DeliveryWindowTest, DeadJobsBeyondTheLimitOrTheLogAreCountedAsForgotten) 
 
   EXPECT_EQ(window_.state().forgotten, 2U);
   EXPECT_EQ(window_.revive({{3}, {5}}), 1U);
+}
+
+TEST_F(DeliveryWindowTest, ADeadJobIsHeldForHalfItsRetentionAtLeast) {
+  open({}, {0, 0});
+  window_.set_limits({.retention_ms = 1000});
+  wait(5400);
+  take();
+  ASSERT_TRUE(acknowledge(0, kReject) && acknowledge(1, kAccept));
+  open({}, {0, 0});
+
+  wait(500);
+  EXPECT_EQ(window_.held_from(), Offset{0});
+  wait(500);
+  EXPECT_EQ(window_.held_from(), Offset{2});
 }
 
 TEST_F(DeliveryWindowTest, AnUnreadableTimeKillsAJobUntilItIsRevived) {

@@ -142,7 +142,8 @@ class JobRunner {
     if (failure->empty()) {
       queue_.accept(one.job);
     } else {
-      queue_.release(one.job);
+      // A supervisor may signal the jobs together with the worker. Closing hands them back.
+      if (!interrupted() || one.stopped) queue_.release(one.job);
       invocation_.note(job_name(one.job.where, one.job.offset) + " failed with " + *failure +
                        " in delivery " + std::to_string(one.job.deliveries));
     }
