@@ -207,7 +207,8 @@ void DeliveryWindow::retry(Slots::iterator slot, int64_t max_delay_ms) {
 // A worker can vanish for any of its jobs, or for none. So only an isolated job gets the blame.
 void DeliveryWindow::abandon(Slots::iterator slot, Lock held, bool has_expired) {
   Slot& job = slot->second;
-  const bool counts_failures = rule_.counts_failures && !is_mutant(Mutant::kQueueCountsDeliveries);
+  if (is_mutant(Mutant::kQueueCountsDeliveries)) return retry(slot, 0);
+  const bool counts_failures = rule_.counts_failures;
   if (has_expired && rule_.accepts_late) {
     job.late_holder = held.member;
     has_late_holders_ = true;

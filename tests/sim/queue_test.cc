@@ -192,8 +192,8 @@ TEST(Queue, TheStateOutlivesATrimOfTheWholeLog) {
         story.expect(client::trim_logs(story.cluster.port(), {{{"t", 0}, 60}}, false, 5000).ok(),
                      "no trim");
         story.wait_ms(1000);
+        story.send(0, 1);  // a queue without its state would start after this job
         story.restart_all();
-        story.send(0, 1);
         return story.end_at(60);
       },
       Mutant::kTrimWithoutQueueSnapshot);
