@@ -90,13 +90,15 @@ void ParkedSpans::insert(const ParkedSpan& span) {
       return put(joined_spans(before, span));
   }
   put(span);
-  if (spans_.size() > kMaxSpans) join_shortest_pair();
+  if (spans_.size() > kMaxSpans) join_shortest_pair(span.begin);
 }
 
-void ParkedSpans::join_shortest_pair() {
+// The newest span would always be in the shortest pair, and each further job would repeat the
+// search.
+void ParkedSpans::join_shortest_pair(Offset newest) {
   const ParkedSpan *before = nullptr, *first = nullptr, *second = nullptr;
   for (const auto& [begin, span] : spans_) {
-    if (before && may_join(*before, span) &&
+    if (before && begin != newest && may_join(*before, span) &&
         (!first || span.end.value - before->begin.value < second->end.value - first->begin.value)) {
       first = before;
       second = &span;

@@ -70,7 +70,7 @@ class ParkedSpans {
   bool may_join(const ParkedSpan& first, const ParkedSpan& second) const;
   /// Joins it to the one before if both are short, and keeps the number of spans in its limit.
   void insert(const ParkedSpan& span);
-  void join_shortest_pair();
+  void join_shortest_pair(Offset newest);
 
   std::map<Offset, ParkedSpan> spans_;  ///< by their beginnings
   int64_t released_ms_ = 0;

@@ -191,6 +191,20 @@ TEST(Parking, SpansAreJoinedAtTheirLimitAndLoseNothing) {
   EXPECT_EQ(model.left(), 0U);
 }
 
+TEST(Parking, AtTheLimitNewJobsStillFillAShortSpan) {
+  ParkedSpans spans;
+  const uint64_t full = ParkedSpans::kMaxSpans * 1024;
+  for (uint64_t offset = 0; offset < full; offset += 1024) {
+    spans.park({{offset}, 0, 100}, false);
+    spans.park({{offset + 1023}, 0, 100}, false);
+  }
+
+  for (uint64_t offset = full; offset < full + 10; ++offset) spans.park({{offset}, 0, 100}, false);
+
+  EXPECT_EQ(spans.all().size(), ParkedSpans::kMaxSpans);
+  EXPECT_EQ(spans.all().rbegin()->second.count, 10U);
+}
+
 TEST(Parking, RetriesOfAnOutageShareTheirRanges) {
   ParkingModel model(1, false, 64);
   for (int job = 0; job < 5000; ++job) model.append(0, 0, 0);
