@@ -53,7 +53,8 @@ def a_job_that_kills_its_worker_dies_alone():
             web.produce(k, "q", b"poison" if number == 4 else b"job%d" % number, "-p", str(number % 3))
         # Until the jobs are suspects, no other job ends before the poison acts.
         script = """if [ $job = poison ]; then sleep 0.5; echo x >> crashes; kill -9 $PPID; exec sleep 60; fi
-            if [ $(cat crashes 2>/dev/null | wc -l) -lt 3 ]; then sleep 60; fi; sleep 0.7; echo $job >> done"""
+            if [ $(cat crashes 2>/dev/null | wc -l) -lt 3 ]; then sleep 60; fi
+            sleep 0.7; echo $job >> done"""
 
         def has_finished():
             return start_worker(k, "q", script, "--jobs=9", "--until-empty").wait(c.DEADLINE) == 0
@@ -62,7 +63,9 @@ def a_job_that_kills_its_worker_dies_alone():
         same(len(set(lines(k, "done"))), 8)
         same(k.on_cluster("queue", "jobs", "q", "-o", "names").stdout, b"q/1@1\n")
         await_condition(k, 'has given up on jobs of queue "q" in q/1')
-        c.wait_for("a broker may stop", lambda: k.on_cluster("health", "--if-stop=1", code=None).returncode == 0)
+        c.wait_for(
+            "a broker may stop", lambda: k.on_cluster("health", "--if-stop=1", code=None).returncode == 0
+        )
 
 
 def a_long_suspect_idles_its_worker_only_for_a_while():
@@ -108,7 +111,9 @@ def a_job_ends_with_its_worker_or_its_time_limit():
 def unfinished_jobs_hold_retention_by_age_but_not_by_size():
     with c.Cluster(1, {"retention.ms": "1000", "retention.check.interval": "200ms"}) as k:
         create(k, "q")
-        k.on_cluster("topic", "create", "table", "--config=cleanup.policy=compact,delete", "--config=segment.ms=500")
+        k.on_cluster(
+            "topic", "create", "table", "--config=cleanup.policy=compact,delete", "--config=segment.ms=500"
+        )
         k.on_cluster("queue", "create", "other", "--topic=table")
         web.produce(k, "table", b"k:row", "-K", ":")
         web.produce(k, "q", b"reminder", "--delay=6s")
@@ -208,13 +213,16 @@ def keys_stay_in_order_when_partitions_are_added():
                 counts(k)  # every leader has seen the growth
         start_worker(k, "q", "echo $job >> done", "--jobs=4", "--until-empty").wait(c.DEADLINE)
         for key in range(30):
-            same([job for job in lines(k, "done") if job.startswith(f"{key}-")], [f"{key}-{n}" for n in range(3)])
+            same(
+                [job for job in lines(k, "done") if job.startswith(f"{key}-")],
+                [f"{key}-{n}" for n in range(3)],
+            )
 
 
 def no_spelling_of_a_time_runs_early():
     with c.Cluster(1) as k:
         create(k, "q", "--dead-letter-topic=dead")
-        due = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
+        due = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=1)
         for text in (due.isoformat(), str(due.timestamp() * 1000), str(int(due.timestamp())), "tomorrow"):
             web.produce(k, "q", b"job", "-H", f"strandlog-not-before={text}")
         c.wait_for("three wait", lambda: counts(k).items() >= {"delayed": 3, "dead": 1}.items())

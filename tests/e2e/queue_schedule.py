@@ -52,7 +52,8 @@ def measure(count):
         c.require(count * 0.999 < delayed <= count, f"{delayed} of {count} jobs are delayed")
         leader = k.leader("t")
         peak = processes.peak_resident_bytes(k.pid(leader)) / 2**20
-        print(f"   {count} jobs: {peak:.0f} MiB, of which {k.counters(leader)['tail_cache_bytes'] >> 20} tail cache")
+        cached = k.counters(leader)["tail_cache_bytes"] >> 20
+        print(f"   {count} jobs: {peak:.0f} MiB, of which {cached} tail cache")
         began = time.monotonic()
         k.dev("kill", leader)
         return longest, time.monotonic() - began + seconds_until_it_runs(producer, workers, 21), peak

@@ -274,7 +274,9 @@ def check_ordered_queue(k):
     dead = k.json("queue", "jobs", "work", "--state=dead")
     c.require([one["offset"] for one in dead] == list(range(2, 18, 3)), dead)
     expected = {"waiting": 13_002, "delayed": 1}.items()
-    c.wait_for("the ordered queue has its jobs", lambda: k.json("queue", "describe", "turns").items() >= expected)
+    c.wait_for(
+        "the ordered queue has its jobs", lambda: k.json("queue", "describe", "turns").items() >= expected
+    )
 
 
 def add_backup(k, programs):
