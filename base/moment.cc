@@ -110,8 +110,9 @@ std::optional<Moment> read_moment(std::string_view text) {
 
 int64_t milliseconds_of(Moment moment) {
   moment.fields.tm_isdst = -1;
-  const int64_t seconds = moment.zone_minutes ? timegm(&moment.fields) - *moment.zone_minutes * 60
-                                              : mktime(&moment.fields);
+  const int64_t seconds = moment.zone_minutes
+                              ? timegm(&moment.fields) - *moment.zone_minutes * int64_t{60}
+                              : mktime(&moment.fields);
   return seconds * 1000 + moment.milliseconds;
 }
 

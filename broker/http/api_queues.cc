@@ -79,7 +79,7 @@ Json queue_summary(const DescribedQueue& queue, const JobResults& results) {
 
 Result<DescribedQueue> find_queue(ClusterReader& cluster, const std::string& name) {
   ASSIGN(const auto coordinators, cluster.coordinators());
-  const Error missing{Code::kNotFound, "there is no queue \"" + name + "\""};
+  Error missing{Code::kNotFound, "there is no queue \"" + name + "\""};
   if (coordinators.empty() || name.empty()) return missing;
   const uint32_t partition =
       wire::partition_of_group(name, static_cast<uint32_t>(coordinators.size()));

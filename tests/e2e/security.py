@@ -31,6 +31,7 @@ RIGHTS = {
     "/api/v1/topics/secret-topic/records?partition=0": "read --topic secret-topic",
     "/api/v1/transactions": "describe --transactional-id secret-tx",
     "/api/v1/queues": "describe --group secret-queue",
+    "/api/v1/queues/secret-queue": "describe --group secret-queue",
     "/api/v1/groups": "describe --group secret-group",
     "/api/v1/groups/secret-group": "describe --group secret-group",
 }

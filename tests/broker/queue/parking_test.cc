@@ -134,7 +134,7 @@ class ParkingModel {
 };
 
 void run_parking_model(uint64_t seed, bool is_ordered, bool flips) {
-  using enum ParkingModel::Kind;
+  using enum wire::Acknowledgement::Kind;
   ParkingModel model(seed, is_ordered, 64);
   Dice& dice = model.dice();
   for (int step = 0; step < 150 && !testing::Test::HasFailure(); ++step) {

@@ -83,15 +83,15 @@ Result<void> LetterCopier::step(const Records& letters, const client::TopicParti
   const auto is_refused = [](const Result<void>& result) {
     return !result.ok() && result.error().code == Code::kTooLarge;
   };
-  if (const auto all = commit(copies, where, next); !is_refused(all)) {
+  if (auto all = commit(copies, where, next); !is_refused(all)) {
     if (all.ok()) outcome_.copied += copies.size();
     return all;
   }
   for (size_t i = 0; i < copies.size(); ++i) {
     const client::ConsumedRecord& letter = *copied[i];
-    const auto one = commit({copies[i]}, where, letter.offset + 1);
+    auto one = commit({copies[i]}, where, letter.offset + 1);
     if (!is_refused(one)) {
-      TRY(one);
+      if (!one.ok()) return one;
       ++outcome_.copied;
       continue;
     }

@@ -56,7 +56,7 @@ Result<Redriven> redrive_all(const Invocation& invocation, client::Client& clien
                    "the queue has no dead-letter topic, and " + revived.error().text};
     revived = client::RedriveResult{};
   }
-  TRY(revived);
+  if (!revived.ok()) return revived.error();
   if (copied.ok() && !topic.empty()) copied = copier.run(revived->expired);
   const LetterCopier::Outcome& letters = copier.outcome();
   if (!copied.ok()) {
