@@ -287,6 +287,146 @@ def helm_values_are_checked_and_flattened():
     c.require(len(jobs) == 2, "two images share a job, which cannot be changed")
 
 
+def template_of(objects, kind="StatefulSet"):
+    return objects[kind]["spec"]["template"]
+
+
+def archive_settings(objects):
+    lines = objects["ConfigMap"]["data"]["strandlogd.conf"].splitlines()
+    return dict(line.split(" = ", 1) for line in lines if line.startswith("archive."))
+
+
+def broker_volume(objects, directory, read_only):
+    pod = template_of(objects)["spec"]
+    (mount,) = (one for one in pod["containers"][0]["volumeMounts"] if one["mountPath"] == directory)
+    c.require("subPath" not in mount and mount.get("readOnly", False) == read_only, mount)
+    (volume,) = (one for one in pod["volumes"] if one["name"] == mount["name"])
+    return volume
+
+
+def require_mounted(objects, setting, kind, name, key):
+    """The setting's file is that key of a Secret or ConfigMap, and no other key is mounted."""
+    directory, file = os.path.split(archive_settings(objects)[setting])
+    source = broker_volume(objects, directory, read_only=True)[kind]
+    wanted = {"defaultMode": 0o440, "items": [{"key": key, "path": file}]}
+    c.require(source == wanted | {"secretName" if kind == "secret" else "name": name}, source)
+
+
+def helm_values_give_brokers_an_archive():
+    plain = render("replicas=3")
+    c.require(not archive_settings(plain), "there is an archive by default")
+    older = render("archive=null,restore=null,serviceAccount=null,extraEnv=null")
+    c.require(template_of(older) == template_of(plain), "the values of an older chart change the pods")
+
+    wanted = {
+        "archive.url": "s3://backups/prod",
+        "archive.s3.endpoint": "https://s3.example.com:9000",
+        "archive.s3.region": "eu-west-1",
+        "archive.s3.addressing": "virtual",
+        "archive.s3.encryption": "aws:kms:dsse",
+        "archive.s3.kms.key.id": "arn:aws:kms:eu-west-1:111122223333:alias/log",
+        "archive.s3.profile": "no",  # not YAML's false
+    }
+    values = ",".join(f"{name}={value}" for name, value in wanted.items()).replace("kms.key.id", "kmsKeyId")
+    output("helm", "lint", "--strict", CHART, "--set", values)
+    objects = render(values + ",settings.archive.url=s3://old")
+    c.require(archive_settings(objects) == wanted, archive_settings(objects))
+    c.require(template_of(objects) != template_of(plain), "a new archive restarts no broker")
+    kept = archive_settings(render("settings.archive.url=s3://old"))
+    c.require(kept == {"archive.url": "s3://old"}, kept)
+
+    for value, kind, default in (
+        ("credentials", "secret", "credentials"),
+        ("ca", "secret", "ca.crt"),
+        ("ca", "configMap", "ca.crt"),
+    ):
+        prefix = f"archive.s3.{value}"
+        for given, key in (("null", default), ("other", "other")):
+            objects = render(f"{prefix}.{kind}Name=s3,{prefix}.key={given},security.secretName=keys")
+            require_mounted(objects, f"{prefix}.file", kind, "s3", key)
+
+    claim = "archive.volume.claimName=shared"
+    for values, directory in (
+        ("archive.url=file:///mnt/archive,archive.volume.mountPath=null", "/mnt/archive"),
+        ("archive.url=file:///backups/prod,archive.volume.mountPath=/backups/", "/backups/"),
+    ):
+        volume = broker_volume(render(f"{claim},{values}"), directory, read_only=False)
+        c.require(volume["persistentVolumeClaim"] == {"claimName": "shared"}, volume)
+
+    for values, cause in (
+        ("archive.url=backups", "pattern"),
+        ("archive.s3.region=a\nb", "pattern"),
+        ("archive.s3.addressing=dns", "addressing"),
+        ("archive.s3.encryption=aes256", "encryption"),
+        ("archive.s3.kmsKeyID=k", "kmsKeyID"),
+        ("archive.s3.kmsKeyId=k", "needs archive.s3.encryption"),
+        ("archive.s3.kmsKeyId=k,archive.s3.encryption=AES256", "needs archive.s3.encryption"),
+        ("archive.s3.ca.secretName=a,archive.s3.ca.configMapName=b", "not both"),
+        ("archive.url=file:///mnt/archive", "needs archive.volume.claimName"),
+        (f"{claim},archive.url=file:///mnt/archive2", "must be in"),
+        (f"{claim},archive.url=file:///mnt/archive/../other", "must be in"),
+    ):
+        c.require(cause in refusal(values), values)
+
+
+def helm_values_give_brokers_an_identity():
+    create = "serviceAccount.create=true"
+    for values, used, created in (
+        ("replicas=3", None, None),
+        ("serviceAccount.name=mine", "mine", None),
+        (create, "log-strandlog", "log-strandlog"),
+        (f"{create},serviceAccount.name=mine", "mine", "mine"),
+    ):
+        objects = render(f"{values},updater.enabled=false")  # the updater has an account too
+        pod = template_of(objects)["spec"]
+        c.require(pod.get("serviceAccountName") == used and not pod["automountServiceAccountToken"], values)
+        c.require(objects.get("ServiceAccount", {}).get("metadata", {}).get("name") == created, values)
+
+    role = r"serviceAccount.annotations.eks\.amazonaws\.com/role-arn"
+    first, second = (render(f"{create},updater.enabled=false,{role}={arn}") for arn in "ab")
+    annotations = first["ServiceAccount"]["metadata"]["annotations"]
+    c.require(annotations == {"eks.amazonaws.com/role-arn": "a"}, annotations)
+    c.require(template_of(first) != template_of(second), "the brokers keep their old role")
+    c.require("needs serviceAccount.create" in refusal(f"{role}=a"), "the role is ignored")
+
+    extra = [
+        {"name": "A", "value": "1"},
+        {"name": "B", "valueFrom": {"secretKeyRef": {"name": "b", "key": "c"}}},
+    ]
+    values = f"{create},archive.s3.envSecretName=private,archive.s3.credentials.secretName=private"
+    objects = render(values, f"--set-json=extraEnv={json.dumps(extra)}")
+    broker = template_of(objects)["spec"]["containers"][0]
+    c.require(broker["envFrom"] == [{"secretRef": {"name": "private"}}], broker["envFrom"])
+    c.require(broker["env"][0]["name"] == "POD_NAME" and broker["env"][-2:] == extra, broker["env"])
+    for kind in ("Job", "Deployment"):
+        pod = template_of(objects, kind)["spec"]
+        shares = "private" in str(pod) or pod.get("serviceAccountName") == "log-strandlog"
+        c.require(not shares, f"the {kind} has the brokers' credentials")
+    c.require("extraEnv" in refusal("extraEnv[0].value=a"), "a variable has no name")
+
+
+def helm_values_restore_a_backup():
+    plain = render("replicas=3")
+    (servers,) = template_of(plain, "Job")["spec"]["containers"][0]["args"]
+    source, archive, at = "restore.url=s3://old", "0f" * 16, "2026-05-04T10:00:00Z"
+    for values, options in (
+        (source, []),
+        (f"{source},restore.archiveId={archive},restore.at={at}", [f"--archive={archive}", f"--at={at}"]),
+    ):
+        objects = render(values)
+        arguments = template_of(objects, "Job")["spec"]["containers"][0]["args"]
+        c.require(arguments == [servers, "--from-backup=s3://old", *options], arguments)
+        c.require(template_of(objects) == template_of(plain), "removing the values restarts the brokers")
+    for values, cause in (
+        (f"restore.at={at}", "need restore.url"),
+        (f"restore.archiveId={archive}", "need restore.url"),
+        (f"{source},restore.archiveId=0f", "pattern"),
+        (f"{source},restore.at=-2h", "absolute time"),
+        ("restore.url=file:///mnt/archive", "needs archive.volume.claimName"),
+    ):
+        c.require(cause in refusal(values), values)
+
+
 def the_secure_helm_chart_runs():
     secure = "security.secretName=keys"
     monitored = f"{secure},podMonitor.enabled=true,podMonitor.loginSecretName=login"
@@ -396,6 +536,9 @@ if __name__ == "__main__":
     ROWS = (
         the_helm_chart_runs,
         helm_values_are_checked_and_flattened,
+        helm_values_give_brokers_an_archive,
+        helm_values_give_brokers_an_identity,
+        helm_values_restore_a_backup,
         the_secure_helm_chart_runs,
         the_helm_chart_serves_outside_clients_with_tls_secrets,
         upgrades_secure_the_helm_chart,

@@ -48,6 +48,47 @@ external:
   # True allows the listener while anonymous clients have all rights.
   allowPlaintext: false
 
+# For backups and tiered storage; see docs/reference/helm.md. These override the same `settings`.
+archive:
+  url: ""  # s3://BUCKET/PREFIX, or a file:///PATH in the volume below
+  s3:
+    endpoint: ""  # default: Amazon S3
+    region: ""
+    addressing: ""  # auto, path or virtual
+    encryption: ""  # AES256, aws:kms or aws:kms:dsse
+    kmsKeyId: ""
+    profile: ""  # in the credentials file
+    # A Secret with a credentials file. Brokers reload it.
+    credentials:
+      secretName: ""
+      key: credentials
+    # Or a Secret with AWS_ACCESS_KEY_ID and other variables. Brokers read it only at startup.
+    envSecretName: ""
+    # A Secret or a ConfigMap with the server's CA, in PEM.
+    ca:
+      secretName: ""
+      configMapName: ""
+      key: ca.crt
+  # An existing ReadWriteMany claim, which all brokers mount. User 10001 must be able to write to it.
+  volume:
+    claimName: ""
+    mountPath: /mnt/archive
+
+# Restores a new release from a backup. Remove these values when the bootstrap job has finished.
+restore:
+  url: ""  # the archive.url of the old cluster
+  archiveId: ""  # if several clusters have written there
+  at: ""  # such as 2026-05-04T10:00:00Z; default: the newest restore point
+
+# The brokers' service account, for IRSA or EKS Pod Identity.
+serviceAccount:
+  create: false
+  name: ""  # default: the StatefulSet's name if create is true, or else the namespace's default
+  annotations: {}  # such as eks.amazonaws.com/role-arn
+
+# More variables for the brokers, each with name, and value or valueFrom.
+extraEnv: []
+
 # The pod label that holds broker.rack, such as topology.kubernetes.io/zone if your cluster copies
 # it from nodes to pods. Empty: no racks.
 rackLabel: ""

@@ -24,6 +24,13 @@
 {{ if ne (toString (.Values.updater).enabled) "false" }}true{{ end }}
 {{- end -}}
 
+{{/* Of the brokers. Empty: the namespace's default. */}}
+{{- define "strandlog.serviceAccountName" -}}
+{{- with .Values.serviceAccount -}}
+{{ if .name }}{{ .name }}{{ else if .create }}{{ include "strandlog.name" $ }}{{ end }}
+{{- end -}}
+{{- end -}}
+
 {{- define "strandlog.labels" -}}
 app.kubernetes.io/name: strandlog
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -137,7 +144,7 @@ Copies the settings of .from to .to, with dotted names. Nested ones come last, b
 {{- end -}}
 {{- $settings := dict -}}
 {{- include "strandlog.flatten" (dict "from" .Values.settings "to" $settings "prefix" "") -}}
-{{- range $key, $value := merge $fixed $settings }}
+{{- range $key, $value := merge $fixed (include "strandlog.archiveSettings" . | fromYaml) $settings }}
 {{ $key }} = {{ $value }}
 {{- end }}
 {{- end -}}

@@ -1,3 +1,10 @@
+{{- $restore := .Values.restore | default dict -}}
+{{- include "strandlog.checkArchiveUrl" (dict "root" . "name" "restore.url" "url" $restore.url) -}}
+{{- if and (or $restore.archiveId $restore.at) (not $restore.url) -}}
+{{- fail "restore.archiveId and restore.at need restore.url" -}}
+{{- else if hasPrefix "-" ($restore.at | default "") -}}
+{{- fail "restore.at must be an absolute time, such as 2026-05-04T10:00:00Z, because the job can run more than once" -}}
+{{- end -}}
 # Not a hook: `helm install --wait` runs hooks only after the brokers are ready, and they become
 # ready only after this job. It changes nothing if any broker is in a cluster already.
 apiVersion: batch/v1
@@ -24,6 +31,16 @@ spec:
           command: [strandlog, cluster, init, --if-needed, --wait, -s]
           args:
             - {{ include "strandlog.addresses" (dict "root" . "port" 7400 "count" .Values.replicas) }}
+            {{- with $restore.url }}
+            # A cluster without topics is restored. The brokers read the archive, so the job needs no access to it.
+            - {{ print "--from-backup=" . | quote }}
+            {{- end }}
+            {{- with $restore.archiveId }}
+            - {{ print "--archive=" . | quote }}
+            {{- end }}
+            {{- with $restore.at }}
+            - {{ print "--at=" . | quote }}
+            {{- end }}
           {{- if .Values.security.secretName }}
           env:
             - {name: STRANDLOG_KEY_FILE, value: /etc/strandlog-keys/admin.key}

@@ -1,5 +1,7 @@
 {{- $external := include "strandlog.external" . | fromYaml -}}
 {{- $certificates := include "strandlog.certificateSecrets" . | fromYaml -}}
+{{- $archive := include "strandlog.archive" . | fromYaml -}}
+{{- $s3 := $archive.s3 -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -27,11 +29,18 @@ spec:
         {{- include "strandlog.brokerLabels" . | nindent 8 }}
       annotations:
         checksum/config: {{ include "strandlog.config" . | sha256sum }}
+        {{- with (.Values.serviceAccount).annotations }}
+        # A pod gets its role when it is created, so another role needs new pods.
+        checksum/service-account: {{ toJson . | sha256sum | quote }}
+        {{- end }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
       {{- include "strandlog.podSettings" . | nindent 6 }}
+      {{- with include "strandlog.serviceAccountName" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
@@ -92,6 +101,13 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['{{ . }}']
             {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with $s3.envSecretName }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
           ports:
             - {name: native, containerPort: 7400}
             - {name: http, containerPort: 7402}
@@ -122,6 +138,16 @@ spec:
             {{- range $volume, $_ := $certificates }}
             - {name: {{ $volume }}, mountPath: /etc/strandlog-{{ $volume }}, readOnly: true}
             {{- end }}
+            {{- if $s3.credentials.secretName }}
+            # A directory, because a subPath mount does not follow the updates of the Secret.
+            - {name: s3-credentials, mountPath: /etc/strandlog-s3, readOnly: true}
+            {{- end }}
+            {{- if or $s3.ca.secretName $s3.ca.configMapName }}
+            - {name: s3-ca, mountPath: /etc/strandlog-s3-ca, readOnly: true}
+            {{- end }}
+            {{- if $archive.volume.claimName }}
+            - {name: archive, mountPath: {{ quote $archive.volume.mountPath }}}
+            {{- end }}
       volumes:
         - name: config
           configMap:
@@ -143,6 +169,30 @@ spec:
             {{- if eq $volume "clients" }}
             items: [{key: ca.crt, path: ca.crt}]  # the Secret can also hold the CA's key
             {{- end }}
+        {{- end }}
+        {{- with $s3.credentials.secretName }}
+        - name: s3-credentials
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+            items: [{key: {{ quote $s3.credentials.key }}, path: credentials}]
+        {{- end }}
+        {{- if or $s3.ca.secretName $s3.ca.configMapName }}
+        - name: s3-ca
+          {{- if $s3.ca.secretName }}
+          secret:
+            secretName: {{ quote $s3.ca.secretName }}
+          {{- else }}
+          configMap:
+            name: {{ quote $s3.ca.configMapName }}
+          {{- end }}
+            defaultMode: 0440
+            items: [{key: {{ quote $s3.ca.key }}, path: ca.crt}]
+        {{- end }}
+        {{- with $archive.volume.claimName }}
+        - name: archive
+          persistentVolumeClaim:
+            claimName: {{ quote . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
