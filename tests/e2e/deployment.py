@@ -332,8 +332,8 @@ def helm_values_give_brokers_an_archive():
     objects = render(values + ",settings.archive.url=s3://old")
     c.require(archive_settings(objects) == wanted, archive_settings(objects))
     c.require(template_of(objects) != template_of(plain), "a new archive restarts no broker")
-    kept = archive_settings(render("settings.archive.url=s3://old"))
-    c.require(kept == {"archive.url": "s3://old"}, kept)
+    kept = archive_settings(render("settings.archive.url=s3://old,archive.s3.kmsKeyId=k"))
+    c.require(kept == {"archive.url": "s3://old", "archive.s3.kms.key.id": "k"}, kept)
 
     for value, kind, default in (
         ("credentials", "secret", "credentials"),
@@ -359,7 +359,6 @@ def helm_values_give_brokers_an_archive():
         ("archive.s3.addressing=dns", "addressing"),
         ("archive.s3.encryption=aes256", "encryption"),
         ("archive.s3.kmsKeyID=k", "kmsKeyID"),
-        ("archive.s3.kmsKeyId=k", "needs archive.s3.encryption"),
         ("archive.s3.kmsKeyId=k,archive.s3.encryption=AES256", "needs archive.s3.encryption"),
         ("archive.s3.ca.secretName=a,archive.s3.ca.configMapName=b", "not both"),
         ("archive.url=file:///mnt/archive", "needs archive.volume.claimName"),

@@ -25,7 +25,7 @@
 {{- if and $s3.ca.secretName $s3.ca.configMapName -}}
 {{- fail "archive.s3.ca takes secretName or configMapName, not both" -}}
 {{- end -}}
-{{- if and $s3.kmsKeyId (not (has $s3.encryption (list "aws:kms" "aws:kms:dsse"))) -}}
+{{- if and $s3.kmsKeyId (eq (toString $s3.encryption) "AES256") -}}
 {{- fail "archive.s3.kmsKeyId needs archive.s3.encryption to be aws:kms or aws:kms:dsse" -}}
 {{- end -}}
 {{- range $key, $value := dict
