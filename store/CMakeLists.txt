@@ -63,6 +63,7 @@ strandlog_library(archive
   DEPS strandlog_store strandlog_base)
 strandlog_library(bucket
   SOURCES
+    bucket/aws_profiles.cc
     bucket/buckets.cc
     bucket/credential_source.cc
     bucket/curl_library.cc

@@ -21,6 +21,9 @@ Result<ObjectResponse> Buckets::perform(const ObjectRequest& request) {
   const HttpClient::Request http = build_s3_request(request, settings_);
   for (uint64_t pause_ms = kFirstPauseMs;; pause_ms *= 2) {
     auto response = attempt(request, http);
+    if (!response.ok() && response.error().code == Code::kDenied &&
+        request.kind == ObjectRequest::Kind::kGet && is_unlisted(request.url))
+      return Error{Code::kNotFound, "the object is missing"};
     if (response.ok() || !is_retriable(response.error().code)) return response;
     // Clients would take a retriable code for a fault of the broker that they asked.
     if (pause_ms > kLastPauseMs || http_.is_cancelled())
@@ -28,6 +31,11 @@ Result<ObjectResponse> Buckets::perform(const ObjectRequest& request) {
     std::this_thread::sleep_for(
         std::chrono::milliseconds(pause_ms + SystemRandom().next() % pause_ms));
   }
+}
+
+bool Buckets::is_unlisted(const std::string& url) {
+  const auto page = perform({ObjectRequest::Kind::kList, url});
+  return page.ok() && page->next_page.empty() && (page->urls.empty() || page->urls.front() != url);
 }
 
 Result<ObjectResponse> Buckets::attempt(const ObjectRequest& request,

@@ -21,6 +21,9 @@ class Buckets final : public Bucket {
   Result<ObjectResponse> perform(const ObjectRequest& request) override;
   Result<ObjectResponse> attempt(const ObjectRequest& request, const HttpClient::Request& http);
 
+  /// Ceph denies the download of a missing object to keys that may list only below a prefix.
+  bool is_unlisted(const std::string& url);
+
   const Result<void> usable_;
   const S3Settings settings_;
   HttpClient http_{settings_.authorities};

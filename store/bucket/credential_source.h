@@ -21,9 +21,15 @@ class CredentialSource {
 
  private:
   Result<S3Credentials> load();
-  Result<S3Credentials> assume_role();
-  Result<S3Credentials> ask_instance();
-  Result<std::string> fetch(const HttpClient::Request& request);
+  /// `depth` counts the roles that lead to this profile.
+  Result<S3Credentials> from_profile(AwsProfiles& profiles, const std::string& name, int depth);
+  Result<S3Credentials> assume_role_with_token(const std::string& role, const std::string& file);
+  /// Signed if there is a `caller`.
+  Result<S3Credentials> ask_token_service(const std::string& action, const std::string& arguments,
+                                          const S3Credentials* caller);
+  Result<S3Credentials> ask_container();
+  Result<S3Credentials> ask_instance(const std::string& url);
+  Result<std::string> fetch(HttpClient::Request request, long timeout_ms);
 
   const S3Settings& settings_;
   HttpClient& http_;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <ctime>
 #include <system_error>
 
@@ -26,7 +27,26 @@ struct OpenFile {
   const int fd;
 };
 
-Error file_error() { return {Code::kIo, std::generic_category().message(errno)}; }
+Error file_error() {
+  const bool is_denied = errno == EACCES || errno == EPERM || errno == EROFS;
+  return {is_denied ? Code::kDenied : Code::kIo, std::generic_category().message(errno)};
+}
+
+bool is_unsupported_call() {
+  return errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL || errno == EPERM;
+}
+
+// SMB shares have no hard links, and NFS has no flags for rename. With neither, the test is not
+// atomic, as in a bucket without conditional writes.
+int name_unless_taken(const char* from, const char* to) noexcept {
+  if (link(from, to) == 0) return 0;
+  if (!is_unsupported_call()) return -1;
+  if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return 0;
+  if (!is_unsupported_call()) return -1;
+  if (access(to, F_OK) != 0) return rename(from, to);
+  errno = EEXIST;
+  return -1;
+}
 
 std::string parent_of(const std::string& path) {
   return path.substr(0, std::max<size_t>(path.rfind('/'), 1));
@@ -34,7 +54,8 @@ std::string parent_of(const std::string& path) {
 
 Result<void> flush_directory(const std::string& path) {
   const OpenFile directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (directory.fd < 0 || fsync(directory.fd) != 0) return file_error();
+  // Shares that cannot flush a directory change it synchronously.
+  if (directory.fd < 0 || (fsync(directory.fd) != 0 && errno != EINVAL)) return file_error();
   return {};
 }
 
@@ -56,7 +77,7 @@ Result<void> write_and_name(int fd, const std::string& temporary, const std::str
     }
   }
   if (fsync(fd) != 0) return file_error();
-  const auto name = request.kind == ObjectRequest::Kind::kCreate ? link : rename;
+  const auto name = request.kind == ObjectRequest::Kind::kCreate ? name_unless_taken : rename;
   if (name(temporary.c_str(), path.c_str()) == 0) return {};
   return errno == EEXIST ? Error{Code::kConflict, "the object exists"} : file_error();
 }

@@ -18,11 +18,13 @@ constexpr size_t kMaxErrorCode = 64;
 size_t key_begin(const std::string& url) { return url.find('/', kS3Scheme.size()) + 1; }
 
 std::string bucket_url(const std::string& bucket, const S3Settings& settings) {
-  if (!settings.endpoint.empty()) return settings.endpoint + "/" + bucket;
-  const std::string host = "s3." + settings.region + ".amazonaws.com";
+  const bool is_amazon = settings.endpoint.empty();
+  std::string server = is_amazon ? "https://" + settings.amazon_host("s3") : settings.endpoint;
   // Amazon's certificate does not cover a name with more dots.
-  const bool fits_host = bucket.find_first_of("._") == std::string::npos;
-  return "https://" + (fits_host ? bucket + "." + host : host + "/" + bucket);
+  const bool prefers_host = is_amazon && bucket.find_first_of("._") == std::string::npos;
+  if (settings.addressing == "virtual" || (prefers_host && settings.addressing != "path"))
+    return server.insert(server.find("//") + 2, bucket + ".");
+  return server + "/" + bucket;
 }
 
 // The message of an error may repeat credentials, so only its code is reported.
@@ -83,6 +85,10 @@ HttpClient::Request build_s3_request(const ObjectRequest& request, const S3Setti
   if (request.kind == Kind::kCreate || request.kind == Kind::kPut) {
     http.method = "PUT";
     http.body = request.body;
+    if (!settings.encryption.empty())
+      http.headers["x-amz-server-side-encryption"] = settings.encryption;
+    if (!settings.kms_key.empty())
+      http.headers["x-amz-server-side-encryption-aws-kms-key-id"] = settings.kms_key;
     // Some servers ignore the other checksums.
     if (const auto sum = security::md5(request.body)) http.headers["content-md5"] = base64(*sum);
   }
@@ -90,7 +96,7 @@ HttpClient::Request build_s3_request(const ObjectRequest& request, const S3Setti
 }
 
 HttpClient::Request sign_s3_request(HttpClient::Request request, const S3Credentials& credentials,
-                                    const std::string& region, int64_t now_s) {
+                                    const std::string& region, int64_t now_s, const char* service) {
   using security::Hash;
   std::tm parts{};
   std::array<char, 32> stamp{};
@@ -115,7 +121,7 @@ HttpClient::Request sign_s3_request(HttpClient::Request request, const S3Credent
 
   std::string key = "AWS4" + credentials.secret, scope;
   for (const std::string& part :
-       std::array<std::string, 4>{now.substr(0, now.find('T')), region, "s3", "aws4_request"}) {
+       std::array<std::string, 4>{now.substr(0, now.find('T')), region, service, "aws4_request"}) {
     key = security::hmac(Hash::kSha256, key, part);
     scope += (scope.empty() ? "" : "/") + part;
   }

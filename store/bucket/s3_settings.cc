@@ -1,5 +1,7 @@
 #include "store/bucket/s3_settings.h"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <cstdlib>
 
@@ -7,12 +9,6 @@
 
 namespace strandlog::store {
 namespace {
-
-std::string without_blanks(std::string_view text) {
-  constexpr const char* kBlanks = " \t\r\n";
-  text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
-  return std::string(text.substr(std::min(text.size(), text.find_first_not_of(kBlanks))));
-}
 
 std::string variable(const char* name, const std::string& fallback = {}) {
   const char* value = std::getenv(name);
@@ -24,8 +20,30 @@ Result<void> normalize_server(std::string& url, const std::string& what) {
   if (url.empty()) return {};
   const bool is_http = url.starts_with("http://") || url.starts_with("https://");
   const std::string host = is_http ? url.substr(url.find('/') + 2) : "";
-  if (!host.empty() && url_encode(host, ":[]") == host) return {};
+  if (!host.empty() && host.front() != '/' && url_encode(host, ":[]/") == host) return {};
   return Error{Code::kInvalidArgument, what + " must be http://HOST[:PORT] or https://HOST[:PORT]"};
+}
+
+void read_credential_variables(S3Settings& settings) {
+  settings.environment = {variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
+                          variable("AWS_SESSION_TOKEN")};
+  settings.token_file = variable("AWS_WEB_IDENTITY_TOKEN_FILE");
+  settings.role = variable("AWS_ROLE_ARN");
+  settings.role_session = variable("AWS_ROLE_SESSION_NAME", "strandlog");
+  settings.token_service =
+      variable("AWS_ENDPOINT_URL_STS",
+               variable("AWS_ENDPOINT_URL", "https://" + settings.amazon_host("sts")));
+  const std::string path = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+  settings.container_url =
+      path.empty() ? variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") : "http://169.254.170.2" + path;
+  settings.container_token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
+  settings.container_token_file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+  if (strcasecmp(variable("AWS_EC2_METADATA_DISABLED").c_str(), "true") == 0) return;
+  // An instance's session token must not reach another server by accident.
+  settings.default_metadata_url =
+      variable("AWS_EC2_METADATA_SERVICE_ENDPOINT",
+               settings.endpoint.empty() ? "http://169.254.169.254" : "");
+  if (settings.default_metadata_url.ends_with('/')) settings.default_metadata_url.pop_back();
 }
 
 }  // namespace
@@ -34,53 +52,55 @@ Result<S3Settings> S3Settings::from(const OptionValues& values) {
   const auto option = [&](const std::string& name, const std::string& fallback = {}) {
     return values.has("archive.s3." + name) ? values.text("archive.s3." + name) : fallback;
   };
-  const std::string any_endpoint = variable("AWS_ENDPOINT_URL");
-  const std::string region =
-      option("region", variable("AWS_REGION", variable("AWS_DEFAULT_REGION", "us-east-1")));
-  S3Settings settings{option("endpoint", variable("AWS_ENDPOINT_URL_S3", any_endpoint)),
-                      region,
-                      option("ca.file"),
-                      option("credentials.file"),
-                      {variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
-                       variable("AWS_SESSION_TOKEN")},
-                      variable("AWS_WEB_IDENTITY_TOKEN_FILE"),
-                      variable("AWS_ROLE_ARN"),
-                      variable("AWS_ENDPOINT_URL_STS", any_endpoint),
-                      option("metadata.url")};
-  if (region.empty() || url_encode(region) != region)
+  S3Settings settings;
+  settings.credentials_file = option("credentials.file");
+  settings.metadata_url = option("metadata.url");
+  settings.profile = option("profile", variable("AWS_PROFILE", "default"));
+  settings.requires_profile = !option("profile").empty();
+  if (settings.credentials_file.empty()) {
+    const std::string folder = variable("HOME") + "/.aws/";
+    settings.shared_files = {variable("AWS_CONFIG_FILE", folder + "config"),
+                             variable("AWS_SHARED_CREDENTIALS_FILE", folder + "credentials")};
+  }
+  AwsProfile profile = read_aws_profiles(settings.shared_files)[settings.profile];
+  profile.try_emplace("region", "us-east-1");
+  settings.endpoint = option(
+      "endpoint",
+      variable("AWS_ENDPOINT_URL_S3", variable("AWS_ENDPOINT_URL", profile["endpoint_url"])));
+  settings.region =
+      option("region", variable("AWS_REGION", variable("AWS_DEFAULT_REGION", profile["region"])));
+  settings.authorities = option("ca.file", variable("AWS_CA_BUNDLE", profile["ca_bundle"]));
+  settings.addressing = option("addressing");
+  settings.kms_key = option("kms.key.id");
+  settings.encryption = option("encryption", settings.kms_key.empty() ? "" : "aws:kms");
+  read_credential_variables(settings);
+
+  if (settings.region.empty() || url_encode(settings.region) != settings.region)
     return Error{Code::kInvalidArgument, "archive.s3.region must be a name such as eu-west-1"};
-  if (settings.token_service.empty())
-    settings.token_service = "https://sts." + region + ".amazonaws.com";
+  if (!settings.kms_key.empty() &&
+      (settings.encryption == "AES256" || !fits_header(settings.kms_key)))
+    return Error{Code::kInvalidArgument,
+                 "archive.s3.kms.key.id must be a key's ID or ARN, and does not go with AES256"};
   TRY(normalize_server(settings.endpoint, "archive.s3.endpoint"));
   TRY(normalize_server(settings.metadata_url, "archive.s3.metadata.url"));
   TRY(normalize_server(settings.token_service, "AWS_ENDPOINT_URL_STS"));
   return settings;
 }
 
-Result<S3Credentials> parse_s3_credentials(std::string_view text) {
-  std::map<std::string, std::string> values;
-  for (bool is_default = true; !text.empty();) {
-    const std::string_view whole = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), whole.size() + 1));
-    const std::string line = without_blanks(whole.substr(0, whole.find(" #")));
-    if (line.starts_with('[')) is_default = line == "[default]";
-    const size_t equals = line.find('=');
-    if (is_default && equals != std::string::npos)
-      values[without_blanks(line.substr(0, equals))] = without_blanks(line.substr(equals + 1));
-  }
-  const S3Credentials credentials{values["aws_access_key_id"], values["aws_secret_access_key"],
-                                  values["aws_session_token"]};
-  TRY(check_s3_credentials(credentials));
-  return credentials;
+std::string S3Settings::amazon_host(const std::string& service) const {
+  return service + "." + region + ".amazonaws.com" + (region.starts_with("cn-") ? ".cn" : "");
 }
 
-Result<void> check_s3_credentials(const S3Credentials& credentials) {
-  const auto is_visible = [](char one) { return one > ' ' && one <= '~'; };
-  if (!credentials.key_id.empty() && !credentials.secret.empty() &&
-      std::ranges::all_of(credentials.key_id + credentials.session_token, is_visible))
-    return {};
-  return Error{Code::kInvalidArgument,
-               "the S3 credentials lack a valid aws_access_key_id or aws_secret_access_key"};
+bool is_container_url_allowed(const std::string& url) {
+  if (url.starts_with("https://")) return true;
+  for (const char* host :
+       {"127.0.0.1", "localhost", "[::1]", "169.254.170.2", "169.254.170.23", "[fd00:ec2::23]"}) {
+    const std::string prefix = std::string("http://") + host;
+    if (!url.starts_with(prefix)) continue;
+    const std::string rest = url.substr(prefix.size()) + "/";
+    if (rest[rest.front() == ':' ? rest.find_first_not_of("0123456789", 1) : 0] == '/') return true;
+  }
+  return false;
 }
 
 }  // namespace strandlog::store

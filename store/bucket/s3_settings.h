@@ -4,31 +4,35 @@
 #include <string>
 
 #include "base/options.h"
+#include "store/bucket/aws_profiles.h"
 
 namespace strandlog::store {
-
-struct S3Credentials {
-  std::string key_id, secret, session_token;
-  bool operator==(const S3Credentials&) const = default;
-};
 
 struct S3Settings {
   std::string endpoint;  ///< empty: Amazon S3
   std::string region;
   std::string authorities;
+  std::string addressing;
+  std::string encryption, kms_key;
+  std::string profile;
+  bool requires_profile = false;  ///< a setting has named it, rather than the environment
   // The sources of credentials. The first that is set counts.
   std::string credentials_file;
   S3Credentials environment;
-  std::string token_file, role, token_service;
+  std::string token_file, role, role_session, token_service;
   std::string metadata_url;
+  std::vector<std::string> shared_files;
+  std::string container_url, container_token, container_token_file;
+  std::string default_metadata_url;
+
+  std::string amazon_host(const std::string& service) const;
 
   /// From the values of s3_options(), and the AWS variables of the environment. kInvalidArgument.
   static Result<S3Settings> from(const OptionValues& values);
 };
 
-/// AWS's format, with the profile [default] or without profiles. Errors quote nothing of `text`.
-Result<S3Credentials> parse_s3_credentials(std::string_view text);
-/// kInvalidArgument unless they are complete, and can stand in a header.
-Result<void> check_s3_credentials(const S3Credentials& credentials);
+/// The token must not cross a network in the clear, so plain HTTP may lead only to this machine or
+/// to the agents of ECS and EKS.
+bool is_container_url_allowed(const std::string& url);
 
 }  // namespace strandlog::store

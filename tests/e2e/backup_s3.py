@@ -54,6 +54,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if b"WebIdentityToken=web.identity" in body:
             result = xml(AssumeRoleWithWebIdentityResult=xml(Credentials=xml(**keys, SessionToken=TOKEN)))
             return 200, xml(AssumeRoleWithWebIdentityResponse=result)
+        if b"Action=AssumeRole&" in body and "=caller/" in self.headers["authorization"]:
+            result = xml(AssumeRoleResult=xml(Credentials=xml(**keys, SessionToken=TOKEN)))
+            return 200, xml(AssumeRoleResponse=result)
+        if self.headers["authorization"] == "pod-token":
+            return 200, json.dumps(keys | {"Token": TOKEN})
         if (self.command, self.path) == ("PUT", "/latest/api/token"):
             return 200, "ticket=="
         if self.headers["x-aws-ec2-metadata-token"] != "ticket==":
@@ -152,6 +157,7 @@ def credentials_come_from_each_source():
     with mock() as server:
         k = c.Cluster(1)
         clean = {name: value for name, value in k.env.items() if not name.startswith("AWS_")}
+        clean |= {"HOME": str(server.file.parent), "AWS_EC2_METADATA_SERVICE_ENDPOINT": server.url + "/none"}
 
         def list_points(*flags, code=0, **variables):
             k.env = clean | variables | {"AWS_ENDPOINT_URL": server.url}
@@ -166,6 +172,22 @@ def credentials_come_from_each_source():
                 code=code, AWS_WEB_IDENTITY_TOKEN_FILE=str(server.file), AWS_ROLE_ARN="arn:role"
             )
             c.require(token.encode() not in printed, printed)
+        list_points(AWS_EC2_METADATA_SERVICE_ENDPOINT=server.url)
+        list_points(code=5, AWS_EC2_METADATA_SERVICE_ENDPOINT=server.url, AWS_EC2_METADATA_DISABLED="true")
+        server.file.write_text("pod-token")
+        list_points(
+            AWS_CONTAINER_CREDENTIALS_FULL_URI=server.url + "/agent",
+            AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=str(server.file),
+        )
+        write_credentials(server)
+        list_points(AWS_SHARED_CREDENTIALS_FILE=str(server.file))
+        list_points("--archive.s3.credentials.file", str(server.file), AWS_PROFILE="for-other-programs")
+        shared = server.file.parent / ".aws"
+        shared.mkdir()
+        (shared / "credentials").write_text("[base]\naws_access_key_id=caller\naws_secret_access_key=s")
+        (shared / "config").write_text("[profile role]\nrole_arn=arn:role\nsource_profile=base")
+        list_points(AWS_PROFILE="role")
+        c.require(b"[typo] does not exist" in list_points("--archive.s3.profile=typo", code=5), "no cause")
         k.forget(None)
 
 

@@ -113,6 +113,7 @@ class Cluster:
         self.dir = os.path.join(self.work, "cluster")
         self.base = free_port_base(brokers)
         self.env = {k: v for k, v in os.environ.items() if not k.startswith("STRANDLOG_")}
+        self.env.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
         for name, value in (settings or {}).items():
             self.env["STRANDLOG_" + name.upper().replace(".", "_")] = value
         if slow_disk:

@@ -106,5 +106,42 @@ TEST(Bucket, CredentialsAreThoseOfTheDefaultProfile) {
     EXPECT_FALSE(parse_s3_credentials(text).ok());
 }
 
+TEST(Bucket, CredentialsFilesAreReadAsPeopleWriteThem) {
+  std::mt19937 random(1);
+  const auto any = [&](std::vector<std::string> forms) { return forms[random() % forms.size()]; };
+  for (int i = 0; i < 200; ++i) {
+    std::string text = any({"[prod]\n", "[profile prod]\r\n", "; a=b\n[ prod ] # c\n"});
+    text += any({"aws_access_key_id = ", "export AWS_ACCESS_KEY_ID="});
+    text += any({"i\n", "'i'\r\n", "\"i\" ; c\n"}) + "aws_secret_access_key=s#;";
+    EXPECT_EQ(parse_s3_credentials(text, "prod").value(), (S3Credentials{"i", "s#;", ""})) << text;
+    EXPECT_THAT(parse_s3_credentials(text).error().text,
+                testing::HasSubstr("no profile [default]"));
+  }
+}
+
+TEST(Bucket, SettingsChooseTheAddressAndTheEncryption) {
+  S3Settings settings;
+  settings.region = "cn-north-1";
+  settings.addressing = "path";
+  const auto request = [&](auto kind) { return build_s3_request({kind, "s3://b/k"}, settings); };
+  EXPECT_EQ(request(kGet).url, "https://s3.cn-north-1.amazonaws.com.cn/b/k");
+  settings.endpoint = "https://host:9/base";
+  settings.addressing = "virtual";
+  EXPECT_EQ(request(kGet).url, "https://b.host:9/base/k");
+  settings.encryption = "aws:kms";
+  settings.kms_key = "key";
+  EXPECT_EQ(request(kCreate).headers["x-amz-server-side-encryption"], "aws:kms");
+  EXPECT_EQ(request(kPut).headers["x-amz-server-side-encryption-aws-kms-key-id"], "key");
+  EXPECT_FALSE(request(kGet).headers.contains("x-amz-server-side-encryption"));
+}
+
+TEST(Bucket, AContainersTokenCrossesNoNetworkInTheClear) {
+  for (const char* url : {"https://agent.example/x", "http://127.0.0.1:80/x", "http://[::1]"})
+    EXPECT_TRUE(is_container_url_allowed(url)) << url;
+  for (const char* url : {"", "http://agent.example/", "http://127.0.0.1.example/",
+                          "http://localhost:80@agent.example/"})
+    EXPECT_FALSE(is_container_url_allowed(url)) << url;
+}
+
 }  // namespace
 }  // namespace strandlog::store
