@@ -57,7 +57,9 @@ constexpr uint32_t kLevelDropsOffsets = 14;
 constexpr uint32_t kLevelLargeGroups = 14;
 /// Extended delivery state, with parked and dead jobs, and the group configs that came with it.
 constexpr uint32_t kLevelSafeQueues = 15;
-constexpr uint32_t kSupportedFeatureLevel = 15;
+/// Archives with an identity and with packs, and restore points of format 2.
+constexpr uint32_t kLevelArchiveIdentity = 16;
+constexpr uint32_t kSupportedFeatureLevel = 16;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -24,6 +24,7 @@ struct BackupContext : ShardContext {
   Replica* led(Uid uid, Term term) const;
   /// Its ID is empty while there is none.
   store::Archive archive() const;
+  store::OtherRoots other_roots() const { return {config.archive.url, restored_from(catalog)}; }
   /// Keeps the entries that a restore point needs, until they are uploaded or `ms` have passed.
   void hold_log(const Replica& replica, int64_t ms);
   void release_log(const Replica& replica);

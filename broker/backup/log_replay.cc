@@ -26,12 +26,11 @@ Error unexpected_content(const std::string& folder) {
 Async<> LogReplay::run() {
   if (point_.needs_objects()) {
     AWAIT_ASSIGN(const store::ArchivedLog archived, context_.list_log(folder_, point_.start));
-    CO_ASSIGN(objects_, archived.path_to(point_.head, folder_));
+    CO_ASSIGN(objects_, point_.objects(archived, folder_));
   }
   // This finds an incomplete copy of a bucket. `backup verify` and the scrub check all objects.
   for (const store::RemoteNode& page : point_.remote.nodes)
-    AWAIT_TRY(
-        context_.send(store::download_node(point_.remote, page, context_.config.archive.url)));
+    AWAIT_TRY(context_.send(store::download_node(point_.remote, page, context_.other_roots())));
   AWAIT_TRY(restore_start());
   AWAIT_TRY(restore_records());
   AWAIT_TRY(abort_transactions());

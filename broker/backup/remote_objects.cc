@@ -10,9 +10,8 @@ Async<std::vector<store::RemoteNode>> find_objects(BackupContext& context,
       return node.end.offset <= log.start || !wants(node);
     });
     if (nodes.empty() || nodes.front().level == 0) co_return nodes;
-    AWAIT_ASSIGN(
-        const store::ObjectResponse page,
-        context.send(store::download_node(log, nodes.front(), context.config.archive.url)));
+    AWAIT_ASSIGN(const store::ObjectResponse page,
+                 context.send(store::download_node(log, nodes.front(), context.other_roots())));
     CO_ASSIGN(nodes, store::decode_remote_nodes(page.body));
   }
 }
@@ -40,9 +39,10 @@ Async<> verify_object(BackupContext& context, const Replica& replica,
   context.reporter.tell_of(replica.spec.uid, events::kArchiveObjectMissing,
                            {kv("why", first.error().text)});
   // Only below the current archive.url; readers look there too.
-  AWAIT_TRY(context.send({store::ObjectRequest::Kind::kPut,
-                          download.fallback_url.empty() ? download.url : download.fallback_url,
-                          std::move(body)}));
+  AWAIT_TRY(
+      context.send({store::ObjectRequest::Kind::kPut,
+                    download.fallback_urls.empty() ? download.url : download.fallback_urls.front(),
+                    std::move(body)}));
   AWAIT_TRY(context.send(download));
   co_return {};
 }

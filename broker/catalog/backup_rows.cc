@@ -34,7 +34,14 @@ wire::ChangeConfigs ArchiveRow::change() const {
            {"token", token},
            {"resyncs", std::to_string(resyncs)},
            {"point", std::to_string(point)},
-           {"point.ms", std::to_string(point_ms)}}};
+           {"point.ms", std::to_string(point_ms)},
+           {"url", url},
+           {"confirmed", std::to_string(confirmed)},
+           {"origin", origin},
+           {"first.pack", std::to_string(first_pack)},
+           {"steady.ms", std::to_string(steady_ms)},
+           {"old", old},
+           {"sources", sources}}};
 }
 
 RestoreRow RestoreRow::of(const Catalog& catalog) { return catalog.configs().tables().restore; }
@@ -47,7 +54,22 @@ wire::ChangeConfigs RestoreRow::change() const {
            {"topic", topic},
            {"as", new_name},
            {"at.ms", std::to_string(at_ms)},
-           {"omitted", omitted}}};
+           {"omitted", omitted},
+           {"warnings", warnings},
+           {"skips.jump", skips_jump ? "1" : "0"},
+           {"offsets", restores_offsets ? "1" : "0"}}};
+}
+
+wire::ConfigEntity pinned_archives() { return backup_entity("pinned"); }
+wire::ConfigEntity adopted_archives() { return backup_entity("adopted"); }
+wire::ConfigEntity archive_successors() { return backup_entity("successors"); }
+wire::ConfigEntity restore_locations() { return backup_entity("locations"); }
+
+std::vector<std::string> restored_from(const Catalog& catalog) {
+  std::vector<std::string> roots;
+  for (const auto& [root, restore] : catalog.configs().of(restore_locations()))
+    roots.push_back(root);
+  return roots;
 }
 
 bool is_cluster_being_restored(const Catalog& catalog) {

@@ -8,6 +8,18 @@ namespace strandlog::broker {
 /// A topic has this config while it is being restored. Only brokers can change it.
 constexpr const char* kRestoreId = "restore.id";
 
+// Rows by archive ID.
+/// The root of each archive in which this cluster has had pins.
+wire::ConfigEntity pinned_archives();
+/// The root of each archive of another cluster that this one expires.
+wire::ConfigEntity adopted_archives();
+/// The ID that this cluster took when it left an archive.
+wire::ConfigEntity archive_successors();
+
+/// Its keys are the URLs to which restored topics' objects may have moved.
+wire::ConfigEntity restore_locations();
+std::vector<std::string> restored_from(const Catalog& catalog);
+
 bool is_cluster_being_restored(const Catalog& catalog);
 bool is_being_restored(const CatalogTopic& topic);
 bool is_archived(const CatalogTopic& topic);

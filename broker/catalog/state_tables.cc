@@ -38,8 +38,19 @@ class RowDecoder {
   }
 
   ArchiveRow archive() {
-    const ArchiveRow row{text("id"),        number("claim"), text("token"),
-                         number("resyncs"), number("point"), number<int64_t>("point.ms")};
+    const ArchiveRow row{text("id"),
+                         number("claim"),
+                         text("token"),
+                         number("resyncs"),
+                         number("point"),
+                         number<int64_t>("point.ms"),
+                         text("url"),
+                         number("confirmed"),
+                         text("origin"),
+                         number("first.pack"),
+                         number<int64_t>("steady.ms"),
+                         text("old"),
+                         text("sources")};
     return malformed_key_ ? ArchiveRow{} : row;
   }
 
@@ -50,7 +61,10 @@ class RowDecoder {
                    text("topic"),
                    text("as"),
                    number<int64_t>("at.ms"),
-                   text("omitted")};
+                   text("omitted"),
+                   text("warnings"),
+                   number("skips.jump") != 0,
+                   number("offsets") != 0};
     if (row.phase > RestoreRow::Phase::kCancelled) malformed_key_ = "phase";
     return row;  // a running restore must go on keeping clients out
   }

@@ -22,6 +22,15 @@ struct ArchiveRow {
   uint64_t resyncs = 0;  ///< when it rises, leaders list their objects again
   uint64_t point = 0;    ///< the newest restore point; 0: none
   int64_t point_ms = 0;  ///< its time, or that of the first attempt
+  // From feature level 16:
+  std::string url = {};    ///< where a controller has seen the identity; empty: nowhere yet
+  uint64_t confirmed = 0;  ///< the newest claim that it has seen there
+  std::string origin = {};
+  uint64_t first_pack = 0;  ///< later restore points may use no pack of an earlier claim
+  // Of the newest restore point:
+  int64_t steady_ms = 0;
+  std::string old = {};      ///< RestorePoint::describe_old()
+  std::string sources = {};  ///< a line for each other archive or location that it needs
 
   static ArchiveRow of(const Catalog& catalog);
   wire::ChangeConfigs change() const;
@@ -37,6 +46,9 @@ struct RestoreRow {
   std::string new_name;
   int64_t at_ms = 0;  ///< as requested
   std::string omitted = {};
+  std::string warnings = {};
+  bool skips_jump = false;
+  bool restores_offsets = false;  ///< also under a new name
 
   bool is_running() const { return phase == Phase::kMetadata || phase == Phase::kRecords; }
   static RestoreRow of(const Catalog& catalog);

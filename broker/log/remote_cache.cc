@@ -1,5 +1,6 @@
 #include "broker/log/remote_cache.h"
 
+#include "broker/catalog/backup_rows.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
@@ -40,7 +41,8 @@ RemoteCache::Slot RemoteCache::new_slot(const store::RemoteLog& log,
   const uint64_t bytes = node.level > 0
                              ? std::min(3 * node.size, context_.config.archive.cache_bytes / 16)
                              : node.size;
-  return {store::download_node(log, node, context_.config.archive.url),
+  return {store::download_node(log, node,
+                               {context_.config.archive.url, restored_from(context_.catalog)}),
           log.sources[node.source].group, std::max(bytes, kMinSlotBytes)};
 }
 

@@ -65,8 +65,8 @@ Async<> RemoteScrub::check(const Replica& replica, Log& log) {
   const auto found = co_await finding;
   Result<void> result = found.ok() ? Result<void>() : found.error();
   if (node && found.ok()) {
-    auto verifying = verify_object(
-        context_, replica, store::download_node(*remote, *node, context_.config.archive.url));
+    auto verifying = verify_object(context_, replica,
+                                   store::download_node(*remote, *node, context_.other_roots()));
     result = co_await verifying;
   }
   if (!result.ok() && !is_missing_or_corrupt(result.error())) co_return result;

@@ -99,7 +99,7 @@ Async<> TierStep::copy() {
   store::RemoteLog longer = remote_;
   CO_ASSIGN(const auto pages, store::append_objects(longer, source, std::move(objects)));
   for (const store::RemotePage& page : pages) {
-    const store::ObjectRequest download = store::download_node(longer, page.node, "");
+    const store::ObjectRequest download = store::download_node(longer, page.node, {});
     AWAIT_TRY(context_.send(
         {store::ObjectRequest::Kind::kPut, download.url, std::vector<Bytes>(1, page.content)}));
     AWAIT_TRY(context_.send(download));
@@ -194,7 +194,7 @@ Async<> TierStep::evict() {
       if (at >= until) break;
       checks.add([this, object] {
         return verify_object(context_, replica_,
-                             store::download_node(remote_, object, context_.config.archive.url));
+                             store::download_node(remote_, object, context_.other_roots()));
       });
       at = object.end.offset;
     }

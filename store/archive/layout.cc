@@ -91,6 +91,14 @@ Result<std::string> points_url(const std::string& root, const std::string& id) {
   return Archive{normal, id}.points();
 }
 
+std::string PackName::name() const { return sortable(claim) + "-" + std::to_string(random); }
+
+std::optional<PackName> PackName::parse(std::string_view url) {
+  const auto [claim, random] = numbers_in<2>(last_part_of(url));
+  const PackName pack{claim, random};
+  return url.ends_with("/packs/" + pack.name()) ? std::optional(pack) : std::nullopt;
+}
+
 std::string LogObject::name() const {
   return name_prefix(last) + std::to_string(previous.index.value) + "-" +
          std::to_string(previous.chain) + "-" + std::to_string(end.value) +
@@ -130,10 +138,12 @@ Result<void> LogObject::check(ByteView content, const GroupId& group) const {
 }
 
 ObjectRequest LogObject::download(const std::string& folder, const GroupId& group) const {
+  const std::string logs = folder.substr(0, folder.rfind('/', folder.size() - 2) + 1);
   return {
       .kind = ObjectRequest::Kind::kGet,
-      .url = folder + name(),
-      .check = [object = *this, group](ByteView content) { return object.check(content, group); }};
+      .url = slice.size == 0 ? folder + name() : logs + "packs/" + pack.name(),
+      .check = [object = *this, group](ByteView content) { return object.check(content, group); },
+      .range = slice};
 }
 
 std::vector<EntryView> entries_in(ByteView content, const GroupId& group) {
@@ -148,11 +158,13 @@ std::vector<EntryView> entries_in(ByteView content, const GroupId& group) {
 }
 
 void ArchivedLog::add(std::string_view url) {
-  const auto object = LogObject::parse(url);
-  if (!object || object->last.index <= start_) return;
-  const bool is_connected =
-      object->previous.index <= start_ || connected_.contains(object->previous);
-  (is_connected ? connected_ : detached_).try_emplace(object->last, *object);
+  if (const auto object = LogObject::parse(url)) add(*object);
+}
+
+void ArchivedLog::add(const LogObject& object) {
+  if (object.last.index <= start_) return;
+  const bool is_connected = object.previous.index <= start_ || connected_.contains(object.previous);
+  (is_connected ? connected_ : detached_).try_emplace(object.last, object);
 }
 
 Result<std::vector<LogObject>> ArchivedLog::path_to(LogLink head, const std::string& folder) const {

@@ -24,6 +24,12 @@ struct Archive {
   std::string points() const { return root + "/points/" + id + "/"; }
   std::string pins() const { return root + "/pins/" + id + "/"; }
   std::string logs() const { return root + "/logs/" + id + "/"; }
+  std::string packs() const { return logs() + "packs/"; }
+  /// It is written once, so a location without it does not have this archive.
+  std::string identity() const { return owners() + "identity"; }
+  std::string claim(uint64_t number) const { return owners() + sortable(number); }
+  /// A claim above all others. It makes a cluster that still writes here start another archive.
+  std::string fence() const { return claim(UINT64_MAX); }
 };
 
 /// A partition's folder in Archive::logs().
@@ -55,12 +61,25 @@ struct LogLink {
   auto operator<=>(const LogLink&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
+/// An object with the newest entries of many partitions, back to back.
+struct PackName {
+  uint64_t claim = 0;  ///< when it was written
+  uint64_t random = 0;
+  bool operator==(const PackName&) const = default;
+
+  std::string name() const;
+  static std::optional<PackName> parse(std::string_view url);
+};
+
 /// Holds the entries after `previous` up to `last`. Its name determines its content, so a late or
 /// repeated upload does no harm, whoever sends it.
 struct LogObject {
   LogLink previous, last;
   Offset end;            ///< after its last record
   bool is_lost = false;  ///< it has one entry, whose body was corrupt on every replica
+  /// If the slice has a size, it is that part of a pack, and has no name in its folder.
+  PackName pack = {};
+  ObjectRequest::Range slice = {};
   bool operator==(const LogObject&) const = default;
 
   std::string name() const;
@@ -82,6 +101,7 @@ class ArchivedLog {
 
   /// In the order of a listing. Ignores foreign objects.
   void add(std::string_view url);
+  void add(const LogObject& object);
   /// Those that other objects connect to the start without a gap, by their last entries.
   const std::map<LogLink, LogObject>& connected() const { return connected_; }
   /// From the start to `head`. kCorruption names a missing object in `folder`.

@@ -13,14 +13,22 @@ Result<ObjectResponse> Bucket::execute(const ObjectRequest& request) {
       response = checked.error();
   }
   if (response.ok()) return response;
-  if (!request.fallback_url.empty() && request.fallback_url != request.url) {
-    ObjectRequest second = request;
-    second.url = request.fallback_url;
-    if (auto other = execute(second); other.ok() || (response.error().code == Code::kNotFound &&
-                                                     other.error().code != Code::kNotFound))
-      return other;
+  Error error{response.error().code, request.url + ": " + response.error().text};
+  for (const std::string& url : request.fallback_urls) {
+    auto other =
+        execute({.kind = request.kind, .url = url, .check = request.check, .range = request.range});
+    if (other.ok()) return other;
+    if (error.code == Code::kNotFound && other.error().code != Code::kNotFound)
+      error = other.error();
   }
-  return Error{response.error().code, request.url + ": " + response.error().text};
+  return error;
+}
+
+Result<ObjectResponse> part_of(const Bytes& object, ObjectRequest::Range range) {
+  if (range.size == 0) return ObjectResponse{object};
+  if (range.offset > object.size() || range.size > object.size() - range.offset)
+    return Error{Code::kCorruption, "the object is too short"};
+  return ObjectResponse{Bytes::copy(object.view().subspan(range.offset, range.size))};
 }
 
 Result<std::vector<std::string>> Bucket::list(const std::string& url, const std::string& after) {

@@ -28,7 +28,12 @@ struct ObjectRequest {
   std::string page = {};   ///< ObjectResponse::next_page
   /// For a download. It runs on any thread, and its error becomes that of the request.
   std::function<Result<void>(ByteView)> check = {};
-  std::string fallback_url = {};  ///< it is tried if the request fails
+  std::vector<std::string> fallback_urls = {};  ///< they are tried in order if the request fails
+  struct Range {
+    uint64_t offset = 0, size = 0;
+    bool operator==(const Range&) const = default;
+  };
+  Range range = {};  ///< of a download; without a size, the whole object
 };
 
 struct ObjectResponse {
@@ -36,6 +41,9 @@ struct ObjectResponse {
   std::vector<std::string> urls = {};
   std::string next_page = {};  ///< empty after the last page; any page may be short
 };
+
+/// kCorruption if the object ends before the range does.
+Result<ObjectResponse> part_of(const Bytes& object, ObjectRequest::Range range);
 
 /// Blocks. Several threads may use it at once.
 class Bucket {

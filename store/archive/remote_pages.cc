@@ -1,6 +1,9 @@
 #include "store/archive/remote_pages.h"
 
+#include <algorithm>
+
 #include "base/crc32c.h"
+#include "base/decimal.h"
 #include "base/record_batch.h"
 #include "store/codec.h"
 
@@ -48,15 +51,27 @@ std::string folder_url(const RemoteSource& source) {
   return Archive{source.root, source.archive}.logs() + log_folder(source.creation, source.group);
 }
 
-ObjectRequest download_node(const RemoteLog& log, const RemoteNode& node,
-                            const std::string& other_root) {
-  RemoteSource source = log.sources.at(node.source);
-  ObjectRequest request{ObjectRequest::Kind::kGet, folder_url(source) + node.name};
+std::vector<std::string> folders_of(RemoteSource source, const OtherRoots& roots) {
+  std::vector<std::string> folders{folder_url(source)};
+  if (source.root == roots.own) return folders;
+  std::vector<std::string> others = roots.restored_from;
+  if (!roots.own.empty()) others.insert(others.begin(), roots.own);
+  for (const std::string& root : others) {
+    source.root = root;
+    if (std::ranges::count(folders, folder_url(source)) == 0) folders.push_back(folder_url(source));
+  }
+  return folders;
+}
+
+ObjectRequest download_node(const RemoteLog& log, const RemoteNode& node, const OtherRoots& roots) {
+  const RemoteSource& source = log.sources.at(node.source);
+  const std::vector<std::string> folders = folders_of(source, roots);
+  ObjectRequest request{ObjectRequest::Kind::kGet, folders.front() + node.name};
   request.check = [node, group = source.group](ByteView content) {
     return check_node(node, group, content);
   };
-  source.root = other_root;
-  if (!other_root.empty()) request.fallback_url = folder_url(source) + node.name;
+  for (size_t i = 1; i < folders.size(); ++i)
+    request.fallback_urls.push_back(folders[i] + node.name);
   return request;
 }
 
@@ -128,6 +143,17 @@ Result<const RemoteNode*> find_object(const std::vector<RemoteNode>& nodes, Offs
     if (found) return found;
   }
   return static_cast<const RemoteNode*>(nullptr);
+}
+
+std::optional<PinName> PinName::parse(const std::string& url) {
+  constexpr std::string_view kFolder = "/pins/";
+  const size_t root_end = url.rfind(kFolder), slash = url.rfind('/'), dash = url.rfind('-');
+  if (root_end == std::string::npos || dash == std::string::npos) return std::nullopt;
+  const size_t id = root_end + kFolder.size();
+  const PinName pin{{url.substr(0, root_end), url.substr(id, slash - id)},
+                    url.substr(slash + 1, dash - slash - 1),
+                    parse_decimal<uint64_t>(url.substr(dash + 1)).value_or(0)};
+  return pin.url() == url ? std::optional(pin) : std::nullopt;
 }
 
 Bytes encode_pin(const std::vector<RemoteSource>& ranges) {

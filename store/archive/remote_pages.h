@@ -7,10 +7,16 @@
 namespace strandlog::store {
 
 std::string folder_url(const RemoteSource& source);
-/// Downloads and checks it. It also looks below `other_root`, to which a bucket may have been
-/// copied.
-ObjectRequest download_node(const RemoteLog& log, const RemoteNode& node,
-                            const std::string& other_root);
+
+/// Where an archive may have been copied to, after a remote log has recorded its root.
+struct OtherRoots {
+  std::string own = {};  ///< the reader's archive.url, or that of the restore point
+  std::vector<std::string> restored_from = {};
+};
+/// The one rule by which reads, restores and checks find an object: they try these in order.
+std::vector<std::string> folders_of(RemoteSource source, const OtherRoots& roots);
+/// Downloads and checks it.
+ObjectRequest download_node(const RemoteLog& log, const RemoteNode& node, const OtherRoots& roots);
 bool is_page_name(std::string_view name);
 
 /// Describes the offsets [begin, end) of a checked object, with bytes and records counted from 0.
@@ -33,6 +39,15 @@ using PageLoader = std::function<Result<const std::vector<RemoteNode>*>(const Re
 /// Null if there is none. An error of `load` ends the search.
 Result<const RemoteNode*> find_object(const std::vector<RemoteNode>& nodes, Offset from,
                                       const NodeFilter& wants, const PageLoader& load);
+
+struct PinName {
+  Archive archive;
+  std::string holder;     ///< the archive ID of the cluster that needs the objects
+  uint64_t creation = 0;  ///< of the first partition of its topic
+
+  std::string url() const { return archive.pins() + holder + "-" + std::to_string(creation); }
+  static std::optional<PinName> parse(const std::string& url);
+};
 
 Bytes encode_pin(const std::vector<RemoteSource>& ranges);
 Result<std::vector<RemoteSource>> decode_pin(ByteView bytes);

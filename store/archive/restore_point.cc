@@ -1,12 +1,13 @@
 #include "store/archive/restore_point.h"
 
 #include "base/crc32c.h"
+#include "base/quantity_text.h"
 #include "store/codec.h"
 
 namespace strandlog::store {
 namespace {
 
-constexpr uint32_t kPointFormat = 1;
+constexpr uint32_t kFirstPointFormat = 1, kPointFormat = 2;
 
 Error corrupt_point() { return {Code::kCorruption, "the restore point is corrupt"}; }
 
@@ -42,6 +43,71 @@ TopicPoint::Settings get_settings(FieldReader& reader) {
   return settings;
 }
 
+void put_old_time(FieldWriter& writer, std::optional<int64_t> ms) {
+  writer.varint(ms ? static_cast<uint64_t>(*ms) + 1 : 0);
+}
+
+std::optional<int64_t> get_old_time(FieldReader& reader) {
+  const uint64_t number = reader.varint();
+  if (number > kMaxNumber) reader.fail();
+  return number == 0 ? std::nullopt : std::optional(static_cast<int64_t>(number - 1));
+}
+
+void put_extension(FieldWriter& writer, const PartitionPoint& one) {
+  writer.varint(one.start_term.value).number(one.start_chain);
+  put_old_time(writer, one.old_ms);
+  writer.varint(one.tail.size());
+  if (!one.tail.empty())
+    writer.varint(one.tail.front().previous.index.value).number(one.tail.front().previous.chain);
+  for (const LogObject& part : one.tail) {
+    writer.varint(part.last.index.value).number(part.last.chain).varint(part.end.value);
+    writer.varint(part.pack.claim)
+        .number(part.pack.random)
+        .varint(part.slice.offset)
+        .varint(part.slice.size);
+  }
+}
+
+void get_extension(FieldReader& reader, PartitionPoint& one) {
+  const auto link = [&] { return LogLink{{reader.varint()}, reader.number<uint64_t>()}; };
+  one.start_term = {reader.varint()};
+  one.start_chain = reader.number<uint64_t>();
+  one.old_ms = get_old_time(reader);
+  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
+    const LogObject part{one.tail.empty() ? link() : one.tail.back().last,
+                         link(),
+                         {reader.varint()},
+                         false,
+                         {reader.varint(), reader.number<uint64_t>()},
+                         {reader.varint(), reader.varint()}};
+    if (part.last.index <= part.previous.index || part.slice.size == 0 ||
+        std::max(part.slice.offset, part.slice.size) > kMaxObjectBytes)
+      reader.fail();
+    one.tail.push_back(part);
+  }
+}
+
+void put_extension(FieldWriter& writer, const RestorePoint& point) {
+  writer.number(point.steady_ms).varint(point.first_pack).blob(view_of(point.origin));
+  writer.varint(point.restored_from.size());
+  for (const std::string& root : point.restored_from) writer.blob(view_of(root));
+  put_old_time(writer, point.old_groups_ms);
+  for (const TopicPoint& topic : point.topics) writer.number(topic.expiry_paused_until_ms);
+}
+
+void get_extension(FieldReader& reader, RestorePoint& point) {
+  point.steady_ms = reader.number<int64_t>();
+  if (point.steady_ms <= 0) reader.fail();
+  point.first_pack = reader.varint();
+  point.origin = text_of(reader.blob());
+  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
+    if (!normalize_archive_url(point.restored_from.emplace_back(text_of(reader.blob()))).ok())
+      reader.fail();
+  }
+  point.old_groups_ms = get_old_time(reader);
+  for (TopicPoint& topic : point.topics) topic.expiry_paused_until_ms = reader.number<int64_t>();
+}
+
 Result<TopicPoint> get_topic(FieldReader& reader) {
   TopicPoint topic{reader.uuid<TopicId>(),
                    std::string(text_of(reader.blob())),
@@ -59,6 +125,13 @@ Result<TopicPoint> get_topic(FieldReader& reader) {
 
 }  // namespace
 
+Result<std::vector<LogObject>> PartitionPoint::objects(const ArchivedLog& listed,
+                                                       const std::string& url) const {
+  ASSIGN(std::vector<LogObject> path, listed.path_to(head, url));
+  path.insert(path.end(), tail.begin(), tail.end());
+  return path;
+}
+
 std::string PartitionPoint::encode() const {
   FieldWriter writer;
   writer.uuid(group);
@@ -66,6 +139,10 @@ std::string PartitionPoint::encode() const {
   writer.varint(subscriptions.size());
   for (const Index id : subscriptions) writer.varint(id.value);
   if (!remote.empty()) writer.blob(remote.encode());
+  if (start_term != Term{} || start_chain != 0 || old_ms || !tail.empty()) {
+    if (remote.empty()) writer.blob({});
+    put_extension(writer, *this);
+  }
   return std::string(text_of(writer.take()));
 }
 
@@ -75,10 +152,11 @@ Result<PartitionPoint> PartitionPoint::decode(std::string_view bytes) {
   for (uint64_t* number : numbers_of(one)) *number = reader.varint();
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left)
     one.subscriptions.push_back({reader.varint()});
-  if (reader.left() > 0) {
-    ASSIGN(one.remote, RemoteLog::decode(reader.blob()));
+  if (const ByteView root = reader.left() > 0 ? reader.blob() : ByteView(); !root.empty()) {
+    ASSIGN(one.remote, RemoteLog::decode(root));
     if (one.remote.empty() || one.remote.end().offset < one.start_offset) return corrupt_point();
   }
+  if (reader.left() > 0) get_extension(reader, one);
   if (!reader.finished() || one.end < one.start_offset || one.end.value > kMaxNumber)
     return corrupt_point();
   return one;
@@ -86,7 +164,7 @@ Result<PartitionPoint> PartitionPoint::decode(std::string_view bytes) {
 
 Bytes RestorePoint::encode() const {
   FieldWriter writer;
-  writer.number<uint32_t>(0).number(kPointFormat);
+  writer.number<uint32_t>(0).number(steady_ms == 0 ? kFirstPointFormat : kPointFormat);
   writer.uuid(cluster).varint(next_creation).varint(producer_range).varint(topics.size());
   for (const TopicPoint& topic : topics) {
     writer.uuid(topic.id).blob(view_of(topic.name));
@@ -100,6 +178,7 @@ Bytes RestorePoint::encode() const {
   }
   writer.varint(requests.size());
   for (const std::string& request : requests) writer.blob(view_of(request));
+  if (steady_ms != 0) put_extension(writer, *this);
   std::vector<uint8_t> bytes = writer.take();
   store_le<uint32_t>(bytes.data(), crc32c(ByteView(bytes).subspan(sizeof(uint32_t))));
   return Bytes::take(std::move(bytes));
@@ -110,7 +189,7 @@ Result<RestorePoint> RestorePoint::decode(ByteView bytes) {
   const auto crc = reader.number<uint32_t>();
   const auto format = reader.number<uint32_t>();
   if (!reader.ok() || crc != crc32c(bytes.subspan(sizeof crc))) return corrupt_point();
-  if (format != kPointFormat)
+  if (format != kFirstPointFormat && format != kPointFormat)
     return Error{Code::kUnsupported, "a newer version of Strandlog wrote this restore point"};
   RestorePoint point{reader.uuid<ClusterId>(), reader.varint(), reader.varint()};
   for (uint64_t left = reader.varint(); left > 0; --left) {
@@ -118,6 +197,7 @@ Result<RestorePoint> RestorePoint::decode(ByteView bytes) {
   }
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left)
     point.requests.emplace_back(text_of(reader.blob()));
+  if (format == kPointFormat) get_extension(reader, point);
   if (!reader.finished()) return corrupt_point();
   return point;
 }
@@ -138,6 +218,36 @@ void RestorePoint::resolve(const std::string& root) {
       }
     }
   }
+}
+
+const PartitionPoint* RestorePoint::find(const TopicId& topic, uint32_t partition,
+                                         const GroupId& group) const {
+  const auto found = std::ranges::find(topics, topic, &TopicPoint::id);
+  const bool has_it = found != topics.end() && found->state == TopicPoint::State::kArchived &&
+                      partition < found->partitions.size() &&
+                      found->partitions[partition].group == group;
+  return has_it ? &found->partitions[partition] : nullptr;
+}
+
+std::string RestorePoint::describe_old(int64_t time_ms) const {
+  constexpr size_t kMaxLines = 20;
+  std::string lines;
+  size_t count = 0;
+  const auto add = [&](const std::string& what, int64_t old_ms) {
+    if (++count > kMaxLines) return;
+    lines += what + " had no leader, so ";
+    lines += old_ms == 0 ? "it is empty\n"
+                         : "it is " + std::to_string((time_ms - old_ms) / 1000) + " s older\n";
+  };
+  if (old_groups_ms) add("a partition with groups' offsets", *old_groups_ms);
+  for (const TopicPoint& topic : topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (const auto old_ms = topic.partitions[i].old_ms)
+        add(topic.name + "/" + std::to_string(i), *old_ms);
+    }
+  }
+  if (count > kMaxLines) lines += counted(count - kMaxLines, "more partition") + " had no leader\n";
+  return lines;
 }
 
 }  // namespace strandlog::store

@@ -20,6 +20,12 @@ struct PartitionPoint {
   LogLink head = {};                       ///< the last object ends here; 0: none is needed
   /// A restore replays only what follows it. An empty root stands for that of the restore point.
   RemoteLog remote = {};
+  // From format 2:
+  Term start_term = {};
+  uint64_t start_chain = 0;
+  std::vector<LogObject> tail = {};  ///< slices of packs, which follow `head` without a gap
+  /// It had no leader, so it has the state of this earlier time. 0: none is known, so it is empty.
+  std::optional<int64_t> old_ms = {};
   bool operator==(const PartitionPoint&) const = default;
 
   std::string folder() const { return log_folder(creation, group); }
@@ -29,6 +35,9 @@ struct PartitionPoint {
     return last_end >= end && last >= prefix_at && last >= queues_to;
   }
   bool needs_objects() const { return !is_covered_by(start, start_offset); }
+
+  /// All that it needs, in order. kCorruption names a missing object in the folder at `url`.
+  Result<std::vector<LogObject>> objects(const ArchivedLog& listed, const std::string& url) const;
 
   std::string encode() const;
   static Result<PartitionPoint> decode(std::string_view bytes);
@@ -46,7 +55,8 @@ struct TopicPoint {
   Settings settings = {};
   Settings retention = {};  ///< the configs that delete records, with the defaults that applied
   std::vector<PartitionPoint> partitions = {};
-  Offset min_offset = {};  ///< of new records, if it was itself restored
+  Offset min_offset = {};              ///< of new records, if it was itself restored
+  int64_t expiry_paused_until_ms = 0;  ///< from format 2
   bool operator==(const TopicPoint&) const = default;
 };
 
@@ -57,6 +67,14 @@ struct RestorePoint {
   std::vector<TopicPoint> topics = {};
   /// Encoded native requests that recreate the configs, queues, users, ACLs, quotas and offsets.
   std::vector<std::string> requests = {};
+  // From format 2:
+  /// A clock that runs only while the cluster does, and never jumps. 0: the point has format 1.
+  int64_t steady_ms = 0;
+  uint64_t first_pack = 0;  ///< neither this point nor a later one needs a pack of an earlier claim
+  std::string origin = {};  ///< of the archive, for people
+  std::vector<std::string> restored_from = {};  ///< see OtherRoots
+  std::optional<int64_t> old_groups_ms =
+      {};  ///< as PartitionPoint::old_ms, for some groups' offsets
   bool operator==(const RestorePoint&) const = default;
 
   Bytes encode() const;
@@ -66,6 +84,11 @@ struct RestorePoint {
   static ObjectRequest download(const PointName& name);
   /// Sets the empty roots of its remote logs.
   void resolve(const std::string& root);
+  /// Null unless it is archived.
+  const PartitionPoint* find(const TopicId& topic, uint32_t partition, const GroupId& group) const;
+  /// A line for each of the first few partitions that had no leader. If there is any, transactions
+  /// may be incomplete.
+  std::string describe_old(int64_t time_ms) const;
 };
 
 }  // namespace strandlog::store

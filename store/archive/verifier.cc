@@ -11,11 +11,12 @@ Result<bool> ArchiveVerifier::verify(const PointName& name) {
   }
   ASSIGN(RestorePoint point, RestorePoint::decode(stored->body));
   point.resolve(name.archive.root);
+  const OtherRoots roots{name.archive.root, point.restored_from};
   Problems all;
   for (const TopicPoint& topic : point.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      ASSIGN(Problems problems, verify(topic.partitions[i].remote,
-                                       topic.partitions[i].deleted_below, name.archive.root));
+      ASSIGN(Problems problems,
+             verify(topic.partitions[i].remote, topic.partitions[i].deleted_below, roots));
       TRY(verify(name.archive.logs() + topic.partitions[i].folder(), topic.partitions[i],
                  problems));
       for (const std::string& problem : problems)
@@ -35,7 +36,7 @@ Result<void> ArchiveVerifier::verify(const std::string& folder, const PartitionP
   }
   ArchivedLog log(partition.start);
   for (const std::string& url : listings_[folder]) log.add(url);
-  const auto path = log.path_to(partition.head, folder);
+  const auto path = partition.objects(log, folder);
   if (!path.ok()) {
     problems.push_back(path.error().text);
     return {};
@@ -50,12 +51,12 @@ Result<void> ArchiveVerifier::verify(const std::string& folder, const PartitionP
 }
 
 Result<std::vector<std::string>> ArchiveVerifier::verify(const RemoteLog& log, Offset from,
-                                                         const std::string& root) {
+                                                         const OtherRoots& roots) {
   Problems problems;
   from = std::max(from, log.start);
   const std::function<Result<void>(const RemoteNode&)> visit =
       [&](const RemoteNode& node) -> Result<void> {
-    const ObjectRequest download = download_node(log, node, root);
+    const ObjectRequest download = download_node(log, node, roots);
     if (node.end.offset <= from || intact_pages_.contains(download.url)) return {};
     ASSIGN(const std::string problem, problem_of(download));
     if (!problem.empty()) problems.push_back(problem);
@@ -70,18 +71,35 @@ Result<std::vector<std::string>> ArchiveVerifier::verify(const RemoteLog& log, O
 }
 
 Result<std::string> ArchiveVerifier::problem_of(const ObjectRequest& download) {
-  if (const auto known = checked_.find(download.url); known != checked_.end()) return known->second;
-  const auto object = bucket_.execute(download);
+  const std::string key = download.url + " " + std::to_string(download.range.offset);
+  if (const auto known = checked_.find(key); known != checked_.end()) return known->second;
+  const auto object = fetch(download);
   if (!object.ok() && object.error().code != Code::kCorruption &&
       object.error().code != Code::kNotFound)
     return object.error();
-  if (object.ok() && !LogObject::parse(download.url)) {
+  if (object.ok() && download.range.size == 0 && !LogObject::parse(download.url)) {
     ASSIGN(pages_[download.url], decode_remote_nodes(object->body));
   }
   ++totals_.objects;
   totals_.bytes += object.ok() ? object->body.size() : 0;
   if (on_progress_) on_progress_(totals_);
-  return checked_[download.url] = object.ok() ? "" : object.error().text;
+  return checked_[key] = object.ok() ? "" : object.error().text;
+}
+
+Result<ObjectResponse> ArchiveVerifier::fetch(const ObjectRequest& download) {
+  constexpr uint64_t kMaxPackBytes = 256u << 20;
+  if (download.range.size == 0) return bucket_.execute(download);
+  if (!packs_.contains(download.url)) {
+    // Restore points are verified oldest first, so the oldest packs are done with.
+    while (pack_bytes_ > kMaxPackBytes && packs_.begin()->first < download.url)
+      pack_bytes_ -= packs_.extract(packs_.begin()).mapped().size();
+    if (pack_bytes_ > kMaxPackBytes) return bucket_.execute(download);
+    ASSIGN(const ObjectResponse pack, bucket_.execute({download.kind, download.url}));
+    pack_bytes_ += (packs_[download.url] = Bytes::copy(pack.body.view())).size();
+  }
+  auto slice = part_of(packs_[download.url], download.range);
+  if (slice.ok() && download.check(slice->body).ok()) return slice;
+  return bucket_.execute(download);
 }
 
 }  // namespace strandlog::store

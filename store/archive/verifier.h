@@ -24,7 +24,7 @@ class ArchiveVerifier {
   Result<bool> verify(const PointName& name);
   /// What is missing or corrupt of a remote log, from that offset on.
   Result<std::vector<std::string>> verify(const RemoteLog& log, Offset from,
-                                          const std::string& root);
+                                          const OtherRoots& roots);
   const Totals& totals() const { return totals_; }
 
  private:
@@ -34,12 +34,17 @@ class ArchiveVerifier {
   /// Empty if the object is intact.
   Result<std::string> problem_of(const ObjectRequest& download);
 
+  /// Takes a slice from its whole pack, because the other slices come next.
+  Result<ObjectResponse> fetch(const ObjectRequest& download);
+
   Bucket& bucket_;
   std::function<void(const Totals&)> on_progress_;
   std::map<std::string, std::vector<std::string>> listings_;
   std::map<std::string, std::string> checked_;
   std::map<std::string, std::vector<RemoteNode>> pages_;
   std::set<std::string> intact_pages_;  ///< with all below them
+  std::map<std::string, Bytes> packs_;
+  uint64_t pack_bytes_ = 0;
   Totals totals_;
 };
 

@@ -95,16 +95,20 @@ Result<ObjectResponse> put_file(const std::string& path, const ObjectRequest& re
   return ObjectResponse{};
 }
 
-Result<ObjectResponse> get_file(const std::string& path) {
+Result<ObjectResponse> get_file(const std::string& path, ObjectRequest::Range range) {
   const OpenFile file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   if (file.fd < 0 && errno == ENOENT) return Error{Code::kNotFound, "the object is missing"};
   struct stat status {};
   if (file.fd < 0 || fstat(file.fd, &status) != 0) return file_error();
-  const auto size = static_cast<size_t>(status.st_size);
+  const auto whole = static_cast<size_t>(status.st_size);
+  const size_t size = range.size == 0 ? whole : range.size;
+  if (range.offset > whole || size > whole - range.offset)
+    return Error{Code::kCorruption, "the object is too short"};
   if (size > kMaxObjectBytes) return Error{Code::kCorruption, "the object is too large"};
   const std::shared_ptr<uint8_t[]> bytes(new uint8_t[size]);
   for (size_t at = 0; at < size;) {
-    const ssize_t got = read(file.fd, bytes.get() + at, size - at);
+    const ssize_t got =
+        pread(file.fd, bytes.get() + at, size - at, static_cast<off_t>(range.offset + at));
     if (got <= 0) return got < 0 ? file_error() : Error{Code::kIo, "the file has become shorter"};
     at += static_cast<size_t>(got);
   }
@@ -158,7 +162,7 @@ Result<ObjectResponse> perform_on_directory(const ObjectRequest& request) {
     case ObjectRequest::Kind::kCreate:
       return put_file(path, request);
     case ObjectRequest::Kind::kGet:
-      return get_file(path);
+      return get_file(path, request.range);
     case ObjectRequest::Kind::kList:
       TRY(list_files(request.url, std::max(request.after, request.page), response));
       break;

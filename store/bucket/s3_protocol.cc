@@ -36,6 +36,7 @@ Error s3_error(long status, const std::string& code) {
   if (status == 301 || code == "AuthorizationHeaderMalformed")
     return {Code::kInvalidArgument, text + ": check archive.s3.region"};
   if (status == 412) return {Code::kConflict, "the object exists"};
+  if (status == 416) return {Code::kCorruption, "the object is too short"};
   if (status == 501) return {Code::kUnsupported, text};
   if (status == 401 || status == 403) return {Code::kDenied, text};
   const bool may_pass = status == 200 || status == 307 || status == 408 || status == 409 ||
@@ -80,6 +81,9 @@ HttpClient::Request build_s3_request(const ObjectRequest& request, const S3Setti
     return http;
   }
   http.url += url_encode(key, "/");
+  if (const auto [offset, size] = request.range; size > 0)
+    http.headers["range"] =
+        "bytes=" + std::to_string(offset) + "-" + std::to_string(offset + size - 1);
   if (request.kind == Kind::kDelete) http.method = "DELETE";
   if (request.kind == Kind::kCreate) http.headers["if-none-match"] = "*";
   if (request.kind == Kind::kCreate || request.kind == Kind::kPut) {
@@ -135,7 +139,9 @@ HttpClient::Request sign_s3_request(HttpClient::Request request, const S3Credent
 
 Result<ObjectResponse> read_s3_response(const ObjectRequest& request,
                                         const HttpClient::Response& response) {
-  if (request.kind == Kind::kGet && response.status == 200) return ObjectResponse{response.body};
+  if (request.kind == Kind::kGet && response.status == 200)
+    return part_of(response.body, request.range);
+  if (request.range.size > 0 && response.status == 206) return ObjectResponse{response.body};
   auto parsed = parse_xml(response.body.text());
   XmlTexts xml = parsed.ok() ? std::move(*parsed) : XmlTexts{};
   const std::string code = xml.first("/Error/Code");

@@ -17,11 +17,15 @@ void feed_archive(ByteView input) {
     CHECK(store::RemoteLog::decode(log->encode()).value() == *log);
     CHECK(log->needed().empty() == log->empty());
     for (const store::RemoteNode& node : log->nodes)
-      CHECK(!store::download_node(*log, node, "").check(input).ok());
+      CHECK(!store::download_node(*log, node, {}).check(input).ok());
   }
   if (const auto pin = store::decode_pin(input); pin.ok())
     CHECK(store::decode_pin(store::encode_pin(*pin)).value() == *pin);
   if (const auto object = store::LogObject::parse(text)) CHECK(text.ends_with(object->name()));
+  if (const auto pack = store::PackName::parse(text)) CHECK(text.ends_with(pack->name()));
+  if (const auto pin = store::PinName::parse(text)) CHECK(pin->url() == text);
+  if (const auto one = store::PartitionPoint::decode(text); one.ok())
+    CHECK(store::PartitionPoint::decode(one->encode()).value() == *one);
   if (const auto name = store::PointName::parse(text)) CHECK(name->url() == text);
   if (const auto url = store::normalize_archive_url(text); url.ok())
     CHECK(url->find("/../") == std::string::npos);

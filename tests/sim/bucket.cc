@@ -32,7 +32,7 @@ Result<store::ObjectResponse> SimBucket::perform(const store::ObjectRequest& req
   const bool exists = objects.contains(request.url);
   if (request.kind == Kind::kGet) {
     if (!exists) return Error{Code::kNotFound, "the object is missing"};
-    response.body = objects[request.url];
+    return store::part_of(objects[request.url], request.range);
   } else if (request.kind == Kind::kList) {
     for (auto at = objects.upper_bound(std::max({request.url, request.after, request.page}));
          at != objects.end() && at->first.starts_with(request.url) && response.next_page.empty();

@@ -87,7 +87,7 @@ void TierWorkload::check() {
       if (latest.remote->end().offset < latest.offset)
         cluster_.violated("I46: the remote log lacks records that were evicted from " +
                           log.spec.topic_name);
-      const auto problems = verifier.verify(*latest.remote, {}, "").value();
+      const auto problems = verifier.verify(*latest.remote, {}, {}).value();
       if (!problems.empty()) return cluster_.violated("I46: " + problems.front());
     }
   }

@@ -78,16 +78,28 @@ TEST(Archive, RestorePointsDecodeOnlyUnchanged) {
   std::mt19937_64 random(2);
   RestorePoint point{{{7}}, random(), random()};
   for (uint64_t i = 0; i < 40; ++i) {
-    const PartitionPoint partition{{{3}},           random(), {1}, {i}, {2},          {{3}, {4}},
-                                   {i + 5},         {6},      {7}, {8}, {{random()}}, 9,
-                                   {{10}, random()}};
+    PartitionPoint partition{{{3}}, random(), {1}, {i},          {2}, {{3}, {4}},      {i + 5},
+                             {6},   {7},      {8}, {{random()}}, 9,   {{10}, random()}};
+    if (i >= 20) {  // format 2
+      point.steady_ms = 1;
+      point.first_pack = random();
+      point.origin = "fork";
+      point.restored_from.emplace_back("s3://b");
+      point.old_groups_ms = partition.old_ms = i % 4;
+      partition.start_chain = random();
+      for (LogLink at = partition.head; random() % 4 != 0; at = partition.tail.back().last)
+        partition.tail.push_back(
+            {at, {at.index.plus(2), random()}, {i}, false, {i, random()}, {i, 7}});
+    }
     point.topics.push_back({{{2}},
                             std::string(i, 't'),
                             TopicPoint::State::kOptedOut,
                             3,
                             {{"a", "b"}},
                             {{"c", ""}},
-                            {i % 3, partition}});
+                            {i % 3, partition},
+                            {},
+                            point.steady_ms});
     point.requests.emplace_back(random() % 50, '\0');
     std::string bytes(point.encode().text());
     EXPECT_EQ(RestorePoint::decode(view_of(bytes)).value(), point);

@@ -27,7 +27,7 @@ struct RemoteModel {
     }
     const auto written = append_objects(log, {"s3://b", "a"}, added).value();
     for (const RemotePage& page : written) {
-      const auto check = download_node(log, page.node, "").check;
+      const auto check = download_node(log, page.node, {}).check;
       EXPECT_TRUE(check(page.content).ok());
       std::string damaged(page.content.text());
       damaged[random() % damaged.size()] ^= 4;
