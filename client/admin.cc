@@ -204,10 +204,28 @@ Result<BackupDescription> Admin::create_restore_point(uint64_t wanted) {
 Result<BackupDescription> Admin::begin_restore(const RestoreSpec& spec) {
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .backup({BackupAction::kRestore, 0, spec.url, spec.archive, spec.at_ms, spec.topic,
-               spec.new_name.empty() ? spec.topic : spec.new_name});
+               spec.new_name.empty() ? spec.topic : spec.new_name, false, spec.skips_jump,
+               spec.restores_offsets});
 }
 Result<BackupDescription> Admin::cancel_restore() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).backup({BackupAction::kCancelRestore});
+}
+Result<std::vector<ArchiveCheck>> Admin::check_archive() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).check_archive();
+}
+Result<BackupDescription> Admin::start_new_archive(const std::string& current) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .backup({.action = BackupAction::kStartArchive, .archive = current});
+}
+Result<BackupDescription> Admin::adopt_archive(const std::string& archive, const std::string& url,
+                                               bool dry_run) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .backup({.action = BackupAction::kAdopt, .url = url, .archive = archive, .dry_run = dry_run});
+}
+Result<ArchiveRecovery> Admin::recover_from_archive(const std::string& topic, int32_t partition,
+                                                    bool dry_run) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .recover_from_archive(topic, partition, dry_run);
 }
 
 Result<void> Admin::create_user(const UserChange& user) {

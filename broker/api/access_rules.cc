@@ -181,8 +181,10 @@ class AccessRules {
 
   // ---- backups. A restore can read any topic, and so can whoever may change ACLs.
   Result<void> check(const wire::BackupRequest& request) {
-    return on_cluster(request.action <= wire::BackupRequest::Action::kList ? Operation::kDescribe
-                                                                           : Operation::kAlter);
+    using enum wire::BackupRequest::Action;
+    const bool only_reads =
+        request.action <= kList || (request.action == kRecover && request.dry_run);
+    return on_cluster(only_reads ? Operation::kDescribe : Operation::kAlter);
   }
   Result<void> check(const wire::BackupStepRequest&) {
     return Error{Code::kDenied, "only the controller can send the steps of a backup"};

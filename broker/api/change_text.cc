@@ -131,6 +131,8 @@ struct ChangeTexts {
     using enum wire::BackupRequest::Action;
     if (request.action == kCreate && request.number == 0) return {"create a restore point"};
     if (request.action == kCancelRestore) return {"cancel the restore"};
+    if (request.action == kStartArchive) return {"start a new archive"};
+    if (request.action == kAdopt && !request.dry_run) return {"adopt archive " + request.archive};
     if (request.action != kRestore) return {};
     return {request.topic.empty() ? "restore the cluster"
                                   : "restore topic " + request.topic + " as " + request.new_name};

@@ -81,6 +81,10 @@ Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
         co_return Error{Code::kConflict, name_of(context_.config.id) + " has another archive.url"};
       AWAIT_TRY(context_.send({store::ObjectRequest::Kind::kGet, request.url}));
       break;
+    case kLocate:
+      if (request.url != context_.config.archive.url)
+        co_return Error{Code::kConflict, name_of(context_.config.id) + " has another archive.url"};
+      break;
     case kRestore:
       AWAIT_TRY(update_soon(request.items, [&](Replica& replica, store::PartitionPoint& point,
                                                wire::BackupItem& item) {

@@ -44,6 +44,9 @@ class AdminCore {
   Result<BalanceDescription> describe_balance();
   Result<void> pause_balancing(bool is_paused);
   Result<BackupDescription> backup(wire::BackupRequest request);
+  Result<std::vector<ArchiveCheck>> check_archive();
+  Result<ArchiveRecovery> recover_from_archive(const std::string& topic, int32_t partition,
+                                               bool dry_run);
   Result<std::vector<StrandedPartition>> list_stranded();
   Result<void> write_off(const std::string& topic, int32_t partition);
   Result<std::vector<GroupDescription>> list_groups();

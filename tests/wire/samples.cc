@@ -270,7 +270,8 @@ std::vector<Request> sample_requests() {
       QueueHeartbeatRequest{"q", "m", QueueHeartbeatRequest::Action::kLeave, "c", {"t"}},
       AlterQueueRequest{"q", AlterQueueRequest::Action::kDeleteWithConfigs, {"t"}, settings()},
       DescribeQueuesRequest{1, "q"},
-      BackupRequest{BackupRequest::Action::kCancelRestore, 1, "s3://b", "a", 2, "t", "u"},
+      BackupRequest{BackupRequest::Action::kRecover, 1, "s3://b", "a", 2, "t", "u", true, true,
+                    true},
       BackupStepRequest{
           BackupStepRequest::Step::kRestore, kBig, "s3://b", 3, {{where(1), "d", 4}}}};
   std::vector<Request> out = {Request{}};
@@ -342,7 +343,11 @@ std::vector<Answer> sample_answers() {
                    3,
                    4,
                    not_leader(),
-                   {"done", {5, 6}, 7, 8, 9, kBig, not_leader(), "o"}},
+                   {"done", {5, 6}, 7, 8, 9, kBig, not_leader(), "o", "w"},
+                   "old",
+                   "s",
+                   {{"n", "p", true}},
+                   {{1}, {2}, true}},
       BackupStepAnswer{{{where(1), "d", 4, not_leader()}}},
       CountRecordsAnswer{{{{}, std::nullopt, Offset{kBig}, 7, 9}, {}}},
       OffsetsForTimesAnswer{{{{}, std::nullopt, Offset{kBig}, 0}, {}}},

@@ -15,18 +15,23 @@ void put(const BackupRequest& value, schema::BackupRequest::Builder builder) {
   builder.setAtMs(value.at_ms);
   builder.setTopic(text_ptr(value.topic));
   builder.setNewName(text_ptr(value.new_name));
+  builder.setDryRun(value.dry_run);
+  builder.setSkipsJump(value.skips_jump);
+  builder.setRestoresOffsets(value.restores_offsets);
 }
 
 BackupRequest get(schema::BackupRequest::Reader reader, Reading& reading) {
   using Action = BackupRequest::Action;
-  return {reading.choice(reader.getAction(), Action::kDescribe, Action::kCancelRestore,
-                         "backup action"),
+  return {reading.choice(reader.getAction(), Action::kDescribe, Action::kRecover, "backup action"),
           reader.getNumber(),
           reading.text(reader.getUrl()),
           reading.text(reader.getArchive()),
           reader.getAtMs(),
           reading.text(reader.getTopic()),
-          reading.text(reader.getNewName())};
+          reading.text(reader.getNewName()),
+          reader.getDryRun(),
+          reader.getSkipsJump(),
+          reader.getRestoresOffsets()};
 }
 
 static void put(const BackupAnswer::Point& value, schema::BackupPoint::Builder builder) {
@@ -47,6 +52,7 @@ static void put(const BackupAnswer::Restore& value, schema::RestoreProgress::Bui
   builder.setBytesDone(value.bytes_done);
   if (value.error) put(*value.error, builder.initError());
   builder.setOmitted(text_ptr(value.omitted));
+  builder.setWarnings(text_ptr(value.warnings));
 }
 
 static BackupAnswer::Restore get(schema::RestoreProgress::Reader reader, Reading& reading) {
@@ -57,7 +63,28 @@ static BackupAnswer::Restore get(schema::RestoreProgress::Reader reader, Reading
           reader.getBytes(),
           reader.getBytesDone(),
           get_backup_error(reader, reading),
-          reading.text(reader.getOmitted())};
+          reading.text(reader.getOmitted()),
+          reading.text(reader.getWarnings())};
+}
+
+static void put(const BackupAnswer::Check& value, schema::ArchiveCheck::Builder builder) {
+  builder.setName(text_ptr(value.name));
+  builder.setProblem(text_ptr(value.problem));
+  builder.setRequired(value.is_required);
+}
+
+static BackupAnswer::Check get(schema::ArchiveCheck::Reader reader, Reading& reading) {
+  return {reading.text(reader.getName()), reading.text(reader.getProblem()), reader.getRequired()};
+}
+
+static void put(const BackupAnswer::Recovery& value, schema::ArchiveRecovery::Builder builder) {
+  builder.setEnd(value.end.value);
+  builder.setRecoveredEnd(value.recovered_end.value);
+  builder.setRunning(value.is_running);
+}
+
+static BackupAnswer::Recovery get(schema::ArchiveRecovery::Reader reader, Reading&) {
+  return {{reader.getEnd()}, {reader.getRecoveredEnd()}, reader.getRunning()};
 }
 
 void put(const BackupAnswer& value, schema::BackupAnswer::Builder builder) {
@@ -68,13 +95,19 @@ void put(const BackupAnswer& value, schema::BackupAnswer::Builder builder) {
   builder.setPartitionsToUpload(value.partitions_to_upload);
   if (value.error) put(*value.error, builder.initError());
   put(value.restore, builder.initRestore());
+  builder.setOld(text_ptr(value.old));
+  builder.setSources(text_ptr(value.sources));
+  put_all(value.checks, builder.initChecks(count_of(value.checks)));
+  put(value.recovery, builder.initRecovery());
 }
 
 BackupAnswer get(schema::BackupAnswer::Reader reader, Reading& reading) {
-  return {reading.text(reader.getUrl()),    reading.text(reader.getArchive()),
-          reading.all(reader.getPoints()),  reader.getWanted(),
-          reader.getPartitionsToUpload(),   get_backup_error(reader, reading),
-          get(reader.getRestore(), reading)};
+  return {reading.text(reader.getUrl()),     reading.text(reader.getArchive()),
+          reading.all(reader.getPoints()),   reader.getWanted(),
+          reader.getPartitionsToUpload(),    get_backup_error(reader, reading),
+          get(reader.getRestore(), reading), reading.text(reader.getOld()),
+          reading.text(reader.getSources()), reading.all(reader.getChecks()),
+          get(reader.getRecovery(), reading)};
 }
 
 static void put(const BackupItem& value, schema::BackupItem::Builder builder) {
@@ -99,7 +132,7 @@ void put(const BackupStepRequest& value, schema::BackupStepRequest::Builder buil
 
 BackupStepRequest get(schema::BackupStepRequest::Reader reader, Reading& reading) {
   return {reading.choice(reader.getStep(), BackupStepRequest::Step::kHold,
-                         BackupStepRequest::Step::kProbe, "backup step"),
+                         BackupStepRequest::Step::kLocate, "backup step"),
           reader.getAttempt(), reading.text(reader.getUrl()), reader.getCatalogIndex(),
           reading.all(reader.getItems())};
 }

@@ -16,7 +16,12 @@ struct BackupRequest {
     kList = 1,
     kCreate = 2,
     kRestore = 3,
-    kCancelRestore = 4
+    kCancelRestore = 4,
+    kStartArchive = 5,  ///< in place of `archive`
+    kAdopt = 6,         ///< `archive` at `url`; the response has its newest restore point
+    // The broker that gets the request serves these itself:
+    kCheck = 7,
+    kRecover = 8,  ///< extends its replica of partition `number` of `topic` from the archive
   };
   Action action = Action::kDescribe;
   uint64_t number = 0;  ///< kCreate: 0 at first, and then BackupAnswer::wanted
@@ -26,6 +31,9 @@ struct BackupRequest {
   int64_t at_ms = INT64_MAX;
   std::string topic = {};  ///< empty: the whole cluster
   std::string new_name = {};
+  bool dry_run = false;  ///< for kAdopt and kRecover
+  bool skips_jump = false;
+  bool restores_offsets = false;  ///< also under a new name
   bool operator==(const BackupRequest&) const = default;
 };
 
@@ -42,7 +50,20 @@ struct BackupAnswer {
     uint64_t bytes = 0, bytes_done = 0;
     std::optional<WireError> error = {};  ///< the controller keeps trying
     std::string omitted = {};             ///< lines for people
+    std::string warnings = {};            ///< likewise
     bool operator==(const Restore&) const = default;
+  };
+  struct Check {
+    std::string name;
+    std::string problem = {};  ///< empty: it works
+    bool is_required = true;
+    bool operator==(const Check&) const = default;
+  };
+  struct Recovery {
+    Offset end = {};            ///< of the partition in the archive
+    Offset recovered_end = {};  ///< of the replica
+    bool is_running = false;
+    bool operator==(const Recovery&) const = default;
   };
   std::string url = {};  ///< empty: backups are off
   std::string archive = {};
@@ -51,6 +72,10 @@ struct BackupAnswer {
   uint64_t partitions_to_upload = 0;
   std::optional<WireError> error = {};  ///< of the last attempt to create a restore point
   Restore restore = {};
+  std::string old = {};      ///< a line for each old partition of the newest restore point
+  std::string sources = {};  ///< a line for each other archive or location that it needs
+  std::vector<Check> checks = {};
+  Recovery recovery = {};
   bool operator==(const BackupAnswer&) const = default;
 };
 
@@ -66,7 +91,7 @@ struct BackupItem {
 /// Unless noted, `data` is a store::PartitionPoint, and the response has it with more fields set.
 struct BackupStepRequest {
   enum class Step : uint8_t {
-    kHold = 0,       ///< for partitions of __groups, without data
+    kHold = 0,       ///< for partitions of __groups, without data; `number` 1: markers may be stuck
     kPositions = 1,  ///< for those too; `number` in the response counts their pages of offsets
     kEnds = 2,
     kRelease = 3,  ///< as kHold
@@ -74,6 +99,7 @@ struct BackupStepRequest {
     kUpload = 5,   ///< kBusy until the archive has the entries
     kRestore = 6,  ///< kBusy until it is done; `number` in the response counts the bytes so far
     kProbe = 7,    ///< from a tiered partition's leader, without items: reads the object at `url`
+    kLocate = 8,   ///< from level 16, without items: fails unless `url` is the broker's archive.url
   };
   Step step = Step::kHold;
   uint64_t attempt = 0;

@@ -485,6 +485,19 @@ class STRANDLOG_API Admin {
   Result<BackupDescription> begin_restore(const RestoreSpec& spec);
   /// Its topics stay unreadable until they are deleted.
   Result<BackupDescription> cancel_restore();
+  /// Has every broker try what the archive needs.
+  Result<std::vector<ArchiveCheck>> check_archive();
+  /// Gives up the archive with this ID, if the cluster still uses it, and uploads all local records
+  /// to a new one.
+  Result<BackupDescription> start_new_archive(const std::string& current);
+  /// This cluster then expires the archive of one that is gone. The result describes that archive.
+  /// An empty `url` is the cluster's own.
+  Result<BackupDescription> adopt_archive(const std::string& archive, const std::string& url = {},
+                                          bool dry_run = false);
+  /// For a partition of list_stranded(): copies what the archive has to a surviving replica, or to
+  /// a new one. Call it again while it is running, and then call write_off().
+  Result<ArchiveRecovery> recover_from_archive(const std::string& topic, int32_t partition,
+                                               bool dry_run = false);
 
   // These calls need a secure cluster; otherwise kUnsupported. A change returns when all reachable
   // brokers have applied it.

@@ -16,6 +16,10 @@ struct RestoreSpec {
   int64_t at_ms = INT64_MAX;  ///< the newest restore point that is not after this time
   std::string topic = {};     ///< empty: all, into a cluster without topics
   std::string new_name = {};  ///< of `topic`; empty: the same
+  /// New records follow the restored ones directly, so they can get offsets that lost ones had.
+  bool skips_jump = false;
+  /// The groups' offsets also come with a topic that gets a new name.
+  bool restores_offsets = false;
 };
 
 struct BackupDescription {
@@ -30,6 +34,7 @@ struct BackupDescription {
     uint64_t bytes = 0, bytes_done = 0;
     std::optional<Error> error;        ///< the cluster keeps trying
     std::vector<std::string> omitted;  ///< what it could not restore, and why
+    std::vector<std::string> warnings = {};
   };
   std::string url;  ///< empty: backups are off
   std::string archive;
@@ -38,8 +43,25 @@ struct BackupDescription {
   uint64_t partitions_to_upload = 0;
   std::optional<Error> error;      ///< why restore points fail
   std::optional<Restore> restore;  ///< the running one, or the last
+  /// What had no leader at the newest restore point, and has an earlier state in it.
+  std::vector<std::string> old = {};
+  std::vector<std::string> sources = {};  ///< other archives and locations with tiered records
 
   bool is_created() const { return !points.empty() && points.back().number >= wanted; }
+};
+
+/// One operation that a broker has tried at its archive.url.
+struct ArchiveCheck {
+  int32_t broker = 0;
+  std::string name;
+  std::string problem;  ///< empty: it works
+  bool is_required = true;
+};
+
+struct ArchiveRecovery {
+  int64_t end = 0;  ///< of the partition in the archive; 0: it has nothing, or backups are off
+  int64_t recovered_end = 0;  ///< of the replica that takes the records
+  bool is_running = false;
 };
 
 }  // namespace strandlog::client
