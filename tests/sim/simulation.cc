@@ -67,7 +67,7 @@ class Life {
     if (is_well() && kafka_consumers_) kafka_consumers_->finish();
     if (is_well() && bank_) bank_->finish();
     if (is_well() && queue_) queue_->finish();
-    if (is_well() && jobs_) jobs_->finish();
+    if (is_well() && jobs_) finish_jobs();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
     if (is_well() && plan_.drawn.empty() && !plan_.small_broker) {
@@ -167,6 +167,17 @@ class Life {
     if (tiers_) tiers_->finish();
     effects_ = count_effects(cluster_);
     *looking_ = false;
+  }
+
+  // Healing leaves a wrong clock as it is. Fewer than three brokers cannot outvote it, so they
+  // cannot know that a scheduled job is due until it is set.
+  void finish_jobs() {
+    for (const auto& broker : cluster_.brokers()) {
+      if (plan_.brokers >= 3 || !broker->is_up()) continue;
+      const int64_t error_ms = broker->clock().wall_ms() - SimClock(cluster_.schedule()).wall_ms();
+      broker->set_wall_offset(broker->clock().wall_offset_ms - error_ms);
+    }
+    jobs_->finish();
   }
 
   // Bugs are likely where a leadership or a process has just begun.
