@@ -144,6 +144,34 @@ void Group::Impl::regain(const Append& found) {
   take_entries(found);
 }
 
+bool Group::Impl::recover(const Append& committed) {
+  if (in_lease() || memberships_.is_reduced() || committed.runs.empty()) return false;
+  const Term last_term = committed.runs.back().term;
+  if (!is_well_formed(committed, last_term) || committed.prev < commit_ ||
+      log_.term_at(committed.prev) != committed.prev_term)
+    return false;
+  // Entries are replaced only in a new term, so that a late report of a write cannot vouch for
+  // them.
+  become_follower(std::max(term().plus(committed.prev < log_.last() ? 1 : 0), last_term), Uid{});
+  take_entries(committed);
+  advance_commit(committed.last);
+  return true;
+}
+
+bool Group::Impl::recover_start(Index index, Term index_term) {
+  if (in_lease() || memberships_.is_reduced() || index <= commit_) return false;
+  CHECK(!out_.append_first && !out_.install);
+  become_follower(std::max(term().plus(1), index_term), Uid{});
+  SnapshotOffer start{index, index_term, membership()};
+  start.membership.index = std::min(start.membership.index, index);
+  log_.reset(index, index_term, term());
+  forget_cut();
+  memberships_.reset(start.membership);
+  advance_commit(index);
+  out_.install = std::move(start);
+  return true;
+}
+
 void Group::Impl::refuse(Uid leader, Index prev, Term prev_term) {
   CHECK(prev > commit_ || prev == Index{});
   // The last entry here that can be in the leader's log: thesis 3.3, "fast back-off".

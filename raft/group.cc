@@ -200,6 +200,10 @@ void Group::wake() { impl_->wake(); }
 void Group::set_active(bool active) { impl_->set_active(active); }
 void Group::go_on_with(const std::vector<Member>& left) { impl_->go_on_with(left); }
 void Group::regain(const Append& found) { impl_->regain(found); }
+bool Group::recover(const Append& committed) { return impl_->recover(committed); }
+bool Group::recover_start(Index index, Term index_term) {
+  return impl_->recover_start(index, index_term);
+}
 void Group::step_down() { impl_->step_down(); }
 Output Group::take() { return impl_->take(); }
 Role Group::role() const { return impl_->role(); }

@@ -209,6 +209,12 @@ class Group {
   /// filled like an append. The caller knows that these very entries stood there. Nothing for who
   /// lacks none, or follows a leader: that one sends them.
   void regain(const Append& found);
+  /// Takes entries that the caller knows to be committed, such as those of a backup. They replace
+  /// uncommitted ones. False, with no change, if they do not fit this log, while it has a leader,
+  /// and after go_on_with().
+  bool recover(const Append& committed);
+  /// The same for a log start, which replaces the whole log. The configuration stays.
+  bool recover_start(Index index, Term index_term);
   /// Gives up leadership without a successor (a stalled disk); nothing for others.
   void step_down();
 

@@ -91,6 +91,8 @@ class Group::Impl {
   void go_on_with(const std::vector<Member>& left);
   // follower.cc
   void regain(const Append& found);
+  bool recover(const Append& committed);
+  bool recover_start(Index index, Term index_term);
   // leader.cc
   Result<Index> propose();
   Result<void> transfer_to(Uid target);

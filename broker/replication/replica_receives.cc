@@ -154,6 +154,36 @@ bool Replicas::regain(Replica& replica, const Bytes& run) {
   return state.last > found.prev;
 }
 
+bool Replicas::recover(Replica& replica, const Bytes& run, bool is_rotten) {
+  take_one(replica);
+  if (!in_service(replica)) return false;
+  const std::vector<Bytes> frames = {run};
+  const GroupId& group = replica.spec.group;
+  raft::Append committed;
+  committed.prev = decode_entry_header(run, group).value().index.previous();
+  committed.prev_term = replica.group->term_at(committed.prev).value_or(Term{});
+  const auto last =
+      is_rotten ? look_at_rotten(committed, frames, group) : look_through(committed, frames, group);
+  if (!last.ok()) return false;
+  committed.last = *last;
+  if (!replica.group->recover(committed)) return false;
+  host_.touch(replica.spec.uid);
+  const Received received{committed.prev.plus(1), &frames, std::nullopt, {}, false, is_rotten};
+  take_one(replica, &received);
+  store_.hurry(replica.spec.uid);
+  return in_service(replica);
+}
+
+bool Replicas::recover_start(Replica& replica, const store::LogStart& start) {
+  take_one(replica);
+  if (!in_service(replica) || !replica.group->recover_start(start.index, start.term)) return false;
+  host_.touch(replica.spec.uid);
+  const std::vector<Bytes> frames;
+  const Received received{start.index.plus(1), &frames, start};
+  take_one(replica, &received);
+  return in_service(replica);
+}
+
 bool Replicas::is_settled(const wire::RaftMessage& append, const std::vector<Bytes>& frames) const {
   return append.commit >= append.last && total_bytes(frames) >= config_.settled_append_bytes;
 }

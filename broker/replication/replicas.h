@@ -152,6 +152,11 @@ class Replicas {
   /// Entries that damage took from a log, while nobody leads; as raft::Group::regain(). False when
   /// they do not continue it, there is no room for them now, or somebody leads.
   bool regain(Replica& replica, const Bytes& run);
+  /// As raft::Group::recover(). Requires room in the store, and that the run's chain continues this
+  /// log.
+  bool recover(Replica& replica, const Bytes& run, bool is_rotten);
+  /// As raft::Group::recover_start(). Requires Store::may_trim().
+  bool recover_start(Replica& replica, const store::LogStart& start);
   void read_index(Replica& replica, uint64_t token);
   /// As raft::Group::go_on_with().
   void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left);

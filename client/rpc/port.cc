@@ -25,6 +25,7 @@ Result<Body> body_of(AnyReply reply) {
 template Result<wire::BalanceAnswer> body_of(AnyReply);
 template Result<wire::BackupAnswer> body_of(AnyReply);
 template Result<wire::DescribeAccessAnswer> body_of(AnyReply);
+template Result<wire::BackupAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::EventsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::StatusAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::FoundAnswer> body_of(const Reply&, const std::string&);
