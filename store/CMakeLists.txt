@@ -59,7 +59,14 @@ set_source_files_properties(state/rocks_state_store.cc PROPERTIES SKIP_UNITY_BUI
 set_target_properties(strandlog_store PROPERTIES UNITY_BUILD_BATCH_SIZE 0)  # all others in one batch
 
 strandlog_library(archive
-  SOURCES archive/layout.cc archive/object_store.cc archive/remote_pages.cc archive/restore_point.cc archive/verifier.cc
+  SOURCES
+    archive/inventory.cc
+    archive/layout.cc
+    archive/object_store.cc
+    archive/remote_pages.cc
+    archive/restore_point.cc
+    archive/storage_check.cc
+    archive/verifier.cc
   DEPS strandlog_store strandlog_base)
 strandlog_library(bucket
   SOURCES

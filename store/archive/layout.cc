@@ -71,9 +71,10 @@ std::vector<PointName> parse_point_names(const std::vector<std::string>& urls) {
 Result<PointName> choose_point(const std::vector<PointName>& points, int64_t at_ms) {
   if (points.empty()) return Error{Code::kNotFound, "the archive has no restore point"};
   if (points.front().archive != points.back().archive) {
-    return Error{Code::kConflict,
-                 "several clusters have written to this URL: see `strandlog backup list --url`, "
-                 "and choose one with --archive"};
+    return Error{
+        Code::kConflict,
+        "several clusters have written to this URL: see `strandlog backup archives --url`, "
+        "and choose one with --archive"};
   }
   for (size_t i = points.size(); i > 0; --i) {
     if (points[i - 1].time_ms <= at_ms) return points[i - 1];

@@ -79,6 +79,12 @@ bool is_page_name(std::string_view name) {
   return name.starts_with(sortable(last_index_in(name).value) + kPageInfix);
 }
 
+bool is_in_logs(const Archive& archive, const std::string& url) {
+  const size_t slash = url.rfind('/');
+  return url.starts_with(archive.logs()) && slash > archive.logs().size() &&
+         (LogObject::parse(url) || PackName::parse(url) || is_page_name(url.substr(slash + 1)));
+}
+
 Result<RemoteNode> describe_object(const LogObject& object, ByteView content, const GroupId& group,
                                    Offset begin, Offset end) {
   RemoteNode node{0, 0, object.name(), content.size(), {begin}, {begin}};

@@ -18,6 +18,8 @@ std::vector<std::string> folders_of(RemoteSource source, const OtherRoots& roots
 /// Downloads and checks it.
 ObjectRequest download_node(const RemoteLog& log, const RemoteNode& node, const OtherRoots& roots);
 bool is_page_name(std::string_view name);
+/// Whether it is an object, a page or a pack in the archive's logs, rather than somebody's file.
+bool is_in_logs(const Archive& archive, const std::string& url);
 
 /// Describes the offsets [begin, end) of a checked object, with bytes and records counted from 0.
 /// kCorruption if it lacks any of them.

@@ -27,7 +27,7 @@ inline OptionTable s3_options() {
                "AWS_CA_BUNDLE)"},
       {.name = "archive.s3.metadata.url",
        .unit = "URL",
-       .help = "the instance metadata service to ask if there are no other credentials (default: "
+       .help = "the instance metadata service to ask, before ~/.aws and container agents (default: "
                "that of EC2, unless an endpoint is set)"},
       {.name = "archive.s3.addressing",
        .type = OptionType::kChoice,
@@ -37,7 +37,7 @@ inline OptionTable s3_options() {
                "host name only for Amazon S3"},
       {.name = "archive.s3.encryption",
        .type = OptionType::kChoice,
-       .choices = {"AES256", "aws:kms", "aws:kms:dsse"},
+       .choices = {"aes256", "aws:kms", "aws:kms:dsse"},
        .help = "the server-side encryption that uploads ask for (default: the bucket's)"},
       {.name = "archive.s3.kms.key.id",
        .help = "the KMS key for uploads, which implies aws:kms (default: the bucket's)"},

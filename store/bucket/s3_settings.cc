@@ -1,9 +1,8 @@
 #include "store/bucket/s3_settings.h"
 
-#include <strings.h>
-
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 
 #include "store/bucket/http_client.h"
 
@@ -73,6 +72,7 @@ Result<S3Settings> S3Settings::from(const OptionValues& values) {
   settings.addressing = option("addressing");
   settings.kms_key = option("kms.key.id");
   settings.encryption = option("encryption", settings.kms_key.empty() ? "" : "aws:kms");
+  if (settings.encryption == "aes256") settings.encryption = "AES256";
   read_credential_variables(settings);
 
   if (settings.region.empty() || url_encode(settings.region) != settings.region)
