@@ -81,6 +81,8 @@ enum class Mutant {
   kQueueForgetsDeadJobs,
   kQueueHoldsNoRecords,
   kQueueCountsDeliveries,
+  kArchiveTrustsAnyLocation,
+  kExpiryIgnoresPacks,
 };
 
 #ifdef STRANDLOG_MUTANTS

@@ -17,21 +17,30 @@ strandlog_library(broker
     api/scan_queue.cc
     api/transaction_gate.cc
     api/backups.cc
+    backup/adoption.cc
+    backup/archive_audit.cc
     backup/archive_claim.cc
     backup/archive_expiry.cc
+    backup/archive_identity.cc
     backup/archive_pins.cc
+    backup/archive_recovery.cc
     backup/archive_repair.cc
     backup/archive_sweep.cc
     backup/backup_context.cc
     backup/backup_controller.cc
     backup/catalog_point.cc
     backup/leader_steps.cc
+    backup/listing.cc
+    backup/log_extension.cc
     backup/log_replay.cc
+    backup/packed_tail.cc
     backup/partition_restores.cc
+    backup/point_contents.cc
     backup/point_writer.cc
     backup/remote_objects.cc
     backup/restorer.cc
     backup/uploader.cc
+    backup/uploader_packs.cc
     balance/cluster_load.cc
     balance/leader_plan.cc
     balance/replica_plan.cc

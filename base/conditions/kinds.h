@@ -10,6 +10,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"transaction-limit", "HEALTH.md#a-limit-is-reached",
      "A partition refuses transactions, because it holds too many open or aborted ones", 60'000},
     {"archive-failing", "reference/backups.md#alerts", "Uploads to the archive fail"},
+    {"archive-not-found", "ARCHIVES.md#the-archive-is-not-found",
+     "The broker does not find the cluster's archive at its archive.url", 1000},
     {"backup-failing", "reference/backups.md#alerts", "Restore points fail or are overdue"},
     {"broker-id-conflict", "TROUBLESHOOTING.md#two-brokers-have-the-same-id",
      "Two processes run with one broker ID", 3000},

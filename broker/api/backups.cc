@@ -1,5 +1,6 @@
 #include "broker/api/backups.h"
 
+#include "broker/backup/archive_recovery.h"
 #include "broker/backup/archive_repair.h"
 #include "broker/backup/backup_controller.h"
 #include "broker/backup/leader_steps.h"
@@ -16,10 +17,18 @@ class BackupService final : public Backups {
   BackupService(const ShardContext& context, store::ObjectStore* objects, PartitionLog& partitions,
                 CoordinatorLogs& logs, TransactionCoordinator& transactions)
       : context_(context, objects),
+        scrub_(context_, partitions),
         repair_(context_, partitions),
         steps_(context_, logs, transactions, uploader_, restores_) {}
 
   void handle(const ReplyTo& to, wire::BackupRequest request) override {
+    using enum wire::BackupRequest::Action;
+    if (request.action == kCheck || request.action == kRecover) {
+      if (local_requests_.size() >= kMaxBackupRequests)
+        return to.fail(Code::kBusy, "the broker is busy: retry");
+      if (request.action == kCheck) return local_requests_.push_back({to, check_storage(context_)});
+      return local_requests_.push_back({to, recovery_.serve(std::move(request))});
+    }
     follow_leadership();
     const auto located = context_.locator.leading_any(kCatalogPartition);
     if (!located.replica) return to.fail(located.error);
@@ -64,6 +73,7 @@ class BackupService final : public Backups {
     run_parts();
     respond(requests_);
     respond(step_requests_);
+    respond(local_requests_);
   }
 
   Time next_deadline() const override { return context_.scheduler.next_deadline(); }
@@ -75,6 +85,10 @@ class BackupService final : public Backups {
   };
 
   void run_parts() {
+    if (std::exchange(seen_point_, context_.row().point) != context_.row().point)
+      context_.point_seen_at = context_.turn.now;
+    context_.identity.run();
+    recovery_.run();
     uploader_.run();
     restores_.run();
     tiering_.run();
@@ -118,13 +132,15 @@ class BackupService final : public Backups {
   Uploader uploader_{context_};
   PartitionRestores restores_{context_};
   Tiering tiering_{context_, uploader_};
-  RemoteScrub scrub_{context_};
+  RemoteScrub scrub_;
+  ArchiveRecovery recovery_{context_};
   ArchiveRepair repair_;
   LeaderSteps steps_;
   std::optional<BackupController> controller_;
   Uid catalog_uid_;
   Term catalog_term_;
-  std::list<Serving> requests_, step_requests_;
+  uint64_t seen_point_ = 0;
+  std::list<Serving> requests_, step_requests_, local_requests_;
 };
 
 }  // namespace

@@ -16,11 +16,22 @@ Async<> write_pins(BackupContext& context, std::string holder, uint64_t creation
 /// For a cluster that leaves its archive to a clone: pins all objects of its tiered topics.
 Async<> pin_tiered_topics(BackupContext& context, std::string holder);
 
-/// The ranges that pins keep in this cluster's archive. It also deletes the cluster's own pins that
-/// no restore point from `oldest` to `newest` needs.
-Async<std::vector<store::RemoteSource>> collect_pins(BackupContext& context,
-                                                     const store::Archive& archive,
-                                                     const store::RestorePoint& oldest,
-                                                     const store::RestorePoint& newest);
+struct ArchivePins {
+  std::vector<store::RemoteSource> ranges;
+  uint64_t foreign = 0;
+  std::set<std::string> holders;
+};
+Async<ArchivePins> read_pins(BackupContext& context, store::Archive archive);
+
+/// Whether the restore point shows the topic's remote logs as they were at its time.
+bool has_current_logs(const store::TopicPoint& topic);
+/// What the topic reads outside its own folders in the archive `own`.
+std::vector<store::RemoteSource> inherited_ranges(const store::TopicPoint& topic,
+                                                  const std::string& own);
+
+/// Narrows or deletes this cluster's pins, to what the restore points from `oldest` to `newest`
+/// need.
+Async<> update_pins(BackupContext& context, const std::string& own,
+                    const store::RestorePoint& oldest, const store::RestorePoint& newest);
 
 }  // namespace strandlog::broker

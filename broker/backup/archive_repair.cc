@@ -43,8 +43,14 @@ Async<bool> ArchiveRepair::repair(Replica& replica) {
   if (topic == nullptr || !is_archived(*topic) || context_.archive().id.empty()) co_return false;
   const Index last = damage_.end.previous();
   AWAIT_ASSIGN(const auto is_own, chain_test(replica));
-  AWAIT_ASSIGN(const store::ArchivedLog archived,
+  AWAIT_TRY(context_.identity.check_before());
+  AWAIT_ASSIGN(store::ArchivedLog archived,
                context_.list_log(folder_of(replica), damage_.first.previous()));
+  AWAIT_ASSIGN(const auto newest, context_.load_newest(context_.archive(), context_.row().point));
+  if (const auto* point =
+          newest.point.find(replica.spec.topic, replica.spec.partition, replica.spec.group)) {
+    for (const store::LogObject& slice : point->tail) archived.add(slice);
+  }
   for (const auto& one : archived.connected()) {
     if (one.second.previous.index >= last || one.first.index < last) continue;
     AWAIT_ASSIGN(const std::vector<uint8_t> run, download(replica, archived, one.first));
@@ -58,6 +64,7 @@ Async<bool> ArchiveRepair::repair(Replica& replica) {
                               {kv("first", damage_.first), kv("last", last)});
     co_return true;
   }
+  AWAIT_TRY(context_.identity.check_after());
   co_return false;
 }
 

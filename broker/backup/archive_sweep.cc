@@ -1,34 +1,41 @@
 #include "broker/backup/archive_sweep.h"
 
 #include "base/mutant.h"
-#include "broker/backup/archive_claim.h"
-#include "broker/backup/archive_expiry.h"
+#include "broker/backup/adoption.h"
 #include "broker/backup/archive_pins.h"
-#include "broker/common/task_group.h"
+#include "broker/common/counters.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr size_t kDeletionsAtOnce = 8;
+constexpr int64_t kRequestedAuditRequests = 10'000;
 
-using ByFolder = std::map<std::string, const store::PartitionPoint*>;
-
-ByFolder by_folder(const store::Archive& archive, const store::RestorePoint& point) {
-  ByFolder partitions;
+// With full objects and default settings, the second part passes over everything in about a day.
+int64_t audit_requests(const store::RestorePoint& point) {
+  constexpr uint64_t kAtLeast = 20, kListedBytesPerRequest = uint64_t{192} << 30,
+                     kTieredBytesPerRequest = uint64_t{1536} << 20;
+  uint64_t listed = 0, tiered = 0;
   for (const store::TopicPoint& topic : point.topics) {
-    for (const auto& partition : topic.partitions)
-      partitions[archive.logs() + partition.folder()] = &partition;
+    for (const store::PartitionPoint& partition : topic.partitions) {
+      listed += partition.bytes;
+      tiered += partition.remote.bytes();
+    }
   }
-  return partitions;
+  return static_cast<int64_t>(kAtLeast + listed / kListedBytesPerRequest +
+                              tiered / kTieredBytesPerRequest);
 }
-
-std::string folder_of(const std::string& url) { return url.substr(0, url.rfind('/') + 1); }
 
 /// The mutants withhold a part of its input.
 NeededObjects needed_objects(const store::Archive& archive, const store::RestorePoint& oldest,
                              const store::RestorePoint& newest,
                              std::vector<store::RemoteSource> pins) {
   if (is_mutant(Mutant::kExpiryIgnoresPins)) pins.clear();
+  if (is_mutant(Mutant::kExpiryIgnoresOldPoints)) return {archive, newest, newest, pins};
+  if (is_mutant(Mutant::kExpiryIgnoresPacks)) {
+    store::RestorePoint unpacked = oldest;
+    unpacked.first_pack = newest.first_pack;
+    return {archive, unpacked, newest, pins};
+  }
   if (is_mutant(Mutant::kExpiryIgnoresRemoteLogs)) {
     const auto local = [](store::RestorePoint point) {
       for (store::TopicPoint& topic : point.topics) {
@@ -41,79 +48,124 @@ NeededObjects needed_objects(const store::Archive& archive, const store::Restore
   return {archive, oldest, newest, pins};
 }
 
-/// False if a restore has begun.
-Async<bool> delete_where(BackupContext& context, std::string folder,
-                         std::function<bool(const std::string&)> is_expired) {
-  store::ObjectRequest listing{store::ObjectRequest::Kind::kList, std::move(folder)};
-  do {
-    AWAIT_ASSIGN(const store::ObjectResponse page, context.send(listing));
-    TaskGroup<store::ObjectResponse> deletions(kDeletionsAtOnce);
-    for (const std::string& url : page.urls) {
-      if (is_expired(url))
-        deletions.add([&] { return context.send({store::ObjectRequest::Kind::kDelete, url}); });
-    }
-    const auto is_restoring = [&] { return RestoreRow::of(context.catalog).is_running(); };
-    while (!deletions.empty() && !is_restoring()) AWAIT_TRY(deletions.next());
-    if (is_restoring()) co_return false;
-    listing.page = page.next_page;
-  } while (!listing.page.empty());
-  co_return true;
-}
-
 }  // namespace
 
-Async<std::optional<Error>> find_missing_object(BackupContext& context,
-                                                const store::Archive& archive,
-                                                const store::RestorePoint& point) {
-  const ByFolder partitions = by_folder(archive, point);
-  auto current = partitions.begin();
-  std::optional<store::ArchivedLog> log;
-  std::optional<Error> missing;
-  const std::function<store::ArchivedLog&()> open = [&]() -> store::ArchivedLog& {
-    return log ? *log : log.emplace(current->second->start);
-  };
-  const std::function<void()> finish = [&] {
-    const auto path = open().path_to(current->second->head, current->first);
-    if (!path.ok()) missing = path.error();
-    log.reset();
-    ++current;
-  };
-  AWAIT_TRY(context.list(archive.logs(), "", [&](const std::vector<std::string>& urls) {
-    for (const std::string& url : urls) {
-      const auto found = partitions.find(folder_of(url));
-      if (found == partitions.end()) continue;
-      while (current->first < found->first) finish();
-      if (current == found) open().add(url);
-    }
-  }));
-  while (current != partitions.end()) finish();
-  co_return missing;
+Async<ArchiveAudit::Findings> ArchiveSweep::run(store::PointName name, store::RestorePoint point,
+                                                bool is_requested) {
+  point.resolve(name.archive.root);
+  audit_.requests = std::min<int64_t>(audit_.requests, 0) + audit_requests(point);
+  // A new controller does not know what its predecessor has found.
+  if (std::exchange(is_first_, false) || is_requested) {
+    audit_ = {"", kRequestedAuditRequests, audit_.lost};
+    swept_.clear();
+  }
+  ArchiveAudit audit(context_, name.archive, point);
+  AWAIT_ASSIGN(const ArchiveAudit::Findings findings, audit.run(audit_, true));
+  if (findings.replaceable || !context_.turn.clock.is_confirmed()) co_return findings;
+  auto expiring = expire(name, point);
+  const Result<void> expired = co_await expiring;
+  if (!expired.ok() && expired.error().code != Code::kBusy) co_return expired.error();
+  co_return findings;
 }
 
-Async<> delete_expired(BackupContext& context, const store::PointName& newest,
-                       const store::RestorePoint& point) {
-  const store::Archive& archive = newest.archive;
-  AWAIT_ASSIGN(const auto names, context.list_points(archive.points()));
-  const auto kept = oldest_point_to_keep(names, newest);
-  if (!kept || !context.turn.clock.is_confirmed()) co_return {};
-  AWAIT_TRY(check_conditional_writes(context, archive));
-  AWAIT_ASSIGN(const store::RestorePoint oldest,
-               context.load(is_mutant(Mutant::kExpiryIgnoresOldPoints) ? newest : *kept));
+// The times in the names give a bound. The steady clock decides, because the other may have jumped.
+Async<ArchiveSweep::Oldest> ArchiveSweep::find_oldest(const store::PointName& name,
+                                                      const store::RestorePoint& newest) {
+  Listing listing(context_, name.archive.points());
+  std::vector<store::PointName> names;
+  for (std::string url;;) {
+    AWAIT_ASSIGN(url, listing.next(url));
+    if (url.empty()) break;
+    const auto one = store::PointName::parse(url);
+    if (!one || one->archive != name.archive) continue;
+    names.push_back(*one);
+    if (one->time_ms <= name.time_ms && name.time_ms - one->time_ms < name.retention_ms) break;
+  }
+  Oldest oldest;
+  const auto bound = oldest_point_to_keep(names, name, newest.steady_ms != 0);
+  size_t low = 0,
+         high = bound ? static_cast<size_t>(std::ranges::find(names, *bound) - names.begin()) : 0;
+  for (size_t at = high; low < high; at = (low + high + 1) / 2) {
+    AWAIT_ASSIGN(store::RestorePoint point, context_.load(names[at]));
+    int64_t retention_ms = name.retention_ms;
+    for (size_t i = 0; i < at; ++i) retention_ms = std::max(retention_ms, names[i].retention_ms);
+    const int64_t steady_ms = point.steady_ms == 0 ? names[at].time_ms : point.steady_ms;
+    if (newest.steady_ms != 0 && newest.steady_ms - steady_ms < retention_ms) {
+      high = at - 1;
+    } else {
+      low = at;
+      oldest.point = std::move(point);
+      oldest.number = names[at].number;
+    }
+  }
+  for (size_t i = 0; i < low; ++i) oldest.expired.push_back(names[i].url());
+  co_return oldest;
+}
 
-  AWAIT_ASSIGN(const bool are_gone,
-               delete_where(context, archive.points(), [&](const std::string& url) {
-                 const auto name = store::PointName::parse(url);
-                 return name && name->archive == archive && name->number < kept->number;
-               }));
-  if (!are_gone) co_return {};
-  AWAIT_ASSIGN(auto pins, collect_pins(context, archive, oldest, point));
-  const NeededObjects needed = needed_objects(archive, oldest, point, std::move(pins));
-  AWAIT_TRY(delete_where(context, archive.logs(),
-                         [&](const std::string& url) { return !needed.contains(url); }));
-  const std::string first_kept = archive.owners() + store::sortable(kept->number);
-  AWAIT_TRY(delete_where(context, archive.owners(), [&](const std::string& url) {
-    return url.size() == first_kept.size() && url < first_kept;
-  }));
+Async<> ArchiveSweep::expire(const store::PointName& name, const store::RestorePoint& newest) {
+  const store::Archive& archive = name.archive;
+  AWAIT_ASSIGN(const Oldest oldest, find_oldest(name, newest));
+  if (oldest.expired.empty()) co_return {};
+  AWAIT_TRY(delete_objects(context_, oldest.expired));
+  AWAIT_TRY(context_.identity.check_after());
+  AWAIT_ASSIGN(const ArchivePins pins, read_pins(context_, archive));
+  AWAIT_TRY(context_.identity.check_after());  // an empty location has no pins either
+  context_.metrics.counters[counter_name("archive_foreign_pins")] = pins.foreign;
+  AWAIT_TRY(expire_objects(archive, needed_objects(archive, oldest.point, newest, pins.ranges)));
+  AWAIT_TRY(expire_claims(archive, oldest.number));
+  // A clone relies on what this cluster has inherited.
+  if (pins.foreign == 0) AWAIT_TRY(update_pins(context_, archive.id, oldest.point, newest));
+  const SettingMap adopted = context_.catalog.configs().of(adopted_archives());
+  Result<void> result;
+  for (const auto& one : adopted) {
+    if (context_.row().id != archive.id) break;
+    if (pins.foreign > 0 && !pins.holders.contains(one.first)) continue;
+    auto expiring = expire_adopted({one.second, one.first}, oldest.point, newest);
+    const Result<void> expired = co_await expiring;
+    if (!expired.ok()) result = expired;
+  }
+  co_return result;
+}
+
+Async<> ArchiveSweep::expire_adopted(store::Archive archive, const store::RestorePoint& oldest,
+                                     const store::RestorePoint& newest) {
+  AWAIT_ASSIGN(const auto rest, expire_adopted_points(context_, archive, oldest, newest));
+  if (!rest) co_return {};
+  AWAIT_TRY(expire_objects(archive, rest->needed));
+  if (!rest->is_unused) co_return {};
+  swept_.erase(archive.id);
+  AWAIT_TRY(finish_adoption(context_, archive));
+  co_return {};
+}
+
+Async<> ArchiveSweep::expire_claims(store::Archive archive, uint64_t first_kept) {
+  const std::string end = archive.claim(first_kept);
+  Listing listing(context_, archive.owners());
+  std::vector<std::string> expired;
+  for (std::string url;;) {
+    AWAIT_ASSIGN(url, listing.next(url));
+    if (url.empty() || url >= end) break;
+    if (url.size() == end.size()) expired.push_back(url);
+  }
+  AWAIT_TRY(delete_objects(context_, std::move(expired)));
+  co_return {};
+}
+
+Async<> ArchiveSweep::expire_objects(store::Archive archive, NeededObjects needed) {
+  const auto earlier = swept_.find(archive.id);
+  const auto changed =
+      earlier == swept_.end() ? std::nullopt : needed.changes_since(earlier->second);
+  Listing listing(context_, archive.logs());
+  std::vector<std::string> expired;
+  for (std::string url;; url = needed.skip(url, changed ? &*changed : nullptr)) {
+    AWAIT_ASSIGN(url, listing.next(url));
+    if (!needed.contains(url)) expired.push_back(url);
+    if (url.empty() || expired.size() == store::kObjectsPerPage)
+      AWAIT_TRY(delete_objects(context_, std::exchange(expired, {})));
+    if (url.empty()) break;
+  }
+  AWAIT_TRY(context_.identity.check_after());
+  swept_.insert_or_assign(archive.id, std::move(needed));
   co_return {};
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/common/counters.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -9,6 +11,14 @@ constexpr const char* kBackupHold = "backup";
 constexpr size_t kItemsPerStep = 400;  // each may have the root of a remote log
 // Those of destroyed coroutines count too, so that a hanging bucket gathers no more.
 constexpr uint64_t kMaxObjectRequests = 128;
+
+const char* counter_of(store::ObjectRequest::Kind kind) {
+  using enum store::ObjectRequest::Kind;
+  if (kind == kGet) return counter_name("archive_get_requests_total");
+  if (kind == kList) return counter_name("archive_list_requests_total");
+  if (kind == kDelete) return counter_name("archive_delete_requests_total");
+  return counter_name("archive_put_requests_total");
+}
 
 }  // namespace
 
@@ -19,7 +29,7 @@ Replica* BackupContext::led(Uid uid, Term term) const {
 }
 
 store::Archive BackupContext::archive() const {
-  return {config.archive.url, config.archive.url.empty() ? "" : ArchiveRow::of(catalog).id};
+  return {config.archive.url, config.archive.url.empty() ? "" : row().id};
 }
 
 void BackupContext::hold_log(const Replica& replica, int64_t ms) {
@@ -51,6 +61,7 @@ Async<store::ObjectResponse> BackupContext::send(store::ObjectRequest request) {
   Scheduler::Pending<Result<store::ObjectResponse>> pending(scheduler, Time{INT64_MAX});
   const uint64_t bytes = total_bytes(request.body);
   ++requests;
+  ++metrics.counters[counter_of(request.kind)];
   uploading_bytes += bytes;
   objects->submit(std::move(request), [this, resolve = pending.resolver(),
                                        bytes](Result<store::ObjectResponse> response) {
@@ -60,6 +71,13 @@ Async<store::ObjectResponse> BackupContext::send(store::ObjectRequest request) {
   });
   auto ended = co_await pending;
   co_return std::move(*ended);
+}
+
+Async<> BackupContext::put(std::string url, std::vector<Bytes> body) {
+  AWAIT_TRY(identity.check_before());
+  AWAIT_TRY(send({store::ObjectRequest::Kind::kPut, std::move(url), std::move(body)}));
+  AWAIT_TRY(identity.check_after());
+  co_return {};
 }
 
 Async<> BackupContext::list(std::string url, std::string after, Page on_page) {
@@ -95,6 +113,32 @@ Async<store::RestorePoint> BackupContext::load(store::PointName name) {
   CO_ASSIGN(store::RestorePoint point, store::RestorePoint::decode(object.body));
   point.resolve(name.archive.root);
   co_return point;
+}
+
+Async<BackupContext::TimedPoint> BackupContext::load_newest(store::Archive from,
+                                                            std::optional<uint64_t> number) {
+  constexpr uint64_t kListedClaims = 900;  // one page
+  constexpr size_t kDownloadsOfEach = 3;   // the first faults may be those of the download
+  std::vector<store::PointName> names;
+  const uint64_t first = std::max(number.value_or(0), kListedClaims) - kListedClaims;
+  AWAIT_TRY(list(from.points(), from.points() + store::sortable(first),
+                 [&](const std::vector<std::string>& urls) {
+                   for (const store::PointName& name : store::parse_point_names(urls)) {
+                     if (name.number <= number.value_or(UINT64_MAX)) names.push_back(name);
+                   }
+                 }));
+  TimedPoint newest;
+  for (size_t left = names.size() * kDownloadsOfEach; left > 0; --left) {
+    const store::PointName& name = names[(left - 1) / kDownloadsOfEach];
+    auto loading = load(name);
+    auto point = co_await loading;
+    if (!point.ok() && point.error().code == Code::kCorruption) continue;
+    CO_ASSIGN(newest.point, std::move(point));
+    newest.time_ms = name.time_ms;
+    break;
+  }
+  if (!row().url.empty()) AWAIT_TRY(identity.check_after());
+  co_return newest;
 }
 
 Async<store::ReadResult> BackupContext::read(store::ReadRequest request) {

@@ -4,6 +4,7 @@
 #include <list>
 #include <memory>
 
+#include "broker/backup/archive_identity.h"
 #include "broker/catalog/backup_rows.h"
 #include "broker/common/async.h"
 #include "broker/common/scheduler.h"
@@ -24,6 +25,8 @@ struct BackupContext : ShardContext {
   Replica* led(Uid uid, Term term) const;
   /// Its ID is empty while there is none.
   store::Archive archive() const;
+  /// It changes with the catalog.
+  const ArchiveRow& row() const { return catalog.configs().tables().archive; }
   store::OtherRoots other_roots() const { return {config.archive.url, restored_from(catalog)}; }
   /// Keeps the entries that a restore point needs, until they are uploaded or `ms` have passed.
   void hold_log(const Replica& replica, int64_t ms);
@@ -36,10 +39,18 @@ struct BackupContext : ShardContext {
   /// An upload's body counts in `uploading_bytes` until it ends, even if its coroutine is
   /// destroyed.
   Async<store::ObjectResponse> send(store::ObjectRequest request);
+  /// An upload to the own archive, between two checks of its identity.
+  Async<> put(std::string url, std::vector<Bytes> body);
   Async<> list(std::string url, std::string after, Page on_page);
   Async<std::vector<store::PointName>> list_points(std::string url);
   Async<store::ArchivedLog> list_log(std::string folder, Index start);
   Async<store::RestorePoint> load(store::PointName name);
+  struct TimedPoint {
+    store::RestorePoint point;
+    int64_t time_ms = 0;
+  };
+  /// The newest up to that number that is not corrupt. It has no topics if there is none.
+  Async<TimedPoint> load_newest(store::Archive from, std::optional<uint64_t> number);
   /// Brings at least one entry.
   Async<store::ReadResult> read(store::ReadRequest request);
   /// By default to this broker. So a deposed controller changes nothing in the catalog.
@@ -52,6 +63,8 @@ struct BackupContext : ShardContext {
   uint64_t requests = 0, uploading_bytes = 0;
   std::map<uint64_t, std::function<void(Result<store::ReadResult>)>> reads;
   uint64_t last_ticket = kBackupTickets;
+  Time point_seen_at;  ///< when row() last named another restore point
+  ArchiveIdentity identity{*this};
 };
 
 inline wire::WireError to_wire_error(const Error& error) {

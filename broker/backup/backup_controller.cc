@@ -1,6 +1,7 @@
 #include "broker/backup/backup_controller.h"
 
-#include "broker/backup/archive_sweep.h"
+#include "broker/backup/adoption.h"
+#include "broker/backup/archive_claim.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/common/counters.h"
 
@@ -12,6 +13,7 @@ constexpr int kQuietFailures = 4;
 constexpr int64_t kFirstPointRetryMs = 250;
 constexpr int kMaxRetryDoublings = 7;
 constexpr int64_t kRestoreRetryMs = 500;
+constexpr int64_t kLookForLeadersMs = 5000, kLookAgainMs = 300'000;
 constexpr int64_t kOverdueIntervals = 3, kOverdueMarginMs = 60'000;
 constexpr size_t kMaxListedPoints = 60'000;
 }  // namespace
@@ -34,7 +36,7 @@ void BackupController::tick() {
 void BackupController::schedule_points() {
   if (sweeping_ && sweeping_->is_done()) finish_sweep(sweeping_->take());
   if (writing_ && writing_->is_done()) finish_point(writing_->take());
-  const ArchiveRow row = ArchiveRow::of(context_.catalog);
+  const ArchiveRow& row = context_.row();
   const int64_t interval_ms = context_.config.archive.interval_ms;
   const int64_t age_ms = row.id.empty() ? 0 : std::abs(context_.turn.wall_ms - row.point_ms);
   const bool is_overdue = age_ms > kOverdueIntervals * interval_ms + kOverdueMarginMs;
@@ -48,38 +50,60 @@ void BackupController::schedule_points() {
   const bool has_begun =
       !row.id.empty() || std::ranges::any_of(context_.catalog.topic_names(), is_users);
   const bool is_requested = row.point < wanted_ || has_lost_object_;
-  const bool is_due = is_requested || (has_begun && (row.point == 0 || age_ms >= interval_ms));
-  if (writing_ || !is_due || context_.turn.now < retry_point_at_ ||
+  const bool is_due =
+      is_requested || (has_begun && (row.point == 0 || age_ms >= interval_ms || is_point_urgent()));
+  if (writing_ || !is_due || is_replacing_archive_ || context_.turn.now < retry_point_at_ ||
       context_.turn.clock.is_worth_waiting_for() || is_cluster_being_restored(context_.catalog))
     return;
   if (is_requested) points_until_sweep_ = 0;
   is_checking_ = is_requested || row.point == 0;
-  writing_.emplace(writer_.emplace(context_, is_checking_).run());
+  // The first failures give an election its time.
+  const bool allows_old = context_.catalog.feature_level() >= kLevelArchiveIdentity &&
+                          (failures_ >= kQuietFailures || !row.old.empty());
+  writing_.emplace(writer_.emplace(context_, PointWriter::Options{is_checking_, allows_old}).run());
 }
 
-// A large archive takes minutes to list, so later restore points do not wait for this.
-Async<> BackupController::sweep(store::PointName name, store::RestorePoint point) {
-  AWAIT_ASSIGN(const std::optional<Error> missing,
-               find_missing_object(context_, name.archive, point));
-  has_lost_object_ = missing.has_value();
-  if (!missing) AWAIT_TRY(delete_expired(context_, name, point));
-  co_return {};
+bool BackupController::is_point_urgent() {
+  const ArchiveRow& row = context_.row();
+  if (point_error_ || (context_.identity.is_enforced() && row.url != context_.config.archive.url))
+    return true;
+  if (row.old.empty() || context_.turn.now < look_for_leaders_at_) return false;
+  // That knowledge can be stale, and must not cause one restore point after another.
+  const bool seems_whole = have_all_leaders(context_);
+  look_for_leaders_at_ = context_.turn.now.plus_ms(seems_whole ? kLookAgainMs : kLookForLeadersMs);
+  return seems_whole;
 }
 
-void BackupController::finish_sweep(const Result<void>& result) {
+void BackupController::finish_sweep(const Result<ArchiveAudit::Findings>& result) {
   sweeping_.reset();
-  if (result.ok()) return sweep_error_.reset();
-  if (!sweep_error_)
-    context_.reporter.tell(events::kBackupFailed, {kv("why", result.error().text)});
-  sweep_error_ = result.error();
-  points_until_sweep_ = 0;
+  has_lost_object_ = result.ok() && result->replaceable;
+  const std::optional<Error> error = result.ok() ? result->lost : result.error();
+  if (error && !sweep_error_)
+    context_.reporter.tell(events::kBackupFailed, {kv("why", error->text)});
+  if (error) points_until_sweep_ = 0;
+  sweep_error_ = error;
+}
+
+Async<> BackupController::replace_archive(std::string id) {
+  if (id.empty() || id != context_.row().id) co_return {};
+  if (std::exchange(is_replacing_archive_, true))
+    co_return Error{Code::kBusy, "a new archive is being started: retry"};
+  writing_.reset();
+  writer_.reset();
+  sweeping_.reset();
+  auto starting = start_archive(context_, true);
+  const Result<void> started = co_await starting;
+  is_replacing_archive_ = false;
+  retry_point_at_ = {};
+  co_return started;
 }
 
 void BackupController::finish_point(const Result<store::PointName>& result) {
   writing_.reset();
   if (result.ok() && --points_until_sweep_ <= 0 && !sweeping_) {
     points_until_sweep_ = kPointsPerSweep;
-    sweeping_.emplace(sweep(*result, writer_->take_point()));
+    // Later restore points do not wait for it.
+    sweeping_.emplace(sweep_.run(*result, writer_->take_point(), is_checking_));
   }
   writer_.reset();
   if (result.ok()) {
@@ -130,7 +154,10 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   CO_TRY(require_feature_level(context_.catalog, kLevelBackups, "a backup"));
   CO_TRY(context_.catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup));
   const store::Archive archive = context_.archive();
-  const bool uses_own = request.action == kList || request.action == kCreate ||
+  const bool changes_archives = request.action == kStartArchive || request.action == kAdopt;
+  if (changes_archives || request.skips_jump || request.restores_offsets)
+    CO_TRY(require_feature_level(context_.catalog, kLevelArchiveIdentity, "this request"));
+  const bool uses_own = changes_archives || request.action == kList || request.action == kCreate ||
                         (request.action == kRestore && request.url.empty());
   if (uses_own && archive.root.empty())
     co_return Error{Code::kConflict, "backups are off: set archive.url on all brokers"};
@@ -142,7 +169,11 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
     is_changing_restore_ = false;
     CO_TRY(changed);
   }
+  if (request.action == kStartArchive) AWAIT_TRY(replace_archive(request.archive));
   wire::BackupAnswer answer = describe();
+  if (request.action == kAdopt) {
+    AWAIT_ASSIGN(answer, adopt_archive(context_, request));
+  }
   if (request.action == kCreate) {
     if (is_cluster_being_restored(context_.catalog))
       co_return Error{Code::kConflict, "the cluster is being restored"};
@@ -163,7 +194,9 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
 }
 
 wire::BackupAnswer BackupController::describe() const {
-  wire::BackupAnswer answer{context_.archive().root, context_.archive().id};
+  wire::BackupAnswer answer{context_.archive().root, context_.row().id};
+  answer.old = context_.row().old;
+  answer.sources = context_.row().sources;
   if (const ArchiveRow row = ArchiveRow::of(context_.catalog); row.point != 0)
     answer.points.push_back({row.point, row.point_ms});
   if (writer_) answer.partitions_to_upload = writer_->partitions_to_upload();
@@ -176,6 +209,7 @@ wire::BackupAnswer BackupController::describe() const {
   answer.restore.state = "running";
   answer.restore.point = {source->number, source->time_ms};
   answer.restore.omitted = restore.omitted;
+  answer.restore.warnings = restore.warnings;
   if (restore.is_running()) return answer;
   answer.restore.state = restore.phase == RestoreRow::Phase::kDone ? "done" : "cancelled";
   answer.restore.error.reset();

@@ -1,6 +1,7 @@
 // BackupController: schedules restore points, runs restores, and serves the requests about both.
 #pragma once
 
+#include "broker/backup/archive_sweep.h"
 #include "broker/backup/point_writer.h"
 #include "broker/backup/restorer.h"
 
@@ -21,8 +22,10 @@ class BackupController {
  private:
   void schedule_points();
   void finish_point(const Result<store::PointName>& result);
-  Async<> sweep(store::PointName name, store::RestorePoint point);
-  void finish_sweep(const Result<void>& result);
+  /// Something has changed that should not wait for the interval.
+  bool is_point_urgent();
+  void finish_sweep(const Result<ArchiveAudit::Findings>& result);
+  Async<> replace_archive(std::string id);
   void schedule_restore();
   Async<> change_restore(wire::BackupRequest request);
   wire::BackupAnswer describe() const;
@@ -35,9 +38,11 @@ class BackupController {
   uint64_t wanted_ = 0;
   bool is_checking_ = false;
   int failures_ = 0;
-  Time retry_point_at_;
+  Time retry_point_at_, look_for_leaders_at_;
+  bool is_replacing_archive_ = false;
 
-  std::optional<Async<>> sweeping_;
+  ArchiveSweep sweep_{context_};
+  std::optional<Async<ArchiveAudit::Findings>> sweeping_;
   std::optional<Error> sweep_error_;
   int points_until_sweep_ = 0;
   bool has_lost_object_ = false;

@@ -54,7 +54,9 @@ std::vector<store::TopicPoint> topic_points_of(const Catalog& catalog, const Bro
       if (catalog.is_deleted(id) || is_being_restored(topic)) state = State::kHidden;
       points.push_back({id, topic.name, state, topic.partitions.front().copies, topic.settings,
                         retention_configs(topic, catalog, config)});
-      points.back().min_offset = RestoredTopic::of(catalog, id).min_offset;
+      const RestoredTopic restored = RestoredTopic::of(catalog, id);
+      points.back().min_offset = restored.min_offset;
+      points.back().expiry_paused_until_ms = restored.expiry_paused_until_ms;
       std::vector<Index> subscriptions;
       for (const std::string& queue : queues_by_topic[topic.name]) {
         if (const auto found = find_subscription(catalog, queue, id))
@@ -73,6 +75,10 @@ store::RestorePoint point_of(const Catalog& catalog) {
   store::RestorePoint point{catalog.founding()->cluster, catalog.next_creation(),
                             producer_range_of(catalog) + catalog.applied().value +
                                 catalog.next_uid().value + kProducerRangeMargin};
+  const ArchiveRow row = ArchiveRow::of(catalog);
+  point.first_pack = row.first_pack;
+  point.origin = row.origin;
+  point.restored_from = restored_from(catalog);
   const auto add = [&](wire::RequestBody body) {
     wire::Request request;
     request.body = std::move(body);

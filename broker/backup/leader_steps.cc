@@ -84,6 +84,8 @@ Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
     case kLocate:
       if (request.url != context_.config.archive.url)
         co_return Error{Code::kConflict, name_of(context_.config.id) + " has another archive.url"};
+      for (wire::BackupItem& item : request.items)
+        item.number = context_.locator.leading_any(item.where).replica ? 1 : 0;
       break;
     case kRestore:
       AWAIT_TRY(update_soon(request.items, [&](Replica& replica, store::PartitionPoint& point,
@@ -109,7 +111,12 @@ Async<> LeaderSteps::hold(const wire::BackupStepRequest& request) {
   is_holding_ = true;
   if (is_mutant(Mutant::kBackupHoldsNoCommits)) co_return {};
   transactions_.hold_commits();
-  AWAIT_TRY(context_.until([this] { return !is_holding_ || !transactions_.is_committing(); }));
+  // A marker for a partition without a leader cannot be written. The others get a moment.
+  const bool may_be_stuck = !request.items.empty() && request.items.front().number != 0;
+  const Time patience = may_be_stuck ? held_at_.plus_ms(kStepWaitMs) : Time{INT64_MAX};
+  AWAIT_TRY(context_.until([&] {
+    return !is_holding_ || !transactions_.is_committing() || context_.turn.now >= patience;
+  }));
   if (!is_holding_)
     co_return Error{Code::kTimeout, "a transaction's markers were not written within 2 s"};
   co_return {};
@@ -195,6 +202,10 @@ Async<> LeaderSteps::take_ends(Items& items) {
       return Error{Code::kExpired, "its log was trimmed meanwhile"};
     point.start = log.start.index;
     point.start_offset = log.start.offset;
+    if (context_.catalog.feature_level() >= kLevelArchiveIdentity) {
+      point.start_term = log.start.term;
+      point.start_chain = log.start.chain;
+    }
     point.deleted_below = context_.replicas.log_start(replica);
     point.commit = {*term, replica.commit};
     point.end = replica.high_watermark;

@@ -1,8 +1,9 @@
 #include "broker/backup/point_writer.h"
 
+#include "broker/backup/archive_audit.h"
 #include "broker/backup/archive_claim.h"
-#include "broker/backup/archive_sweep.h"
 #include "broker/backup/catalog_point.h"
+#include "broker/backup/point_contents.h"
 #include "store/codec.h"
 
 namespace strandlog::broker {
@@ -12,41 +13,76 @@ constexpr int64_t kUploadErrorsMs = 5000;
 constexpr int64_t kMaxUploadWaitMs = 3'600'000;
 }  // namespace
 
+bool have_all_leaders(const BackupContext& context) {
+  for (const auto& [id, topic] : context.catalog.topics()) {
+    for (uint32_t i = 0; i < topic.partitions.size(); ++i) {
+      const CatalogPartition& partition = topic.partitions[i];
+      const wire::LeaderNotice* notice = context.locator.serving_leader_of(partition.group);
+      const wire::CatalogReplica* leader = notice ? partition.find(notice->leader) : nullptr;
+      if (!leader || context.catalog.is_lost(*leader) || context.health.is_faulty(*leader))
+        return false;
+    }
+  }
+  return true;
+}
+
 Async<store::PointName> PointWriter::run() {
   AWAIT_TRY(confirm_claim(context_));  // a dead bucket pauses no transaction
   AWAIT_TRY(cut());
   AWAIT_TRY(renew_claim(context_));  // its commit also shows that the catalog was current
-  ArchiveRow row = ArchiveRow::of(context_.catalog);
-  const store::PointName name{context_.archive(), row.claim, time_ms_,
+
+  const store::PointName name{context_.archive(), context_.row().claim, time_ms_,
                               context_.config.archive.retention_ms};
   AWAIT_TRY(await_uploads(name.archive.logs()));
-  if (checks_) {
-    AWAIT_ASSIGN(const std::optional<Error> missing,
-                 find_missing_object(context_, name.archive, point_));
-    if (missing) {
-      context_.reporter.tell(events::kArchiveObjectMissing, {kv("why", missing->text)});
-      ++row.resyncs;
-      AWAIT_TRY(context_.call(row.change()));
-      co_return *missing;
-    }
+  if (options_.checks) AWAIT_TRY(check_objects());
+  AWAIT_TRY(confirm_claim(context_));
+  AWAIT_TRY(publish(name));
+  co_return name;
+}
+
+Async<> PointWriter::check_objects() {
+  ArchiveAudit audit(context_, context_.archive(), point_);
+  ArchiveAudit::Progress all{"", INT64_MAX};
+  AWAIT_ASSIGN(const ArchiveAudit::Findings findings, audit.run(all, false));
+  if (!findings.replaceable) co_return {};
+  context_.reporter.tell(events::kArchiveObjectMissing, {kv("why", findings.replaceable->text)});
+  ArchiveRow row = context_.row();
+  ++row.resyncs;
+  AWAIT_TRY(context_.call(row.change()));
+  co_return *findings.replaceable;
+}
+
+Async<> PointWriter::publish(store::PointName name) {
+  ArchiveRow row = context_.row();
+  if (context_.catalog.feature_level() >= kLevelArchiveIdentity) {
+    const int64_t before_ms =
+        row.steady_ms == 0 ? std::max<int64_t>(row.point_ms, 1) : row.steady_ms;
+    const int64_t elapsed_ms =
+        row.point == 0 ? 0 : (context_.turn.now.us - context_.point_seen_at.us) / 1000;
+    point_.steady_ms = row.steady_ms = before_ms + elapsed_ms;
+    const uint64_t first_pack = first_pack_of(point_, name.number);
+    point_.first_pack = std::min(point_.first_pack, first_pack);
+    row.first_pack = std::max(row.first_pack, first_pack);
   }
-  store::ObjectRequest upload{store::ObjectRequest::Kind::kPut, name.url()};
-  upload.body.push_back(point_.encode());
-  if (total_bytes(upload.body) > store::kMaxObjectBytes)
+  const std::vector<Bytes> body(1, point_.encode());
+  if (total_bytes(body) > store::kMaxObjectBytes)
     co_return Error{Code::kTooLarge,
                     "a restore point can have at most 256 MiB of offsets and settings"};
-  AWAIT_TRY(context_.send(std::move(upload)));
+  AWAIT_TRY(context_.put(name.url(), body));
   row.point = name.number;
   row.point_ms = name.time_ms;
+  row.old = point_.describe_old(name.time_ms);
+  row.sources = describe_sources(point_, name.archive);
   AWAIT_TRY(context_.call(row.change()));
-  co_return name;
+  co_return {};
 }
 
 PointWriter::Items PointWriter::coordinator_items() const {
   Items items;
   const CatalogTopic* groups = context_.catalog.topic_named(wire::kGroupsTopic);
-  for (uint32_t i = 0; groups && i < groups->partitions.size(); ++i)
-    items.push_back({{groups->id, i}});
+  for (uint32_t i = 0; groups && i < groups->partitions.size(); ++i) {
+    if (!old_coordinators_.contains(i)) items.push_back({{groups->id, i}, "", has_old_ ? 1U : 0U});
+  }
   return items;
 }
 
@@ -59,18 +95,62 @@ PointWriter::Items PointWriter::partition_items(
   return items;
 }
 
-Async<> PointWriter::cut() {
-  point_ = point_of(context_.catalog);
-  point_.topics = topic_points_of(context_.catalog, context_.config);
+Result<void> PointWriter::outline(const std::optional<BackupContext::TimedPoint>& previous) {
+  const Catalog& catalog = context_.catalog;
+
+  point_ = point_of(catalog);
+  point_.topics = topic_points_of(catalog, context_.config);
   for (store::TopicPoint& topic : point_.topics) {
-    for (uint32_t i = 0;
-         topic.state == store::TopicPoint::State::kArchived && i < topic.partitions.size(); ++i) {
-      if (!context_.locator.broker_leading({topic.id, i}))
-        co_return Error{Code::kNoLeader,
-                        name_of(context_.catalog, {topic.id, i}) + " has no leader"};
-      partitions_[{topic.id, i}] = &topic.partitions[i];
+    using enum store::TopicPoint::State;
+    for (uint32_t i = 0; topic.state != kHidden && i < topic.partitions.size(); ++i) {
+      store::PartitionPoint& partition = topic.partitions[i];
+      const bool has_leader = is_led({topic.id, i});
+      if (has_leader && topic.state == kArchived) partitions_[{topic.id, i}] = &partition;
+      // One that is not archived matters only if a transaction is stuck on it.
+      if (has_leader || (!previous && topic.state == kOptedOut)) continue;
+      if (!previous)
+        return Error{Code::kNoLeader, name_of(catalog, {topic.id, i}) + " has no leader"};
+      carry_partition(previous->point.find(topic.id, i, partition.group), previous->time_ms,
+                      context_.archive().root, partition);
+      has_old_ = true;
     }
   }
+  const CatalogTopic* groups = catalog.topic_named(wire::kGroupsTopic);
+  for (uint32_t i = 0; previous && groups && i < groups->partitions.size(); ++i) {
+    if (!is_led({groups->id, i})) old_coordinators_.insert(i);
+  }
+  if (old_coordinators_.empty()) return {};
+  has_old_ = true;
+  return carry_offsets(previous->point, previous->time_ms, old_coordinators_,
+                       static_cast<uint32_t>(groups->partitions.size()), point_);
+}
+
+// The last known leader may have restarted or lost its disk since, so its broker is asked.
+Async<> PointWriter::find_leaderless() {
+  Items items;
+  for (const auto& [id, topic] : context_.catalog.topics()) {
+    for (uint32_t i = 0; i < topic.partitions.size(); ++i) items.push_back({{id, i}});
+  }
+  AWAIT_ASSIGN(items, context_.ask_leaders({Step::kLocate, attempt_, context_.config.archive.url, 0,
+                                            std::move(items)}));
+  for (const wire::BackupItem& item : items) {
+    if (item.error ? item.error->code == Code::kNoLeader : item.number == 0)
+      leaderless_.insert(item.where);
+  }
+  co_return {};
+}
+
+bool PointWriter::is_led(const wire::TopicPartition& where) const {
+  return !leaderless_.contains(where) && context_.locator.broker_leading(where);
+}
+
+Async<> PointWriter::cut() {
+  std::optional<BackupContext::TimedPoint> previous;
+  if (options_.allows_old) AWAIT_TRY(find_leaderless());
+  if (!leaderless_.empty()) {
+    AWAIT_ASSIGN(previous, context_.load_newest(context_.archive(), context_.row().point));
+  }
+  CO_TRY(outline(previous));
   const size_t topics = context_.catalog.topics().size();
   Items coordinators = coordinator_items();
   auto cutting = cut_while_held(coordinators);
@@ -123,10 +203,13 @@ Async<> PointWriter::await_uploads(std::string url) {
   const uint64_t catalog_index = context_.catalog.applied().value;
   std::map<wire::TopicPartition, Time> failing_since;
   while (context_.turn.now < deadline) {
-    Items waiting = partition_items(
-        [](const auto& one) { return one.needs_objects() && one.head.index == Index{}; });
+    Items waiting = partition_items([](const auto& one) {
+      return one.needs_objects() && one.head.index == Index{} && one.tail.empty();
+    });
     partitions_to_upload_ = waiting.size();
     if (waiting.empty()) co_return {};
+    if (context_.identity.is_enforced() && context_.row().url.empty())
+      co_return Error{Code::kStale, "the feature level has risen meanwhile"};
     AWAIT_ASSIGN(waiting, context_.ask_leaders(
                               {Step::kUpload, attempt_, url, catalog_index, std::move(waiting)}));
     for (const wire::BackupItem& item : waiting) {

@@ -36,13 +36,13 @@ Async<> verify_object(BackupContext& context, const Replica& replica,
   }
   join_pieces(body, 1);
   if (!download.check(body.front()).ok()) co_return first.error();  // it is from another log
+  AWAIT_TRY(context.identity.check_after());
   context.reporter.tell_of(replica.spec.uid, events::kArchiveObjectMissing,
                            {kv("why", first.error().text)});
   // Only below the current archive.url; readers look there too.
   AWAIT_TRY(
-      context.send({store::ObjectRequest::Kind::kPut,
-                    download.fallback_urls.empty() ? download.url : download.fallback_urls.front(),
-                    std::move(body)}));
+      context.put(download.fallback_urls.empty() ? download.url : download.fallback_urls.front(),
+                  std::move(body)));
   AWAIT_TRY(context.send(download));
   co_return {};
 }

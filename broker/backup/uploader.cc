@@ -12,17 +12,28 @@ constexpr int64_t kPauseAfterFailureMs = 100;
 constexpr int64_t kUploadEventMs = 60'000;
 }  // namespace
 
+std::optional<Uploader::Position> Uploader::Log::reached() const {
+  if (tail.empty()) return position;
+  return Position{position->base, tail.slices().back().last, tail.slices().back().end};
+}
+
 void Uploader::follow_catalog() {
-  if (std::exchange(followed_, context_.catalog.applied()) == context_.catalog.applied()) return;
+  const bool was_lost =
+      std::exchange(losses_, context_.identity.losses()) != context_.identity.losses();
+  if (std::exchange(followed_, context_.catalog.applied()) == context_.catalog.applied() &&
+      !was_lost)
+    return;
   const store::Archive archive = context_.archive();
-  const uint64_t resyncs = ArchiveRow::of(context_.catalog).resyncs;
+  const uint64_t resyncs = context_.row().resyncs;
   const std::string url = archive.id.empty() ? "" : archive.logs();
-  if (url == url_ && resyncs == resyncs_) return;
+  if (url == url_ && resyncs == resyncs_ && !was_lost) return;
   url_ = url;
   resyncs_ = resyncs;
   running_.clear();
   due_.clear();
   logs_.clear();
+  packing_.reset();
+  to_pack_.clear();
 }
 
 Uploader::Log* Uploader::log_of(const Replica& replica) {
@@ -77,6 +88,7 @@ Result<void> Uploader::cover(Replica& replica, const std::string& url,
   if (point.commit.last >= replica.stored->start.index &&
       context_.store.term_at(replica.spec.uid, point.commit.last) != point.commit.term)
     return Error{Code::kExpired, "a forced recovery has changed its log"};
+  TRY(context_.identity.vouch());
   if (const auto& position = log->position) {
     if (position->base > point.start)
       return Error{Code::kExpired, "retention or compaction was faster than the upload"};
@@ -85,6 +97,7 @@ Result<void> Uploader::cover(Replica& replica, const std::string& url,
       context_.release_log(replica);
       return {};
     }
+    if (auto packed = cover_by_pack(replica, *log, point)) return *packed;
   }
   if (!log->error) context_.hold_log(replica, kDelayTrimsMs);
   // A new leader may find that the archive has enough.
@@ -116,7 +129,7 @@ void Uploader::tick() {
     if (log == nullptr) return;
     on_commit(replica);
     report_gap(replica, *log);
-    swept_backlog_ += log->position || log->error ? backlog_of(replica, log->position) : 0;
+    swept_backlog_ += log->position || log->error ? backlog_of(replica, log->reached()) : 0;
   };
   if (!sweep_.step(context_.turn.now, context_.replicas.all(), visit)) return;
   std::erase_if(logs_, [this](const auto& one) {
@@ -125,8 +138,10 @@ void Uploader::tick() {
   });
   auto& counters = context_.metrics.counters;
   counters[counter_name("archive_backlog_bytes")] = std::exchange(swept_backlog_, 0);
-  counters[counter_name("archive_failing_partitions")] = static_cast<uint64_t>(
-      std::ranges::count_if(logs_, [](const auto& one) { return one.second.error.has_value(); }));
+  counters[counter_name("archive_failing_partitions")] =
+      static_cast<uint64_t>(std::ranges::count_if(logs_, [this](const auto& one) {
+        return one.second.error || (pack_error_ && to_pack_.contains(one.first));
+      }));
 }
 
 // Records that live shorter than backup.interval are in no restore point by design. That is a gap
@@ -134,12 +149,12 @@ void Uploader::tick() {
 void Uploader::report_gap(const Replica& replica, Log& log) {
   const Offset start = replica.stored->start.offset;
   const Offset from =
-      std::max({log.gap_from, replica.deleted_below, log.position ? log.position->end : Offset{}});
+      std::max({log.gap_from, replica.deleted_below, log.position ? log.reached()->end : Offset{}});
   if (from >= start || replica.stored->prefix || replica.stored->start.remote) return;
   log.gap_from = start;
   const int64_t interval_ms = context_.config.archive.interval_ms;
-  const bool is_late = context_.turn.wall_ms - ArchiveRow::of(context_.catalog).point_ms >
-                       interval_ms + interval_ms / 2;
+  const bool is_late =
+      context_.turn.wall_ms - context_.row().point_ms > interval_ms + interval_ms / 2;
   if (!is_late && !log.error &&
       backlog_of(replica, log.position) < 2 * context_.config.archive.object_bytes)
     return;
@@ -150,6 +165,7 @@ void Uploader::report_gap(const Replica& replica, Log& log) {
 
 void Uploader::run() {
   follow_catalog();
+  run_packs();
   for (auto next = running_.begin(); next != running_.end();) {
     const Replica* replica = context_.led(next->first, next->second.term);
     const bool is_done = next->second.task.is_done();
@@ -181,10 +197,13 @@ void Uploader::finish(const Replica& replica, const Result<void>& result) {
   log.error = result.error();
   log.retry_at = now.plus_ms(kUploadRetryMs);
   paused_until_ = now.plus_ms(kPauseAfterFailureMs);
-  if (now < next_event_) return;
-  next_event_ = now.plus_ms(kUploadEventMs);
-  context_.reporter.tell_of(replica.spec.uid, events::kArchiveFailed,
-                            {kv("why", result.error().text)});
+  report_failure(replica.spec.uid, result.error());
+}
+
+void Uploader::report_failure(Uid uid, const Error& error) {
+  if (context_.turn.now < next_event_) return;
+  next_event_ = context_.turn.now.plus_ms(kUploadEventMs);
+  context_.reporter.tell_of(uid, events::kArchiveFailed, {kv("why", error.text)});
 }
 
 TokenBucket::Rate Uploader::rate() const {
@@ -200,17 +219,24 @@ bool Uploader::has_room() const {
          allowance_.level(context_.turn.now, rate()) > 0;
 }
 
+void Uploader::follow_start(const Replica& replica, Log& log) {
+  const store::LogStart& start = replica.stored->start;
+  if (log.position->last.index >= start.index) return;
+  report_gap(replica, log);
+  log.set_position({start.index, {start.index, start.chain}, start.offset});
+}
+
 Async<> Uploader::upload(const Replica& replica, Log& log) {
   const std::string folder = url_ + store::log_folder(replica.spec.creation, replica.spec.group);
   if (!log.position || log.position->gap_end == log.position->last.index) {
-    AWAIT_ASSIGN(log.position, find_position(replica, folder));
+    AWAIT_TRY(context_.identity.check_before());
+    AWAIT_ASSIGN(const Position found, find_position(replica, folder));
+    log.set_position(found);
+    if (log.wanted == Index{1}) log.wanted = {};  // only the position was asked for
   }
   AWAIT_TRY(context_.until([this] { return has_room(); }));
-  if (const store::LogStart& start = replica.stored->start;
-      log.position->last.index < start.index) {
-    report_gap(replica, log);
-    log.position = {start.index, {start.index, start.chain}, start.offset};
-  }
+  AWAIT_TRY(context_.identity.check_before());
+  follow_start(replica, log);
   std::list<std::pair<Position, Async<store::ObjectResponse>>> uploads;
   for (Position at = *log.position; uploads.size() < kUploadsPerPartition && has_room() &&
                                     has_work(replica, log, at) && at.gap_end != at.last.index;) {
@@ -226,13 +252,22 @@ Async<> Uploader::upload(const Replica& replica, Log& log) {
     uploads.emplace_back(at, context_.send({store::ObjectRequest::Kind::kPut,
                                             folder + object->name(), std::move(body)}));
   }
+  Result<void> result;
+  std::optional<Position> uploaded;
   for (auto& one : uploads) {
     const auto response = co_await one.second;
-    if (!response.ok() && !is_mutant(Mutant::kFailedUploadCounts)) co_return response.error();
+    if (!response.ok() && !is_mutant(Mutant::kFailedUploadCounts)) {
+      result = response.error();
+      break;
+    }
     ++context_.metrics.counters[counter_name("archive_uploads_total")];
-    log.position = one.first;
+    uploaded = one.first;
   }
-  co_return {};
+  if (uploaded) {
+    AWAIT_TRY(context_.identity.check_after());
+    log.set_position(*uploaded);
+  }
+  co_return result;
 }
 
 // An object counts only if its chain is this log's: a clone or a lost history may have written

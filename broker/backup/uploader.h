@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "broker/backup/backup_context.h"
+#include "broker/backup/packed_tail.h"
 #include "broker/common/sweep.h"
 #include "broker/common/token_bucket.h"
 
@@ -13,7 +14,8 @@ namespace strandlog::broker {
 constexpr int64_t kDelayTrimsMs = 5000;
 
 /// It uploads when a partition has enough for a whole object, or when a restore point needs the
-/// rest. A new leader finds its position in a listing.
+/// rest. If that is small, it goes into a pack with those of other partitions. A new leader finds
+/// its position in a listing.
 class Uploader {
  public:
   /// The archive has the entries after `base` up to `last`.
@@ -27,8 +29,8 @@ class Uploader {
   explicit Uploader(BackupContext& context) : context_(context) {}
 
   void on_commit(const Replica& replica);
-  /// Sets `point.head` once the archive at `url` has its entries, and until then gives kBusy or the
-  /// last error. kExpired if it never will.
+  /// Sets `point.head` and `point.tail` once the archive at `url` has its entries, and until then
+  /// gives kBusy or the last error. kExpired if it never will.
   Result<void> cover(Replica& replica, const std::string& url, store::PartitionPoint& point);
   /// Has the records below `wanted` uploaded soon. Nothing until it knows what the archive has.
   std::optional<Position> upload_to(const Replica& replica, const store::LogStart& wanted);
@@ -47,10 +49,26 @@ class Uploader {
     bool is_due = false;  ///< it is queued or running
     std::optional<Error> error = {};
     Time retry_at = {};
+    PackedTail tail = {};  ///< it continues `position`
+
+    void set_position(const Position& next) {
+      position = next;
+      tail = {};
+    }
+    /// With the tail.
+    std::optional<Position> reached() const;
   };
   struct Running {
     Term term;
     Async<> task;
+  };
+
+  /// A tail that is valid once its pack is uploaded.
+  struct Packed {
+    Uid uid;
+    Term term;
+    store::LogLink position;
+    PackedTail tail;
   };
 
   void follow_catalog();
@@ -59,7 +77,10 @@ class Uploader {
   bool has_work(const Replica& replica, const Log& log,
                 const std::optional<Position>& position) const;
   void finish(const Replica& replica, const Result<void>& result);
+  void report_failure(Uid uid, const Error& error);
   void report_gap(const Replica& replica, Log& log);
+  /// Moves the position to the log start, if retention has passed it.
+  void follow_start(const Replica& replica, Log& log);
   Async<> upload(const Replica& replica, Log& log);
   Async<Position> find_position(const Replica& replica, std::string folder);
   /// Reads the next object into `body`.
@@ -68,10 +89,20 @@ class Uploader {
   bool has_room() const;
   TokenBucket::Rate rate() const;
 
+  // uploader_packs.cc
+  /// Nothing if the partition needs an object of its own. Otherwise as cover().
+  std::optional<Result<void>> cover_by_pack(const Replica& replica, Log& log,
+                                            store::PartitionPoint& point);
+  void run_packs();
+  Async<> write_pack();
+  /// Appends the partition's next slice to `body`. Nothing if it is too large or cannot be read.
+  Async<std::optional<Packed>> read_slice(Uid uid, store::PackName pack,
+                                          std::vector<uint8_t>& body);
+
   BackupContext& context_;
   Index followed_;
   std::string url_;  ///< empty: off
-  uint64_t resyncs_ = 0;
+  uint64_t resyncs_ = 0, losses_ = 0;
   std::map<Uid, Log> logs_;
   std::deque<Uid> due_;
   /// Each reader of an object holds a copy.
@@ -81,6 +112,10 @@ class Uploader {
   Sweep<Uid> sweep_;
   uint64_t swept_backlog_ = 0;
   Time paused_until_, next_event_;
+  std::set<Uid> to_pack_;  ///< until their pack is uploaded
+  std::optional<Error> pack_error_;
+  Time pack_at_;
+  std::optional<Async<>> packing_;
 };
 
 }  // namespace strandlog::broker

@@ -135,9 +135,8 @@ constexpr EventKind kArchiveGap{
 constexpr EventKind kArchiveObjectMissing{
     "archive-object-missing", LogLevel::kError,
     "the archive has lost an object: its leader uploads the entries again"};
-constexpr EventKind kArchiveForked{
-    "archive-forked", LogLevel::kWarn,
-    "a copy of this cluster has claimed the archive: this cluster starts a new one"};
+constexpr EventKind kArchiveForked{"archive-forked", LogLevel::kWarn,
+                                   "this cluster has left its archive, and starts a new one"};
 constexpr EventKind kTieringFailed{"tiering-failed", LogLevel::kWarn,
                                    "a tiered partition keeps its records where they are: retrying"};
 constexpr EventKind kRemoteReadFailed{"remote-read-failed", LogLevel::kWarn,

@@ -193,4 +193,8 @@ void PartitionLog::tick() {
   });
 }
 
+std::map<Uid, uint64_t> PartitionLog::take_remote_failures() {
+  return remote_ ? remote_->cache.take_failures() : std::map<Uid, uint64_t>();
+}
+
 }  // namespace strandlog::broker

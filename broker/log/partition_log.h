@@ -118,6 +118,8 @@ class PartitionLog {
   /// The archive cannot replace the corrupt entries that begin at `first`. It holds for this term.
   void set_unrepairable(const Replica& leader, Index first);
   bool is_unrepairable(const Replica& leader, Index first) const;
+  /// As RemoteCache::take_failures().
+  std::map<Uid, uint64_t> take_remote_failures();
 
   void on_read(const store::ReadDone& event);
   void on_download(Uid uid);

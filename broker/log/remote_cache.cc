@@ -69,6 +69,7 @@ Result<RemoteCache::Content*> RemoteCache::get(const store::RemoteLog& log,
     is_dirty_ = true;
   }
   if (slot.failures <= kQuietDownloadFailures) return Error{Code::kBusy, {}};
+  failed_[reader] = node.begin.bytes;
   return Error{Code::kUnreachable,
                "these records are in the archive, which cannot be read now: see the "
                "remote-read-failed events"};
@@ -124,6 +125,7 @@ void RemoteCache::start(Pool& pool, Slot& slot) {
   slot.state = Slot::State::kLoading;
   pool.bytes += slot.bytes;
   ++pool.downloads;
+  ++context_.metrics.counters[counter_name("archive_get_requests_total")];
   const auto parsed = std::make_shared<Content>();
   store::ObjectRequest request = slot.request;
   request.check = [check = slot.request.check, parsed, is_page = pool.has_pages,

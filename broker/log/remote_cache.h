@@ -34,6 +34,9 @@ class RemoteCache {
   bool may_slice();
   std::set<Uid> run();
   void tick();
+  /// For each reader, the RemoteNode::Position::bytes of a node that it has repeatedly failed to
+  /// get.
+  std::map<Uid, uint64_t> take_failures() { return std::exchange(failed_, {}); }
   bool is_ready() const { return is_dirty_; }
 
  private:
@@ -67,6 +70,7 @@ class RemoteCache {
   Pool pages_{true}, data_;
   std::vector<std::weak_ptr<const void>> evicted_;
   std::set<Uid> woken_;
+  std::map<Uid, uint64_t> failed_;
   bool is_dirty_ = false;
   Time next_event_;
 };

@@ -5,7 +5,7 @@
 
 namespace strandlog::broker {
 namespace {
-constexpr int64_t kRemoteScrubMs = 1000, kRecheckMs = 10'000;
+constexpr int64_t kRemoteScrubMs = 1000, kRecheckMs = 10'000, kUnreadableRetryMs = 3000;
 constexpr size_t kMaxKnownCorrupt = 100;
 }  // namespace
 
@@ -21,6 +21,13 @@ void RemoteScrub::run() {
 
 void RemoteScrub::tick() {
   const Time now = context_.turn.now;
+  const auto failures = checking_ ? std::map<Uid, uint64_t>() : partitions_.take_remote_failures();
+  for (const auto& [uid, at] : failures) {
+    const auto log = logs_.find(uid);
+    if (log == logs_.end() || log->second.corrupt.contains(at)) continue;
+    log->second.at = at;
+    log->second.due = std::min(log->second.due, now);
+  }
   if (context_.config.scrub_interval_ms == 0 && logs_.empty()) return;
   sweep_.start(now, kRemoteScrubMs);
   sweep_.step(now, context_.replicas.all(), [&](Uid uid, const Replica& replica) {
@@ -51,6 +58,8 @@ void RemoteScrub::tick() {
 Async<> RemoteScrub::check(const Replica& replica, Log& log) {
   const store::SharedRemote remote = replica.stored->start.remote;
   const Time now = context_.turn.now;
+  // In a wrong location, every object would seem to be missing.
+  if (!context_.row().url.empty()) CO_TRY(context_.identity.vouch());
   if (log.at >= remote->end().bytes) log.at = 0;
   const bool rechecks = !log.corrupt.empty() && now >= log.recheck_at;
   const uint64_t at = rechecks ? *log.corrupt.begin() : std::max(log.at, remote->first.begin.bytes);
@@ -69,7 +78,12 @@ Async<> RemoteScrub::check(const Replica& replica, Log& log) {
                                    store::download_node(*remote, *node, context_.other_roots()));
     result = co_await verifying;
   }
-  if (!result.ok() && !is_missing_or_corrupt(result.error())) co_return result;
+  if (!result.ok() && !is_missing_or_corrupt(result.error())) {
+    context_.reporter.conditions().raise(condition_kind("remote-reads-failing"),
+                                         "cannot read from the archive: " + result.error().text);
+    log.due = std::min(log.due, now.plus_ms(kUnreadableRetryMs));
+    co_return result;
+  }
   if (result.ok()) {
     if (log.corrupt.erase(at) > 0) log.recheck_at = now;
   } else if (!rechecks && log.corrupt.size() < kMaxKnownCorrupt &&

@@ -3,14 +3,17 @@
 
 #include "broker/backup/backup_context.h"
 #include "broker/common/sweep.h"
+#include "broker/log/partition_log.h"
 
 namespace strandlog::broker {
 
 /// It spreads each log over scrub.interval, and checks at most one object per second. A new leader
-/// begins at a random object.
+/// begins at a random object. It continues where a reader has failed, so that the fault stays in
+/// `health` after the reader has given up.
 class RemoteScrub {
  public:
-  explicit RemoteScrub(BackupContext& context) : context_(context) {}
+  RemoteScrub(BackupContext& context, PartitionLog& partitions)
+      : context_(context), partitions_(partitions) {}
 
   void tick();
   /// Call it before the scheduler runs.
@@ -28,6 +31,7 @@ class RemoteScrub {
   int64_t share_ms(const Replica& replica, uint64_t bytes) const;
 
   BackupContext& context_;
+  PartitionLog& partitions_;
   std::map<Uid, Log> logs_;
   Sweep<Uid> sweep_;
   Uid current_;

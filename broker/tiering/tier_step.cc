@@ -100,8 +100,7 @@ Async<> TierStep::copy() {
   CO_ASSIGN(const auto pages, store::append_objects(longer, source, std::move(objects)));
   for (const store::RemotePage& page : pages) {
     const store::ObjectRequest download = store::download_node(longer, page.node, {});
-    AWAIT_TRY(context_.send(
-        {store::ObjectRequest::Kind::kPut, download.url, std::vector<Bytes>(1, page.content)}));
+    AWAIT_TRY(context_.put(download.url, std::vector<Bytes>(1, page.content)));
     AWAIT_TRY(context_.send(download));
   }
   AWAIT_TRY(confirm_with_voters(store::folder_url(source) + pages.back().node.name));
@@ -181,6 +180,7 @@ Async<> TierStep::confirm_with_voters(std::string url) {
 Async<> TierStep::evict() {
   const std::optional<store::LogStart> start = eviction();
   if (!start) co_return {};
+  AWAIT_TRY(context_.identity.check_before());
   if (is_mutant(Mutant::kEvictsUnverified)) verified_from_ = {};
   const Offset until = std::min(start->offset, verified_from_);
   TaskGroup<> checks(kDownloadsAtOnce);
@@ -200,6 +200,7 @@ Async<> TierStep::evict() {
     }
   }
   while (!checks.empty()) AWAIT_TRY(checks.next());
+  AWAIT_TRY(context_.identity.check_after());
   next_ = *start;
   has_changed_ = true;
   co_return {};

@@ -78,8 +78,8 @@ void Tiering::finish(const Leadership& leadership, const Result<void>& result) {
   log.is_due = false;
   if (result.ok()) log.failures = 0;
   if (result.ok() || result.error().code == Code::kBusy) return;
-  const bool is_outage =
-      result.error().code == Code::kUnreachable || result.error().code == Code::kIo;
+  const bool is_outage = result.error().code == Code::kUnreachable ||
+                         result.error().code == Code::kIo || !context_.identity.vouch().ok();
   const int doublings =
       std::min(log.failures, is_outage ? kMaxOutageDoublings : kMaxTierRetryDoublings);
   log.retry_at = context_.turn.now.plus_ms(kFirstTierRetryMs << doublings);

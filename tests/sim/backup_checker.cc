@@ -38,6 +38,7 @@ void BackupChecker::create_point() {
     cluster_.run_ms(100);
     const auto now = cluster_.admin().backup({wire::BackupRequest::Action::kCreate, last.wanted});
     if (now.ok()) last = *now;
+    if (last.is_created() && !last.old.empty()) last = {};
     return last.is_created();
   });
   if (!is_created)
@@ -53,8 +54,10 @@ void BackupChecker::restore_all(uint64_t seed) {
   Dice dice(seed);
   for (size_t i = 0; i < points_.size() && cluster_.violations().empty(); ++i) {
     Restored restored = restore_and_read(points_[i].objects, points_[i].name, dice.fork());
-    if (restored.problems.empty()) compare(points_[i], restored);
-    if (restored.problems.empty()) BankWorkload::audit(restored);
+    const auto stored =
+        store::RestorePoint::decode(points_[i].objects.at(points_[i].name.url())).value();
+    if (restored.problems.empty()) compare(points_[i], stored, restored);
+    if (restored.problems.empty() && stored.describe_old(0).empty()) BankWorkload::audit(restored);
     for (const std::string& problem : restored.problems)
       cluster_.violated("I44: restore point " + std::to_string(points_[i].name.number) + ": " +
                         problem);
@@ -74,7 +77,19 @@ int64_t BackupChecker::start_of(const Place& where) const {
   return static_cast<int64_t>(highest.value);
 }
 
-void BackupChecker::compare(const Point& point, Restored& restored) const {
+void BackupChecker::compare(const Point& point, const store::RestorePoint& stored,
+                            Restored& restored) const {
+  // An old partition must have what the restore point of its time had.
+  std::map<Place, Time> old;
+  for (const store::TopicPoint& topic : stored.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (!topic.partitions[i].old_ms) continue;
+      Time& due = old[{topic.name, static_cast<int32_t>(i)}];
+      for (const Point& earlier : points_) {
+        if (earlier.name.time_ms == topic.partitions[i].old_ms) due = earlier.begun_after;
+      }
+    }
+  }
   for (const auto& [where, partition] : restored.partitions) {
     if (partition.end < static_cast<int64_t>(kLossMarkerOffsets))
       restored.problems.push_back(where.topic +
@@ -88,7 +103,8 @@ void BackupChecker::compare(const Point& point, Restored& restored) const {
       continue;
     const Restored::Partition& partition = restored.partitions[sent.where];
     const auto next = partition.records.lower_bound(sent.offset);
-    const bool is_due = sent.completed < point.begun_after || next != partition.records.end();
+    const Time begun_after = old.contains(sent.where) ? old[sent.where] : point.begun_after;
+    const bool is_due = sent.completed < begun_after || next != partition.records.end();
     if (!is_due || sent.offset < partition.start) continue;
     if (next == partition.records.end() || next->first != sent.offset ||
         brief(next->second.value.value_or("")) != sent.value)

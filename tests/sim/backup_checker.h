@@ -1,13 +1,14 @@
 // BackupChecker: watches a cluster's bucket, and restores every restore point that it ever had.
 #pragma once
 
+#include "store/archive/restore_point.h"
 #include "tests/sim/restored.h"
 
 namespace strandlog::sim {
 
 /// I44: a restore point has the records that were acknowledged before its attempt, at their
-/// offsets. Its transactions are whole, and a restored cluster uses no offset again. I45: every
-/// restore point in the bucket has all its objects.
+/// offsets. Its transactions are whole unless it has old partitions, and a restored cluster uses no
+/// offset again. I45: every restore point in the bucket has all its objects.
 class BackupChecker {
  public:
   static constexpr const char* kUrl = "s3://bucket/backups";
@@ -30,7 +31,7 @@ class BackupChecker {
   void on_new_object(const std::string& url);
   void verify_bucket();
   int64_t start_of(const Place& where) const;
-  void compare(const Point& point, Restored& restored) const;
+  void compare(const Point& point, const store::RestorePoint& stored, Restored& restored) const;
 
   SimCluster& cluster_;
   SimBucket& bucket_;

@@ -60,14 +60,15 @@ std::vector<std::string> old_objects_expire(bool has_conditions) {
     story.checker.create_point();
   }
   for (const std::string& url : first)
-    story.expect(story.bucket.objects.contains(url) != has_conditions, "wrong expiry of " + url);
+    story.expect(story.bucket.objects.contains(url) == url.ends_with("/identity"),
+                 "wrong expiry of " + url);
   return story.restore_all();
 }
 
 TEST(Backup, OnlyWhatNoRestorePointNeedsExpires) {
   tell([] { return old_objects_expire(true); }, Mutant::kExpiryIgnoresOldPoints);
 }
-TEST(Backup, NothingExpiresWithoutConditionalWrites) {
+TEST(Backup, ObjectsAlsoExpireWithoutConditionalWrites) {
   tell([] { return old_objects_expire(false); });
 }
 

@@ -99,7 +99,7 @@ struct BackupStepRequest {
     kUpload = 5,   ///< kBusy until the archive has the entries
     kRestore = 6,  ///< kBusy until it is done; `number` in the response counts the bytes so far
     kProbe = 7,    ///< from a tiered partition's leader, without items: reads the object at `url`
-    kLocate = 8,   ///< from level 16, without items: fails unless `url` is the broker's archive.url
+    kLocate = 8,   ///< from level 16: `url` must be its archive.url; `number` 1: it leads the item
   };
   Step step = Step::kHold;
   uint64_t attempt = 0;

@@ -3,6 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
+#include "broker/backup/packed_tail.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -64,6 +68,55 @@ TEST(ArchiveExpiry, DeletesOnlyWhatNoPointAndNoPinNeeds) {
   EXPECT_TRUE(needed.contains(archive.logs() + "mine/" + name_of_object(1)));
   EXPECT_TRUE(needed.contains("file:///here/logs/two/" + store::log_folder(kPurged, {}) +
                               name_of_object(1)));
+}
+
+TEST(ArchiveExpiry, AListingSkipsTheHistoryAndNothingThatHasExpired) {
+  const store::Archive archive{"file:///here", "own"};
+  std::mt19937 random(1);
+  store::RestorePoint point{.next_creation = 30};
+  auto& logs = point.topics.emplace_back().partitions;
+  std::set<std::string> objects;
+  for (uint64_t creation = 0; creation < 30; ++creation) {
+    logs.push_back({{}, creation});
+    for (uint64_t last = 1; last <= 100; ++last) {
+      objects.insert(archive.logs() + logs.back().folder() +
+                     store::LogObject{{{last - 1}}, {{last}}, {last}}.name());
+      objects.insert(archive.packs() + store::PackName{last}.name());
+    }
+  }
+  const std::vector<store::RemoteSource> pins{{"", "own", 7, {}, {2}, {3}}};
+  for (int round = 0; round < 50; ++round) {
+    const NeededObjects earlier(archive, point, point, pins);
+    const size_t chosen = random() % logs.size();
+    logs[chosen].start.value += random() % 9;
+    if (round % 10 == 0) logs.pop_back();
+    ++point.first_pack;
+    const NeededObjects needed(archive, point, point, pins);
+    const auto changed = needed.changes_since(earlier).value();
+    size_t kept = 0;
+    for (auto at = objects.begin(); at != objects.end();) {
+      const std::string url = *at;
+      kept += needed.contains(url) ? 1 : 0;
+      if (!needed.contains(url)) objects.erase(at);
+      at = objects.upper_bound(needed.skip(url, &changed));
+    }
+    EXPECT_LE(kept, 6U);
+    for (const std::string& url : objects) ASSERT_TRUE(needed.contains(url)) << url;
+  }
+}
+
+TEST(PackedTail, StaysShortAndUploadsAnEntryAFewTimes) {
+  PackedTail tail;
+  uint64_t uploaded = 0, claim = 1;
+  for (; !tail.is_old(claim, GroupId{{255}}); ++claim) {
+    tail.begin_slice();
+    const store::LogLink from = tail.empty() ? store::LogLink{} : tail.slices().back().last;
+    tail.end_slice({from, {{claim}}, {}, false, {claim}});
+    uploaded += claim - from.index.value;
+    ASSERT_LE(tail.slices().size(), 21U);
+  }
+  EXPECT_EQ(claim, 512U);
+  EXPECT_LE(uploaded, 3 * claim);
 }
 
 }  // namespace

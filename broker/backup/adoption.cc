@@ -1,0 +1,124 @@
+#include "broker/backup/adoption.h"
+
+#include "base/decimal.h"
+#include "broker/backup/archive_pins.h"
+#include "broker/backup/listing.h"
+#include "broker/common/tier_settings.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kMaxAdoptedArchives = 64;
+
+/// The fence holds the adopter's steady clock, so a jump of the other clock expires nothing.
+Async<int64_t> steady_ms_of_adoption(BackupContext& context, const store::Archive& archive) {
+  AWAIT_ASSIGN(const store::ObjectResponse fence,
+               context.send({store::ObjectRequest::Kind::kGet, archive.fence()}));
+  const auto steady_ms = parse_decimal<int64_t>(fence.body.text());
+  if (!steady_ms)
+    co_return Error{Code::kCorruption,
+                    archive.fence() + ": the object is corrupt; adopt the archive again"};
+  co_return *steady_ms;
+}
+
+Async<wire::AnswerBody> forget_archive(BackupContext& context, const wire::ConfigEntity& row,
+                                       const std::string& id) {
+  return context.call(wire::ChangeConfigs{row, {}, {id}});
+}
+
+}  // namespace
+
+Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequest request) {
+  if (request.url.empty()) request.url = context.archive().root;
+  if (request.archive.empty()) co_return Error{Code::kInvalidArgument, "name the archive's ID"};
+  CO_TRY(store::points_url(request.url, request.archive));
+  const store::Archive archive{store::normalize_archive_url(request.url).value(), request.archive};
+  if (archive.id == context.row().id)
+    co_return Error{Code::kConflict, "that is this cluster's own archive"};
+  if (context.row().steady_ms == 0)
+    co_return Error{
+        Code::kConflict,
+        "this cluster needs a restore point of its own first: run `strandlog backup create`"};
+  if (context.catalog.configs().of(adopted_archives()).size() >= kMaxAdoptedArchives)
+    co_return Error{Code::kTooLarge, "a cluster can have 64 adopted archives at a time"};
+  AWAIT_ASSIGN(const ArchiveOwners owners, list_owners(context, archive, 0));
+  if (!owners.newest_claim)
+    co_return Error{Code::kNotFound,
+                    archive.root + " does not have that archive: see `strandlog backup archives`"};
+  AWAIT_ASSIGN(const auto names, context.list_points(archive.points()));
+  wire::BackupAnswer answer{archive.root, archive.id};
+  if (!names.empty()) answer.points.push_back({names.back().number, names.back().time_ms});
+  if (request.dry_run) co_return answer;
+  const std::vector<Bytes> body(1, Bytes::copy(std::to_string(context.row().steady_ms)));
+  AWAIT_TRY(context.send({store::ObjectRequest::Kind::kPut, archive.fence(), body}));
+  wire::ChangeConfigs change{adopted_archives()};
+  change.set[archive.id] = archive.root;
+  AWAIT_TRY(context.call(change));
+  co_return answer;
+}
+
+Async<std::optional<AdoptedRest>> expire_adopted_points(BackupContext& context,
+                                                        store::Archive archive,
+                                                        const store::RestorePoint& oldest,
+                                                        const store::RestorePoint& newest) {
+  std::optional<AdoptedRest> rest;
+  // A restore with read-only keys has left no pins, so the own needs count by themselves.
+  std::vector<store::RemoteSource> ranges;
+  bool are_known = context.catalog.next_creation() == newest.next_creation;
+  const std::function<void(const store::RestorePoint&)> add_ranges =
+      [&](const store::RestorePoint& point) {
+        for (const store::TopicPoint& topic : point.topics) {
+          are_known &= has_current_logs(topic) || !is_tiered(topic.settings);
+          std::ranges::move(inherited_ranges(topic, context.row().id), std::back_inserter(ranges));
+        }
+      };
+  add_ranges(oldest);
+  add_ranges(newest);
+  auto reading = steady_ms_of_adoption(context, archive);
+  const Result<int64_t> adopted_ms = co_await reading;
+  if (!adopted_ms.ok()) {
+    const Code code = adopted_ms.error().code;
+    if (code == Code::kCorruption) co_return adopted_ms.error();
+    // Its bucket may have been deleted. If records there are needed, the audit reports that.
+    if (code != Code::kNotFound || archive.root != context.archive().root) co_return rest;
+    AWAIT_TRY(context.identity.check_after());
+    AWAIT_TRY(forget_archive(context, adopted_archives(), archive.id));  // it was retired
+    co_return rest;
+  }
+  if (!are_known || oldest.steady_ms <= *adopted_ms) co_return rest;
+
+  AWAIT_ASSIGN(const auto names, context.list_points(archive.points()));
+  std::vector<std::string> points;
+  for (const store::PointName& name : names) {
+    if (newest.steady_ms - *adopted_ms < name.retention_ms) co_return rest;
+    points.push_back(name.url());
+  }
+  AWAIT_TRY(delete_objects(context, std::move(points)));
+  AWAIT_ASSIGN(const ArchivePins pins, read_pins(context, archive));
+  AWAIT_TRY(steady_ms_of_adoption(context, archive));  // an empty location has no pins either
+  const bool is_unused = pins.foreign == 0 && ranges.empty();
+  if (!is_unused) ranges.insert(ranges.end(), pins.ranges.begin(), pins.ranges.end());
+  const store::RestorePoint none{.next_creation = UINT64_MAX, .first_pack = UINT64_MAX};
+  rest = AdoptedRest{NeededObjects(archive, none, none, ranges), is_unused};
+  co_return rest;
+}
+
+Async<> finish_adoption(BackupContext& context, store::Archive archive) {
+  std::vector<std::string> objects;
+  AWAIT_TRY(context.list(archive.root + "/pins/", "", [&](const std::vector<std::string>& urls) {
+    for (const std::string& url : urls) {
+      if (const auto pin = store::PinName::parse(url); pin && pin->holder == archive.id)
+        objects.push_back(url);
+    }
+  }));
+  AWAIT_TRY(context.list(archive.owners(), "", [&](const std::vector<std::string>& urls) {
+    std::ranges::remove_copy(urls, std::back_inserter(objects), archive.fence());
+  }));
+  AWAIT_TRY(delete_objects(context, std::move(objects)));
+  AWAIT_TRY(context.send({store::ObjectRequest::Kind::kDelete, archive.fence()}));
+  AWAIT_TRY(forget_archive(context, adopted_archives(), archive.id));
+  AWAIT_TRY(forget_archive(context, pinned_archives(), archive.id));
+  co_return {};
+}
+
+}  // namespace strandlog::broker
