@@ -6,7 +6,6 @@
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/task_group.h"
-#include "broker/log/offset_jump.h"
 #include "broker/queue/delivery_state.h"
 
 namespace strandlog::broker {
@@ -236,10 +235,7 @@ Async<> LogReplay::restore_queues() {
       if (state.is_extended && range.excused < range.deliveries) ++range.excused;
       state.assign(range);
     }
-    // A later jump would count as waiting jobs until the queue reaches it.
-    CO_TRY(jump_to_min_offset(context_.catalog, context_.replicas, replica_));
-    // A done range behind unread records would make them pass for ones that the queue has seen.
-    if (state.end() >= point_.end) state.assign({point_.end, log_.next_offset});
+
     snapshot.push_back(state.whole(queue, subscription->id));
   }
   if (snapshot.empty()) co_return {};

@@ -60,6 +60,22 @@ Result<void> check_room(const BackupContext& context, const std::string& only_to
                                     ": add disk space, or raise disk.budget"};
 }
 
+void add_line(std::string& lines, const std::string& what) {
+  const std::string line = (lines.size() < kMaxOmittedBytes ? what : "and more") + "\n";
+  if (lines.find(line) == std::string::npos) lines += line;
+}
+
+bool has_objects_elsewhere(const store::RestorePoint& point, const std::string& root) {
+  for (const store::TopicPoint& topic : point.topics) {
+    for (const store::PartitionPoint& partition : topic.partitions) {
+      for (const store::RemoteSource& source : partition.remote.needed()) {
+        if (source.root != root) return true;
+      }
+    }
+  }
+  return false;
+}
+
 bool names_topics(const wire::RequestBody& request) {
   const auto* configs = std::get_if<wire::ChangeConfigs>(&request);
   return configs ? configs->entity.kind == wire::ConfigEntity::Kind::kQueue
@@ -88,6 +104,8 @@ Async<> begin_restore(BackupContext& context, wire::BackupRequest request) {
   AWAIT_ASSIGN(const auto names, context.list_points(url));
   CO_ASSIGN(const store::PointName name, store::choose_point(names, request.at_ms));
   AWAIT_ASSIGN(const store::RestorePoint point, context.load(name));
+  if (point.steady_ms != 0)
+    CO_TRY(require_feature_level(context.catalog, kLevelArchiveIdentity, "this restore point"));
   CO_TRY(check_restore(context.catalog, request, point));
   CO_TRY(check_room(context, request.topic, point));
   const RestoreRow row{RestoreRow::Phase::kMetadata,
@@ -95,7 +113,11 @@ Async<> begin_restore(BackupContext& context, wire::BackupRequest request) {
                        name.url(),
                        request.topic,
                        request.new_name,
-                       request.at_ms};
+                       request.at_ms,
+                       "",
+                       "",
+                       request.skips_jump,
+                       request.restores_offsets};
   AWAIT_TRY(context.call(row.change()));
   co_return {};
 }
@@ -111,6 +133,9 @@ Async<> Restorer::run() {
   });
   AWAIT_TRY(follow_moved_objects(name.archive.root));
   if (row_.phase == RestoreRow::Phase::kMetadata) {
+    if (const std::string old = point_.describe_old(name.time_ms); !old.empty())
+      warn(old + "transactions of that time may be incomplete");
+    AWAIT_TRY(record_locations(name.archive.root));
     AWAIT_TRY(restore_metadata(name.time_ms));
     AWAIT_TRY(pin_remote_logs(name));
     row_.phase = RestoreRow::Phase::kRecords;
@@ -132,10 +157,9 @@ const CatalogTopic* Restorer::target_of(const store::TopicPoint& source) const {
                                                                                          : nullptr;
 }
 
-void Restorer::omit(const std::string& what) {
-  const std::string line = (row_.omitted.size() < kMaxOmittedBytes ? what : "and more") + "\n";
-  if (row_.omitted.find(line) == std::string::npos) row_.omitted += line;
-}
+void Restorer::omit(const std::string& what) { add_line(row_.omitted, what); }
+
+void Restorer::warn(const std::string& what) { add_line(row_.warnings, what); }
 
 Async<> Restorer::restore_metadata(int64_t point_ms) {
   if (row_.topic.empty()) {
@@ -148,7 +172,8 @@ Async<> Restorer::restore_metadata(int64_t point_ms) {
       AWAIT_TRY(context_.call(plan_restored_topic(topic, row_, context_.catalog, context_.config)));
     const CatalogTopic* target = target_of(topic);
     if (target == nullptr) co_return Error{Code::kStale, "a topic was deleted"};
-    const RestoredTopic restored{0, min_offset_after(topic, context_.turn.wall_ms - point_ms)};
+    const RestoredTopic restored{
+        0, row_.skips_jump ? Offset{} : min_offset_after(topic, context_.turn.wall_ms - point_ms)};
     const TopicId id = target->id;
     AWAIT_TRY(context_.call(restored.change(context_.catalog, id)));
     std::vector<Offset> ends(topic.partitions.size());
@@ -156,7 +181,10 @@ Async<> Restorer::restore_metadata(int64_t point_ms) {
     const std::vector<wire::ChangeConfigs> changes = plan_restored_ends(id, ends);
     for (const wire::ChangeConfigs& change : changes) AWAIT_TRY(context_.call(change));
   }
-  if (row_.topic.empty()) AWAIT_TRY(replay_requests(true));
+  // Under another name, the groups would show a lag in a topic that they do not read.
+  const bool brings_offsets = (row_.restores_offsets || row_.new_name == row_.topic) &&
+                              context_.catalog.feature_level() >= kLevelArchiveIdentity;
+  if (row_.topic.empty() || brings_offsets) AWAIT_TRY(replay_requests(true));
   if (!row_.topic.empty()) AWAIT_TRY(subscribe_queues());
   co_return {};
 }
@@ -196,6 +224,18 @@ Async<> Restorer::follow_moved_objects(std::string root) {
   co_return {};
 }
 
+Async<> Restorer::record_locations(std::string root) {
+  if (!has_objects_elsewhere(point_, root)) co_return {};
+  wire::ChangeConfigs change{restore_locations(),
+                             context_.catalog.configs().of(restore_locations())};
+  change.set[root] = row_.id;
+  for (const std::string& other : point_.restored_from) change.set[other] = row_.id;
+  if (change.set.size() > store::RemoteLog::kMaxSources)
+    co_return Error{Code::kTooLarge, "a cluster can read moved archives at 64 locations"};
+  AWAIT_TRY(context_.call(change));
+  co_return {};
+}
+
 Async<> Restorer::pin_remote_logs(store::PointName name) {
   bool has_pins = false;
   for (const store::TopicPoint& topic : point_.topics) {
@@ -207,9 +247,14 @@ Async<> Restorer::pin_remote_logs(store::PointName name) {
     if (ArchiveRow::of(context_.catalog).id.empty()) AWAIT_TRY(start_archive(context_));
     const CatalogTopic* target = target_of(topic);
     if (target == nullptr) co_return Error{Code::kStale, "a topic was deleted"};
-    AWAIT_TRY(write_pins(context_, ArchiveRow::of(context_.catalog).id,
-                         target->partitions.front().creation, std::move(ranges),
-                         name.archive.root));
+    auto pinning = write_pins(context_, context_.row().id, target->partitions.front().creation,
+                              std::move(ranges), name.archive.root);
+    const Result<void> pinned = co_await pinning;
+    if (!pinned.ok() && pinned.error().code != Code::kDenied) co_return pinned;
+    if (!pinned.ok())
+      warn("topic " + topic.name +
+           " has no pins, because the archive is read-only: its tiered records last only while "
+           "that archive keeps them");
     has_pins = true;
   }
   if (has_pins) AWAIT_TRY(context_.load(name));
@@ -224,10 +269,23 @@ Async<> Restorer::replay_requests(bool with_topics) {
   for (const std::string& encoded : point_.requests) {
     CO_ASSIGN(wire::Request request, wire::decode_request(view_of(encoded)));
     if (names_topics(request.body) != with_topics) continue;
+    auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&request.body);
+    if (!offsets && !row_.topic.empty()) continue;
+    if (offsets && is_queue(context_.catalog, offsets->commit.group)) continue;
+    if (offsets) limit_offsets(*offsets);
     if (with_topics) request.body = with_new_topics(std::move(request.body), new_ids);
     AWAIT_TRY(replay(std::move(request.body)));
   }
   co_return {};
+}
+
+void Restorer::limit_offsets(wire::CommitOffsetsRequest& request) const {
+  for (wire::CommittedOffset& one : request.commit.items) {
+    const auto topic = std::ranges::find(point_.topics, one.where.topic, &store::TopicPoint::id);
+    if (topic == point_.topics.end() || one.where.partition >= topic->partitions.size()) continue;
+    const store::PartitionPoint& partition = topic->partitions[one.where.partition];
+    if (partition.old_ms) one.offset = std::min(one.offset, partition.end);
+  }
 }
 
 Async<> Restorer::replay(wire::RequestBody request) {
@@ -317,7 +375,8 @@ Async<> Restorer::open_topic(const store::TopicPoint& source, int64_t point_ms) 
   // The records have aged in the archive, and would otherwise expire before anyone can read them.
   const int64_t now_ms = context_.turn.wall_ms;
   RestoredTopic restored = RestoredTopic::of(context_.catalog, id);
-  restored.expiry_paused_until_ms = now_ms + (now_ms - point_ms);
+  restored.expiry_paused_until_ms =
+      std::max(now_ms, source.expiry_paused_until_ms) + (now_ms - point_ms);
   AWAIT_TRY(context_.call(restored.change(context_.catalog, id)));
   AWAIT_TRY(context_.call(std::move(opening)));
   co_return {};

@@ -23,12 +23,17 @@ class Restorer {
   Async<> pin_remote_logs(store::PointName name);
   /// Either those that name topics by their IDs, or the others.
   Async<> replay_requests(bool with_topics);
+  /// A group may have read further than a partition's old state reaches.
+  void limit_offsets(wire::CommitOffsetsRequest& request) const;
   Async<> replay(wire::RequestBody request);
   Async<> restore_records(std::string url);
   Async<> open_topic(const store::TopicPoint& source, int64_t point_ms);
   Async<> follow_moved_objects(std::string root);
   /// Null unless it exists and waits for this restore. Deleting it takes it out of the restore.
   const CatalogTopic* target_of(const store::TopicPoint& source) const;
+  /// Lets readers look for tiered records wherever `backup verify` does.
+  Async<> record_locations(std::string root);
+  void warn(const std::string& what);
   void omit(const std::string& what);
 
   BackupContext& context_;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/mutant.h"
+#include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
@@ -159,7 +160,15 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   const bool is_deletion = commit.removes && commit.member.empty();  // by an administrator
   const bool is_transactional = !commit.transactional_id.empty();
   const bool needs_no_member = is_deletion || (is_transactional && commit.member.empty());
-  commit.is_checked = !needs_no_member && has_classic_members(*led.partition, commit.group);
+  // No member can have read a topic that is being restored, so its offsets need not wait for them.
+  const bool is_restore =
+      !needs_no_member && commit.member.empty() && !commit.items.empty() &&
+      std::ranges::all_of(commit.items, [this](const wire::CommittedOffset& item) {
+        const CatalogTopic* topic = catalog_.topic(item.where.topic);
+        return topic && is_being_restored(*topic);
+      });
+  commit.is_checked =
+      !needs_no_member && !is_restore && has_classic_members(*led.partition, commit.group);
   if (commit.is_checked && commit.member.empty()) {  // from outside the group
     wire::CommitOffsetsAnswer answer;
     for (const wire::CommittedOffset& item : commit.items) answer.refused.push_back(item.where);
@@ -167,6 +176,7 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   }
   Result<void> allowed;
   if (commit.is_checked) allowed = check_classic_commit(*led.partition, commit);
+  commit.is_checked |= is_restore;
   // As in Kafka, a rebalance does not fail a transaction of the current generation.
   if (is_transactional && !allowed.ok() && allowed.error().code == Code::kInterrupted) allowed = {};
   if (commit.removes && allowed.ok())
