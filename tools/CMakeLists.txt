@@ -15,7 +15,10 @@ strandlog_library(tools
     cli/admin/top.cc
     cli/admin/topic.cc
     cli/admin/txn.cc
+    cli/backup/archives.cc
     cli/backup/backup.cc
+    cli/backup/check.cc
+    cli/backup/recovering.cc
     cli/backup/restoring.cc
     cli/completion.cc
     cli/dev/dev.cc

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "tools/cli/admin/partition.h"
+#include "tools/cli/backup/recovering.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/frame/waiting.h"
@@ -83,9 +84,11 @@ LastRecords last_records(client::Client& client, client::Admin& admin, const Str
   return last;
 }
 
-Report stranded_report(const Stranded& stranded, const LastRecords& last) {
+Report stranded_report(const Stranded& stranded, const LastRecords& last,
+                       ArchivedRecords& archive) {
   Report report{.document = Json::array()};
-  Table table({"PARTITION", "LOST ON", "UNREACHABLE", "LEFT ON", "LAST RECORD", "STATE"});
+  Table table(
+      {"PARTITION", "LOST ON", "UNREACHABLE", "LEFT ON", "LAST RECORD", "ARCHIVE", "STATE"});
   for (const auto& partition : stranded) {
     Json left = Json::array();
     std::pair<int64_t, std::string> furthest = {-1, "-"};  // its end, and when that was sent
@@ -98,16 +101,22 @@ Report stranded_report(const Stranded& stranded, const LastRecords& last) {
       if (copy.end > furthest.first)
         furthest = {copy.end, sent == last.end() ? "-" : rfc3339(sent->second)};
     }
+    const std::optional<int64_t> archived = archive.end_of(partition);
+    const bool has_archived = archived > 0;
     report.document.push_back({{"topic", partition.topic},
                                {"partition", partition.partition},
                                {"lost", partition.lost},
                                {"silent", partition.silent},
                                {"left", std::move(left)},
+                               {"archive_end", has_archived ? Json(*archived) : Json()},
                                {"state", partition.state}});
     report.names.push_back(stranded_name(partition));
     table.add({stranded_name(partition), numbers_text(partition.lost),
                numbers_text(partition.silent), copies_text(partition.left), furthest.second,
-               what_to_do(partition.state)});
+               has_archived ? "up to " + std::to_string(*archived) : (archived ? "-" : "unknown"),
+               has_archived && partition.state == "no_copy"
+                   ? "ready for forced recovery from the archive"
+                   : what_to_do(partition.state)});
   }
   report.table =
       stranded.empty() ? "every partition has a majority of its replicas\n" : table.text();
@@ -135,7 +144,8 @@ Result<Exit> plan(Invocation& invocation) {
   TRY(check_partitions(invocation, admin));
   const auto stranded = list_stranded(invocation, admin);
   if (!stranded.ok()) return explained(invocation, stranded.error());
-  invocation.print(stranded_report(*stranded, last_records(client, admin, *stranded)));
+  ArchivedRecords archive(admin, true);
+  invocation.print(stranded_report(*stranded, last_records(client, admin, *stranded), archive));
   return Exit::kDone;
 }
 
@@ -146,19 +156,29 @@ bool has_no_copy(const client::StrandedPartition& partition) {
 /// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
 /// when others are done: the catalog has to hear of new disks before it can tell what was on the
 /// old ones.
-Result<Step> go_on(const Invocation& invocation, client::Admin& admin, Stranded& stranded) {
+Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedRecords& archive,
+                   Stranded& stranded) {
   ASSIGN(stranded, list_stranded(invocation, admin));
   std::string words;
+  bool is_done = true;
   for (const auto& partition : stranded) {
     std::string state = what_to_do(partition.state);
-    if (partition.state == "ready") {
+    ArchivedRecords::Progress archived;
+    if (partition.state == "ready" || has_no_copy(partition)) {
+      ASSIGN(archived, archive.take(partition));
+    }
+    is_done &= has_no_copy(partition) && !archived.has_records;
+    if (!archived.waiting.empty()) {
+      state = archived.waiting;
+    } else if (partition.state == "ready" || archived.has_records) {
+      state = what_to_do("ready");
       const auto done = lift(admin.write_off(partition.topic, partition.partition));
       if (!done.ok() && done.error().code != Code::kConflict) return done.error();
       if (!done.ok()) state = done.error().text;
     }
     words += (words.empty() ? "" : "\n") + stranded_name(partition) + ": " + state;
   }
-  return Step{std::all_of(stranded.begin(), stranded.end(), has_no_copy), words};
+  return Step{is_done, words};
 }
 
 Result<Exit> force(Invocation& invocation) {
@@ -168,18 +188,21 @@ Result<Exit> force(Invocation& invocation) {
   const auto stranded = list_stranded(invocation, admin);
   if (!stranded.ok()) return explained(invocation, stranded.error());
   const bool act = invocation.values.flag("yes");
-  Report report =
-      stranded_report(*stranded, act ? LastRecords() : last_records(client, admin, *stranded));
+  ArchivedRecords archive(admin, !invocation.values.flag("without-archive"));
+  Report report = stranded_report(
+      *stranded, act ? LastRecords() : last_records(client, admin, *stranded), archive);
   if (!act && !stranded->empty()) {
     report.table +=
         "Forced recovery permanently discards any records after the end of the longest surviving "
-        "replica,\neven if they were acknowledged. Consumers see a gap, and new offsets start "
+        "replica\nand of the archive, even if they were acknowledged. Consumers see a gap, and new "
+        "offsets start "
         "after it.\nThe lost replicas can never rejoin.\n";
   }
   Stranded left;
   if (act) {
     TRY(wait_until_done(
-        invocation, [&] { return go_on(invocation, admin, left); }, "run this command again"));
+        invocation, [&] { return go_on(invocation, admin, archive, left); },
+        "run this command again"));
   }
   if (act && !stranded->empty() && left.empty())
     report.table += "recovered: every partition listed has a leader again\n";
@@ -196,7 +219,8 @@ Result<Exit> force(Invocation& invocation) {
 std::vector<Command> loss_commands() {
   const std::string shape =
       R"([{"topic","partition","lost":[broker],"silent":[broker],)"
-      R"("left":[{"broker","end","bytes","last_ms"|null}],"state":"ready|broker_silent|damaged|)"
+      R"("left":[{"broker","end","bytes","last_ms"|null}],"archive_end"|null,)"
+      R"("state":"ready|broker_silent|damaged|)"
       R"(catalog_first|no_copy"},…])";
   const Positional names{
       .name = "PARTITION",
@@ -208,6 +232,9 @@ std::vector<Command> loss_commands() {
        .type = OptionType::kBool,
        .help =
            "force recovery, which can lose acknowledged records; without this, only show the plan"},
+      {.name = "without-archive",
+       .type = OptionType::kBool,
+       .help = "do not take records from the archive, such as when it cannot be read"},
       {.name = "wait-timeout",
        .type = OptionType::kDuration,
        .unit = "s",
@@ -228,7 +255,8 @@ std::vector<Command> loss_commands() {
       {.path = "restore force",
        .summary =
            "force recovery of partitions that permanently lost a majority of their replicas; "
-           "discards records that only the lost replicas had; a dry run unless --yes is given",
+           "takes what the archive has, and discards records that only the lost replicas had; a "
+           "dry run unless --yes is given",
        .options = std::move(options),
        .positionals = {names},
        .examples = {"strandlog restore force", "strandlog restore force --yes"},

@@ -1,5 +1,5 @@
 // backup: creates, lists, verifies and restores restore points.
-#include "store/archive/s3_options.h"
+#include "store/archive/inventory.h"
 #include "store/archive/verifier.h"
 #include "store/bucket/buckets.h"
 #include "tools/cli/backup/restoring.h"
@@ -27,7 +27,8 @@ Json restore_json(const Backups::Restore& restore) {
           {"bytes", restore.bytes},
           {"bytes_done", restore.bytes_done},
           {"error", error_text_json(restore.error)},
-          {"omitted", restore.omitted}};
+          {"omitted", restore.omitted},
+          {"warnings", restore.warnings}};
 }
 
 Report backups_report(const Backups& backups) {
@@ -36,6 +37,9 @@ Report backups_report(const Backups& backups) {
   if (!backups.archive.empty()) table.add({"archive", backups.archive});
   table.add({"newest restore point",
              backups.points.empty() ? "none" : rfc3339(backups.points.back().time_ms)});
+  for (const std::string& what : backups.old) table.add({"old in it", printable(what)});
+  for (const std::string& where : backups.sources)
+    table.add({"also needs archive", printable(where)});
   if (backups.partitions_to_upload > 0)
     table.add({"uploading", counted(backups.partitions_to_upload, "partition")});
   if (backups.error) table.add({"error", backups.error->text});
@@ -45,10 +49,14 @@ Report backups_report(const Backups& backups) {
                         (restore->state == "running" ? progress_text(*restore) : restore->state)});
     if (restore->error) table.add({"restore error", restore->error->text});
     for (const std::string& what : restore->omitted) table.add({"not restored", what});
+    for (const std::string& what : restore->warnings)
+      table.add({"restore warning", printable(what)});
   }
   return {{{"url", backups.url},
            {"archive", backups.archive},
            {"newest", backups.points.empty() ? Json() : point_json(backups.points.back())},
+           {"old", backups.old},
+           {"sources", backups.sources},
            {"error", error_text_json(backups.error)},
            {"restore", restore ? restore_json(*restore) : Json()}},
           table.text()};
@@ -85,7 +93,8 @@ Result<Exit> create_restore_point(Invocation& invocation) {
   const std::string time = rfc3339(backups.points.back().time_ms);
   invocation.print(
       {point_json(backups.points.back()), "created a restore point at " + time + "\n", {time}});
-  return Exit::kDone;
+  for (const std::string& what : backups.old) print_warning(what);
+  return backups.old.empty() ? Exit::kDone : Exit::kPartial;
 }
 
 /// Without --url, `asks_controller` needs no credentials, and gives names that cannot be
@@ -117,12 +126,22 @@ Result<Exit> list_restore_points(Invocation& invocation) {
   store::Buckets bucket(store::S3Settings::from(invocation.values));
   ASSIGN(const auto points, find_points(invocation, bucket, true));
   Report report{.document = Json::array()};
-  Table table({"TIME", "NUMBER", "ARCHIVE"});
+  std::map<std::string, store::ArchiveSummary> archives;
+  const bool reads_bucket = invocation.values.has("url") || invocation.values.has("archive");
+  for (auto at = points.rbegin(); reads_bucket && at != points.rend(); ++at) {
+    if (!archives.contains(at->archive.id))
+      store::describe_newest(bucket, *at, archives[at->archive.id]);
+  }
+  Table table({"TIME", "NUMBER", "ARCHIVE", "ORIGIN"});
   for (const store::PointName& point : points) {
     report.document.push_back(point_json({point.number, point.time_ms}));
     report.document.back()["archive"] = point.archive.id;
+    const store::ArchiveSummary& archive = archives[point.archive.id];
+    report.document.back()["cluster"] = archive.cluster;
+    report.document.back()["origin"] = archive.origin;
     report.names.push_back(rfc3339(point.time_ms));
-    table.add({report.names.back(), std::to_string(point.number), point.archive.id});
+    table.add({report.names.back(), std::to_string(point.number), point.archive.id,
+               archive.origin.empty() ? "-" : printable(archive.origin)});
   }
   report.table = table.text();
   invocation.print(report);
@@ -172,6 +191,8 @@ Result<Exit> restore_topic(Invocation& invocation) {
   ASSIGN(client::RestoreSpec spec, restore_spec_of(invocation, "url"));
   spec.topic = invocation.positionals.front();
   spec.new_name = invocation.values.has("as") ? invocation.values.text("as") : spec.topic;
+  spec.skips_jump = !invocation.values.flag("offset-jump");
+  spec.restores_offsets = invocation.values.flag("offsets");
   if (spec.topic.empty() || spec.new_name.empty())
     return Error{Code::kInvalidArgument, "a topic name cannot be empty"};
   ASSIGN(auto client, invocation.connect());
@@ -188,12 +209,12 @@ Result<Exit> restore_topic(Invocation& invocation) {
 std::vector<Command> backup_commands() {
   const Option url{
       .name = "url", .unit = "URL", .help = "an archive.url (default: the cluster's own)"};
-  OptionTable reading = with_point_options({url});
-  for (const Option& option : store::s3_options()) reading.push_back(option);
+  const OptionTable reading = with_bucket_options(with_point_options({}));
   const std::string restore =
-      R"({"state","point":{"number","time"},"partitions","partitions_done","bytes","bytes_done","error","omitted"})";
+      R"({"state","point":{"number","time"},"partitions","partitions_done","bytes","bytes_done","error","omitted","warnings"})";
   const std::string status =
-      R"({"url","archive","newest":{"number","time"},"error","restore":)" + restore + "}";
+      R"({"url","archive","newest":{"number","time"},"old","sources","error","restore":)" +
+      restore + "}";
   const ExitMeanings::value_type off{Exit::kConflict, "the brokers have no archive.url"};
   const ExitMeanings::value_type damaged{Exit::kCorruption, "an object is missing or corrupt"};
   return {
@@ -208,13 +229,14 @@ std::vector<Command> backup_commands() {
        .options = {waiting_options("").back()},
        .examples = {"strandlog backup create"},
        .json = R"({"number","time"})",
-       .exits = asking({off}),
+       .exits = asking(
+           {off, {Exit::kPartial, "it has an earlier state of partitions without a leader"}}),
        .handler = create_restore_point},
       {.path = "backup list",
        .summary = "list the restore points; with --url, no cluster is needed",
        .options = reading,
        .examples = {"strandlog backup list", "strandlog backup list --url s3://backups/prod"},
-       .json = R"([{"number","time","archive"}])",
+       .json = R"([{"number","time","archive","cluster","origin"}])",
        .exits = asking({off}),
        .handler = list_restore_points},
       {.path = "backup verify",
@@ -225,10 +247,14 @@ std::vector<Command> backup_commands() {
        .json = R"({"intact","damaged","objects","bytes","problems"})",
        .exits = asking({{Exit::kNotFound, "there is no restore point"}, off, damaged}),
        .handler = verify_restore_points},
+      backup_check_command(),
       {.path = "backup restore-topic",
        .summary = "bring one topic back from a restore point, with its offsets",
-       .options = with_point_options(
+       .options = with_restore_options(
            {{.name = "as", .unit = "NAME", .help = "the name of the new topic (default: the same)"},
+            {.name = "offsets",
+             .type = OptionType::kBool,
+             .help = "also with --as, give the groups their offsets in the new topic"},
             url}),
        .positionals = {{.name = "TOPIC", .help = "its name at that time"}},
        .examples = {"strandlog backup restore-topic orders --at=-7d --as orders-old"},

@@ -1,6 +1,7 @@
 #include "tools/cli/backup/restoring.h"
 
 #include "store/archive/layout.h"
+#include "store/archive/s3_options.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/time_text.h"
 
@@ -41,17 +42,35 @@ OptionTable with_point_options(OptionTable options) {
   return options;
 }
 
+OptionTable with_restore_options(OptionTable options) {
+  options.push_back({.name = "offset-jump",
+                     .type = OptionType::kBool,
+                     .fallback = "true",
+                     .help = "with false, new records follow the restored ones directly, and so "
+                             "get offsets that lost records had"});
+  return with_point_options(std::move(options));
+}
+
+OptionTable with_bucket_options(OptionTable options) {
+  options.insert(
+      options.begin(),
+      {.name = "url", .unit = "URL", .help = "an archive.url (default: the cluster's own)"});
+  for (const Option& option : store::s3_options()) options.push_back(option);
+  return options;
+}
+
 OptionTable with_from_backup_options(OptionTable options) {
   options.push_back({.name = "from-backup",
                      .unit = "URL",
                      .help = "restore the new cluster from this archive.url, and wait for that"});
-  return with_point_options(std::move(options));
+  return with_restore_options(std::move(options));
 }
 
 Result<client::RestoreSpec> restore_spec_of(const Invocation& invocation,
                                             const std::string& url_option) {
   const OptionValues& values = invocation.values;
   client::RestoreSpec spec;
+
   if (values.has("archive")) spec.archive = values.text("archive");
   if (values.has(url_option)) {
     spec.url = values.text(url_option);
@@ -65,6 +84,7 @@ Result<client::RestoreSpec> restore_spec_of(const Invocation& invocation,
 
 Result<std::optional<client::RestoreSpec>> from_backup_of(const Invocation& invocation) {
   ASSIGN(client::RestoreSpec spec, restore_spec_of(invocation, "from-backup"));
+  spec.skips_jump = !invocation.values.flag("offset-jump");
   if (!spec.url.empty()) return {std::move(spec)};
   if (invocation.values.has("at") || invocation.values.has("archive"))
     return Error{Code::kInvalidArgument, "--at and --archive need --from-backup"};
@@ -98,6 +118,7 @@ Result<client::BackupDescription::Restore> restore_backup(const Invocation& invo
     if (restore.state == "cancelled") return Error{Code::kConflict, "the restore was cancelled"};
     if (restore.state == "done") {
       for (const std::string& what : restore.omitted) print_warning("not restored: " + what);
+      for (const std::string& what : restore.warnings) print_warning(what);
       invocation.note("restored the state of " + rfc3339(restore.point.time_ms));
       return restore;
     }

@@ -8,7 +8,11 @@ namespace strandlog::tools {
 
 /// Adds --at and --archive.
 OptionTable with_point_options(OptionTable options);
-/// Adds those and --from-backup.
+/// Adds those and --offset-jump.
+OptionTable with_restore_options(OptionTable options);
+/// Adds --url and the settings for S3.
+OptionTable with_bucket_options(OptionTable options);
+/// Adds the options of a restore and --from-backup.
 OptionTable with_from_backup_options(OptionTable options);
 
 /// Reads them, and the URL from the option `url_option`.

@@ -116,6 +116,8 @@ Command set_replicas_command();
 Command compact_command();
 std::vector<Command> txn_commands();
 std::vector<Command> backup_commands();
+std::vector<Command> archive_commands();
+Command backup_check_command();
 std::vector<Command> queue_commands();
 Command queue_work_command();
 Command queue_redrive_command();

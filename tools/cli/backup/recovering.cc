@@ -1,0 +1,45 @@
+#include "tools/cli/backup/recovering.h"
+
+namespace strandlog::tools {
+
+Result<client::ArchiveRecovery> ArchivedRecords::ask(const client::StrandedPartition& partition,
+                                                     bool dry_run) {
+  if (!is_used_ || partition.topic == "__catalog" || partition.topic == "__groups")
+    return client::ArchiveRecovery{};
+  return lift(admin_.recover_from_archive(partition.topic, partition.partition, dry_run));
+}
+
+std::optional<int64_t> ArchivedRecords::end_of(const client::StrandedPartition& partition) {
+  if (has_failed_) return std::nullopt;
+  const auto recovery = ask(partition, true);
+  if (recovery.ok()) return recovery->end;
+  has_failed_ = true;
+  print_warning("cannot tell what a backup has: " + recovery.error().text);
+  return std::nullopt;
+}
+
+Result<ArchivedRecords::Progress> ArchivedRecords::take(
+    const client::StrandedPartition& partition) {
+  const client::TopicPartition where{partition.topic, partition.partition};
+  if (const auto found = finished_.find(where); found != finished_.end()) return found->second;
+  const auto recovery = ask(partition, false);
+  if (!recovery.ok()) {
+    // The broker is too old for the request, and end_of() has warned of that.
+    if (recovery.error().code == Code::kUnsupported) return finished_[where];
+    if (recovery.error().code == Code::kDenied) return recovery.error();
+
+    // Each retry reads again, which must not pass for progress.
+    return failed_[where] = {
+               true,
+               "cannot take its records from the archive (--without-archive gives them up): " +
+                   recovery.error().text};
+  }
+  if (!recovery->is_running)
+    return finished_[where] = {recovery->end > 0 || recovery->recovered_end > 0};
+  if (failed_.contains(where) && recovery->recovered_end == reached_[where]) return failed_[where];
+  reached_[where] = recovery->recovered_end;
+  return Progress{true,
+                  "reading the archive, at offset " + std::to_string(recovery->recovered_end)};
+}
+
+}  // namespace strandlog::tools
