@@ -43,6 +43,7 @@ add_library(sim STATIC
   queue_workload.cc
   backup_checker.cc
   tier_workload.cc
+  location_faults.cc
   bucket.cc
   restored.cc
   registry.cc
@@ -117,6 +118,7 @@ strandlog_test(sim_test
     queue_test.cc
     backup_test.cc
     tiering_test.cc
+    archive_test.cc
     story.cc  # last, because other files of its unity batch would shadow its constants
   DEPS sim)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})

@@ -82,8 +82,8 @@ Result<void> SimBroker::compose(Process& p) {
   if (config.worker_threads > 0)
     p.pool = std::make_unique<SimJobPool>(schedule_, p.dice.fork(), wake_now);
   if (options_.bucket)
-    p.objects =
-        std::make_unique<SimObjectStore>(options_.bucket, schedule_, p.dice.fork(), wake_now);
+    p.objects = std::make_unique<SimObjectStore>(options_.bucket, config.id, schedule_,
+                                                 p.dice.fork(), wake_now);
   ASSIGN(p.shard, broker::Shard::open(config, store_id(), p.clock, p.dice, *p.store,
                                       directory_.state, *p.transport, *p.events, {p.kafka.get()},
                                       nullptr, p.pool.get(), p.objects.get()));

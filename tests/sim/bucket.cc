@@ -6,11 +6,16 @@ namespace {
 constexpr size_t kSimPageObjects = 50;
 constexpr int64_t kSlowRequestUs = 2'000'000;
 
-Result<store::ObjectResponse> execute_with_faults(SimBucket& bucket,
+store::Bucket& reached_by(SimBucket& bucket, BrokerId broker) {
+  const auto substitute = bucket.substitutes.find(broker);
+  return substitute == bucket.substitutes.end() ? bucket : *substitute->second;
+}
+
+Result<store::ObjectResponse> execute_with_faults(SimBucket& bucket, BrokerId broker,
                                                   const store::ObjectRequest& request, Dice dice) {
   if (bucket.is_down || dice.percent(bucket.fault_percent))
     return Error{Code::kIo, "HTTP 503 SlowDown"};
-  ASSIGN(store::ObjectResponse response, bucket.execute(request));
+  ASSIGN(store::ObjectResponse response, reached_by(bucket, broker).execute(request));
   if (dice.percent(bucket.fault_percent)) return Error{Code::kIo, "the response was lost"};
   if (response.body.empty() || !dice.percent(bucket.fault_percent)) return response;
   std::string body(response.body.text());
@@ -58,13 +63,16 @@ void SimObjectStore::submit(store::ObjectRequest request, Done done) {
       dice_.between(100, dice_.percent(bucket_->fault_percent) ? kSlowRequestUs : 10'000);
   if (dice_.percent(bucket_->fault_percent)) {
     schedule_.after_us(delay_us + dice_.between(1, kSlowRequestUs),
-                       [bucket = bucket_, request] { (void)bucket->execute(request).ok(); });
+                       [bucket = bucket_, broker = broker_, request] {
+                         (void)reached_by(*bucket, broker).execute(request).ok();
+                       });
   }
   schedule_.after_us(
-      delay_us, [bucket = bucket_, request = std::move(request), done = std::move(done),
-                 dice = dice_.fork(), ended = ended_, wake = wake_] {
-        ended->emplace_back(
-            [done, response = execute_with_faults(*bucket, request, dice)] { done(response); });
+      delay_us, [bucket = bucket_, broker = broker_, request = std::move(request),
+                 done = std::move(done), dice = dice_.fork(), ended = ended_, wake = wake_] {
+        ended->emplace_back([done, response = execute_with_faults(*bucket, broker, request, dice)] {
+          done(response);
+        });
         wake();
       });
 }

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "base/ids.h"
 #include "store/archive/object_store.h"
 #include "tests/sim/schedule.h"
 
@@ -17,6 +18,8 @@ class SimBucket : public store::Bucket {
   /// For each fault of a SimObjectStore.
   int fault_percent = 0;
   bool is_down = false;
+  /// What a broker reaches in place of this bucket.
+  std::map<BrokerId, std::shared_ptr<store::Bucket>> substitutes;
 
  private:
   Result<store::ObjectResponse> perform(const store::ObjectRequest& request) override;
@@ -26,9 +29,10 @@ class SimBucket : public store::Bucket {
 /// process has ended, and truncates and corrupts downloads.
 class SimObjectStore : public store::ObjectStore {
  public:
-  SimObjectStore(std::shared_ptr<SimBucket> bucket, Schedule& schedule, Dice dice,
+  SimObjectStore(std::shared_ptr<SimBucket> bucket, BrokerId broker, Schedule& schedule, Dice dice,
                  std::function<void()> wake)
       : bucket_(std::move(bucket)),
+        broker_(broker),
         schedule_(schedule),
         dice_(std::move(dice)),
         wake_(std::move(wake)) {}
@@ -40,6 +44,7 @@ class SimObjectStore : public store::ObjectStore {
   using Ended = std::vector<std::function<void()>>;
 
   std::shared_ptr<SimBucket> bucket_;
+  BrokerId broker_;
   Schedule& schedule_;
   Dice dice_;
   std::function<void()> wake_;

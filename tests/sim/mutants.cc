@@ -330,6 +330,16 @@ const std::vector<MutantRow>& all_mutants() {
        "every job of a vanished worker gets the blame",
        {"I50"},
        "Queue.*"},
+      {Mutant::kArchiveTrustsAnyLocation,
+       "73",
+       "any location passes for the archive",
+       {"I45", "I46"},
+       "Archive.*"},
+      {Mutant::kExpiryIgnoresPacks,
+       "74",
+       "expiry ignores the packs of older restore points",
+       {"I45"},
+       "Archive.*"},
   };
   return all;
 }

@@ -8,6 +8,7 @@
 #include "tests/sim/job_workload.h"
 #include "tests/sim/kafka_consumers.h"
 #include "tests/sim/kafka_workload.h"
+#include "tests/sim/location_faults.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/tier_workload.h"
 #include "tests/sim/workload.h"
@@ -148,6 +149,9 @@ class Life {
     cluster_.supervise(Dice(plan_.seed + 2), [looking = looking_] { return *looking; });
     if (plan_.brokers >= 3) cluster_.expect_true_time();
     if (bucket_) bucket_->fault_percent = 3;
+    std::optional<LocationFaults> locations;
+    if (bucket_ && !plan_.drawn.empty())
+      locations.emplace(cluster_, *bucket_).repeat(Dice(plan_.seed + 11));
     injector_.begin(plan_.strikes);
     schedule_look();
     // Whose wall clock jumps takes records early or late.
