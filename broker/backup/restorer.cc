@@ -33,8 +33,10 @@ Result<void> check_restore(const Catalog& catalog, const wire::BackupRequest& re
   for (const store::TopicPoint& topic : point.topics) {
     if (topic.name == request.topic && topic.state == TopicState::kArchived) return {};
   }
-  return Error{Code::kNotFound, "the restore point does not have topic \"" + request.topic +
-                                    "\": choose a time with --at when it existed and was archived"};
+  return Error{Code::kNotFound,
+               "the restore point does not have topic \"" + request.topic +
+                   "\": choose a time with --at when it existed and was archived, or an earlier "
+                   "archive with --archive (see `strandlog backup archives`)"};
 }
 
 // Otherwise disk.budget would make room, at the cost of any topic's records.

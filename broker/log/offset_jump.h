@@ -11,7 +11,13 @@ namespace strandlog::broker {
 inline Result<void> jump_to_min_offset(const Catalog& catalog, Replicas& replicas,
                                        Replica& leader) {
   TRY(check_restored_topic(catalog, leader.spec.topic));
-  const Offset target = RestoredTopic::of(catalog, leader.spec.topic).min_offset;
+  Offset target = RestoredTopic::of(catalog, leader.spec.topic).min_offset;
+  if (leader.stored->next_offset >= target) return {};
+  // A forced recovery has left a gap. What it lost may include this jump, and records after it.
+  const Offset end =
+      restored_end(catalog, leader.spec.topic, leader.spec.partition).value_or(Offset{});
+  if (leader.stored->next_offset > end.plus(kLossMarkerOffsets))
+    target = target.plus(kLossMarkerOffsets);
   while (leader.stored->next_offset < target) {
     const uint64_t left = target.value - leader.stored->next_offset.value;
     // Each takes more than kLossMarkerOffsets, and fits a Kafka batch.

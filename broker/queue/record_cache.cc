@@ -107,7 +107,8 @@ void RecordCache::insert(RecordChunk chunk, const DeliveryWindow& window) {
     ++context_.metrics.counters[counter_name("queue_dropped_records_total")];  // at least one
     context_.reporter.tell_of(spec_.uid, events::kQueueRecordsDropped,
                               {kv("queue", queue_), kv("why", "lost"), kv("below", end)});
-    context_.raise(condition_kind("queue-jobs-dropped"), "has lost unfinished jobs", queue_, spec_);
+    context_.raise(condition_kind("queue-jobs-dropped"), "may have lost unfinished jobs", queue_,
+                   spec_);
   }
   for (auto at = chunks_.upper_bound(chunk.begin());
        at != chunks_.end() && at->second.chunk.begin() < end;)

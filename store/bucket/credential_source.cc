@@ -101,7 +101,7 @@ Result<S3Credentials> CredentialSource::from_profile(AwsProfiles& profiles, cons
   if (source == "Environment") caller = settings_.environment;
   if (source == "EcsContainer") caller = ask_container();
   if (source == "Ec2InstanceMetadata" && !instance.empty()) caller = ask_instance(instance);
-  TRY(caller);
+  if (!caller.ok()) return caller;
   TRY(check_s3_credentials(*caller));
   std::string arguments = "RoleArn=" + url_encode(role);
   if (profile.contains("external_id"))

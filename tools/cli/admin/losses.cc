@@ -203,6 +203,7 @@ Result<Exit> force(Invocation& invocation) {
     TRY(wait_until_done(
         invocation, [&] { return go_on(invocation, admin, archive, left); },
         "run this command again"));
+    archive.request_restore_point();
   }
   if (act && !stranded->empty() && left.empty())
     report.table += "recovered: every partition listed has a leader again\n";

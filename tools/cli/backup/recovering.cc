@@ -1,5 +1,7 @@
 #include "tools/cli/backup/recovering.h"
 
+#include "tools/cli/frame/interrupt.h"
+
 namespace strandlog::tools {
 
 Result<client::ArchiveRecovery> ArchivedRecords::ask(const client::StrandedPartition& partition,
@@ -40,6 +42,22 @@ Result<ArchivedRecords::Progress> ArchivedRecords::take(
   reached_[where] = recovery->recovered_end;
   return Progress{true,
                   "reading the archive, at offset " + std::to_string(recovery->recovered_end)};
+}
+
+void ArchivedRecords::request_restore_point() {
+  constexpr std::chrono::seconds kPatience{15};
+  if (std::ranges::none_of(finished_, [](const auto& one) { return one.second.has_records; }))
+    return;
+  uint64_t wanted = 0;
+  for (const auto deadline = std::chrono::steady_clock::now() + kPatience;
+       std::chrono::steady_clock::now() < deadline && !interrupted();
+       sleep_or_interrupt(std::chrono::milliseconds(100))) {
+    const auto backups = admin_.create_restore_point(wanted);
+    if (!backups.ok()) continue;
+    if (backups->is_created()) return;
+    wanted = backups->wanted;
+  }
+  print_warning("no restore point has the recovered partitions yet: see `strandlog backup status`");
 }
 
 }  // namespace strandlog::tools

@@ -23,6 +23,10 @@ class ArchivedRecords {
   /// Call it until the partition waits no longer.
   Result<Progress> take(const client::StrandedPartition& partition);
 
+  /// After the forced recovery. A restore point must have its gap, or another recovery from the
+  /// archive would use the same offsets again.
+  void request_restore_point();
+
  private:
   Result<client::ArchiveRecovery> ask(const client::StrandedPartition& partition, bool dry_run);
 

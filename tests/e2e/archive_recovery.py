@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""What forced recoveries and restores take from the archive."""
+
+import json
+import time
+
+import cluster as c
+import confluent_kafka
+import web
+from backups import directory, read, restore
+from queues import same, work
+from tiering import FAST, await_eviction, await_health, create_tiered, kcat
+
+TOPICS = ("plain", "tiered", "compacted")
+
+
+def create_topics(k, *flags):
+    k.on_cluster("topic", "create", "plain", *flags)
+    create_tiered(k, "tiered", *flags)
+    k.on_cluster("topic", "create", "compacted", "--config=cleanup.policy=compact", *flags)
+
+
+def write_and_back_up(k, value):
+    for topic in TOPICS:
+        web.produce(k, topic, value + b":" + value, "-K", ":")
+    await_eviction(k, "tiered")
+    k.on_cluster("topic", "compact", "compacted")
+    k.on_cluster("backup", "create")
+
+
+def lose_disks(k, *brokers):
+    for action in ("kill", "wipe"):
+        for broker in brokers:
+            k.dev(action, broker)
+
+
+def await_plan(k, topic, end):
+    def shows_it():
+        plan = json.loads(k.on_cluster("restore", "plan", "-o", "json", code=None).stdout or "[]")
+        ends = {one["topic"]: one["archive_end"] for one in plan if one["state"] != "broker_silent"}
+        return ends.get(topic) == end
+
+    c.wait_for("the plan shows the archive's end", shows_it)
+
+
+def expect_whole(k):
+    await_health(k)
+    write_and_back_up(k, b"new")
+    for topic in TOPICS:
+        same(kcat(k, topic), [b"a", b"b", b"new"])
+    k.on_cluster("backup", "verify")
+
+
+def a_stale_survivor_is_extended():
+    with directory() as (_, settings), c.Cluster(3, settings | FAST) as k:
+        create_topics(k)
+        write_and_back_up(k, b"a")
+        await_health(k)
+        k.dev("stop", 3)
+        write_and_back_up(k, b"b")
+        lose_disks(k, 1, 2)
+        starting = k.launch("dev", "start", "all", "--dir", k.dir)
+        await_plan(k, "plain", 2)
+        k.on_cluster("restore", "force", "--yes")
+        starting.wait(c.DEADLINE)
+        expect_whole(k)
+
+
+def an_only_replica_comes_back():
+    with directory() as (_, settings), c.Cluster(3, settings | FAST) as k:
+        create_topics(k, "-r", "1")
+        write_and_back_up(k, b"a")
+        write_and_back_up(k, b"b")
+        for broker, topic in {k.partitions(topic)[0]["leader"]: topic for topic in TOPICS}.items():
+            lose_disks(k, broker)
+            k.dev("start", broker)
+            await_plan(k, topic, 2)
+            c.require(topic.encode() in k.on_cluster("backup", "create", code=7).stderr, "it is not old")
+            k.on_cluster("restore", "force", "--yes", "--without-archive", code=7)
+            k.on_cluster("restore", "force", "--yes")
+            await_health(k)
+        expect_whole(k)
+
+
+def recoveries_of_a_restored_topic_use_no_offset_twice():
+    with directory() as (_, settings), c.Cluster(3, settings) as k:
+        k.on_cluster("topic", "create", "source", "-r", "1")
+        web.produce(k, "source", b"a")
+        k.on_cluster("backup", "create")
+        k.on_cluster("backup", "restore-topic", "source", "--as=t")
+        k.on_cluster("backup", "create")
+        web.produce(k, "t", b"lost")
+        for archived in (1, 2_000_000_000):
+            before = k.partitions("t")[0]
+            lose_disks(k, before["leader"])
+            k.dev("start", before["leader"])
+            await_plan(k, "t", archived)
+            k.on_cluster("restore", "force", "--yes")
+            await_health(k)
+            web.produce(k, "t", b"lost")
+            c.require(k.partitions("t")[0]["end"] > before["end"], "an offset is used twice")
+
+
+def a_restored_topic_brings_its_offsets_to_a_running_group():
+    with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
+        for topic in ("t", "other"):
+            k.on_cluster("topic", "create", topic)
+        web.produce(k, "t", b"a\nb")
+        k.on_cluster("offsets", "set", "g", "t", "--to=1", "--yes")
+        k.on_cluster("backup", "create")
+        member = confluent_kafka.Consumer({"bootstrap.servers": k.kafka_servers, "group.id": "g"})
+        member.subscribe(["other"])
+        c.wait_for("it has joined", lambda: member.poll(0.1) or member.assignment())
+        k.on_cluster("topic", "delete", "t")
+        for flags in ((), ("--as=copy",), ("--as=moved", "--offsets", "--offset-jump=false")):
+            k.on_cluster("backup", "restore-topic", "t", *flags)
+        member.close()
+        offsets = {one["topic"]: one["offset"] for one in k.json("offsets", "get", "g")}
+        same([offsets.get(topic) for topic in ("t", "copy", "moved")], [1, None, 1])
+        web.produce(k, "moved", b"c")
+        same(read(k, "moved"), ["0:a", "1:b", "2:c"])
+
+
+def a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump():
+    with directory() as (path, first), directory() as (_, second):
+        with c.Cluster(1, first) as k:
+            k.on_cluster("topic", "create", "t")
+            k.on_cluster("queue", "create", "q", "--topic=t")
+            web.produce(k, "t", b"a")
+            same(work(k, "q"), [b"a"])
+            k.on_cluster("backup", "create")
+        point = max(path.glob("points/*/*"))
+        number, time_ms, retention = point.name.split("-")
+        point.rename(point.with_name(f"{number}-{int(time_ms) - 3_600_000}-{retention}"))
+        with c.Cluster(1, second) as k:
+            restore(k, first)
+            same(k.partitions("t")[0]["end"], 1)
+            began = time.monotonic()
+            k.on_cluster("backup", "create")
+            k.on_cluster("backup", "restore-topic", "t", "--as=u")
+            time.sleep(time.monotonic() - began + 1)  # the second restore's own pause
+            c.require({"name": "restore", "from": 0} in k.json("partition", "describe", "u/0")["holds"], "")
+
+
+if __name__ == "__main__":
+    rows = (
+        a_stale_survivor_is_extended,
+        an_only_replica_comes_back,
+        recoveries_of_a_restored_topic_use_no_offset_twice,
+        a_restored_topic_brings_its_offsets_to_a_running_group,
+        a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump,
+    )
+    c.main({row.__name__: row for row in rows})
