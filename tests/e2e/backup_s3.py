@@ -17,6 +17,7 @@ import urllib.parse
 import backups
 import cluster as c
 import secure
+import tiering
 import web
 from queues import same
 
@@ -82,6 +83,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         key = urllib.parse.unquote(url.path[len("/b/") :])
         if next(self.server.requests) % 5 == 0:
             return self.error(503, "SlowDown") if key and not body else self.error(200, "InternalError")
+        if self.server.denies(self, key):
+            return self.error(403, "AccessDenied")
+        if self.command == "DELETE":
+            objects.pop(key, None)
+            return 204, ""
         if self.command == "PUT":
             if base64.b64decode(self.headers["content-md5"]) != hashlib.md5(body).digest():
                 return self.error(400, "BadDigest")
@@ -108,6 +114,7 @@ def mock():
     ):
         server.key, server.objects, server.requests = "first", {}, itertools.count(1)
         server.url, server.file = f"http://127.0.0.1:{server.server_port}", pathlib.Path(work, "file")
+        server.denies = lambda request, key: False
         server.is_awake = threading.Event()
         server.is_awake.set()
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -153,6 +160,34 @@ def backups_outlast_errors_and_a_new_key():
             c.require("info stopped" in logs and SECRET not in logs and TOKEN not in logs, logs)
 
 
+def a_strict_bucket_is_checked_and_restored_with_read_only_keys():
+    with mock() as server:
+        write_credentials(server)
+        access = {"archive.s3.endpoint": server.url, "archive.s3.credentials.file": str(server.file)}
+        settings = access | tiering.FAST | {"archive.url": "s3://b", "archive.s3.encryption": "AES256"}
+
+        def is_against_policy(request, key):
+            if request.command == "PUT":
+                return request.headers["x-amz-server-side-encryption"] != "AES256"
+            return request.command == "GET" and key and key not in server.objects
+
+        server.denies = is_against_policy
+        with c.Cluster(1, settings) as k:
+            flags = [f"--{name}={value}" for name, value in access.items()]
+            printed = k.run("backup", "check", "--url=s3://b", *flags, "-o", "table", code=7).stdout
+            c.require(b"archive.s3.encryption" in printed, printed)
+            same({one["problem"] for one in k.json("backup", "check")}, {None})
+            same(server.objects, {})
+            tiering.create_tiered(k, "t")
+            web.produce(k, "t", b"a")
+            tiering.await_eviction(k, "t")
+            k.on_cluster("backup", "create")
+        server.denies = lambda request, _: request.command != "GET"
+        with c.Cluster(1, access) as k:
+            c.require(b"has no pins" in backups.restore(k, settings).stderr, "no warning")
+            same(backups.read(k, "t"), ["0:a"])
+
+
 def credentials_come_from_each_source():
     with mock() as server:
         k = c.Cluster(1)
@@ -192,9 +227,9 @@ def credentials_come_from_each_source():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            row.__name__: row
-            for row in (backups_outlast_errors_and_a_new_key, credentials_come_from_each_source)
-        }
+    rows = (
+        backups_outlast_errors_and_a_new_key,
+        a_strict_bucket_is_checked_and_restored_with_read_only_keys,
+        credentials_come_from_each_source,
     )
+    c.main({row.__name__: row for row in rows})

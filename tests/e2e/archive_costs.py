@@ -1,0 +1,57 @@
+#!/usr/bin/python3
+"""Counts three brokers' requests while every partition takes a record for each restore point.
+
+Twelve restore points stand for an hour, because all periodic requests follow their number. Tails get
+their own objects from hour 22 to 43, so a whole run needs E2E_PARTITIONS=1000 E2E_HOURS=44.
+"""
+
+import os
+
+import cluster as c
+import confluent_kafka
+import web
+from backups import directory
+from queues import same
+
+PARTITIONS = int(os.environ.get("E2E_PARTITIONS", "100"))
+HOURS = int(os.environ.get("E2E_HOURS", "2"))
+POINTS_PER_HOUR, MAX_REQUESTS = 12, 600
+
+
+def requests(k):
+    names = [f"strandlog_archive_{verb}_requests_total" for verb in ("put", "get", "list", "delete")]
+    pages = [web.metrics(k, broker) for broker in (1, 2, 3)]
+    return sum(page.get(name, 0) for page in pages for name in names)
+
+
+def trickle_costs_few_requests():
+    fast = {"backup.interval": "1s", "backup.retention": "10s"}
+    with directory() as (path, settings), c.Cluster(3, settings | fast) as k:
+        k.on_cluster("topic", "create", "t", "-p", str(PARTITIONS), "--timeout=60s")
+        producer = confluent_kafka.Producer(
+            {"bootstrap.servers": k.kafka_servers, "enable.idempotence": True}
+        )
+
+        def newest():
+            return max((int(one.name[:20]) for one in path.glob("points/*/0*")), default=0)
+
+        hourly, records = [], 0
+        for _ in range(HOURS):
+            first, before = newest(), requests(k)
+            while (point := newest()) < first + POINTS_PER_HOUR:
+                for partition in range(PARTITIONS):
+                    producer.produce("t", b"x" * 100, partition=partition)
+                same(producer.flush(c.DEADLINE), 0)
+                records += PARTITIONS
+                c.wait_for("the next restore point", lambda seen=point: newest() > seen, quietly=True)
+            hourly.append(round((requests(k) - before) * POINTS_PER_HOUR / (newest() - first)))
+        print("   requests in each hour:", hourly)
+        # In the first, each leader lists its partitions' folders.
+        c.require(0 < max(hourly[1:]) <= MAX_REQUESTS, "too many requests")
+        k.on_cluster("backup", "create")
+        k.on_cluster("backup", "restore-topic", "t", "--as=u")
+        same(k.on_cluster("cat", "u").stdout.count(b"\n"), records)
+
+
+if __name__ == "__main__":
+    c.main({"trickle_costs_few_requests": trickle_costs_few_requests})
