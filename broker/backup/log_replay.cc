@@ -47,7 +47,12 @@ Async<> LogReplay::scan(Choose choose, Visit visit) {
     downloads.add([this, &one] { return context_.send(one.download(folder_, point_.group)); });
   }
   for (const store::LogObject* one : chosen) {
-    AWAIT_ASSIGN(const store::ObjectResponse object, downloads.next());
+    auto downloading = downloads.next();
+    auto downloaded = co_await downloading;
+    // No listing has shown that a pack exists.
+    if (!downloaded.ok() && downloaded.error().code == Code::kNotFound)
+      co_return Error{Code::kCorruption, downloaded.error().text};
+    CO_ASSIGN(const store::ObjectResponse object, std::move(downloaded));
     const std::vector<EntryView> entries = store::entries_in(object.body, point_.group);
     for (const EntryView& entry : entries) {
       if (!room_for(entry.whole.size()).ok()) AWAIT_TRY(await_room(entry.whole.size()));
