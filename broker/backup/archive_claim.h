@@ -19,7 +19,7 @@ Async<> confirm_claim(BackupContext& context);
 /// Takes all steps. Requires that the previous claim is confirmed.
 Async<> renew_claim(BackupContext& context);
 /// Commits a new archive ID. It first pins what tiered topics have in the old archive.
-/// `is_forced`: it goes on if that fails.
+/// `is_forced`: it continues if that fails.
 Async<> start_archive(BackupContext& context, bool is_forced = false);
 /// For any broker: kConflict unless its archive.url leads to the controller's claim.
 Async<> check_owner(BackupContext& context);

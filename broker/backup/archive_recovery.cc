@@ -95,7 +95,7 @@ Async<wire::BackupAnswer::Recovery> ArchiveRecovery::advance(wire::TopicPartitio
   co_return state;
 }
 
-// A catalog that was itself recovered by force leaves its archive, so the search goes on in the
+// A catalog that was itself recovered by force leaves its archive, so the search includes the
 // earlier ones.
 Async<ArchiveRecovery::Archived> ArchiveRecovery::find(wire::TopicPartition where,
                                                        store::PartitionPoint empty) {
