@@ -58,6 +58,7 @@ Async<ArchiveAudit::Findings> ArchiveSweep::run(store::PointName name, store::Re
   if (std::exchange(is_first_, false) || is_requested) {
     audit_ = {"", kRequestedAuditRequests, audit_.lost};
     swept_.clear();
+    packs_.reset();
   }
   ArchiveAudit audit(context_, name.archive, point);
   AWAIT_ASSIGN(const ArchiveAudit::Findings findings, audit.run(audit_, true));
@@ -102,15 +103,25 @@ Async<ArchiveSweep::Oldest> ArchiveSweep::find_oldest(const store::PointName& na
   co_return oldest;
 }
 
+// A day's packs expire together with the last tail that needs the first of them. They are deleted
+// at twice the rate at which they were written, so that this causes no burst of requests.
+uint64_t ArchiveSweep::next_first_pack(uint64_t wanted, uint64_t point) {
+  if (packs_ && point > packs_->point)
+    wanted = std::min(wanted, packs_->first_pack + 2 * (point - packs_->point));
+  packs_ = {wanted, point};
+  return wanted;
+}
+
 Async<> ArchiveSweep::expire(const store::PointName& name, const store::RestorePoint& newest) {
   const store::Archive& archive = name.archive;
-  AWAIT_ASSIGN(const Oldest oldest, find_oldest(name, newest));
+  AWAIT_ASSIGN(Oldest oldest, find_oldest(name, newest));
   if (oldest.expired.empty()) co_return {};
   AWAIT_TRY(delete_objects(context_, oldest.expired));
   AWAIT_TRY(context_.identity.check_after());
   AWAIT_ASSIGN(const ArchivePins pins, read_pins(context_, archive));
   AWAIT_TRY(context_.identity.check_after());  // an empty location has no pins either
   context_.metrics.counters[counter_name("archive_foreign_pins")] = pins.foreign;
+  oldest.point.first_pack = next_first_pack(oldest.point.first_pack, name.number);
   AWAIT_TRY(expire_objects(archive, needed_objects(archive, oldest.point, newest, pins.ranges)));
   AWAIT_TRY(expire_claims(archive, oldest.number));
   // A clone relies on what this cluster has inherited.

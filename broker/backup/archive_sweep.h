@@ -23,6 +23,7 @@ class ArchiveSweep {
     std::vector<std::string> expired;  ///< the restore points before it
   };
   Async<Oldest> find_oldest(const store::PointName& name, const store::RestorePoint& newest);
+  uint64_t next_first_pack(uint64_t wanted, uint64_t point);
   Async<> expire(const store::PointName& name, const store::RestorePoint& newest);
   Async<> expire_adopted(store::Archive archive, const store::RestorePoint& oldest,
                          const store::RestorePoint& newest);
@@ -31,6 +32,11 @@ class ArchiveSweep {
 
   BackupContext& context_;
   bool is_first_ = true;
+  struct PackProgress {
+    uint64_t first_pack = 0;
+    uint64_t point = 0;  ///< of the run that has reached it
+  };
+  std::optional<PackProgress> packs_;
   ArchiveAudit::Progress audit_;
   std::map<std::string, NeededObjects> swept_;  ///< by archive ID
 };

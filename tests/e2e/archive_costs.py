@@ -2,7 +2,8 @@
 """Counts three brokers' requests while every partition takes a record for each restore point.
 
 Twelve restore points stand for an hour, because all periodic requests follow their number. Tails get
-their own objects from hour 22 to 43, so a whole run needs E2E_PARTITIONS=1000 E2E_HOURS=44.
+their own objects from hour 22 to 43, and most packs expire after that. So a whole run needs
+E2E_PARTITIONS=1000 E2E_HOURS=48.
 """
 
 import os
