@@ -4,6 +4,7 @@
 
 #include "tests/sim/backup_story.h"
 #include "tests/sim/bank_workload.h"
+#include "tests/sim/location_faults.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/tier_workload.h"
 
@@ -117,7 +118,15 @@ std::vector<std::string> the_bucket_is_down_at_the_budget() {
   story.expect_readable(200);
   story.bucket.is_down = false;
   story.expect_soon([&] { return story.log().bytes <= 80'000; }, "it stays above the budget");
-  return story.expect_readable(200);
+  story.expect_readable(200);
+
+  // Brokers now find the archive's identity, so only the missing uploads prevent an eviction.
+  LocationFaults faults(story.cluster, story.bucket);
+  faults.begin(LocationFaults::Kind::kWriteProtected, 0);
+  story.send(0, 200);
+  story.wait_ms(10'000);
+  faults.end();
+  return story.expect_readable(400);
 }
 
 TEST(Tiering, TheBudgetWaitsForTheUpload) {
