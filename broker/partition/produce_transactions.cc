@@ -15,6 +15,13 @@ size_t aborted_in_all(const store::Store& store) {
   return count;
 }
 
+// Its marker may be among the lost entries. A loss marker takes that many offsets, in a new term.
+bool spans_forced_recovery(const Replica& replica,
+                           const store::TransactionTable::Transaction& open) {
+  return replica.stored->next_offset > open.first_offset.plus(kLossMarkerOffsets) &&
+         replica.group->term_at(open.first_index) != replica.group->term();
+}
+
 }  // namespace
 
 // The coordinator has confirmed the transaction, and owes the partition a marker. A batch that
@@ -36,6 +43,10 @@ Result<void> Produce::check_transaction(const Replica& replica,
     return Error{Code::kInvalidArgument, "the transaction has already ended in this partition"};
   if (const auto open = transactions.open().find(batch.producer);
       open != transactions.open().end()) {
+    if (spans_forced_recovery(replica, open->second))
+      return Error{Code::kInvalidArgument,
+                   "this producer's transaction was open during a forced recovery of the "
+                   "partition, and may have lost records or its end: abort it"};
     if (open->second.epoch == batch.epoch) return {};
     return Error{Code::kInvalidArgument, "this producer has an open transaction of epoch " +
                                              std::to_string(open->second.epoch) +

@@ -101,6 +101,39 @@ def recoveries_of_a_restored_topic_use_no_offset_twice():
             c.require(k.partitions("t")[0]["end"] > before["end"], "an offset is used twice")
 
 
+def a_lost_abort_marker_exposes_no_records():
+    with directory() as (_, settings), c.Cluster(3, settings) as k:
+        k.on_cluster("topic", "create", "t", "-r", "1")
+        config = {"bootstrap.servers": k.kafka_servers, "log_level": 0}
+        idle, busy = (confluent_kafka.Producer(config | {"transactional.id": name}) for name in "ab")
+        for producer in (idle, busy):
+            producer.init_transactions(c.DEADLINE)
+            producer.begin_transaction()
+            producer.produce("t", b"aborted")
+            same(producer.flush(c.DEADLINE), 0)
+        k.on_cluster("backup", "create")
+        for producer in (idle, busy):
+            producer.abort_transaction(c.DEADLINE)
+        c.wait_for("the markers are written", lambda: not k.json("txn", "list", "--open"))
+        leader = k.partitions("t")[0]["leader"]
+        lose_disks(k, leader)
+        k.dev("start", leader)
+        await_plan(k, "t", 2)
+        busy.begin_transaction()
+        busy.produce("t", b"refused")
+        c.wait_for("the next transaction is open", lambda: k.json("txn", "list", "--open"))
+        k.on_cluster("restore", "force", "--yes")
+        try:
+            busy.commit_transaction(c.DEADLINE)
+        except confluent_kafka.KafkaException:
+            busy.abort_transaction(c.DEADLINE)
+        busy.begin_transaction()
+        busy.produce("t", b"committed")
+        busy.commit_transaction(c.DEADLINE)
+        c.wait_for("no transaction is open", lambda: not k.json("txn", "list", "--topic=t"))
+        same(kcat(k, "t"), [b"committed"])
+
+
 def a_restored_topic_brings_its_offsets_to_a_running_group():
     with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
         for topic in ("t", "other"):
@@ -146,6 +179,7 @@ if __name__ == "__main__":
     rows = (
         a_stale_survivor_is_extended,
         an_only_replica_comes_back,
+        a_lost_abort_marker_exposes_no_records,
         recoveries_of_a_restored_topic_use_no_offset_twice,
         a_restored_topic_brings_its_offsets_to_a_running_group,
         a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump,

@@ -153,11 +153,13 @@ bool has_no_copy(const client::StrandedPartition& partition) {
   return partition.state == "no_copy";
 }
 
+using Recovered = std::map<std::string, std::set<int32_t>>;  ///< partitions, by topic
+
 /// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
 /// when others are done: the catalog has to hear of new disks before it can tell what was on the
 /// old ones.
 Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedRecords& archive,
-                   Stranded& stranded) {
+                   Stranded& stranded, Recovered& recovered) {
   ASSIGN(stranded, list_stranded(invocation, admin));
   std::string words;
   bool is_done = true;
@@ -175,10 +177,40 @@ Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedR
       const auto done = lift(admin.write_off(partition.topic, partition.partition));
       if (!done.ok() && done.error().code != Code::kConflict) return done.error();
       if (!done.ok()) state = done.error().text;
+      recovered[partition.topic].insert(partition.partition);
     }
     words += (words.empty() ? "" : "\n") + stranded_name(partition) + ": " + state;
   }
   return Step{is_done, words};
+}
+
+/// Aborts the open transactions that their coordinators have ended, and returns their number.
+Result<size_t> abort_orphans_in(client::Admin& admin, const std::string& topic,
+                                const std::set<int32_t>& partitions) {
+  ASSIGN(const auto described, lift(admin.describe_topic(topic)));
+  size_t count = 0;
+  for (const auto& one : described.partitions) {
+    if (!partitions.contains(one.partition)) continue;
+    for (const client::OpenTransaction& open : one.open_transactions) {
+      const auto aborted =
+          lift(admin.abort_transaction_in({topic, one.partition}, open.producer_id));
+      if (!aborted.ok() && aborted.error().code != Code::kConflict) return aborted.error();
+      if (aborted.ok()) ++count;
+    }
+  }
+  return count;
+}
+
+/// A transaction whose marker was lost would stop committed readers for ever.
+void abort_orphans(client::Admin& admin, const Recovered& recovered) {
+  for (const auto& [topic, partitions] : recovered) {
+    if (topic == "__catalog" || topic == "__groups") continue;
+    auto count = abort_orphans_in(admin, topic, partitions);
+    for (; count.ok() && *count > 0; count = abort_orphans_in(admin, topic, partitions))
+      print_warning(topic + ": aborted transactions whose end was lost: " + std::to_string(*count));
+    if (!count.ok())
+      print_warning("check `strandlog txn list --topic " + topic + "`: " + count.error().text);
+  }
 }
 
 Result<Exit> force(Invocation& invocation) {
@@ -200,10 +232,12 @@ Result<Exit> force(Invocation& invocation) {
   }
   Stranded left;
   if (act) {
+    Recovered recovered;
     TRY(wait_until_done(
-        invocation, [&] { return go_on(invocation, admin, archive, left); },
+        invocation, [&] { return go_on(invocation, admin, archive, left, recovered); },
         "run this command again"));
     archive.request_restore_point();
+    abort_orphans(admin, recovered);
   }
   if (act && !stranded->empty() && left.empty())
     report.table += "recovered: every partition listed has a leader again\n";
