@@ -222,6 +222,12 @@ Result<BackupDescription> Admin::adopt_archive(const std::string& archive, const
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .backup({.action = BackupAction::kAdopt, .url = url, .archive = archive, .dry_run = dry_run});
 }
+Result<void> Admin::disown_archive(const std::string& archive, bool dry_run) {
+  const auto done =
+      AdminCore(impl_->runtime, timeouts(impl_->config))
+          .backup({.action = BackupAction::kDisown, .archive = archive, .dry_run = dry_run});
+  return done.ok() ? Result<void>() : done.error();
+}
 Result<ArchiveRecovery> Admin::recover_from_archive(const std::string& topic, int32_t partition,
                                                     bool dry_run) {
   return AdminCore(impl_->runtime, timeouts(impl_->config))

@@ -133,6 +133,7 @@ struct ChangeTexts {
     if (request.action == kCancelRestore) return {"cancel the restore"};
     if (request.action == kStartArchive) return {"start a new archive"};
     if (request.action == kAdopt && !request.dry_run) return {"adopt archive " + request.archive};
+    if (request.action == kDisown && !request.dry_run) return {"disown archive " + request.archive};
     if (request.action != kRestore) return {};
     return {request.topic.empty() ? "restore the cluster"
                                   : "restore topic " + request.topic + " as " + request.new_name};

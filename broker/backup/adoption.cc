@@ -57,6 +57,13 @@ Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequ
   co_return answer;
 }
 
+Async<> disown_archive(BackupContext& context, wire::BackupRequest request) {
+  if (!context.catalog.configs().of(adopted_archives()).contains(request.archive))
+    co_return Error{Code::kNotFound, "this cluster has not adopted that archive"};
+  if (!request.dry_run) AWAIT_TRY(forget_archive(context, adopted_archives(), request.archive));
+  co_return {};
+}
+
 Async<std::optional<AdoptedRest>> expire_adopted_points(BackupContext& context,
                                                         store::Archive archive,
                                                         const store::RestorePoint& oldest,
@@ -77,10 +84,8 @@ Async<std::optional<AdoptedRest>> expire_adopted_points(BackupContext& context,
   auto reading = steady_ms_of_adoption(context, archive);
   const Result<int64_t> adopted_ms = co_await reading;
   if (!adopted_ms.ok()) {
-    const Code code = adopted_ms.error().code;
-    if (code == Code::kCorruption) co_return adopted_ms.error();
-    // Its bucket may have been deleted. If records there are needed, the audit reports that.
-    if (code != Code::kNotFound || archive.root != context.archive().root) co_return rest;
+    if (adopted_ms.error().code != Code::kNotFound || archive.root != context.archive().root)
+      co_return adopted_ms.error();
     AWAIT_TRY(context.identity.check_after());
     AWAIT_TRY(forget_archive(context, adopted_archives(), archive.id));  // it was retired
     co_return rest;

@@ -10,6 +10,9 @@ namespace strandlog::broker {
 /// starts another archive, long before its restore points expire.
 Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequest request);
 
+/// Only the catalog changes, so it works for an archive that cannot be reached.
+Async<> disown_archive(BackupContext& context, wire::BackupRequest request);
+
 struct AdoptedRest {
   NeededObjects needed;
   bool is_unused = false;

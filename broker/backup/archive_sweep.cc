@@ -133,7 +133,10 @@ Async<> ArchiveSweep::expire(const store::PointName& name, const store::RestoreP
     if (pins.foreign > 0 && !pins.holders.contains(one.first)) continue;
     auto expiring = expire_adopted({one.second, one.first}, oldest.point, newest);
     const Result<void> expired = co_await expiring;
-    if (!expired.ok()) result = expired;
+    if (expired.ok()) continue;
+    result = Error{expired.error().code,
+                   "cannot expire an adopted archive (`strandlog backup adopt " + one.first +
+                       " --undo` gives it up): " + expired.error().text};
   }
   co_return result;
 }

@@ -171,6 +171,7 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   }
   if (request.action == kStartArchive) AWAIT_TRY(replace_archive(request.archive));
   wire::BackupAnswer answer = describe();
+  if (request.action == kDisown) AWAIT_TRY(disown_archive(context_, request));
   if (request.action == kAdopt) {
     AWAIT_ASSIGN(answer, adopt_archive(context_, request));
   }

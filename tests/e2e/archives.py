@@ -122,6 +122,22 @@ def a_lost_tiered_object_shows_in_health():
         await_report(k, b"backups fail")
 
 
+def an_unreadable_adopted_archive_is_reported():
+    with directory() as (path, old), directory() as (_, new):
+        with c.Cluster(1, old | EXPIRING) as k:
+            source = begin_tiered(k, b"record")
+        with c.Cluster(1, new | EXPIRING) as k:
+            k.on_cluster("backup", "create")
+            k.on_cluster("backup", "adopt", source, "--url", old["archive.url"], "--yes")
+            (path / "owners").rename(path / "elsewhere")
+            await_expiry(k, lambda: b"--undo" in k.on_cluster("backup", "status", code=None).stdout)
+            await_report(k, b"backups fail")
+            k.on_cluster("backup", "adopt", source, "--undo", code=2)
+            k.on_cluster("backup", "adopt", source, "--undo", "--yes")
+            await_expiry(k, lambda: k.on_cluster("health", code=None).returncode == 0)
+            k.on_cluster("backup", "adopt", source, "--undo", "--yes", code=3)
+
+
 def every_object_has_an_owner_that_deletes_it():
     with directory() as (path, settings):
         with c.Cluster(1, settings | EXPIRING) as k:
@@ -186,6 +202,7 @@ if __name__ == "__main__":
         a_move_waits_for_the_whole_copy_and_restores_anywhere,
         a_lost_tiered_object_shows_in_health,
         every_object_has_an_owner_that_deletes_it,
+        an_unreadable_adopted_archive_is_reported,
         a_share_needs_no_hard_links,
     )
     c.main({row.__name__: row for row in rows})

@@ -22,7 +22,7 @@ void put(const BackupRequest& value, schema::BackupRequest::Builder builder) {
 
 BackupRequest get(schema::BackupRequest::Reader reader, Reading& reading) {
   using Action = BackupRequest::Action;
-  return {reading.choice(reader.getAction(), Action::kDescribe, Action::kRecover, "backup action"),
+  return {reading.choice(reader.getAction(), Action::kDescribe, Action::kDisown, "backup action"),
           reader.getNumber(),
           reading.text(reader.getUrl()),
           reading.text(reader.getArchive()),

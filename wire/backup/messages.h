@@ -22,6 +22,7 @@ struct BackupRequest {
     // The broker that gets the request serves these itself:
     kCheck = 7,
     kRecover = 8,  ///< extends its replica of partition `number` of `topic` from the archive
+    kDisown = 9,   ///< for the controller: undoes kAdopt
   };
   Action action = Action::kDescribe;
   uint64_t number = 0;  ///< kCreate: 0 at first, and then BackupAnswer::wanted

@@ -494,6 +494,8 @@ class STRANDLOG_API Admin {
   /// An empty `url` is the cluster's own.
   Result<BackupDescription> adopt_archive(const std::string& archive, const std::string& url = {},
                                           bool dry_run = false);
+  /// Undoes adopt_archive(). What has expired meanwhile stays deleted.
+  Result<void> disown_archive(const std::string& archive, bool dry_run = false);
   /// For a partition of list_stranded(): copies what the archive has to a surviving replica, or to
   /// a new one. Call it again while it is running, and then call write_off().
   Result<ArchiveRecovery> recover_from_archive(const std::string& topic, int32_t partition,

@@ -148,6 +148,13 @@ Result<Exit> adopt_archive(Invocation& invocation) {
   const bool acts = invocation.values.flag("yes");
   const std::string url = invocation.values.has("url") ? invocation.values.text("url") : "";
   ASSIGN(auto client, invocation.connect());
+  if (invocation.values.flag("undo")) {
+    const std::string& id = invocation.positionals.front();
+    TRY(lift(client.admin().disown_archive(id, !acts)));
+    return report_archive_change(
+        invocation, id, {{"newest", Json()}},
+        acts ? "stopped expiring the archive" : "would stop expiring the archive");
+  }
   ASSIGN(const auto adopted,
          lift(client.admin().adopt_archive(invocation.positionals.front(), url, !acts)));
   const std::string newest =
@@ -203,7 +210,11 @@ std::vector<Command> archive_commands() {
        .handler = list_archives},
       {.path = "backup adopt",
        .summary = "have this cluster expire the archive of one that is gone",
-       .options = {deleting.front(), yes},
+       .options = {deleting.front(),
+                   yes,
+                   {.name = "undo",
+                    .type = OptionType::kBool,
+                    .help = "stop expiring an archive that this cluster has adopted"}},
        .positionals = {id},
        .examples = {"strandlog backup adopt" + example},
        .json = R"({"archive","dry_run","newest"|null})",
