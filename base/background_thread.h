@@ -7,6 +7,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/log.h"
+
 namespace strandlog {
 
 /// For `top -H` and profiles. The name has at most 15 characters.
@@ -29,8 +31,9 @@ std::thread background_thread(const char* name, Work&& work) {
     sigset_t before{};
   };
   const BlockedSignals inherited_by_the_new_thread;
-  return std::thread([name, work = std::forward<Work>(work)]() mutable {
+  return std::thread([name, sink = LogScope::current(), work = std::forward<Work>(work)]() mutable {
     name_this_thread(name);
+    const LogScope scope(std::move(sink));
     work();
   });
 }

@@ -21,6 +21,8 @@ namespace {
 std::atomic<LogLevel> threshold{LogLevel::kInfo};
 std::atomic<bool> writes_json{false};
 
+thread_local const std::shared_ptr<const LogSink>* thread_sink = nullptr;
+
 std::function<int64_t()>& log_clock() {
   static std::function<int64_t()> clock;
   return clock;
@@ -83,6 +85,15 @@ void append_value(std::string& line, std::string_view value) {
   if (quote) line.push_back('"');
 }
 
+void append_fields(std::string& line, const std::vector<LogField>& fields) {
+  for (const LogField& field : fields) {
+    line.push_back(' ');
+    line += field.key;
+    line.push_back('=');
+    append_value(line, field.value);
+  }
+}
+
 void write_json(LogLevel level, std::string_view event, const std::vector<LogField>& fields) {
   constexpr std::array kLevels = {"debug", "info", "warn", "error"};
   const auto quoted = [](std::string_view text) { return json_quoted(printable(text, "\n\r\t")); };
@@ -103,11 +114,20 @@ void write_json(LogLevel level, std::string_view event, const std::vector<LogFie
 }
 }  // namespace
 
+LogScope::LogScope(std::shared_ptr<const LogSink> sink)
+    : sink_(std::move(sink)), outer_(thread_sink) {
+  if (sink_) thread_sink = &sink_;
+}
+LogScope::~LogScope() { thread_sink = outer_; }
+std::shared_ptr<const LogSink> LogScope::current() { return thread_sink ? *thread_sink : nullptr; }
+
 void set_log_level(LogLevel level) { threshold.store(level, std::memory_order_relaxed); }
 void set_log_json(bool is_json) { writes_json = is_json; }
 bool is_log_json() { return writes_json; }
 void set_log_clock(std::function<int64_t()> clock) { log_clock() = std::move(clock); }
-LogLevel log_level() { return threshold.load(std::memory_order_relaxed); }
+LogLevel log_level() {
+  return thread_sink ? (*thread_sink)->level : threshold.load(std::memory_order_relaxed);
+}
 
 void log_in_background() {
   constexpr size_t kQueuedBytes = 4u << 20;
@@ -132,11 +152,11 @@ uint64_t dropped_log_lines() {
 void log_event(LogLevel level, std::string_view event, const std::vector<LogField>& fields) {
   if (writes_json) return write_json(level, event, fields);
   std::string line(event);
-  for (const LogField& field : fields) {
-    line.push_back(' ');
-    line += field.key;
-    line.push_back('=');
-    append_value(line, field.value);
+  append_fields(line, fields);
+  if (const LogSink* sink = thread_sink ? thread_sink->get() : nullptr) {
+    if (level < sink->level) return;
+    append_fields(line, sink->fields);
+    if (sink->write) return sink->write(level, std::move(line));
   }
   if (const auto& clock = log_clock()) {
     const spdlog::log_clock::time_point when{std::chrono::microseconds(clock())};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,30 @@ template <class Tag>
 LogField kv(std::string_view key, const UuidOf<Tag>& id) {
   return {key, id.text()};
 }
+
+/// Takes the log of one client or embedded broker, in place of the process's.
+struct LogSink {
+  LogLevel level = LogLevel::kInfo;
+  /// Gets "event key=value …". If it is empty, the lines go to stderr.
+  std::function<void(LogLevel, std::string)> write = {};
+  std::vector<LogField> fields = {};  ///< added to each line
+};
+
+/// While it lives, this thread logs to `sink`, if that is not null. So does each
+/// background_thread() that it starts.
+class LogScope {
+ public:
+  explicit LogScope(std::shared_ptr<const LogSink> sink);
+  ~LogScope();
+  LogScope(const LogScope&) = delete;
+  LogScope& operator=(const LogScope&) = delete;
+
+  static std::shared_ptr<const LogSink> current();
+
+ private:
+  std::shared_ptr<const LogSink> sink_;
+  const std::shared_ptr<const LogSink>* outer_;
+};
 
 /// Lines below this level cost one comparison. Any thread.
 void set_log_level(LogLevel level);

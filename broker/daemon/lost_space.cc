@@ -59,7 +59,8 @@ void LostSpace::remove(const StoreId& store, const std::string& why) {
   LOG(kWarn, "deleting a quarantined store: all its partitions have a leader without it",
       kv("store", store), kv("why", why));
   is_removing_ = true;
-  remover_ = std::jthread([this, store](const std::stop_token& stop) {
+  remover_ = std::jthread([this, store, sink = LogScope::current()](const std::stop_token& stop) {
+    const LogScope scope(sink);
     if (auto removed = stores_.remove(store, stop); !removed.ok()) {
       LOG(kWarn, "cannot delete a quarantined store", kv("why", removed.error().text));
     }

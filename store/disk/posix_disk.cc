@@ -230,7 +230,7 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::open(const std::string& root) {
   std::unique_ptr<PosixDisk> disk(new PosixDisk(root_fd, wake_fd));
   try {
     for (Lane& lane : disk->lanes_) {
-      lane.thread = std::thread([&disk = *disk, &lane] { disk.serve(lane); });
+      lane.thread = background_thread("disk", [&disk = *disk, &lane] { disk.serve(lane); });
     }
   } catch (const std::system_error& error) {
     return failed_call("start a disk thread", error.code().value());
