@@ -4,6 +4,7 @@ strandlog_library(base SHAREABLE
     check.cc
     compression.cc
     crc32c.cc
+    descriptors.cc
     entry.cc
     expression.cc
     health.cc

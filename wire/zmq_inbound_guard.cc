@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <malloc.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -37,10 +38,18 @@ uint64_t resident_bytes(int statm) {
 }
 
 /// With a reset, because a client that is blocked in a send would not notice an orderly close.
-bool reset_connection(int fd) {
+bool reset_socket(int fd) {
   const linger at_once{1, 0};
   return ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once) == 0 &&
          ::shutdown(fd, SHUT_RDWR) == 0;
+}
+
+bool has_local_port(int fd, uint16_t port) {
+  sockaddr_in6 address{};  // IPv4 has its port in the same place
+  socklen_t size = sizeof address;
+  return ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0 &&
+         (address.sin6_family == AF_INET || address.sin6_family == AF_INET6) &&
+         ntohs(address.sin6_port) == port;
 }
 
 std::optional<uint64_t> bytes_read_from(int fd) {
@@ -51,10 +60,11 @@ std::optional<uint64_t> bytes_read_from(int fd) {
 }  // namespace
 
 InboundGuard::InboundGuard(Source monitor, InboundLimits::Options limits,
-                           std::function<size_t()> max_connections)
+                           std::function<size_t()> max_connections, bool owns_process)
     : monitor_(std::move(monitor)),
       limits_(limits),
       max_connections_(std::move(max_connections)),
+      owns_process_(owns_process),
       stop_fd_(::eventfd(0, EFD_CLOEXEC)) {
   if (stop_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
   thread_ = background_thread("inbound-guard", [this] { run(); });
@@ -78,8 +88,17 @@ void InboundGuard::drained() {
 
 void InboundGuard::reject(int fd, const char* limit) { close_connection({fd, limit, 0}); }
 
-// If ZeroMQ has just closed `fd`, this call fails, or it ends the connection that got the number
-// next. That connection's client connects again.
+// If ZeroMQ has just closed `fd`, the number may belong to something else. Another client of the
+// broker would connect again, but an application's socket must stay as it is.
+bool InboundGuard::reset_connection(int fd) const {
+  if (owns_process_) return reset_socket(fd);
+  if (!has_local_port(fd, port_)) return false;  // closing a file's copy would release its locks
+  const int copy = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  const bool is_reset = has_local_port(copy, port_) && reset_socket(copy);
+  if (copy >= 0) ::close(copy);
+  return is_reset;
+}
+
 void InboundGuard::close_connection(const InboundLimits::Violation& violation) {
   if (!reset_connection(violation.fd)) return;
   ++closed_;
@@ -109,7 +128,7 @@ void InboundGuard::track_connections() {
 }
 
 void InboundGuard::run() {
-  const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  const int statm = owns_process_ ? ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC) : -1;
   std::array<pollfd, 2> waits{{{stop_fd_, POLLIN, 0}, {monitor_.fd, POLLIN, 0}}};
   auto checked_at = std::chrono::steady_clock::now();
   uint64_t checked_resident = 0;
@@ -136,7 +155,7 @@ void InboundGuard::run() {
       now.bytes_read = bytes_read_from;
       for (const auto& violation : limits_.check(now)) {
         close_connection(violation);
-        ticks_to_trim = 10;
+        if (owns_process_) ticks_to_trim = 10;
       }
       checked_at = time;
       checked_resident = now.resident_bytes;

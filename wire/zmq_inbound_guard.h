@@ -18,11 +18,13 @@ class InboundGuard {
  public:
   /// `monitor` reports ZMQ_EVENT_ACCEPTED and ZMQ_EVENT_DISCONNECTED of the listener.
   InboundGuard(Source monitor, InboundLimits::Options limits,
-               std::function<size_t()> max_connections);
+               std::function<size_t()> max_connections, bool owns_process);
   ~InboundGuard();
   InboundGuard(const InboundGuard&) = delete;
   InboundGuard& operator=(const InboundGuard&) = delete;
 
+  /// The guard closes only connections to this port.
+  void set_port(uint16_t port) { port_ = port; }
   /// The transport has received a whole message that took `bytes` on connection `fd`.
   void received(int fd, size_t bytes);
   /// The transport has found no whole message left.
@@ -35,6 +37,7 @@ class InboundGuard {
  private:
   void run();
   void track_connections();
+  bool reset_connection(int fd) const;
   void close_connection(const InboundLimits::Violation& violation);
 
   // Of the guard's thread.
@@ -47,6 +50,8 @@ class InboundGuard {
   std::map<int, uint64_t> received_;
   uint64_t times_drained_ = 0;
 
+  const bool owns_process_;
+  std::atomic<uint16_t> port_{0};
   std::atomic<uint64_t> closed_{0};
   std::atomic<uint64_t> open_{0};
   int stop_fd_;

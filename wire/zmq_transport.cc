@@ -7,16 +7,19 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <random>
 #include <system_error>
 #include <utility>
 #include <zmq.hpp>
 
+#include "base/descriptors.h"
 #include "base/endian.h"
 #include "base/log.h"
 #include "wire/incoming_links.h"
@@ -53,6 +56,34 @@ uint64_t cookie_of(int socket) {
   socklen_t size = sizeof cookie;
   return ::getsockopt(socket, SOL_SOCKET, SO_COOKIE, &cookie, &size) == 0 ? cookie : 0;
 }
+
+// libzmq starts its threads with the first socket, and aborts if they get no descriptors.
+zmq::context_t start_context(const ZmqOptions& options) {
+  constexpr int kOtherDescriptors = 12;  // for the context, and for one connection
+  const int threads = options.curve.admit ? kEncryptingThreads : 1;
+  const int needed = 2 * threads + kOtherDescriptors;
+  if (!has_free_descriptors(static_cast<size_t>(needed)))
+    throw std::system_error(EMFILE, std::generic_category());
+  zmq::context_t context(threads, options.max_sockets);
+  const zmq::socket_t first(context, zmq::socket_type::pair);
+  return context;
+}
+
+/// libzmq counts routing IDs up from rand(), which it does not seed, and aborts if a client has
+/// chosen the next one. This seeds it for a moment, and then restores the program's own sequence.
+class SeededRand {
+ public:
+  SeededRand() : before_(::initstate(std::random_device()(), state_.data(), state_.size())) {}
+  ~SeededRand() { ::setstate(before_); }
+  SeededRand(const SeededRand&) = delete;
+  SeededRand& operator=(const SeededRand&) = delete;
+
+ private:
+  static inline std::mutex mutex;
+  const std::lock_guard<std::mutex> lock_{mutex};
+  alignas(int32_t) std::array<char, 128> state_{};
+  char* before_;
+};
 
 struct Listener {
   ~Listener() { stop_monitor(inbox.socket); }
@@ -142,8 +173,8 @@ class ZmqTransport::Impl {
   void report_to_guard(const Inbox& inbox, int connection);
 
   ZmqOptions options_;
-  int wake_fd_;
   zmq::context_t context_;
+  int wake_fd_;
   std::optional<ZapHandler> zap_;
   std::map<ListenerKind, Listener> listeners_;
   std::optional<NameResolver> resolver_;
@@ -161,10 +192,10 @@ class ZmqTransport::Impl {
 };
 
 ZmqTransport::Impl::Impl(ZmqOptions options)
-    : options_(options), wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+    : options_(options),
+      context_(start_context(options)),
+      wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (wake_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
-  context_.set(zmq::ctxopt::io_threads, options_.curve.admit ? kEncryptingThreads : 1);
-  context_.set(zmq::ctxopt::max_sockets, options_.max_sockets);
   if (options_.curve.admit) zap_.emplace(context_, options_.curve);
   resolver_.emplace(options_.lookup, [this] { wake(); });
 }
@@ -201,10 +232,10 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
   try {
     Listener& listener = listeners_[kind];
     Inbox& inbox = listener.inbox;
-    // libzmq counts routing IDs up from rand(), which it does not seed, and aborts if a client has
-    // chosen the next one.
-    std::srand(std::random_device()());
-    inbox.open(context_, zmq::socket_type::router);
+    {
+      const SeededRand seeded;
+      inbox.open(context_, zmq::socket_type::router);
+    }
     inbox.incoming = true;
     inbox.listener = kind;
     inbox.next = Inbox::Next::kRoute;
@@ -227,7 +258,8 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
             .connection_bytes = is_for_clients ? options_.client_backlog : backlog,
             .listener_bytes = backlog,
             .memory_growth_bytes = options_.backlog_memory + for_large},
-        [limit = options_.max_connections, kind] { return limit ? limit(kind) : SIZE_MAX; });
+        [limit = options_.max_connections, kind] { return limit ? limit(kind) : SIZE_MAX; },
+        options_.owns_process);
     for (const std::string& host : *hosts) {
       inbox.socket.set(zmq::sockopt::ipv6, host.starts_with('['));
       const std::string endpoint = "tcp://" + HostPort{host, where.port}.text();
@@ -235,6 +267,7 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
         throw zmq::error_t();
       std::string bound = inbox.socket.get(zmq::sockopt::last_endpoint);
       where.port = static_cast<uint16_t>(std::stoul(bound.substr(bound.rfind(':') + 1)));
+      listener.guard->set_port(where.port);
     }
     listener.port = where.port;
     listener.host = where.host;

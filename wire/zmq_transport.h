@@ -24,6 +24,9 @@ struct ZmqOptions {
   uint64_t client_backlog = 128u << 20;    ///< received from one client and not yet polled
   uint64_t listener_backlog = 256u << 20;  ///< the same of one peer, and of all connections
   uint64_t backlog_memory = 192u << 20;    ///< growth of the process during a backlog
+  /// False inside an application: its memory says nothing about a backlog, and any descriptor may
+  /// be its own.
+  bool owns_process = true;
   /// Asked on another thread at each new connection; unset: no limit.
   std::function<size_t(ListenerKind)> max_connections = {};
 

@@ -1,7 +1,6 @@
 #include "store/disk/open_files.h"
 
 #include <fcntl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,17 +9,13 @@
 #include <thread>
 #include <utility>
 
+#include "base/descriptors.h"
 #include "base/log.h"
 
 namespace strandlog::store {
 namespace {
 
 constexpr size_t kSpareDescriptors = 4;
-
-uint64_t descriptor_limit() {
-  rlimit limit{};
-  return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;
-}
 
 /// The kernel hands out the lowest free number, so all below a new descriptor are in use.
 bool is_near_the_limit(int new_fd) {
@@ -55,6 +50,7 @@ OpenFiles::~OpenFiles() {
 
 void OpenFiles::make_idle(File& file) {
   if (file.fd >= 0 && !file.keep_open) file.idle_position = idle_.insert(idle_.end(), &file);
+  if (idle_.size() > max_idle_) close_idle_files(1);
 }
 
 size_t OpenFiles::close_idle_files(size_t count) {

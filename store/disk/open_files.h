@@ -51,6 +51,8 @@ class OpenFiles {
   void remove(File& file);
   Lease lease(File& file);
 
+  /// For a process whose descriptors are not all the store's. Call it before the first use.
+  void limit_idle_files(size_t count) { max_idle_ = count; }
   /// Closes idle files if sockets have taken most of the remaining descriptors. Call it regularly.
   void check_headroom();
   uint64_t idle_files_closed() const { return idle_files_closed_.load(); }
@@ -64,6 +66,7 @@ class OpenFiles {
   void make_idle(File& file);
 
   const int root_fd_;
+  size_t max_idle_ = SIZE_MAX;
   std::mutex mutex_;
   std::list<File*> idle_;   ///< open and without a lease; least recently used first
   std::vector<int> spare_;  ///< descriptors held only to be freed when nothing else can be

@@ -42,6 +42,7 @@ class PosixDisk : public Disk {
   /// more to do may signal later.
   int wake_fd() const { return wake_fd_; }
   /// Files that were closed for lack of descriptors, to be opened again at their next use.
+  void limit_idle_files(size_t count) { open_files_.limit_idle_files(count); }
   uint64_t idle_files_closed() const { return open_files_.idle_files_closed(); }
 
   Result<FileHandle> open(const std::string& path, OpenMode mode) override;

@@ -6,6 +6,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
+#include <rocksdb/threadpool.h>
 #include <rocksdb/write_batch.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -35,10 +36,29 @@ class NoDiary final : public rocksdb::Logger {
   void Logv(const char*, va_list) override {}
 };
 
+/// Runs flushes and compactions on one thread of its own. The pools of the default environment
+/// belong to the application that embeds the broker.
+class OwnThreadEnv final : public rocksdb::EnvWrapper {
+ public:
+  OwnThreadEnv() : EnvWrapper(rocksdb::Env::Default()) {}
+  ~OwnThreadEnv() override { pool_->WaitForJobsAndJoinAllThreads(); }
+
+  void Schedule(void (*job)(void*), void* argument, Priority, void*, void (*)(void*)) override {
+    pool_->SubmitJob([job, argument] { job(argument); });
+  }
+  int UnSchedule(void*, Priority) override { return 0; }
+  int GetBackgroundThreads(Priority priority) override { return priority == LOW ? 1 : 0; }
+  void IncBackgroundThreadsIfNeeded(int, Priority) override {}
+
+ private:
+  std::unique_ptr<rocksdb::ThreadPool> pool_{rocksdb::NewThreadPool(1)};
+};
+
 // One column family: a memtable then holds a span of the writes of all machines in their order, so
 // what a flush leaves is a state that was there, without atomic_flush.
-rocksdb::Options options() {
+rocksdb::Options options(rocksdb::Env& env) {
   rocksdb::Options o;
+  o.env = &env;
   o.create_if_missing = true;
   o.paranoid_checks = true;
   o.info_log = std::make_shared<NoDiary>();
@@ -146,18 +166,16 @@ Result<void> empty_directory(const std::string& path) {
   return {};
 }
 
-rocksdb::Status open_database(const std::string& path, std::unique_ptr<rocksdb::DB>& db) {
+rocksdb::Status open_database(rocksdb::Env& env, const std::string& path,
+                              std::unique_ptr<rocksdb::DB>& db) {
   rocksdb::DB* raw = nullptr;
-  rocksdb::Status status = guarded([&] { return rocksdb::DB::Open(options(), path, &raw); });
+  rocksdb::Status status = guarded([&] { return rocksdb::DB::Open(options(env), path, &raw); });
   db.reset(raw);
-  if (!status.ok()) return status;
-  // Without threads of their own flushes run on the one compaction thread.
-  rocksdb::Env::Default()->SetBackgroundThreads(0, rocksdb::Env::Priority::HIGH);
   return status;
 }
 
 /// What is wrong with the database that lies there; OK and `db` set when nothing is.
-rocksdb::Status open_existing(const std::string& path, const Inside& inside,
+rocksdb::Status open_existing(rocksdb::Env& env, const std::string& path, const Inside& inside,
                               std::unique_ptr<rocksdb::DB>& db) {
   auto is_there = [&](const char* name) {
     return ::access((path + "/" + name).c_str(), F_OK) == 0;
@@ -167,7 +185,7 @@ rocksdb::Status open_existing(const std::string& path, const Inside& inside,
   }
   // RocksDB would begin an empty one beside the files.
   if (!is_there("CURRENT")) return rocksdb::Status::Corruption("CURRENT is missing");
-  rocksdb::Status status = open_database(path, db);
+  rocksdb::Status status = open_database(env, path, db);
   if (status.ok() && inside.table_bytes <= kVerifiedAtOpen) {
     status = guarded([&] { return db->VerifyChecksum(); });
   }
@@ -188,10 +206,11 @@ bool is_locked(const rocksdb::Status& status) {
 Result<RocksStateStore::Opened> RocksStateStore::open(const std::string& path) {
   TRY(make_directory(path));
   ASSIGN(Inside inside, look(path));
+  auto env = std::make_unique<OwnThreadEnv>();
   std::unique_ptr<rocksdb::DB> db;
   std::string dropped;
   if (!inside.empty) {
-    rocksdb::Status status = open_existing(path, inside, db);
+    rocksdb::Status status = open_existing(*env, path, inside, db);
     if (is_locked(status)) return Error{Code::kLocked, path + ": " + status.ToString()};
     if (status.IsNoSpace()) return Error{Code::kDiskFull, path + ": " + status.ToString()};
     if (!status.ok()) {
@@ -200,15 +219,16 @@ Result<RocksStateStore::Opened> RocksStateStore::open(const std::string& path) {
     }
   }
   if (!db) {
-    rocksdb::Status status = open_database(path, db);
+    rocksdb::Status status = open_database(*env, path, db);
     if (!status.ok()) return Error{code_of(status), "make " + path + ": " + status.ToString()};
   }
-  std::unique_ptr<RocksStateStore> store(new RocksStateStore(path, std::move(db)));
+  std::unique_ptr<RocksStateStore> store(new RocksStateStore(path, std::move(env), std::move(db)));
   return Opened{std::move(store), std::move(dropped)};
 }
 
-RocksStateStore::RocksStateStore(std::string path, std::unique_ptr<rocksdb::DB> db)
-    : path_(std::move(path)), db_(std::move(db)) {}
+RocksStateStore::RocksStateStore(std::string path, std::unique_ptr<rocksdb::Env> env,
+                                 std::unique_ptr<rocksdb::DB> db)
+    : path_(std::move(path)), env_(std::move(env)), db_(std::move(db)) {}
 
 RocksStateStore::~RocksStateStore() {
   (void)guarded([this] { return db_->Close(); });

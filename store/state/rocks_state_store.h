@@ -9,6 +9,7 @@
 
 namespace rocksdb {
 class DB;
+class Env;
 class Status;
 }  // namespace rocksdb
 
@@ -38,10 +39,12 @@ class RocksStateStore final : public StateStore {
   void start_flush() override;
 
  private:
-  RocksStateStore(std::string path, std::unique_ptr<rocksdb::DB> db);
+  RocksStateStore(std::string path, std::unique_ptr<rocksdb::Env> env,
+                  std::unique_ptr<rocksdb::DB> db);
   Error failed(const std::string& what, const rocksdb::Status& status) const;
 
   std::string path_;
+  std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<rocksdb::DB> db_;
   mutable std::map<std::string, Index, std::less<>> applied_;  ///< as far as asked for
 };
