@@ -231,24 +231,29 @@ strandlog_batch_by_folder(strandlog_broker)
 
 add_subdirectory(http)
 
+strandlog_library(node
+  SOURCES
+    daemon/bucket_threads.cc
+    daemon/daemon_options.cc
+    daemon/directory_labels.cc
+    daemon/job_threads.cc
+    daemon/kafka_listeners.cc
+    daemon/lost_space.cc
+    daemon/node.cc
+    daemon/password_thread.cc
+    daemon/ports.cc
+    daemon/runtime_settings.cc
+    daemon/security_files.cc
+    daemon/security_settings.cc
+    daemon/settings.cc
+    daemon/token_keys.cc
+  DEPS strandlog_http strandlog_broker strandlog_bucket strandlog_oauth strandlog_stream_server)
+
+# These sources change the whole process, so no library has them.
 add_executable(strandlogd
-  daemon/bucket_threads.cc
   daemon/cached_pid.cc
   daemon/crash_trace.cc
-  daemon/daemon_options.cc
-  daemon/directory_labels.cc
   daemon/heap_trimmer.cc
-  daemon/job_threads.cc
-  daemon/kafka_listeners.cc
-  daemon/lost_space.cc
   daemon/main.cc
-  daemon/password_thread.cc
-  daemon/ports.cc
-  daemon/runtime_settings.cc
-  daemon/security_files.cc
-  daemon/security_settings.cc
-  daemon/service_manager.cc
-  daemon/settings.cc
-  daemon/token_keys.cc)
-target_link_libraries(strandlogd PRIVATE strandlog_http strandlog_broker strandlog_bucket strandlog_oauth
-    strandlog_stream_server)
+  daemon/service_manager.cc)
+target_link_libraries(strandlogd PRIVATE strandlog_node)

@@ -1,31 +1,29 @@
 #include "broker/daemon/ports.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
-namespace {
 
 // Connections must leave descriptors for the journal, the links to peers and open segments.
-size_t max_connections(ListenerKind kind) {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return SIZE_MAX;
-  const size_t for_peers = std::max<size_t>(limit.rlim_cur / 8, 16);
+size_t Ports::max_connections(ListenerKind kind) const {
+  const size_t limit = descriptor_limit();
+  if (!owns_process_) return limit / kGuestShare;
+  const size_t for_peers = std::max<size_t>(limit / 8, 16);
   if (kind == ListenerKind::kPeer) return for_peers;
   const size_t reserved = for_peers + 96;
-  return limit.rlim_cur > reserved + 8 ? limit.rlim_cur - reserved : 8;
+  return limit > reserved + 8 ? limit - reserved : 8;
 }
 
-}  // namespace
-
-Ports::Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock)
+Ports::Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock,
+             bool owns_process)
     : files_(files),
       clock_(clock),
+      owns_process_(owns_process),
       keys_(files ? files->keys() : config.security.keys),
       transport_(transport_options(config)) {
   if (config.worker_threads > 0)
@@ -40,7 +38,8 @@ wire::ZmqOptions Ports::transport_options(const BrokerConfig& config) {
   options.queued_bytes_incoming = limits.unsent_to_clients;
   options.listener_backlog = limits.received_per_listener;
   options.client_backlog = limits.received_per_listener / 2;
-  options.max_connections = max_connections;
+  options.max_connections = [this](ListenerKind kind) { return max_connections(kind); };
+  options.owns_process = owns_process_;
   if (!files_) return options;
   options.curve.keys = [this] { return keys_; };
   options.curve.may_fall_back = config.security.mode != SecurityMode::kRequired;
@@ -66,7 +65,8 @@ Result<void> Ports::listen_for_kafka(KafkaConfig& kafka, size_t threads, bool is
   for (const KafkaEndpoint& listener : kafka.listeners) addresses.push_back(listener.listen);
   if (addresses.empty()) return {};
   auto server = wire::TcpServer::listen(addresses, [this, configured = kafka.max_connections] {
-    const auto limit = std::min<size_t>(configured, max_connections(ListenerKind::kClient) / 2);
+    const auto limit = std::min<size_t>(
+        configured, max_connections(ListenerKind::kClient) / (owns_process_ ? 2 : 1));
     return limit - std::min(limit, kafka_threads_ ? kafka_threads_->open_connections() : 0);
   });
   if (!server.ok()) {

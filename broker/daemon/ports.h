@@ -18,11 +18,15 @@
 
 namespace strandlog::broker {
 
+/// Inside an application, a broker takes this fraction of the descriptor limit for each of its idle
+/// files, native connections, Kafka connections and peers.
+constexpr size_t kGuestShare = 8;
+
 /// It must outlive the Shard that uses it.
 class Ports {
  public:
   /// `files` is null without security.
-  Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock);
+  Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock, bool owns_process);
 
   /// If an optional Kafka port is in use, `config` then advertises none.
   Result<void> listen(BrokerConfig& config, bool is_kafka_optional);
@@ -48,9 +52,11 @@ class Ports {
   wire::ZmqOptions transport_options(const BrokerConfig& config);
   Result<void> listen_for_kafka(KafkaConfig& kafka, size_t threads, bool is_optional);
   Result<void> apply_keys();
+  size_t max_connections(ListenerKind kind) const;
 
   const SecurityFiles* files_;
   Clock& clock_;
+  bool owns_process_;
   Shard* shard_ = nullptr;
   std::shared_ptr<const security::KeyFile> keys_;
   wire::ZmqTransport transport_;

@@ -25,6 +25,7 @@ struct Settings {
   SecurityPaths security_paths;
   OAuthSettings oauth;
   bool accepts_copied_directory = false;
+  bool owns_process = true;        ///< false inside an application
   bool is_kafka_optional = false;  ///< the broker starts without its Kafka port if that is in use
 };
 

@@ -1,0 +1,260 @@
+#include "broker/daemon/node.h"
+
+#include <algorithm>
+
+#include "base/descriptors.h"
+#include "base/system_env.h"
+#include "base/version.h"
+#include "broker/daemon/bucket_threads.h"
+#include "broker/daemon/directory_labels.h"
+#include "broker/daemon/lost_space.h"
+#include "broker/daemon/ports.h"
+#include "broker/http/port.h"
+#include "store/directory/data_directory.h"
+#include "store/disk/posix_disk.h"
+#include "store/state/memory_state_store.h"
+#include "store/state/rocks_state_store.h"
+
+namespace strandlog::broker {
+namespace {
+
+Result<void> listen_for_http(http::Port& port, const Settings& settings) {
+  if (settings.listen_http.empty() || port.is_listening()) return {};
+  auto listening = port.listen(settings.listen_http);
+  if (listening.ok()) {
+    LOG(kInfo, "listening for HTTP",
+        kv("console",
+           (settings.broker.security.is_on() ? "https://" : "http://") + settings.listen_http));
+  } else if (settings.is_http_optional) {
+    LOG(kWarn, "not listening for HTTP: set listen.http to a free address",
+        kv("why", listening.error().text));
+    return {};
+  }
+  return listening;
+}
+
+// The tables can be rebuilt from the logs, so the broker starts without them if it must.
+Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path, Clock& clock,
+                                                      Events& told) {
+  auto opened = store::RocksStateStore::open(path);
+  if (opened.ok()) {
+    if (!opened->dropped.empty()) {
+      told.tell(clock.wall_ms(), events::kStateDamaged, {kv("why", opened->dropped)});
+    }
+    return std::unique_ptr<store::StateStore>(std::move(opened->store));
+  }
+  if (opened.error().code == Code::kLocked) return opened.error();
+  LOG(kWarn, "state/ cannot be used: its tables will be rebuilt at every startup",
+      kv("why", opened.error().text));
+  return std::unique_ptr<store::StateStore>(std::make_unique<store::MemoryStateStore>());
+}
+
+/// Whether other brokers can rebuild this one: they have said so, or its settings name some.
+bool may_quarantine(const BrokerConfig& config, const Error& why) {
+  const bool has_others = std::ranges::any_of(config.seeds, [&](const std::string& seed) {
+    return seed != config.advertise_peer && seed != config.listen_peer;
+  });
+  return !config.found_alone &&
+         (why.code == Code::kStale || (why.code == Code::kCorruption && has_others));
+}
+
+wire::TlsSource tls_of(const SecurityFiles* files) {
+  if (files == nullptr) return {};
+  return [files] { return files->tls(); };
+}
+
+}  // namespace
+
+/// Has what outlives a data directory that is quarantined.
+class Node::Runner {
+ public:
+  Runner(const Node& node, NodeHost& host)
+      : values_(node.values_),
+        settings_(node.settings_),
+        files_(node.files_.get()),
+        tokens_(node.tokens_.get()),
+        host_(host),
+        http_(
+            {settings_.is_http_loopback, settings_.broker.security.mode, settings_.has_open_metrics,
+             tokens_, settings_.http_hosts, settings_.allows_anonymous_writes},
+            tls_of(files_)) {}
+
+  /// kCorruption or kStale if the directory cannot be trusted.
+  Result<void> open_and_serve();
+  /// Leaves an empty data directory, or logs why it cannot.
+  bool quarantine(const Error& why);
+
+ private:
+  Result<void> serve(Shard& shard, Ports& ports, store::PosixDisk& disk,
+                     store::DataDirectory& directory, Clock& clock);
+  void publish_counters(Shard& shard, const store::PosixDisk& disk);
+
+  const OptionValues& values_;
+  const Settings& settings_;
+  const SecurityFiles* files_;
+  TokenKeys* tokens_;
+  NodeHost& host_;
+  http::Port http_;
+  Events events_{SystemRandom().next()};
+};
+
+void Node::Runner::publish_counters(Shard& shard, const store::PosixDisk& disk) {
+  shard.set_counter(counter_name("log_lines_dropped_total"), dropped_log_lines());
+  shard.set_counter(counter_name("idle_files_closed_total"), disk.idle_files_closed());
+  shard.set_counter(counter_name("http_connections"), http_.connections());
+  if (tokens_ == nullptr) return;
+  shard.set_counter(counter_name("oauth_keys_missing"), tokens_->has_keys() ? 0 : 1);
+  const auto [age_ms, failure] = tokens_->freshness();
+  shard.set_counter(counter_name("oauth_keys_age_seconds"), static_cast<uint64_t>(age_ms / 1000));
+  if (!failure.empty() && tokens_->has_keys())
+    shard.conditions().raise(
+        condition_kind("oauth-keys-stale"),
+        "cannot refresh its OAuth keys, and refuses tokens with a new key: " + failure);
+}
+
+Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& disk,
+                                 store::DataDirectory& directory, Clock& clock) {
+  constexpr int64_t kLongestWaitUs = 1'000'000;
+  std::string reported;
+  LostSpace lost(directory.path());
+  DirectoryLabels labels(directory);
+  Time publish_at;
+  uint64_t busy_us = 0;
+  http::Gateway& gateway = http_.gateway();
+  const std::vector<int> wake_fds = {disk.wake_fd(), host_.control_fd(), gateway.wake_fd()};
+  for (;;) {
+    const Time began = clock.now();
+    shard.run_once();
+    if (shard.failure()) {
+      LOG(kError, "stopping immediately", kv("why", shard.failure()->text));
+      return *shard.failure();
+    }
+    if (shard.stopped()) break;
+    const Time now = clock.now();
+    TRY(labels.update(shard, now));
+    lost.look(shard, now);
+    host_.on_turn(shard);
+    if (now >= publish_at) {
+      publish_at = now.plus_ms(100);
+      publish_counters(shard, disk);
+      shard.set_counter(counter_name("loop_busy_us_total"), busy_us);
+      TRY(ports.refresh());
+      if (std::string state = shard.state(); state != reported) {
+        LOG(kInfo, "state", kv("now", state));
+        host_.on_state(state);
+        reported = state;
+      }
+    }
+    const auto http_wait =
+        gateway.serve({shard.inspector(), shard.internal_client(), shard.security()});
+    const Time deadline = shard.next_deadline(), ended = clock.now();
+    busy_us += static_cast<uint64_t>(ended.us - began.us);
+    const int64_t until = std::min(deadline.us - ended.us, http_wait.count());
+    ports.wait(std::min(until, kLongestWaitUs), wake_fds);
+    if (ports.was_readable(host_.control_fd())) TRY(host_.on_control(shard));
+  }
+  labels.on_stop(shard);
+  LOG(kInfo, "stopped");
+  return {};
+}
+
+Result<void> Node::Runner::open_and_serve() {
+  SystemClock clock;
+  SystemRandom random;
+  ASSIGN(auto directory,
+         store::DataDirectory::open_or_format(settings_.data_dir, settings_.broker.id, random));
+  TRY(listen_for_http(http_, settings_));
+  ASSIGN(auto disk, store::PosixDisk::open(settings_.data_dir));
+  if (!settings_.owns_process) disk->limit_idle_files(descriptor_limit() / kGuestShare);
+  BrokerConfig config = settings_.broker;
+  Ports ports(config, files_, clock, settings_.owns_process);
+  TRY(ports.listen(config, settings_.is_kafka_optional));
+  StoreId store_id = directory.identity().store;
+  ASSIGN(auto opened, store::Store::open(settings_.broker.store, *disk, random, store_id));
+  ASSIGN(auto state, open_state(settings_.data_dir + "/state", clock, events_));
+  // After a quarantine the directory is new, whatever its lock file says.
+  const bool is_first = opened->boot_epoch() == BootEpoch{1};
+  const auto past = is_first ? store::DataDirectory::Past::kFresh : directory.past();
+  events_.tell(clock.wall_ms(), events::kStarted,
+               {kv("version", kVersion), kv("broker", settings_.broker.id), kv("store", store_id),
+                kv("directory", store::name_of(past)), kv("boot", opened->boot_epoch()),
+                kv("listen", settings_.broker.listen), kv("peers", settings_.broker.listen_peer)});
+  if (directory.is_copy() && settings_.accepts_copied_directory) {
+    LOG(kWarn,
+        "this data directory is a copy: its replicas vote without verification because of "
+        "--accept-copied-directory");
+  }
+  config.is_unverified_copy = directory.is_copy() && !settings_.accepts_copied_directory;
+  BucketThreads objects(store::S3Settings::from(values_), [&ports] { ports.wake(); });
+  ASSIGN(auto shard,
+         Shard::open(config, store_id, clock, random, *opened, *state, ports.transport(), events_,
+                     ports.kafka_port(tokens_), &ports.worker(), ports.job_pool(), &objects));
+  ports.attach(*shard);
+  const ClusterId& marked = directory.identity().cluster;
+  if (!marked.is_nil() && shard->cluster() != marked) {
+    return Error{Code::kCorruption,
+                 settings_.data_dir + " belongs to cluster " + marked.text() +
+                     ", but its journal does not record that: the journal was lost or replaced. "
+                     "Restore the journal, or start with an empty data directory"};
+  }
+  host_.on_open();
+  http_.gateway().attach();
+  auto served = serve(*shard, ports, *disk, directory, clock);
+  http_.gateway().detach();
+  if (!served.ok()) return served;
+  if (auto kept = state->flush(); !kept.ok()) {
+    LOG(kWarn, "cannot flush state/: the next startup will take longer",
+        kv("why", kept.error().text));
+  }
+  return {};
+}
+
+bool Node::Runner::quarantine(const Error& why) {
+  SystemClock clock;
+  SystemRandom random;
+  auto fresh = store::DataDirectory::set_aside(settings_.data_dir, settings_.broker.id, random);
+  if (!fresh.ok()) {
+    LOG(kError, "cannot quarantine the data directory", kv("why", fresh.error().text));
+    return false;
+  }
+  events_.tell(clock.wall_ms(), events::kSetAside,
+               {kv("why", why.text), kv("to", settings_.data_dir + "/lost"),
+                kv("store", fresh->identity().store)});
+  return true;
+}
+
+Result<Node> Node::prepare(OptionValues values, Settings settings) {
+  for (const std::string& warning : values.warnings()) LOG(kWarn, warning);
+  Node node(std::move(values), std::move(settings));
+  if (node.config().security.is_on()) {
+    ASSIGN(node.files_, SecurityFiles::load(node.settings_.security_paths, node.config().id));
+  }
+  const OAuthSettings& oauth = node.settings_.oauth;
+  if (!oauth.location.empty()) node.tokens_ = std::make_unique<TokenKeys>(oauth);
+  // A broker must start while the identity provider is down.
+  if (node.tokens_ && !oauth.is_url) TRY(node.tokens_->load());
+  return node;
+}
+
+Result<void> Node::check() {
+  if (tokens_ && settings_.oauth.is_url) {
+    if (const auto loaded = tokens_->load(); !loaded.ok()) LOG(kWarn, loaded.error().text);
+  }
+  return store::DataDirectory::check(settings_.data_dir, config().id);
+}
+
+Result<void> Node::run(NodeHost& host) {
+  if (tokens_) tokens_->start_refreshing();
+  if (files_) files_->start_watching();
+  if (files_ && config().security.mode != SecurityMode::kRequired)
+    LOG(kWarn, "plaintext is still possible: finish the move with security.mode=required");
+  Runner runner(*this, host);
+  for (;;) {
+    auto served = runner.open_and_serve();
+    if (served.ok() || !may_quarantine(config(), served.error()) ||
+        !runner.quarantine(served.error()))
+      return served;
+  }
+}
+
+}  // namespace strandlog::broker
