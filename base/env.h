@@ -149,10 +149,12 @@ enum class ListenerKind : uint8_t { kClient, kPeer };
 /// Why a link made by connect() did not come up.
 enum class Refusal : uint8_t {
   kNone,
-  kKeyRequired,   ///< the listener has a key, and this side has none
-  kNotEncrypted,  ///< this side has a key, and the listener has none
-  kKeyRejected,   ///< the listener does not admit this side's key
-  kNoHandshake,   ///< the listener has a key that this side does not trust, or is restarting
+  kKeyRequired,    ///< the listener has a key, and this side has none
+  kNotEncrypted,   ///< this side has a key, and the listener has none
+  kKeyRejected,    ///< the listener does not admit this side's key
+  kNoHandshake,    ///< the listener has a key that this side does not trust, or is restarting
+  kOtherProtocol,  ///< the listener closes connections without a greeting
+  kNoDescriptor,   ///< this process has none left
 };
 
 struct NetEvent {

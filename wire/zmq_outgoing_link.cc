@@ -95,6 +95,8 @@ void OutgoingLink::advance(TimePoint now, std::vector<NetEvent>& events) {
       if (was_shaking_hands) on_failed_handshake(now, *event, events);
     }
   }
+  if (std::exchange(lacked_descriptor_, false))
+    events.push_back(refusal_event(id_, Refusal::kNoDescriptor));
   if (probe_ && now >= probe_at_) advance_probe(now, events);
   if (state_ == State::kResolving) {
     untried_ = resolver_.addresses(target_.host);
@@ -169,6 +171,7 @@ void OutgoingLink::connect_next(TimePoint now) {
     }
   } catch (const zmq::error_t& error) {
     LOG(kWarn, "cannot connect", kv("address", target_.text()), kv("reason", error.what()));
+    lacked_descriptor_ = error.num() == EMFILE || error.num() == ENFILE;
     close_socket();
     state_ = State::kBackingOff;
     deadline_ = now + kLongestBackoff;
@@ -212,6 +215,8 @@ void OutgoingLink::on_failed_handshake(TimePoint now, const MonitorEvent& event,
 void OutgoingLink::advance_probe(TimePoint now, std::vector<NetEvent>& events) {
   const std::optional<std::string> mechanism = probe_->mechanism();
   probe_at_ = now + kProbeStep;
+  if (mechanism && probe_->was_accepted() && !probe_->has_greeting())
+    events.push_back(refusal_event(id_, Refusal::kOtherProtocol));
   if (mechanism || now >= probe_ends_) probe_.reset();
   const bool has_keys = static_cast<bool>(options_.curve.keys);
   if (mechanism == "CURVE")

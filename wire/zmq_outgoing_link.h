@@ -76,6 +76,7 @@ class OutgoingLink {
   Source monitor_;
   int connection_fd_ = -1;
   LinkLiveness liveness_;
+  bool lacked_descriptor_ = false;  ///< and that is not reported yet
   bool must_reconnect_ = false;
 
   size_t choice_ = 0;          ///< counts through the cluster's keys and plaintext

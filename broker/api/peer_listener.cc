@@ -18,6 +18,9 @@ namespace {
 constexpr int64_t kLogRefusalMs = 10'000;
 
 const char* explain_refusal(Refusal refusal) {
+  if (refusal == Refusal::kOtherProtocol)
+    return "its address is not a peer port, or the broker is stopping";
+  if (refusal == Refusal::kNoDescriptor) return "this process has no file descriptor left";
   if (refusal == Refusal::kKeyRequired)
     return "it requires a key, and this broker has no security.dir";
   if (refusal == Refusal::kNotEncrypted) return "it does not encrypt; see security.mode";

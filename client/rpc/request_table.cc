@@ -156,6 +156,16 @@ std::optional<Error> RequestTable::refusal(Time now, const std::string& address)
       return public_error(
           strandlog::Code::kDenied,
           address + " rejected this client's key: it was revoked, or belongs to no user");
+    case Refusal::kOtherProtocol:
+      return public_error(
+          strandlog::Code::kUnreachable,
+          address +
+              " accepts connections, but does not speak Strandlog's native protocol: if it is a "
+              "Kafka or HTTP port, use the broker's `listen` address");
+    case Refusal::kNoDescriptor:
+      return public_error(strandlog::Code::kUnreachable,
+                          "cannot connect to " + address +
+                              ": this process has no file descriptor left; see ulimit -n");
     case Refusal::kNoHandshake:
       return public_error(strandlog::Code::kUnreachable,
                           address +

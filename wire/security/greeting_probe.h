@@ -20,6 +20,8 @@ class GreetingProbe {
 
   /// Call it repeatedly. "NULL" or "CURVE" once that is known, and empty if it cannot be found out.
   std::optional<std::string> mechanism();
+  bool was_accepted() const { return has_sent_; }
+  bool has_greeting() const { return received_.starts_with('\xff'); }
 
  private:
   int socket_ = -1;
