@@ -1,4 +1,4 @@
-strandlog_library(base SHAREABLE
+strandlog_library(base
   SOURCES
     bytes.cc
     check.cc

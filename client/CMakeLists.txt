@@ -1,4 +1,4 @@
-strandlog_library(client_core SHAREABLE
+strandlog_library(client_core
   SOURCES
     admin.cc
     admin/admin_access.cc

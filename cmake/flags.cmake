@@ -31,17 +31,15 @@ if(STRANDLOG_SANITIZE)
   target_compile_options(strandlog_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
 endif()
 
-# What libstrandlog.so is made of: it shows nothing but what its headers export.
+# For the parts of the shared libraries, which export only what their headers declare.
 set(STRANDLOG_SHAREABLE POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
-# strandlog_library(name [SHAREABLE] SOURCES... DEPS... PRIVATE_DEPS...): the static library strandlog_<name>.
+# strandlog_library(name SOURCES... DEPS... PRIVATE_DEPS...): the static library strandlog_<name>.
 # Target names are global, so the prefix keeps them apart from those of a parent project.
 function(strandlog_library name)
-  cmake_parse_arguments(A "SHAREABLE" "" "SOURCES;DEPS;PRIVATE_DEPS" ${ARGN})
+  cmake_parse_arguments(A "" "" "SOURCES;DEPS;PRIVATE_DEPS" ${ARGN})
   add_library(strandlog_${name} STATIC ${A_SOURCES})
-  if(A_SHAREABLE)
-    set_target_properties(strandlog_${name} PROPERTIES ${STRANDLOG_SHAREABLE})
-  endif()
+  set_target_properties(strandlog_${name} PROPERTIES ${STRANDLOG_SHAREABLE})
   target_link_libraries(strandlog_${name} PUBLIC strandlog_flags ${A_DEPS} PRIVATE ${A_PRIVATE_DEPS})
 endfunction()
 

@@ -16,7 +16,7 @@ set_target_properties(strandlog_wire_schema PROPERTIES ${STRANDLOG_SHAREABLE})
 target_include_directories(strandlog_wire_schema SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR})
 target_link_libraries(strandlog_wire_schema PUBLIC CapnProto::capnp)
 
-strandlog_library(wire SHAREABLE
+strandlog_library(wire
   SOURCES
     codec_answer.cc
     codec_balance.cc

@@ -1,4 +1,4 @@
-strandlog_library(security SHAREABLE
+strandlog_library(security
   SOURCES
     acl.cc
     certificates.cc
