@@ -15,7 +15,9 @@
 
 namespace strandlog {
 
-/// The largest max.message.bytes of a topic: a batch travels as one frame.
+/// The largest batch, whatever max.message.bytes says. A value of 64 MiB fits.
+constexpr uint32_t kMaxBatchBytes = 65u << 20;
+/// The largest batch that brokers of every version take on the native port.
 constexpr uint32_t kMostMessageBytes = 3u << 20;
 constexpr size_t kBatchHeaderBytes = 61;
 /// The batch's own CRC covers everything from here to its end.

@@ -2,6 +2,7 @@
 // have them.
 #include <algorithm>
 
+#include "base/compression.h"
 #include "base/option_types.h"
 #include "client/rpc/error.h"
 #include "strandlog/consumer.h"
@@ -71,11 +72,11 @@ const std::vector<Named<ProducerConfig>> kOfProducers = {
     {"compression.type",
      kChoice,
      [](auto& c, const auto& text, int64_t) {
-       c.compression = text == "lz4"    ? Compression::kLz4
-                       : text == "zstd" ? Compression::kZstd
-                                        : Compression::kNone;
+       for (uint8_t codec = 0; codec < kCodecCount; ++codec) {
+         if (text == codec_name(Codec{codec})) c.compression = Compression{codec};
+       }
      },
-     {"none", "lz4", "zstd"}},
+     {"none", "gzip", "snappy", "lz4", "zstd"}},
     {"buffer.memory", kBytes,
      [](auto& c, const auto&, int64_t n) { c.buffer_memory = static_cast<uint64_t>(n); }},
     {"max.request.size",

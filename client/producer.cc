@@ -25,7 +25,7 @@ Result<void> check_config(const ProducerConfig& config) {
       {"batch.size", config.batch_size, 1, UINT32_MAX},
       {"buffer.memory", static_cast<int64_t>(buffer_memory), 1, INT64_MAX},
       {"max.request.size", config.max_request_size, 1, kMostRequestBytes},
-      {"max.message.bytes", config.max_message_bytes, 1, kMostMessageBytes},
+      {"max.message.bytes", config.max_message_bytes, 1, kMaxBatchBytes},
       {"linger.ms", config.linger.count(), 0, kLongestMs},
       {"max.block.ms", config.max_block.count(), 0, kLongestMs},
       {"request.timeout.ms", config.request_timeout.count(), 1, kLongestMs},
@@ -47,15 +47,11 @@ Result<void> check_config(const ProducerConfig& config) {
                             std::to_string(config.linger.count()) +
                             ": a batch would time out before it is sent");
   }
-  switch (config.compression) {
-    case Compression::kNone:
-    case Compression::kLz4:
-    case Compression::kZstd:
-      return {};
-  }
-  return public_error(strandlog::Code::kInvalidArgument,
-                      "compression.type must be 0 (none), 3 (lz4) or 4 (zstd), not " +
-                          std::to_string(static_cast<int>(config.compression)));
+  if (static_cast<uint8_t>(config.compression) < kCodecCount) return {};
+  return public_error(
+      strandlog::Code::kInvalidArgument,
+      "compression.type must be 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd), not " +
+          std::to_string(static_cast<int>(config.compression)));
 }
 
 Error in_a_callback(const std::string& what) {

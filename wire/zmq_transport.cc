@@ -152,7 +152,7 @@ class ZmqTransport::Impl {
   bool send_incoming(IncomingLinks::Entry& link, Message message);
   size_t message_limit(const Inbox& inbox) const {
     const bool is_from_client = inbox.incoming && inbox.listener == ListenerKind::kClient;
-    return is_from_client ? ZmqOptions::kOrdinaryMessageBytes : options_.message_limit();
+    return options_.message_limit(is_from_client);
   }
   /// What counts a message of this size while it waits. Null if there is no room.
   UnsentBytes queue_for(IncomingLinks::Entry& link, size_t bytes) const;
@@ -255,7 +255,7 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
         open_monitor(context_, inbox.socket, ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED),
         InboundLimits::Options{
             .message_bytes = message_limit(inbox),
-            .connection_bytes = is_for_clients ? options_.client_backlog : backlog,
+            .connection_bytes = is_for_clients ? options_.client_backlog + for_large : backlog,
             .listener_bytes = backlog,
             .memory_growth_bytes = options_.backlog_memory + for_large},
         [limit = options_.max_connections, kind] { return limit ? limit(kind) : SIZE_MAX; },

@@ -33,12 +33,12 @@ struct ZmqOptions {
   NameResolver::Lookup lookup = resolve_host;  ///< for connect()
   CurveOptions curve = {};
 
-  /// Of a message to the client listener. Larger ones have send queues of their own, so that they
-  /// cannot displace the others.
+  /// Larger messages have send queues of their own, so that they cannot displace the others.
   static constexpr size_t kOrdinaryMessageBytes = 16u << 20;
-  /// Of all frames of any other message.
-  size_t message_limit() const {
-    return std::max(kOrdinaryMessageBytes, static_cast<size_t>(max_message_bytes) + (3u << 20));
+  /// Of all frames of a message.
+  size_t message_limit(bool is_from_client = false) const {
+    const int64_t frame = is_from_client ? max_client_frame_bytes : max_message_bytes;
+    return std::max(kOrdinaryMessageBytes, static_cast<size_t>(frame) + (3u << 20));
   }
 };
 

@@ -15,8 +15,6 @@ namespace strandlog::broker {
 
 using SettingMap = std::map<std::string, std::string>;
 
-/// The largest batch, whatever max.message.bytes says. A value of 64 MiB fits.
-constexpr uint32_t kMaxBatchBytes = 65u << 20;
 /// A larger batch needs kLevelLargeBatches, and a message of its own between brokers.
 constexpr uint32_t kLargeBatchBytes = 12u << 20;
 /// What every broker can replicate and read at this feature level.

@@ -33,7 +33,7 @@ Ports::Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& cloc
 wire::ZmqOptions Ports::transport_options(const BrokerConfig& config) {
   const TransportLimits& limits = config.transport;
   wire::ZmqOptions options;
-  options.max_message_bytes = wire::kLargeFrameBytes;
+  options.max_message_bytes = options.max_client_frame_bytes = wire::kLargeFrameBytes;
   options.queued_bytes_per_link = limits.unsent_per_link;
   options.queued_bytes_incoming = limits.unsent_to_clients;
   options.listener_backlog = limits.received_per_listener;

@@ -12,16 +12,13 @@ namespace {
 constexpr size_t kMaxFrames = 512;
 static_assert(kMaxFrames <= wire::kMaxBlobFrames);
 
-Codec codec_of(Compression compression) {
-  switch (compression) {
-    case Compression::kNone:
-      return Codec::kNone;
-    case Compression::kLz4:
-      return Codec::kLz4;
-    case Compression::kZstd:
-      return Codec::kZstd;
-  }
-  return Codec::kNone;
+// Both have Kafka's numbers.
+Codec codec_of(Compression compression) { return static_cast<Codec>(compression); }
+
+// A request with a large record needs time to travel and to be replicated: a second for 2 MiB.
+int64_t transfer_ms(const std::vector<Bytes>& batches) {
+  const size_t bytes = batches.front().size();
+  return bytes > kMostMessageBytes ? static_cast<int64_t>(bytes / 2048) : 0;
 }
 
 }  // namespace
@@ -261,6 +258,12 @@ bool ProducerCore::pack(Slot slot, Outgoing& outgoing, wire::ProduceRequest& req
     }
     bool fits = bytes == 0 || bytes + batch.packed.size() <= config_.max_request_size;
     if (!fits || outgoing.blobs.size() >= kMaxFrames) break;
+    // Several large ones at once would exceed the broker's limit on a connection's backlog.
+    if (batch.packed.size() > kMostMessageBytes &&
+        (bytes > 0 || in_flight_[outgoing.address] > 0)) {
+      bytes += config_.max_request_size;  // others would keep the leader busy for ever
+      break;
+    }
     bool alone = batch.id < queue.alone_until;
     if (alone && (!item.batches.empty() || queue.requests > 0)) break;
     batch.state = State::kSent;
@@ -293,7 +296,7 @@ void ProducerCore::count_sending(const Sent& sent) {
 bool ProducerCore::submit(Time now, Outgoing outgoing, wire::ProduceRequest request, Sent sent) {
   count_sending(sent);
   outgoing.body = std::move(request);
-  outgoing.deadline = now.plus_ms(config_.request_timeout.count());
+  outgoing.deadline = now.plus_ms(config_.request_timeout.count() + transfer_ms(outgoing.blobs));
   if (config_.acks == Acks::kNone) {
     bool accepted = requests_.send_only(now, std::move(outgoing));
     for (const SentItem& item : sent.items) {

@@ -83,8 +83,8 @@ def attack(port, must_answer, noise):
         for name in (*asked, "a byte each 50 ms"):
             c.require(answered(held[name]), f"{name}: neither an answer nor a typed error")
     for name, connection in held.items():
-        # The peer port, which gives no answers, takes frames of up to 67 MiB.
-        announced = "announced" in name and (must_answer or name != "14 MiB announced")
+        # Both ports take frames of up to 67 MiB.
+        announced = "announced" in name and name != "14 MiB announced"
         fate = connection.fate(2.0 if announced or name == "a truncated greeting" else 0.0)
         print(f"      {name}: {fate}", flush=True)
         c.require("closed" in fate or not announced, f"{name}: {fate}")

@@ -17,7 +17,7 @@ enum class Acks : uint8_t {
   kLeader = 1,  ///< durable on the leader
   kAll = 2,     ///< durable on a majority of the replicas
 };
-enum class Compression : uint8_t { kNone = 0, kLz4 = 3, kZstd = 4 };
+enum class Compression : uint8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 
 /// Names and meanings as Kafka's producer has them; defaults differ where stated.
 struct ProducerConfig {
@@ -27,7 +27,7 @@ struct ProducerConfig {
   Compression compression = Compression::kLz4;  ///< compression.type (Kafka: none)
   uint64_t buffer_memory = 33554432;     ///< buffer.memory: bytes accepted and not yet completed
   uint32_t max_request_size = 1048576;   ///< max.request.size: of one request; at most 12 MiB
-  uint32_t max_message_bytes = 1048576;  ///< of one record; at most 3 MiB
+  uint32_t max_message_bytes = 1048576;  ///< of one record; at most 65 MiB
   milliseconds request_timeout{5000};    ///< request.timeout.ms
   /// delivery.timeout.ms: from send() to its completion; with enable_idempotence at most 600000,
   /// because logs remember producers for a while longer than that.

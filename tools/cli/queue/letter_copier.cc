@@ -4,6 +4,7 @@
 
 #include "base/decimal.h"
 #include "strandlog/queue.h"
+#include "tools/cli/frame/producing.h"
 
 namespace strandlog::tools {
 namespace {
@@ -34,8 +35,7 @@ Result<void> LetterCopier::open(const std::string& topic) {
   for (const std::string& name : queue_.topics) {
     if (const auto source = admin.find_topic(name); source.ok()) topic_ids_[name] = source->id;
   }
-  client::ProducerConfig producing;
-  producing.max_message_bytes = producing.max_request_size = kMostMessageBytes;
+  client::ProducerConfig producing = config_for_any_record();
   producing.transactional_id = group_;
   producing.max_block = std::max(invocation_.timeout(), client::milliseconds(30'000));
   ASSIGN(producer_, lift(client_.producer(producing)));

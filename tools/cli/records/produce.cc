@@ -11,6 +11,7 @@
 #include "strandlog/queue.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/frame/producing.h"
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/records/deliveries.h"
 #include "tools/cli/records/input_warnings.h"
@@ -73,16 +74,12 @@ Result<LineShape> shape_of(const Invocation& invocation) {
 }
 
 client::ProducerConfig config_of(const OptionValues& values) {
-  client::ProducerConfig config;
-  config.max_message_bytes = kMostMessageBytes;  // whether this topic takes them, its leader says
+  client::ProducerConfig config = config_for_any_record();
   const auto& acks = values.text("acks");
   config.acks = acks == "0"   ? client::Acks::kNone
                 : acks == "1" ? client::Acks::kLeader
                               : client::Acks::kAll;
-  const auto& codec = values.text("compression");
-  config.compression = codec == "lz4"    ? client::Compression::kLz4
-                       : codec == "zstd" ? client::Compression::kZstd
-                                         : client::Compression::kNone;
+  CHECK(set(config, "compression.type", values.text("compression")).ok());
   config.delivery_timeout = values.duration("wait-timeout");
   config.max_block = values.duration("wait-timeout");
   return config;
@@ -351,7 +348,7 @@ std::vector<Command> produce_commands() {
                     .flag = 'z',
                     .type = OptionType::kChoice,
                     .fallback = "lz4",
-                    .choices = {"none", "lz4", "zstd"},
+                    .choices = {"none", "gzip", "snappy", "lz4", "zstd"},
                     .help = "compression codec for batches"},
                    {.name = "acks",
                     .type = OptionType::kChoice,

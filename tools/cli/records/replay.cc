@@ -5,6 +5,7 @@
 
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/frame/producing.h"
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/records/bookmark.h"
 #include "tools/cli/records/misses.h"
@@ -155,8 +156,7 @@ class Target {
     ASSIGN(const auto topic, find_topic(invocation_, admin, name));
     topic_ = topic.name;
     keeps_partitions_ = topic.partitions == partitions;
-    client::ProducerConfig any;
-    any.max_message_bytes = kMostMessageBytes;  // whether this topic takes them, its leader says
+    client::ProducerConfig any = config_for_any_record();
     const bool is_transactional = invocation_.values.flag("exactly-once");
     if (is_transactional) any.transactional_id = replay_id(invocation_.values.text("name"));
     // With a client of its own, it can still commit after an interrupt.
