@@ -6,6 +6,7 @@
 #endif
 
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <optional>
 #include <string>
@@ -63,7 +64,14 @@ struct Error {
 /// The stable lower-case name of a code: "not-found".
 STRANDLOG_API const char* code_name(Code code);
 
-/// A value or an Error. value() of an error aborts: ask ok() first.
+namespace detail {
+[[noreturn]] inline void misused_result(const char* what, const char* text = "") {
+  std::fprintf(stderr, "strandlog: a Result was used without checking ok(): %s%s\n", what, text);
+  std::abort();
+}
+}  // namespace detail
+
+/// A value or an Error. value() of an error prints it and aborts: ask ok() first.
 template <class T>
 class [[nodiscard]] Result {
  public:
@@ -88,13 +96,13 @@ class [[nodiscard]] Result {
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
   const Error& error() const {
-    if (ok()) std::abort();
+    if (ok()) detail::misused_result("it holds no error");
     return *std::get_if<1>(&state_);
   }
 
  private:
   void require() const {
-    if (!ok()) std::abort();
+    if (!ok()) detail::misused_result("it holds an error: ", error().text.c_str());
   }
   std::variant<T, Error> state_;
 };
@@ -107,7 +115,7 @@ class [[nodiscard]] Result<void> {
   bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
   const Error& error() const {
-    if (ok()) std::abort();
+    if (ok()) detail::misused_result("it holds no error");
     return *error_;
   }
 
