@@ -13,7 +13,7 @@ namespace strandlog {
 /// Copies share what was compiled; several threads may use it.
 class Expression {
  public:
-  /// kInvalidArgument, with what is wrong in it.
+  /// It also takes \d and \D. kInvalidArgument, with what is wrong in it.
   static Result<Expression> compile(const std::string& text);
   /// Somewhere in the text; every byte counts, also behind a zero.
   bool is_in(const std::string& text) const;

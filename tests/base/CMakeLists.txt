@@ -5,6 +5,7 @@ strandlog_test(base_test
     crc32c_test.cc
     entry_test.cc
     golden_batch_test.cc
+    expression_test.cc
     options_test.cc
     printable_test.cc
     log_writer_test.cc
