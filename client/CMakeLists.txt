@@ -43,6 +43,7 @@ strandlog_library(client_core
     rpc/router.cc
     rpc/settings.cc
     runtime/core.cc
+    runtime/gate.cc
     runtime/key_source.cc
     runtime/runtime.cc
     runtime/thread_runtime.cc

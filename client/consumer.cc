@@ -331,8 +331,8 @@ Polled Consumer::Impl::read(size_t max_records, milliseconds wait) {
     const int64_t step_ms = is_subscribed_ ? std::min(left_ms, kTellEveryMs) : left_ms;
     bool anything = gate_.wait_ms(step_ms, [&] {
       const bool is_news = has_news();
-      woken = std::exchange(woken_, false);
-      return is_news || runtime().interrupted();
+      woken = woken_.exchange(false);
+      return woken || is_news || runtime().interrupted();
     });
     const bool is_over = !anything && step_ms == left_ms;
     if (is_over || woken || runtime().interrupted()) return given(std::move(out));
@@ -344,6 +344,7 @@ Polled Consumer::Impl::given(Polled polled) {
   last_poll_records_ = polled.records.size();
   if (reader_ && reader_->finished()) release();
   gate_.with([&] { ready_.set(reader_ || has_news()); });
+  if (woken_) ready_.raise();
   return polled;
 }
 

@@ -365,9 +365,7 @@ Result<void> Consumer::Impl::commit(const std::map<TopicPartition, int64_t>& off
     outcome->gate.with([&] { outcome->result.emplace(std::move(result)); });
     outcome->gate.notify();
   });
-  runtime().watch(outcome->gate);
   outcome->gate.wait([&] { return outcome->result.has_value() || runtime().interrupted(); });
-  runtime().unwatch(outcome->gate);
   return outcome->gate.with([&] {
     return outcome->result ? *outcome->result : Result<void>(interrupted_error(Written::kMaybe));
   });

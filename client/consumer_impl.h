@@ -30,11 +30,9 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
       core.add(*core_);
       if (!config_.group_id.empty()) begin_group(core);
     });
-    runtime().watch(gate_);
   }
   ~Impl() override {
     leave_group();
-    runtime().unwatch(gate_);
     runtime().run([this](Core& core, Time) {
       if (group_) core.remove(*group_);
       group_.reset();
@@ -77,7 +75,9 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
       const std::map<TopicPartition, Position>& positions);
   Result<std::map<TopicPartition, Ends>> ends(const std::vector<TopicPartition>& partitions);
   void wake() {
-    tell([this] { woken_ = true; });
+    woken_ = true;
+    ready_.raise();
+    gate_.notify();
   }
   /// Its consumer ends: perhaps in its listener, in the middle of a poll().
   void let_go() {
@@ -169,9 +169,9 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   std::shared_ptr<Client::Impl> client_;
   ConsumerConfig config_;
   Gate gate_{runtime().turns()};
-  std::deque<FetchedRun> runs_;                      // under gate_
-  std::deque<FetchTrouble> troubles_;                // under gate_
-  bool woken_ = false;                               // under gate_
+  std::deque<FetchedRun> runs_;        // under gate_
+  std::deque<FetchTrouble> troubles_;  // under gate_
+  std::atomic<bool> woken_ = false;
   std::optional<std::set<TopicPartition>> to_read_;  // under gate_: news of the group
   std::optional<Error> lost_;                        // under gate_: the same
   std::vector<ConsumerEvent> group_events_;          // under gate_: the same

@@ -245,9 +245,7 @@ Result<Ack> Producer::Impl::send_sync(const Record& record) {
     outcome->gate.notify();
   });
   if (!sent.ok()) return sent.error();
-  runtime().watch(outcome->gate);
   outcome->gate.wait([&] { return outcome->result.has_value() || runtime().interrupted(); });
-  runtime().unwatch(outcome->gate);
   return outcome->gate.with([&] {
     return outcome->result ? *outcome->result : Result<Ack>(interrupted_error(Written::kMaybe));
   });

@@ -16,12 +16,10 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
         config_(config),
         accumulator_(config, static_cast<uint32_t>(runtime().random().next())) {
     start_core();
-    runtime().watch(gate_);
   }
   ~Impl() override {
     constexpr milliseconds kDestructorPatience{5000};
     (void)close(kDestructorPatience).ok();
-    runtime().unwatch(gate_);
   }
 
   Result<void> send(const Record& record, Callback done);

@@ -87,16 +87,13 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl {
       : client_(std::move(client)),
         runtime_(client_->runtime),
         member_(std::move(member)),
-        watch_(std::make_shared<QueueWatch>(runtime_, member_, std::move(joined))) {
-    runtime_.watch(watch_->gate());
-  }
+        watch_(std::make_shared<QueueWatch>(runtime_, member_, std::move(joined))) {}
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
   ~Impl() {
     commit(true);
     member_.action = wire::QueueHeartbeatRequest::Action::kLeave;
     (void)ask_about_queue(runtime_, member_.queue, member_, kLeaveQueueMs).ok();
-    runtime_.unwatch(watch_->gate());
   }
 
   Result<std::vector<Job>> poll(size_t max_jobs, int64_t wait_ms);

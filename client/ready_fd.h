@@ -4,11 +4,12 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cstdint>
 
 namespace strandlog::client {
 
-/// Costs nothing before open(). Calls are made one at a time.
+/// Costs nothing before open(). Calls other than raise() are made one at a time.
 class ReadyFd {
  public:
   ReadyFd() = default;
@@ -25,16 +26,23 @@ class ReadyFd {
     return fd_;
   }
   void set(bool is_ready) {
-    if (fd_ < 0 || is_ready == is_ready_) return;
+    if (fd_ < 0) return;
+    const bool was_raised = !is_ready && was_raised_.exchange(false);
+    if (is_ready == is_ready_ && !was_raised) return;
     is_ready_ = is_ready;
-    uint64_t count = 1;
-    // Neither can fail on a counter that goes from 0 to 1 and back.
-    [[maybe_unused]] auto done =
-        is_ready ? ::write(fd_, &count, sizeof count) : ::read(fd_, &count, sizeof count);
+    eventfd_t count = 1;
+    (void)(is_ready ? ::eventfd_write(fd_, count) : ::eventfd_read(fd_, &count));
+  }
+  /// Like set(true), and async-signal-safe. A concurrent set(false) may undo it.
+  void raise() {
+    if (fd_ < 0) return;
+    (void)::eventfd_write(fd_, 1);
+    was_raised_ = true;
   }
 
  private:
-  int fd_ = -1;
+  std::atomic<int> fd_ = -1;
+  std::atomic<bool> was_raised_ = false;
   bool is_ready_ = false;
 };
 

@@ -2,42 +2,11 @@
 #include "client/runtime/runtime.h"
 
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
 
 #include "client/rpc/error.h"
 #include "client/rpc/settings.h"
 
 namespace strandlog::client {
-
-// --------------------------------------------------------------------------------------- Gate
-
-struct Gate::Parts {
-  std::mutex mutex;
-  std::condition_variable changed;
-};
-
-Gate::Gate(Turns* turns) : parts_(std::make_unique<Parts>()), turns_(turns) {}
-Gate::~Gate() = default;
-void Gate::lock() { parts_->mutex.lock(); }
-void Gate::unlock() { parts_->mutex.unlock(); }
-void Gate::notify() { parts_->changed.notify_all(); }
-void Gate::wait(const std::function<bool()>& ready) {
-  while (turns_ != nullptr) {
-    if (wait_ms(kLongestMs, ready)) return;
-  }
-  std::unique_lock lock(parts_->mutex);
-  parts_->changed.wait(lock, ready);
-}
-
-bool Gate::wait_ms(int64_t ms, const std::function<bool()>& ready) {
-  if (turns_ != nullptr) return turns_->wait_ms(ms, [&] { return with(ready); });
-  std::unique_lock lock(parts_->mutex);
-  const std::chrono::milliseconds wait(std::clamp<int64_t>(ms, 0, kLongestMs));
-  return parts_->changed.wait_for(lock, wait, ready);
-}
-
-// ------------------------------------------------------------------------------------ Runtime
 
 // A value that one thread waits for and the library's sets, once.
 template <class T>
@@ -79,23 +48,8 @@ Error interrupted_error(Written written) {
 }
 
 void Runtime::interrupt() {
-  calls_.with([this] { interrupted_.store(true); });
-  calls_.notify();
-  std::lock_guard lock(mutex_);
-  for (Gate* gate : watched_) {
-    // Whoever is about to wait has asked already; only then may it be told.
-    gate->with([] {});
-    gate->notify();
-  }
-}
-
-void Runtime::watch(Gate& gate) {
-  std::lock_guard lock(mutex_);
-  watched_.insert(&gate);
-}
-void Runtime::unwatch(Gate& gate) {
-  std::lock_guard lock(mutex_);
-  watched_.erase(&gate);
+  interrupted_.store(true);
+  Gate::notify_every_gate();
 }
 
 std::optional<Error> Runtime::why_not_wait() const {

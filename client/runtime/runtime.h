@@ -4,59 +4,14 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
-#include <set>
 
 #include "client/rpc/port.h"
 #include "client/runtime/core.h"
+#include "client/runtime/gate.h"
 #include "strandlog/client.h"
 
 namespace strandlog::client {
-
-/// Where threads take turns, as in a simulation, who waits lets the others run.
-class Turns {
- public:
-  virtual ~Turns() = default;
-  /// Until `ready`, or the time is over (then false).
-  virtual bool wait_ms(int64_t ms, const std::function<bool()>& ready) = 0;
-};
-
-/// A lock and its condition.
-class Gate {
- public:
-  /// `turns`: as Runtime::turns().
-  explicit Gate(Turns* turns = nullptr);
-  ~Gate();
-  Gate(const Gate&) = delete;
-  Gate& operator=(const Gate&) = delete;
-
-  /// Runs `body` under the lock.
-  template <class Body>
-  auto with(Body&& body) {
-    Locked locked(*this);
-    return body();
-  }
-  /// Waits until `ready`, asked under the lock, or until the time is over (then false).
-  bool wait_ms(int64_t ms, const std::function<bool()>& ready);
-  void wait(const std::function<bool()>& ready);
-  void notify();
-
- private:
-  struct Locked {
-    explicit Locked(Gate& held) : gate(held) { gate.lock(); }
-    ~Locked() { gate.unlock(); }
-    Locked(const Locked&) = delete;
-    Locked& operator=(const Locked&) = delete;
-    Gate& gate;
-  };
-  void lock();
-  void unlock();
-
-  struct Parts;
-  std::unique_ptr<Parts> parts_;
-  Turns* turns_;
-};
 
 /// Any thread may call it; commands run on its own thread, in order. Calls that wait for an answer
 /// fail with kInterrupted after interrupt(), and with kInvalidArgument on its own thread, which is
@@ -82,11 +37,11 @@ class Runtime : public Port {
     return {shown, [this, part = std::move(part)](Part*) mutable { end(std::move(part)); }};
   }
 
-  /// From now on nobody waits in here, and whoever waits at a watched gate is told to look again.
+  /// From now on nobody waits in here, and all who wait at a gate check again.
+  /// It is async-signal-safe.
   void interrupt();
   bool interrupted() const { return interrupted_.load(); }
-  void watch(Gate& gate);
-  void unwatch(Gate& gate);
+
   /// For the gates of whoever uses it; null where threads run by themselves.
   Turns* turns() const { return turns_; }
 
@@ -114,8 +69,6 @@ class Runtime : public Port {
   Turns* turns_;
   Gate calls_;  ///< of everybody who waits for an answer
   std::atomic<bool> interrupted_{false};
-  std::mutex mutex_;
-  std::set<Gate*> watched_;  ///< under mutex_
 };
 
 Error interrupted_error(Written written);

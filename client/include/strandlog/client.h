@@ -67,7 +67,7 @@ class STRANDLOG_API Client {
   /// For a program that wants to end: every call that waits, now or later, of this client and of
   /// what it made, answers kInterrupted at once instead of waiting on, poll() also when it has
   /// records: none of them counts as given. Records on their way stay on their way:
-  /// Producer::close() still waits as long as it is told.
+  /// each close() still waits as long as it is told. It is async-signal-safe.
   void interrupt() noexcept;
 
  private:

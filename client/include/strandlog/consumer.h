@@ -193,6 +193,7 @@ class STRANDLOG_API Consumer {
   /// The offsets that positions mean now: what assign() would begin at.
   Result<std::map<TopicPartition, int64_t>> offsets(
       const std::map<TopicPartition, Position>& positions);
+  /// It is async-signal-safe.
   void wake() noexcept;
   /// For loops of one's own: readable while poll() would find something. Then poll with a wait of
   /// 0, and at least once a second as a member of a group. It belongs to the consumer; -1 when the
