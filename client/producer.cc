@@ -166,9 +166,10 @@ Result<void> Producer::Impl::await_room(uint64_t seen, Time deadline) {
 }
 
 // What was accepted so far; true when all of it is completed.
-bool Producer::Impl::await_completion(uint64_t below, milliseconds patience, bool interruptible) {
+bool Producer::Impl::await_completion(Time deadline, bool interruptible) {
+  const uint64_t below = let_all_leave();
   bool done = false;
-  (void)gate_.wait_ms(patience.count(), [&] {
+  (void)gate_.wait_ms(left_ms(deadline), [&] {
     done = accumulator_.completed_below(below);
     return done || (interruptible && runtime().interrupted());
   });
@@ -186,7 +187,7 @@ uint64_t Producer::Impl::let_all_leave() {
 
 Result<void> Producer::Impl::flush(milliseconds patience) {
   if (runtime().on_own_thread()) return in_a_callback("flush()");
-  if (await_completion(let_all_leave(), patience, true)) return {};
+  if (await_completion(runtime().deadline_after(patience), true)) return {};
   if (runtime().interrupted()) return interrupted_error(Written::kMaybe);
   return public_error(
       strandlog::Code::kTimeout,
@@ -196,13 +197,14 @@ Result<void> Producer::Impl::flush(milliseconds patience) {
 
 Result<Producer::Totals> Producer::Impl::close(milliseconds patience) {
   if (runtime().on_own_thread()) return in_a_callback("close()");
-  if (require("close()", {Phase::kOpen, Phase::kMustAbort}).ok())
-    (void)abort_transaction(patience).ok();  // otherwise its timeout does that
+  const Time deadline = runtime().deadline_after(patience);
+  const Result<void> ended = close_transaction(deadline);
   bool first = gate_.with([this] { return !std::exchange(closed_, true); });
   gate_.notify();
   if (!first) return totals();
-  (void)await_completion(let_all_leave(), patience, false);
+  (void)await_completion(deadline, false);
   end();
+  if (!ended.ok()) return ended.error();
   return totals();
 }
 

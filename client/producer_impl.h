@@ -36,8 +36,9 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   Result<void> send_offsets(const std::map<TopicPartition, int64_t>& offsets,
                             const GroupMetadata& group);
   Result<void> commit_transaction();
-  Result<void> abort_transaction(milliseconds patience);
-  milliseconds max_block() const { return config_.max_block; }
+  Result<void> abort_transaction() {
+    return abort_transaction(runtime(), config_.max_block.count());
+  }
 
   void collect(const MayTakeOpen& may_take, std::vector<GatheredBatch>& out) override {
     gate_.with([&] { accumulator_.collect(may_take, out); });
@@ -66,6 +67,9 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
     gate_.with([&] { phase_ = phase; });
   }
   Error fail_transaction(Error why);
+  Result<void> abort_transaction(Port& port, int64_t timeout_ms);
+  Result<void> finish_commit(Port& port, Result<void> flushed, Time deadline);
+  Result<void> close_transaction(Time deadline);
   bool has_written() { return has_offsets_ || totals().records != records_before_; }
   void start_core();
   Runtime& runtime() { return client_->runtime; }
@@ -73,9 +77,9 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   Result<void> learn_topic(const Record& record, Time deadline);
   Result<void> await_room(uint64_t seen, Time deadline);
   uint64_t let_all_leave();
-  bool await_completion(uint64_t below, milliseconds patience, bool interruptible);
+  bool await_completion(Time deadline, bool interruptible);
   void end();
-  int64_t left_ms(Time deadline) { return (deadline.us - runtime().now().us + 999) / 1000; }
+  int64_t left_ms(Time deadline) { return runtime().left_ms(deadline); }
 
   std::shared_ptr<Client::Impl> client_;
   ProducerConfig config_;
@@ -86,7 +90,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   Phase phase_ =
       config_.transactional_id.empty() ? Phase::kPlain : Phase::kUninitialized;  // under gate_
   // Of the thread that makes the transactional calls.
-  TransactionSession session_{client_->runtime, config_};
+  TransactionSession session_{config_};
   uint64_t records_before_ = 0;
   bool has_offsets_ = false;
   std::unique_ptr<ProducerCore> core_;  // of the library's thread

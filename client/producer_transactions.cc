@@ -42,7 +42,8 @@ Error Producer::Impl::fail_transaction(Error why) {
 Result<void> Producer::Impl::init_transactions() {
   if (auto allowed = require("init_transactions()", {Phase::kUninitialized}); !allowed.ok())
     return allowed;
-  if (auto raised = session_.raise_epoch(config_.max_block.count()); !raised.ok()) return raised;
+  if (auto raised = session_.raise_epoch(runtime(), config_.max_block.count()); !raised.ok())
+    return raised;
   runtime().run(
       [this](Core&, Time) { core_->set_identity(session_.producer(), session_.epoch()); });
   enter(Phase::kReady);
@@ -62,13 +63,14 @@ Result<void> Producer::Impl::begin_transaction() {
 Result<void> Producer::Impl::send_offsets(const std::map<TopicPartition, int64_t>& offsets,
                                           const GroupMetadata& group) {
   if (auto allowed = require("send_offsets()", {Phase::kOpen}); !allowed.ok()) return allowed;
+  const Time deadline = runtime().deadline_after(config_.max_block);
   std::vector<wire::CommittedOffset> items;
   for (const auto& [where, offset] : offsets) {
     if (offset < 0 || where.partition < 0)
       return fail_transaction(
           public_error(strandlog::Code::kInvalidArgument,
                        "an offset or a partition of " + where.topic + " is negative"));
-    const auto route = runtime().lookup(where, config_.max_block.count());
+    const auto route = runtime().lookup(where, left_ms(deadline));
     if (!route.ok()) return fail_transaction(route.error());
     items.push_back({{route->id, static_cast<uint32_t>(where.partition)},
                      Offset{static_cast<uint64_t>(offset)}});
@@ -76,7 +78,7 @@ Result<void> Producer::Impl::send_offsets(const std::map<TopicPartition, int64_t
   if (items.empty()) return {};
   has_offsets_ = true;
   let_all_leave();  // the records travel meanwhile
-  const auto sent = session_.send_offsets(std::move(items), group);
+  const auto sent = session_.send_offsets(runtime(), std::move(items), group, left_ms(deadline));
   return sent.ok() ? sent : fail_transaction(sent.error());
 }
 
@@ -85,14 +87,19 @@ Result<void> Producer::Impl::commit_transaction() {
       !allowed.ok())
     return allowed;
   enter(Phase::kCommitting);
-  auto done = flush(config_.max_block);
+  const Time deadline = runtime().deadline_after(config_.max_block);
+  return finish_commit(runtime(), flush(config_.max_block), deadline);
+}
+
+Result<void> Producer::Impl::finish_commit(Port& port, Result<void> flushed, Time deadline) {
+  Result<void> done = std::move(flushed);
   std::optional<Error> failure;
   runtime().run([&](Core&, Time) { failure = core_->first_failure(); });
   if (failure) {
     failure->text = "a record of the transaction has failed: " + failure->text;
     return fail_transaction(*failure);
   }
-  if (done.ok() && has_written()) done = session_.commit();
+  if (done.ok() && has_written()) done = session_.commit(port, left_ms(deadline));
   if (done.ok()) {
     enter(Phase::kReady);
     return {};
@@ -107,7 +114,7 @@ Result<void> Producer::Impl::commit_transaction() {
 }
 
 // The new epoch keeps requests of this transaction that are still on their way out of the next.
-Result<void> Producer::Impl::abort_transaction(milliseconds patience) {
+Result<void> Producer::Impl::abort_transaction(Port& port, int64_t timeout_ms) {
   if (auto allowed = require("abort_transaction()", {Phase::kOpen, Phase::kMustAbort});
       !allowed.ok())
     return allowed;
@@ -115,12 +122,35 @@ Result<void> Producer::Impl::abort_transaction(milliseconds patience) {
   if (has_written()) {
     end();
     start_core();
-    if (auto raised = session_.raise_epoch(patience.count()); !raised.ok()) return raised;
+    if (auto raised = session_.raise_epoch(port, timeout_ms); !raised.ok()) return raised;
     runtime().run(
         [this](Core&, Time) { core_->set_identity(session_.producer(), session_.epoch()); });
   }
   enter(Phase::kReady);
   return {};
+}
+
+Result<void> Producer::Impl::close_transaction(Time deadline) {
+  Runtime::ClosingPort port(runtime());
+  Result<void> result;
+  if (require("close()", {Phase::kCommitting}).ok()) {
+    if (!await_completion(deadline, false))
+      result = public_error(strandlog::Code::kTimeout, "not all records were acknowledged");
+    result = finish_commit(port, result, deadline);
+  }
+  if (require("close()", {Phase::kOpen, Phase::kMustAbort}).ok()) {
+    const auto aborted = abort_transaction(port, left_ms(deadline));
+    // The producer that has fenced this one has ended the transaction.
+    if (result.ok() && !aborted.ok() && aborted.error().code != Code::kFenced) result = aborted;
+  }
+  if (result.ok()) return {};
+  Error why = result.error();
+  why.retry = Retry::kNever;
+  why.text =
+      "the producer is closed, but its transaction did not end as asked, and may stay open until "
+      "transaction.timeout.ms: " +
+      why.text;
+  return why;
 }
 
 Result<void> Producer::init_transactions() { return impl_->init_transactions(); }
@@ -130,6 +160,6 @@ Result<void> Producer::send_offsets(const std::map<TopicPartition, int64_t>& off
   return impl_->send_offsets(offsets, group);
 }
 Result<void> Producer::commit_transaction() { return impl_->commit_transaction(); }
-Result<void> Producer::abort_transaction() { return impl_->abort_transaction(impl_->max_block()); }
+Result<void> Producer::abort_transaction() { return impl_->abort_transaction(); }
 
 }  // namespace strandlog::client

@@ -5,21 +5,22 @@
 
 namespace strandlog::client {
 
-Result<wire::TransactionAnswer> TransactionSession::ask(wire::TransactionRequest::Action action,
+Result<wire::TransactionAnswer> TransactionSession::ask(Port& port,
+                                                        wire::TransactionRequest::Action action,
                                                         int64_t timeout_ms) {
   const wire::TransactionRequest request{
       action,    config_.transactional_id,
       producer_, epoch_,
       number_,   static_cast<uint32_t>(config_.transaction_timeout.count())};
   auto answer =
-      ask_coordinator(port_, config_.transactional_id, request, timeout_ms, true, &coordinator_);
+      ask_coordinator(port, config_.transactional_id, request, timeout_ms, true, &coordinator_);
   if (!answer.ok()) return answer.error();
   if (const auto* body = std::get_if<wire::TransactionAnswer>(&*answer)) return *body;
   return public_error(strandlog::Code::kInternal, "the response does not match the request");
 }
 
-Result<void> TransactionSession::raise_epoch(int64_t timeout_ms) {
-  const auto answer = ask(wire::TransactionRequest::Action::kInit, timeout_ms);
+Result<void> TransactionSession::raise_epoch(Port& port, int64_t timeout_ms) {
+  const auto answer = ask(port, wire::TransactionRequest::Action::kInit, timeout_ms);
   if (!answer.ok()) return answer.error();
   producer_ = answer->producer;
   epoch_ = answer->epoch;
@@ -27,8 +28,9 @@ Result<void> TransactionSession::raise_epoch(int64_t timeout_ms) {
   return {};
 }
 
-Result<void> TransactionSession::send_offsets(std::vector<wire::CommittedOffset> offsets,
-                                              const GroupMetadata& group) {
+Result<void> TransactionSession::send_offsets(Port& port,
+                                              std::vector<wire::CommittedOffset> offsets,
+                                              const GroupMetadata& group, int64_t timeout_ms) {
   const wire::CommitOffsetsRequest request{{.group = group.group,
                                             .member = group.member,
                                             .items = std::move(offsets),
@@ -37,8 +39,8 @@ Result<void> TransactionSession::send_offsets(std::vector<wire::CommittedOffset>
                                             .producer = producer_,
                                             .epoch = epoch_,
                                             .transaction = number_}};
-  const auto answer = ask_coordinator(port_, group.group, request, config_.max_block.count(), true,
-                                      &group_coordinator_);
+  const auto answer =
+      ask_coordinator(port, group.group, request, timeout_ms, true, &group_coordinator_);
   if (!answer.ok()) {
     Error why = answer.error();
     if (why.code == Code::kUnknownProducer) why.code = Code::kFenced;
@@ -51,8 +53,8 @@ Result<void> TransactionSession::send_offsets(std::vector<wire::CommittedOffset>
                           "\", or the transaction has ended: abort it");
 }
 
-Result<void> TransactionSession::commit() {
-  const auto answer = ask(wire::TransactionRequest::Action::kCommit, config_.max_block.count());
+Result<void> TransactionSession::commit(Port& port, int64_t timeout_ms) {
+  const auto answer = ask(port, wire::TransactionRequest::Action::kCommit, timeout_ms);
   if (answer.ok()) return {};
   return answer.error();
 }

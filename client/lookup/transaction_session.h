@@ -10,22 +10,23 @@ namespace strandlog::client {
 /// add partitions and groups to a transaction when its first records or offsets arrive there.
 class TransactionSession {
  public:
-  TransactionSession(Port& port, const ProducerConfig& config) : port_(port), config_(config) {}
+  explicit TransactionSession(const ProducerConfig& config) : config_(config) {}
 
   int64_t producer() const { return producer_; }
   int16_t epoch() const { return epoch_; }
   uint64_t number() const { return number_; }
 
   /// Gets the next epoch, which aborts any open transaction of the transactional ID.
-  Result<void> raise_epoch(int64_t timeout_ms);
+  Result<void> raise_epoch(Port& port, int64_t timeout_ms);
   void begin() { ++number_; }
-  Result<void> send_offsets(std::vector<wire::CommittedOffset> offsets, const GroupMetadata& group);
-  Result<void> commit();
+  Result<void> send_offsets(Port& port, std::vector<wire::CommittedOffset> offsets,
+                            const GroupMetadata& group, int64_t timeout_ms);
+  Result<void> commit(Port& port, int64_t timeout_ms);
 
  private:
-  Result<wire::TransactionAnswer> ask(wire::TransactionRequest::Action action, int64_t timeout_ms);
+  Result<wire::TransactionAnswer> ask(Port& port, wire::TransactionRequest::Action action,
+                                      int64_t timeout_ms);
 
-  Port& port_;
   const ProducerConfig& config_;
   int64_t producer_ = -1;
   int16_t epoch_ = -1;

@@ -22,6 +22,13 @@ class Runtime::Slip {
     runtime_.calls_.wait([this] { return value_.has_value() || runtime_.interrupted(); });
     return runtime_.calls_.with([this] { return std::move(value_); });
   }
+  /// Nothing if the library's thread does not even report the request's timeout.
+  std::optional<T> take_by(Time deadline) {
+    constexpr int64_t kGraceMs = 100;
+    (void)runtime_.calls_.wait_ms(runtime_.left_ms(deadline) + kGraceMs,
+                                  [this] { return value_.has_value(); });
+    return runtime_.calls_.with([this] { return std::move(value_); });
+  }
   T take_uninterrupted() {
     runtime_.calls_.wait([this] { return value_.has_value(); });
     return std::move(*value_);
@@ -62,6 +69,10 @@ std::optional<Error> Runtime::why_not_wait() const {
   return std::nullopt;
 }
 
+Time Runtime::deadline_after(milliseconds timeout) {
+  return now().plus_ms(std::clamp<int64_t>(timeout.count(), 0, kLongestMs));
+}
+
 void Runtime::pause(int64_t ms) {
   (void)calls_.wait_ms(ms, [this] { return interrupted(); });
 }
@@ -75,6 +86,17 @@ Reply Runtime::call(const std::string& address, wire::RequestBody body, int64_t 
 std::vector<Reply> Runtime::call_all(std::vector<Ask> asks, int64_t timeout_ms) {
   if (auto refusal = why_not_wait())
     return std::vector<Reply>(asks.size(), Reply{std::move(refusal), {}, {}});
+  return send_all(std::move(asks), timeout_ms, false);
+}
+
+static Error no_response(bool is_closing) {
+  return is_closing
+             ? public_error(strandlog::Code::kTimeout, "the request timed out", Written::kMaybe)
+             : interrupted_error(Written::kMaybe);
+}
+
+std::vector<Reply> Runtime::send_all(std::vector<Ask> asks, int64_t timeout_ms, bool is_closing) {
+  const Time deadline = now().plus_ms(timeout_ms);
   std::vector<std::shared_ptr<Slip<Reply>>> slips;
   for (Ask& ask : asks) {
     slips.push_back(std::make_shared<Slip<Reply>>(*this));
@@ -89,23 +111,27 @@ std::vector<Reply> Runtime::call_all(std::vector<Ask> asks, int64_t timeout_ms) 
   }
   std::vector<Reply> replies;
   for (const auto& slip : slips) {
-    auto reply = slip->take();
-    replies.push_back(reply ? std::move(*reply)
-                            : Reply{interrupted_error(Written::kMaybe), {}, {}});
+    auto reply = is_closing ? slip->take_by(deadline) : slip->take();
+    replies.push_back(reply ? std::move(*reply) : Reply{no_response(is_closing), {}, {}});
   }
   return replies;
 }
 
 AnyReply Runtime::ask_any(wire::RequestBody body, int64_t timeout_ms, int64_t attempt_ms) {
   if (auto refusal = why_not_wait()) return AnyReply{std::move(refusal), {}, false};
+  return send_to_any(std::move(body), timeout_ms, attempt_ms, false);
+}
+
+AnyReply Runtime::send_to_any(wire::RequestBody body, int64_t timeout_ms, int64_t attempt_ms,
+                              bool is_closing) {
   auto slip = std::make_shared<Slip<AnyReply>>(*this);
   post([=, body = std::move(body)](Core& core, Time at) mutable {
     core.any().ask(
         at, std::move(body), at.plus_ms(timeout_ms),
         [slip](AnyReply reply) { slip->set(std::move(reply)); }, attempt_ms);
   });
-  auto reply = slip->take();
-  return reply ? std::move(*reply) : AnyReply{interrupted_error(Written::kMaybe), {}, true};
+  auto reply = is_closing ? slip->take_by(now().plus_ms(timeout_ms)) : slip->take();
+  return reply ? std::move(*reply) : AnyReply{no_response(is_closing), {}, true};
 }
 
 void Runtime::require_catalog(uint64_t index) {

@@ -51,6 +51,37 @@ class Runtime : public Port {
   AnyReply ask_any(wire::RequestBody body, int64_t timeout_ms, int64_t attempt_ms) override;
   void require_catalog(uint64_t index) override;
 
+  /// For the work of a close(), which interrupt() does not end.
+  class ClosingPort : public Port {
+   public:
+    explicit ClosingPort(Runtime& runtime) : runtime_(runtime) {}
+    Time now() override { return runtime_.now(); }
+    int64_t wall_ms() override { return runtime_.wall_ms(); }
+    Random& random() override { return runtime_.random(); }
+    void pause(int64_t ms) override {
+      (void)runtime_.calls_.wait_ms(ms, [] { return false; });
+    }
+    Reply call(const std::string& address, wire::RequestBody body, int64_t timeout_ms) override {
+      return call_all({{address, std::move(body)}}, timeout_ms).front();
+    }
+    std::vector<Reply> call_all(std::vector<Ask> asks, int64_t timeout_ms) override {
+      return runtime_.send_all(std::move(asks), timeout_ms, true);
+    }
+    AnyReply ask_any(wire::RequestBody body, int64_t timeout_ms, int64_t attempt_ms) override {
+      return runtime_.send_to_any(std::move(body), timeout_ms, attempt_ms, true);
+    }
+    void require_catalog(uint64_t index) override { runtime_.require_catalog(index); }
+
+   private:
+    Runtime& runtime_;
+  };
+
+  Time deadline_after(milliseconds timeout);
+  /// Rounded up, and 0 after the deadline.
+  int64_t left_ms(Time deadline) {
+    return std::max<int64_t>(deadline.us - now().us + 999, 0) / 1000;
+  }
+
   /// A topic's partitions as known `since`, else, or when so many are not known, asked for.
   Result<TopicRoute> lookup(const std::string& topic, size_t partitions, int64_t timeout_ms,
                             Time since = {});
@@ -61,6 +92,9 @@ class Runtime : public Port {
   template <class T>
   class Slip;
   std::optional<Error> why_not_wait() const;
+  std::vector<Reply> send_all(std::vector<Ask> asks, int64_t timeout_ms, bool is_closing);
+  AnyReply send_to_any(wire::RequestBody body, int64_t timeout_ms, int64_t attempt_ms,
+                       bool is_closing);
   /// On its own thread alone.
   virtual Core& core() = 0;
   /// Lets go of it, on another thread if this is its own.

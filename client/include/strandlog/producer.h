@@ -116,7 +116,7 @@ class STRANDLOG_API Producer {
 
   // Transactions. One thread at a time may make these calls, and none of them in a callback. Each
   // waits up to max_block. send() is allowed only between begin and commit or abort. close() aborts
-  // an open transaction.
+  // an open transaction, or finishes a commit whose outcome is open, and reports it if it cannot.
 
   /// Call it once. It fences every earlier producer with this transactional_id, and waits until
   /// that producer's last transaction has ended.
