@@ -349,6 +349,7 @@ Polled Consumer::Impl::given(Polled polled) {
 }
 
 int Consumer::Impl::fd() {
+  if (runtime().is_forked()) return -1;
   return gate_.with([this] {
     const bool is_first = !ready_.is_open();
     const int fd = ready_.open();
@@ -367,6 +368,7 @@ Consumer::~Consumer() {
 }
 
 Result<Consumer> Client::consumer(ConsumerConfig config) {
+  if (impl_->runtime.is_forked()) return forked_error();
   const auto unpacked = std::min<uint64_t>(config.max_unpacked_batch_bytes, INT64_MAX);
   auto checked = check({
       {"the length of group.id", std::ssize(config.group_id), 0, 255},

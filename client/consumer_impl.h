@@ -44,6 +44,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   /// For calls of the owner thread; kInvalidArgument while another one's is under way.
   template <class Call>
   std::invoke_result_t<Call> alone(Call call) {
+    if (runtime().is_forked()) return forked_error();
     const OneOwner::Stay stay(owner_);
     if (!stay.is_alone()) return two_threads();
     return call();
@@ -75,6 +76,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
       const std::map<TopicPartition, Position>& positions);
   Result<std::map<TopicPartition, Ends>> ends(const std::vector<TopicPartition>& partitions);
   void wake() {
+    if (runtime().is_forked()) return;
     woken_ = true;
     ready_.raise();
     gate_.notify();

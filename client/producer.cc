@@ -76,6 +76,7 @@ void Producer::Impl::start_core() {
 }
 
 Result<void> Producer::Impl::send(const Record& record, Callback done) {
+  if (runtime().is_forked()) return forked_error();
   auto sent = enqueue(record, done);
   if (sent.ok() || sent.error().code == Code::kBusy) return sent;
   // A transaction must not commit without the record.
@@ -186,6 +187,7 @@ uint64_t Producer::Impl::let_all_leave() {
 }
 
 Result<void> Producer::Impl::flush(milliseconds patience) {
+  if (runtime().is_forked()) return forked_error();
   if (runtime().on_own_thread()) return in_a_callback("flush()");
   if (await_completion(runtime().deadline_after(patience), true)) return {};
   if (runtime().interrupted()) return interrupted_error(Written::kMaybe);
@@ -196,6 +198,7 @@ Result<void> Producer::Impl::flush(milliseconds patience) {
 }
 
 Result<Producer::Totals> Producer::Impl::close(milliseconds patience) {
+  if (runtime().is_forked()) return forked_error();
   if (runtime().on_own_thread()) return in_a_callback("close()");
   const Time deadline = runtime().deadline_after(patience);
   const Result<void> ended = close_transaction(deadline);
@@ -224,6 +227,7 @@ Producer& Producer::operator=(Producer&&) noexcept = default;
 Producer::~Producer() = default;
 
 Result<Producer> Client::producer(ProducerConfig config) {
+  if (impl_->runtime.is_forked()) return forked_error();
   if (auto checked = check_config(config); !checked.ok()) return checked.error();
   return Producer(impl_->runtime.handle_to(std::make_shared<Producer::Impl>(impl_, config)));
 }

@@ -27,6 +27,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   Result<void> flush(milliseconds patience);
   Result<Totals> close(milliseconds patience);
   Totals totals() {
+    if (runtime().is_forked()) return {};
     return gate_.with([this] { return accumulator_.totals(); });
   }
 

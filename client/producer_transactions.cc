@@ -23,6 +23,7 @@ Error Producer::Impl::wrong_phase(const char* call, Phase phase) {
 }
 
 Result<void> Producer::Impl::require(const char* call, std::initializer_list<Phase> phases) {
+  if (runtime().is_forked()) return forked_error();
   if (runtime().on_own_thread())
     return public_error(strandlog::Code::kInvalidArgument,
                         std::string(call) + " cannot be called from a callback: it would deadlock");

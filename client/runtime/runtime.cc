@@ -40,6 +40,7 @@ class Runtime::Slip {
 };
 
 void Runtime::run(Command command) {
+  if (is_forked()) return;
   if (on_own_thread()) return command(core(), now());
   // Shared: the setter still touches it when the waiter is gone.
   auto done = std::make_shared<Slip<bool>>(*this);
@@ -54,12 +55,18 @@ Error interrupted_error(Written written) {
   return public_error(strandlog::Code::kInterrupted, "interrupted by Client::interrupt()", written);
 }
 
+Error forked_error() {
+  return public_error(strandlog::Code::kClosed,
+                      "this client belongs to the parent process: after fork(), create a new one");
+}
+
 void Runtime::interrupt() {
   interrupted_.store(true);
   Gate::notify_every_gate();
 }
 
 std::optional<Error> Runtime::why_not_wait() const {
+  if (is_forked()) return forked_error();
   if (on_own_thread()) {
     return public_error(
         strandlog::Code::kInvalidArgument,
@@ -74,7 +81,7 @@ Time Runtime::deadline_after(milliseconds timeout) {
 }
 
 void Runtime::pause(int64_t ms) {
-  (void)calls_.wait_ms(ms, [this] { return interrupted(); });
+  if (!is_forked()) (void)calls_.wait_ms(ms, [this] { return interrupted(); });
 }
 
 Reply Runtime::call(const std::string& address, wire::RequestBody body, int64_t timeout_ms) {

@@ -29,6 +29,8 @@ class Runtime : public Port {
   /// Lets the core look at its sources soon. Cheap when it is about to anyway.
   virtual void nudge() = 0;
   virtual bool on_own_thread() const = 0;
+  /// In the child of a fork() its thread is gone, and any of its locks may be held for ever.
+  virtual bool is_forked() const { return false; }
   /// Of a part whose end waits for the library's thread. Where the last copy goes on that very
   /// thread, in a callback, another one ends the part.
   template <class Part>
@@ -106,6 +108,7 @@ class Runtime : public Port {
 };
 
 Error interrupted_error(Written written);
+Error forked_error();
 
 /// For what is inside of a class that the shared library shows.
 #define STRANDLOG_HIDDEN __attribute__((visibility("hidden")))

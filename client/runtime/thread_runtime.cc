@@ -24,6 +24,13 @@ class LockedRandom : public Random {
   SystemRandom random_;
 };
 
+std::atomic<uint64_t> forks{0};  // that lie between the program's start and this process
+
+uint64_t watch_forks() {
+  [[maybe_unused]] static const int registered = pthread_atfork(nullptr, nullptr, [] { ++forks; });
+  return forks;
+}
+
 // The library wakes at least this often, whatever the core says.
 constexpr int64_t kLongestWaitUs = 1'000'000;
 }  // namespace
@@ -58,6 +65,7 @@ struct ThreadRuntime::Loop {
     }
   }
 
+  const uint64_t forks_at_start = watch_forks();
   SystemClock clock;
   LockedRandom random;
   KeySource keys;
@@ -85,7 +93,14 @@ bool ThreadRuntime::on_own_thread() const {
   return std::this_thread::get_id() == loop_->thread.get_id();
 }
 
+bool ThreadRuntime::is_forked() const { return loop_->forks_at_start != forks; }
+
 void ThreadRuntime::end(std::shared_ptr<void> part) const {
+  if (is_forked()) {
+    // Its destructor would wait for the parent's thread, and use the parent's connections.
+    (void)std::make_unique<std::shared_ptr<void>>(std::move(part)).release();
+    return;
+  }
   if (!on_own_thread()) return;  // with `part`
   background_thread("strandlog-io", [part = std::move(part)]() mutable { part.reset(); }).detach();
 }
@@ -95,6 +110,7 @@ void ThreadRuntime::nudge() {
 }
 
 void ThreadRuntime::post(Command command) {
+  if (is_forked()) return;
   {
     std::lock_guard lock(loop_->mutex);
     loop_->commands.push_back(std::move(command));

@@ -17,6 +17,7 @@ class ThreadRuntime final : public Runtime {
   void post(Command command) override;
   void nudge() override;
   bool on_own_thread() const override;
+  bool is_forked() const override;
   Time now() override;
   int64_t wall_ms() override;
   Random& random() override;

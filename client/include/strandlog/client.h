@@ -46,7 +46,7 @@ struct ProducerConfig;
 struct ConsumerConfig;
 
 /// Owns the library's thread and its sockets. Any thread may call it. It must outlive what it
-/// made. Not usable across fork().
+/// made. In the child of a fork(), they all return kClosed; the child can create its own Client.
 class STRANDLOG_API Client {
  public:
   /// Starts the thread; connects lazily, so an absent cluster is reported by the first request.
