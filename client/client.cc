@@ -44,6 +44,13 @@ Client Runtime::client_on(std::unique_ptr<Runtime> runtime, ClientConfig config)
 }
 
 Admin Client::admin() { return Admin(impl_); }
+
+std::map<std::string, BrokerStatistics> Client::statistics() const {
+  std::map<std::string, BrokerStatistics> all;
+  impl_->runtime.run([&](Core& core, Time) { all = core.requests().statistics(); });
+  return all;
+}
+
 void Client::interrupt() noexcept { impl_->runtime.interrupt(); }
 
 }  // namespace strandlog::client

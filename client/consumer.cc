@@ -223,6 +223,13 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::lag() {
   return lags;
 }
 
+Result<std::map<TopicPartition, ConsumerStatistics>> Consumer::Impl::statistics() {
+  std::map<TopicPartition, ConsumerStatistics> all;
+  runtime().run([&](Core&, Time) { all = core_->statistics(); });
+  for (const auto& [where, assigned] : assigned_) all[where].position = assigned.position;
+  return all;
+}
+
 bool Consumer::Impl::is_current(const TopicPartition& where, uint64_t generation) const {
   auto found = assigned_.find(where);
   return found != assigned_.end() && found->second.generation == generation;
@@ -442,6 +449,9 @@ Result<std::map<TopicPartition, int64_t>> Consumer::offsets(
 Result<std::map<TopicPartition, Ends>> Consumer::ends(
     const std::vector<TopicPartition>& partitions) {
   return impl_->alone([&] { return impl_->ends(partitions); });
+}
+Result<std::map<TopicPartition, ConsumerStatistics>> Consumer::statistics() {
+  return impl_->alone([&] { return impl_->statistics(); });
 }
 void Consumer::wake() noexcept { impl_->wake(); }
 int Consumer::fd() { return impl_->fd(); }

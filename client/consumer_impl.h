@@ -70,6 +70,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   Result<void> seek(const TopicPartition& where, Position position);
   Result<void> set_paused(const std::vector<TopicPartition>& partitions, bool is_paused);
   Result<std::map<TopicPartition, int64_t>> lag();
+  Result<std::map<TopicPartition, ConsumerStatistics>> statistics();
   Result<Polled> poll(size_t max_records, milliseconds wait);
   Result<int64_t> position(const TopicPartition& where) const;
   Result<std::map<TopicPartition, int64_t>> resolve(

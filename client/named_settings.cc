@@ -44,6 +44,8 @@ constexpr auto kTime = OptionType::kDuration;
 constexpr auto kBool = OptionType::kBool;
 constexpr auto kChoice = OptionType::kChoice;
 
+const std::vector<std::string> kLogLevels = {"debug", "info", "warn", "error", "off"};
+
 const std::vector<Named<ClientConfig>> kOfClients = {
     {"bootstrap.servers", OptionType::kList,
      [](auto& c, const auto& text, int64_t) { c.servers = split_list(text); }},
@@ -53,6 +55,12 @@ const std::vector<Named<ClientConfig>> kOfClients = {
     {"client.id", kText, [](auto& c, const auto& text, int64_t) { c.client_id = text; }},
     {"request.timeout.ms", kTime,
      [](auto& c, const auto&, int64_t ms) { c.request_timeout = milliseconds(ms); }},
+    {"log.level", kChoice,
+     [](auto& c, const auto& text, int64_t) {
+       c.log_level =
+           static_cast<LogLevel>(std::ranges::find(kLogLevels, text) - kLogLevels.begin());
+     },
+     kLogLevels},
     {"connect.timeout.ms", kTime,
      [](auto& c, const auto&, int64_t ms) { c.connect_timeout = milliseconds(ms); }}};
 

@@ -261,4 +261,17 @@ Result<void> Producer::flush(milliseconds patience) { return impl_->flush(patien
 Result<Producer::Totals> Producer::close(milliseconds patience) { return impl_->close(patience); }
 Producer::Totals Producer::totals() const { return impl_->totals(); }
 
+std::map<TopicPartition, ProducerStatistics> Producer::statistics() const {
+  return impl_->statistics();
+}
+
+std::map<TopicPartition, ProducerStatistics> Producer::Impl::statistics() {
+  std::map<TopicPartition, ProducerStatistics> all;
+  runtime().run([&](Core&, Time) {
+    if (core_) all = core_->statistics();
+    gate_.with([&] { accumulator_.count_pending(all); });
+  });
+  return all;
+}
+
 }  // namespace strandlog::client

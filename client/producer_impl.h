@@ -26,6 +26,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   Result<Ack> send_sync(const Record& record);
   Result<void> flush(milliseconds patience);
   Result<Totals> close(milliseconds patience);
+  std::map<TopicPartition, ProducerStatistics> statistics();
   Totals totals() {
     if (runtime().is_forked()) return {};
     return gate_.with([this] { return accumulator_.totals(); });

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/log.h"
 #include "client/rpc/error.h"
 #include "client/rpc/settings.h"
 
@@ -277,6 +278,10 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
   }
   uint64_t bytes = 0;
   for (const Bytes& frame : frames) bytes += frame.size();
+  partition->fetched_bytes += bytes;
+  const bool is_committed = config_.isolation_level == IsolationLevel::kReadCommitted;
+  partition->end =
+      static_cast<int64_t>((is_committed ? item.stable_end : item.high_watermark).value);
   if (bytes == 0) {
     partition->answered();
     if (config_.fetch_max_wait.count() == 0) partition->retry_at = now_.plus_ms(kIdlePauseMs);
@@ -320,6 +325,9 @@ void ConsumerCore::on_error(const Asked& asked, const wire::WireError& error,
   Partition* partition = current(asked);
   if (partition == nullptr) return;
   auto number = static_cast<uint32_t>(asked.where.partition);
+  partition->last_error = public_error(error, address).text;
+  LOG(kDebug, "a fetch failed", kv("topic", asked.where.topic), kv("partition", number),
+      kv("why", partition->last_error));
   if (partition->follower == address) {
     avoid_followers();
     return;
@@ -384,6 +392,18 @@ Time ConsumerCore::next_deadline() const {
     if (partition.refresh_at > now_) next = std::min(next, partition.refresh_at);
   }
   return next;
+}
+
+std::map<TopicPartition, ConsumerStatistics> ConsumerCore::statistics() const {
+  std::map<TopicPartition, ConsumerStatistics> all;
+  for (const auto& [where, one] : partitions_)
+    all[where] = {one.follower.empty() ? address_for(where) : one.follower,
+                  -1,
+                  one.end,
+                  one.fetched_bytes,
+                  one.buffered,
+                  one.last_error};
+  return all;
 }
 
 }  // namespace strandlog::client

@@ -58,6 +58,8 @@ class ConsumerCore {
   void release(const TopicPartition& where, uint64_t generation, uint64_t bytes);
   void turn(Time now);
   Time next_deadline() const;
+  /// Without the positions, which only the application's thread knows.
+  std::map<TopicPartition, ConsumerStatistics> statistics() const;
 
  private:
   struct Partition {
@@ -75,10 +77,14 @@ class ConsumerCore {
     int64_t end_told = -1;  ///< of enable.partition.eof: where it was
     std::string follower;   ///< the address that its leader has named for client.rack
     Time follower_since;
+    int64_t end = -1;
+    uint64_t fetched_bytes = 0;
+    std::string last_error;
     void answered() {
       backoff.reset();
       unanswered_since = {};
       has_told = false;
+      last_error.clear();
     }
   };
   struct Asked {

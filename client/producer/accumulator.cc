@@ -203,4 +203,12 @@ void Accumulator::settle(Settled settled) {
   }
 }
 
+void Accumulator::count_pending(std::map<TopicPartition, ProducerStatistics>& all) const {
+  const auto count = [&](const GatheredBatch& batch) {
+    all[batch.where].pending += static_cast<uint64_t>(batch.builder.record_count());
+  };
+  std::ranges::for_each(closed_, count);
+  for (const auto& [slot, partition] : with_open_) count(*partition->open);
+}
+
 }  // namespace strandlog::client

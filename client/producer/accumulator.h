@@ -92,6 +92,8 @@ class Accumulator : public BatchSource {
   bool completed_below(uint64_t id) const {
     return unfinished_.empty() || *unfinished_.begin() >= id;
   }
+  /// Adds the records that the core has not collected yet.
+  void count_pending(std::map<TopicPartition, ProducerStatistics>& all) const;
   const Producer::Totals& totals() const { return totals_; }
 
  private:

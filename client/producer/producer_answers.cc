@@ -1,6 +1,7 @@
 // ProducerCore: what an answer, its absence and time do to a partition's queue.
 #include <algorithm>
 
+#include "base/log.h"
 #include "client/producer/producer_core.h"
 #include "client/rpc/error.h"
 
@@ -142,6 +143,8 @@ void ProducerCore::failed(Queue& queue, const SentItem& item, Error error, bool 
   bool first = !queue.stopped;
   queue.stopped = true;
   if (!first) return;
+  LOG(kDebug, "retrying a produce", kv("topic", queue.where.topic),
+      kv("partition", queue.where.partition), kv("why", queue.last_error.text));
   queue.retry_at = now_.plus_ms(queue.backoff.next_ms(at_once));
 }
 
@@ -186,9 +189,14 @@ void ProducerCore::advance(Queue& queue) {
   if (queue.batches.empty()) active_.erase(queue.slot);
 }
 
-void ProducerCore::complete(const Queue& queue, Batch& batch) {
+void ProducerCore::complete(Queue& queue, Batch& batch) {
   bool good = batch.state == State::kDone;
   (good ? settled_.acked : settled_.failed) += batch.records;
+  (good ? queue.acked : queue.failed) += batch.records;
+  if (!good)
+    LOG(kDebug, "records failed", kv("topic", queue.where.topic),
+        kv("partition", queue.where.partition), kv("records", batch.records),
+        kv("why", batch.error.text));
   if (!good && !first_failure_) first_failure_ = batch.error;
   if (batch.settles) settled_.batches.push_back(batch.id / kIdsOfBatch);
   settled_.memory_bytes += batch.memory_bytes;
@@ -221,6 +229,22 @@ void ProducerCore::abort() {
   }
   closed_ = true;
   source_.settle(std::exchange(settled_, {}));
+}
+
+std::map<TopicPartition, ProducerStatistics> ProducerCore::statistics() const {
+  std::map<TopicPartition, ProducerStatistics> all;
+  for (const auto& [slot, queue] : queues_) {
+    uint64_t pending = 0;
+    for (const Batch& batch : queue.batches) pending += batch.records;
+    all[queue.where] = {
+        router_.leader_of(queue.where.topic, static_cast<uint32_t>(queue.where.partition)),
+        pending,
+        queue.acked,
+        queue.failed,
+        queue.attempt,
+        queue.last_error.text};
+  }
+  return all;
 }
 
 }  // namespace strandlog::client

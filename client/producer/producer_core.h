@@ -45,6 +45,7 @@ class ProducerCore {
   Time next_deadline() const;
   /// Completes everything with kClosed; takes nothing any more.
   void abort();
+  std::map<TopicPartition, ProducerStatistics> statistics() const;
 
   /// For a transactional producer, before its first batch. It then keeps this ID and epoch.
   void set_identity(int64_t producer, int16_t epoch) {
@@ -92,7 +93,8 @@ class ProducerCore {
     bool begins_epoch = false;  ///< once nothing is under way any more
     Error last_error;           ///< the first of attempt …
     std::optional<uint32_t> told_attempt;
-    std::string leader;  ///< it was last sent to
+    std::string leader;              ///< it was last sent to
+    uint64_t acked = 0, failed = 0;  ///< records
   };
   struct SentBatch {
     uint64_t id = 0;
@@ -143,7 +145,7 @@ class ProducerCore {
   void stop(Time now, Queue& queue);
   void expire(Time now, Queue& queue);
   void advance(Queue& queue);
-  void complete(const Queue& queue, Batch& batch);
+  void complete(Queue& queue, Batch& batch);
   void collect_everything();
   Batch* find(Queue& queue, uint64_t id);
   bool has_unsent(const Queue& queue) const;

@@ -12,22 +12,47 @@ namespace {
 constexpr int64_t kSilentMs = 500;
 // While one is silent its users look again so often whether others have taken over.
 constexpr int64_t kRouteAgainMs = 100;
+constexpr int64_t kLateConnectionMs = 1000;
 }  // namespace
 
-void RequestTable::connect(Link& link, const std::string& address) {
+void RequestTable::connect(Time now, Link& link, const std::string& address) {
   link.id = transport_.connect(address);
   link.state = State::kConnecting;
+  link.late_at = now.plus_ms(kLateConnectionMs);
   addresses_[link.id] = address;
 }
 
 void RequestTable::want(Time now, const std::string& address) {
   Link& link = links_[address];
-  if (link.state == State::kIdle && now >= link.not_before) connect(link, address);
+  if (link.state == State::kIdle && now >= link.not_before) connect(now, link, address);
 }
 
 bool RequestTable::is_up(const std::string& address) const {
   auto link = links_.find(address);
   return link != links_.end() && link->second.state == State::kUp;
+}
+
+bool RequestTable::is_down(const std::string& address) const {
+  const auto link = links_.find(address);
+  return link != links_.end() && link->second.is_down;
+}
+
+void RequestTable::report_failure(Link& link, const std::string& address,
+                                  const std::string& reason) {
+  link.is_down = true;
+  link.late_at = kNoDeadline;
+  if (std::exchange(link.failure, reason) != reason)
+    events_.push_back({ConnectionEvent::Kind::kFailed, address, reason});
+}
+
+std::map<std::string, BrokerStatistics> RequestTable::statistics() const {
+  std::map<std::string, BrokerStatistics> all;
+  for (const auto& [address, link] : links_) {
+    BrokerStatistics& one = all[address] = link.statistics;
+    one.is_connected = link.state == State::kUp;
+    one.in_flight = link.due.size();
+  }
+  return all;
 }
 
 Time RequestTable::Link::silent_at() const {
@@ -61,7 +86,7 @@ uint64_t RequestTable::send(Time now, Outgoing outgoing, ReplyHandler handler) {
 bool RequestTable::send_only(Time now, Outgoing outgoing) {
   auto link = links_.find(outgoing.address);
   if (link == links_.end() || link->second.state != State::kUp) return false;
-  return transmit(now, link->second.id, next_id_++, std::move(outgoing));
+  return transmit(now, link->second, next_id_++, std::move(outgoing));
 }
 
 void RequestTable::dispatch(Time now, Link& link, uint64_t id, Outgoing outgoing) {
@@ -70,12 +95,13 @@ void RequestTable::dispatch(Time now, Link& link, uint64_t id, Outgoing outgoing
   pending.link = link.id;
   pending.due = now.plus_ms(outgoing.wait_ms + kSilentMs);
   link.due.insert(pending.due);
-  if (!transmit(now, link.id, id, std::move(outgoing))) {
+  if (outgoing.wait_ms == 0) pending.timed_from = now;
+  if (!transmit(now, link, id, std::move(outgoing))) {
     fail(id, public_error(strandlog::Code::kBusy, "the send queue to " + address + " is full"));
   }
 }
 
-bool RequestTable::transmit(Time now, LinkId link, uint64_t id, Outgoing outgoing) {
+bool RequestTable::transmit(Time now, Link& link, uint64_t id, Outgoing outgoing) {
   wire::Request request;
   request.id = id;
   // A tenth less than is left: what a broker says at its deadline is still heard. An answer about
@@ -87,7 +113,10 @@ bool RequestTable::transmit(Time now, LinkId link, uint64_t id, Outgoing outgoin
   request.trace_id = id;
   request.minimum_catalog_index = outgoing.minimum_catalog_index;
   request.body = std::move(outgoing.body);
-  return transport_.send(link, Message{wire::encode(request), std::move(outgoing.blobs)});
+  Message message{wire::encode(request), std::move(outgoing.blobs)};
+  ++link.statistics.requests;
+  link.statistics.sent_bytes += message.byte_count();
+  return transport_.send(link.id, std::move(message));
 }
 
 bool RequestTable::has_failed(uint64_t id) const {
@@ -181,12 +210,18 @@ void RequestTable::refused(Time now, const std::string& address, Refusal why) {
   link.refusal = why;
   link.refused_at = now;
   const std::optional<Error> error = refusal(now, address);
+  if (error) report_failure(link, address, error->text);
   while (error && error->code == Code::kDenied && !link.waiting.empty())
     fail(link.waiting.front().first, *error);
 }
 
 void RequestTable::went_up(Time now, const std::string& address) {
   Link& link = links_[address];
+  link.is_down = false;
+  link.late_at = kNoDeadline;
+  link.failure.clear();
+  ++link.statistics.connects;
+  events_.push_back({ConnectionEvent::Kind::kConnected, address});
   link.state = State::kUp;
   link.refusal = Refusal::kNone;
   link.backoff.reset();
@@ -203,7 +238,15 @@ void RequestTable::answered(Time now, const NetEvent& event) {
   auto pending = pending_.find(answer->id);
   // A late answer, or one to a request that went over another link.
   if (pending == pending_.end() || pending->second.link != event.link) return;
-  links_[pending->second.address].heard = now;
+  Link& link = links_[pending->second.address];
+  link.heard = now;
+  BrokerStatistics& counted = link.statistics;
+  ++counted.responses;
+  counted.received_bytes += event.message.byte_count();
+  if (const auto sent = pending->second.timed_from) {
+    const std::chrono::microseconds latency(now.us - sent->us);
+    counted.latency = counted.latency.count() == 0 ? latency : (7 * counted.latency + latency) / 8;
+  }
   ReplyHandler handler = close(pending).handler;
   handler(Reply{std::nullopt, std::move(*answer), event.message.blobs});
 }
@@ -211,6 +254,9 @@ void RequestTable::answered(Time now, const NetEvent& event) {
 void RequestTable::drop(Time now, const std::string& address, const std::string& reason) {
   Link& link = links_[address];
   if (link.state == State::kIdle) return;
+  if (link.state == State::kUp)
+    events_.push_back({ConnectionEvent::Kind::kDisconnected, address, reason});
+  link.is_down = true;
   LinkId gone = link.id;
   transport_.close(gone);
   addresses_.erase(gone);
@@ -238,6 +284,7 @@ void RequestTable::expire(Time now) {
     Pending& pending = pending_[id];
     std::string address = pending.address;
     bool sent = pending.link != LinkId{};
+    ++links_[address].statistics.timeouts;
     bool drop_link = sent && pending.drop_link_on_timeout;
     fail(id, sent ? public_error(strandlog::Code::kTimeout, address + ": the request timed out",
                                  Written::kMaybe)
@@ -261,12 +308,16 @@ void RequestTable::turn(Time now) {
   expire(now);
   for (auto& [address, link] : links_) {
     if (!link.waiting.empty()) want(now, address);
+    if (now >= link.late_at) report_failure(link, address, "cannot connect");
   }
   deliver();
+  for (const ConnectionEvent& event : std::exchange(events_, {})) {
+    if (observer_) observer_(event);
+  }
 }
 
 Time RequestTable::next_deadline() const {
-  if (!failed_.empty()) return Time{0};
+  if (!failed_.empty() || (observer_ && !events_.empty())) return Time{0};
   Time next = deadlines_.empty() ? kNoDeadline : deadlines_.begin()->first;
   for (const auto& [address, link] : links_) {
     if (!link.waiting.empty() && link.state == State::kIdle) next = std::min(next, link.not_before);

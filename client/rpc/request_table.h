@@ -12,6 +12,7 @@
 
 #include "base/env.h"
 #include "client/rpc/backoff.h"
+#include "strandlog/monitoring.h"
 #include "strandlog/result.h"
 #include "wire/messages.h"
 
@@ -51,6 +52,8 @@ class RequestTable {
   /// Connects, if that has not happened yet.
   void want(Time now, const std::string& address);
   bool is_up(const std::string& address) const;
+  /// Its connection was lost, or has not come up in time.
+  bool is_down(const std::string& address) const;
   /// A request is out over its link for half a second longer than the broker may wait by itself,
   /// and nothing has come for half a second: it may be paused or cut off, and what it led be led by
   /// another.
@@ -76,6 +79,12 @@ class RequestTable {
   /// Named in requests from now on.
   void set_cluster(const ClusterId& cluster) { cluster_ = cluster; }
 
+  std::map<std::string, BrokerStatistics> statistics() const;
+  /// From now on, turn() passes the events to it.
+  void observe(std::function<void(const ConnectionEvent&)> observer) {
+    observer_ = std::move(observer);
+  }
+
  private:
   enum class State { kIdle, kConnecting, kUp };
   struct Link {
@@ -88,6 +97,10 @@ class RequestTable {
     Time heard;               ///< last
     Refusal refusal = Refusal::kNone;
     Time refused_at;
+    Time late_at = kNoDeadline;  ///< while it connects
+    bool is_down = false;
+    std::string failure;  ///< as last reported
+    BrokerStatistics statistics;
     /// With something unanswered, unless anything comes before.
     Time silent_at() const;
   };
@@ -95,7 +108,8 @@ class RequestTable {
     std::string address;
     LinkId link;  ///< it was sent on; 0: waits
     Time deadline;
-    Time due;  ///< of its link, once it is sent
+    Time due;                        ///< of its link, once it is sent
+    std::optional<Time> timed_from;  ///< for the latency
     bool drop_link_on_timeout = false;
     ReplyHandler handler;
   };
@@ -103,9 +117,10 @@ class RequestTable {
   /// Not forgotten by its deadline, its link or its owner yet.
   using Open = std::map<uint64_t, Pending>::iterator;
   Pending close(Open pending);
-  void connect(Link& link, const std::string& address);
+  void connect(Time now, Link& link, const std::string& address);
+  void report_failure(Link& link, const std::string& address, const std::string& reason);
   void dispatch(Time now, Link& link, uint64_t id, Outgoing outgoing);
-  bool transmit(Time now, LinkId link, uint64_t id, Outgoing outgoing);
+  bool transmit(Time now, Link& link, uint64_t id, Outgoing outgoing);
   void went_up(Time now, const std::string& address);
   void refused(Time now, const std::string& address, Refusal why);
   void fail(uint64_t id, Error error);
@@ -128,6 +143,8 @@ class RequestTable {
     Error error;
   };
   std::deque<Failed> failed_;
+  std::function<void(const ConnectionEvent&)> observer_;
+  std::vector<ConnectionEvent> events_;
 };
 
 }  // namespace strandlog::client

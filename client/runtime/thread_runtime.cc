@@ -31,6 +31,27 @@ uint64_t watch_forks() {
   return forks;
 }
 
+std::shared_ptr<const LogSink> log_sink_of(const ClientConfig& config) {
+  auto sink =
+      std::make_shared<LogSink>(LogSink{static_cast<strandlog::LogLevel>(config.log_level)});
+  if (config.on_log) {
+    sink->write = [callback = config.on_log](strandlog::LogLevel level, std::string text) {
+      callback({static_cast<LogLevel>(level), std::move(text)});
+    };
+  }
+  return sink;
+}
+
+void log_connection(const ConnectionEvent& event) {
+  const LogField address = kv("address", event.address);
+  if (event.kind == ConnectionEvent::Kind::kConnected) {
+    LOG(kInfo, "connected", address);
+  } else {
+    LOG(kInfo, event.kind == ConnectionEvent::Kind::kFailed ? "connection failed" : "disconnected",
+        address, kv("why", event.reason));
+  }
+}
+
 // The library wakes at least this often, whatever the core says.
 constexpr int64_t kLongestWaitUs = 1'000'000;
 }  // namespace
@@ -80,6 +101,11 @@ struct ThreadRuntime::Loop {
 
 ThreadRuntime::ThreadRuntime(const ClientConfig& config, KeySource keys)
     : loop_(std::make_unique<Loop>(config, std::move(keys))) {
+  loop_->core.requests().observe([callback = config.on_connection](const ConnectionEvent& event) {
+    log_connection(event);
+    if (callback) callback(event);
+  });
+  const LogScope inherited_by_the_thread(log_sink_of(config));
   loop_->thread = background_thread("strandlog-io", [loop = loop_.get()] { loop->work(); });
 }
 

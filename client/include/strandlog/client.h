@@ -3,10 +3,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "strandlog/monitoring.h"
 #include "strandlog/result.h"
 
 namespace strandlog::client {
@@ -30,6 +32,10 @@ struct ClientConfig {
   /// security.allow.plaintext, or STRANDLOG_ALLOW_PLAINTEXT=true: a client with a key also uses
   /// brokers that do not encrypt. Only for the time in which a cluster is being secured.
   bool allow_plaintext = false;
+  LogLevel log_level = LogLevel::kWarn;  ///< log.level
+  LogCallback on_log = {};               ///< without it, messages go to stderr
+  /// It runs on the library's thread, like a producer's callback.
+  std::function<void(const ConnectionEvent&)> on_connection = {};
 };
 
 /// Sets one by its Kafka name ("linger.ms") and a text, as files have them: "5", "5ms", "128KiB",
@@ -64,6 +70,8 @@ class STRANDLOG_API Client {
   /// ID.
   Result<QueueConsumer> queue_consumer(const std::string& queue, const std::string& worker);
   Admin admin();
+  /// By address. Like all statistics, it sends no request.
+  std::map<std::string, BrokerStatistics> statistics() const;
   /// For a program that wants to end: every call that waits, now or later, of this client and of
   /// what it made, answers kInterrupted at once instead of waiting on, poll() also when it has
   /// records: none of them counts as given. Records on their way stay on their way:

@@ -186,6 +186,8 @@ class STRANDLOG_API Consumer {
   Result<void> resume(const std::vector<TopicPartition>& partitions);
   /// How many offsets lie between its positions and the ends, of each partition that it reads.
   Result<std::map<TopicPartition, int64_t>> lag();
+  /// Of its assignment. Unlike lag(), it sends no request.
+  Result<std::map<TopicPartition, ConsumerStatistics>> statistics();
   /// The offset of the next record poll() will return for it; -1 while it awaits a seek(): after
   /// kOutOfRange, say.
   Result<int64_t> position(const TopicPartition& where) const;

@@ -113,6 +113,8 @@ class STRANDLOG_API Producer {
   /// returns. Later sends answer kClosed; a later close() just returns the totals.
   Result<Totals> close(milliseconds patience);
   Totals totals() const;
+  /// Of the partitions that it has sent to. An aborted transaction and close() reset them.
+  std::map<TopicPartition, ProducerStatistics> statistics() const;
 
   // Transactions. One thread at a time may make these calls, and none of them in a callback. Each
   // waits up to max_block. send() is allowed only between begin and commit or abort. close() aborts
