@@ -371,7 +371,9 @@ void ConsumerCore::unanswered(const TopicPartition& where, Partition& partition)
                     "no response from " +
                         (config_.copy_at.empty() ? "the partition's leader" : config_.copy_at) +
                         " for " + std::to_string(kLongSilenceMs / 1000) +
-                        " s; the consumer keeps retrying")});
+                        " s; the consumer keeps retrying" +
+                        (partition.last_error.empty() ? router_.explain_leader(where)
+                                                      : "; last error: " + partition.last_error))});
 }
 
 void ConsumerCore::retry(Partition& partition, const std::string& topic, bool at_once) {

@@ -111,6 +111,13 @@ std::string GroupCore::coordinator(Time now) {
   return {};
 }
 
+std::string GroupCore::explain_coordinator() const {
+  const TopicRoute* route = router_.topic(kGroups);
+  const auto count = route ? static_cast<uint32_t>(route->partitions.size()) : 1;
+  return router_.explain_leader(
+      {kGroups, static_cast<int32_t>(wire::partition_of_group(settings_.group, count))});
+}
+
 // It may be paused or cut off, or have given the group away: nobody has to wait for its answer
 // then.
 void GroupCore::leave_silent(Time now) {
@@ -133,10 +140,10 @@ void GroupCore::tell_silence(Time now) {
   if (!asks_since_) asks_since_ = now;
   if (is_silence_told_ || now < asks_since_->plus_ms(kLongSilenceMs)) return;
   is_silence_told_ = true;
-  sink_.unheard(
-      public_error(strandlog::Code::kUnreachable, "the group coordinator has not responded for " +
-                                                      std::to_string(kLongSilenceMs / 1000) +
-                                                      " s; the consumer keeps trying to join"));
+  sink_.unheard(public_error(strandlog::Code::kUnreachable,
+                             "the group coordinator has not responded for " +
+                                 std::to_string(kLongSilenceMs / 1000) +
+                                 " s; the consumer keeps trying to join" + explain_coordinator()));
 }
 
 // What it reads of a topic ends with that, by the word of whoever led it or because the group takes
@@ -192,8 +199,9 @@ void GroupCore::turn(Time now) {
   const bool belongs = generation_ > 0;
   if (belongs && now >= heard_at_.plus_ms(settings_.session_ms)) {
     const std::string former = id_;
-    lose_place(public_error(strandlog::Code::kTimeout,
-                            "the group coordinator did not respond within session.timeout.ms"));
+    lose_place(public_error(
+        strandlog::Code::kTimeout,
+        "the group coordinator did not respond within session.timeout.ms" + explain_coordinator()));
     if (settings_.instance.empty()) former_ = former;  // nobody has to wait for its session
   }
   is_idle_ = !topics_.empty() && now >= idle_at();

@@ -88,6 +88,7 @@ class GroupCore : private GroupCommits::Owner {
   }
   void choose_topics();
   std::string coordinator(Time now);
+  std::string explain_coordinator() const;
   void leave_silent(Time now);
   void tell_silence(Time now);
   void tell_gone(Time now);

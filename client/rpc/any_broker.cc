@@ -214,6 +214,10 @@ void AnyBroker::turn(Time now) {
   for (uint64_t id : over) {
     auto inquiry = inquiries_.find(id);
     if (inquiry == inquiries_.end()) continue;
+    if (inquiry->second.request != 0) {  // the next inquiry must not wait for the same broker
+      answered_ = inquiry->second.server;
+      next_server();
+    }
     finish(id, AnyReply{give_up(inquiry->second), {}, inquiry->second.repeated});
   }
 }

@@ -349,4 +349,13 @@ std::optional<Error> Router::why_replaced(const std::string& name, const TopicId
   return topic_replaced(name);
 }
 
+std::string Router::explain_leader(const TopicPartition& where) const {
+  if (last_error_) return "; " + last_error_->text;
+  const std::string leader = leader_of(where.topic, static_cast<uint32_t>(where.partition));
+  if (leader.empty())
+    return "; " + where.topic + "/" + std::to_string(where.partition) + " has no leader";
+  if (const auto refusal = requests_.refusal(now_, leader)) return "; " + refusal->text;
+  return requests_.is_up(leader) ? "" : "; cannot connect to " + leader;
+}
+
 }  // namespace strandlog::client

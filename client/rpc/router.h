@@ -52,6 +52,8 @@ class Router {
   std::optional<Error> why_replaced(const std::string& topic, const TopicId& id) const;
   /// The leader's client address; empty: unknown.
   std::string leader_of(const std::string& topic, uint32_t partition) const;
+  /// "; …" with the known reason why this partition has no usable leader, for an error's text.
+  std::string explain_leader(const TopicPartition& where) const;
   /// Refreshes what is known of the topic soon. While no broker knows it, or only ones that lag,
   /// they are asked on, 20 to 500 ms apart.
   void want(const std::string& topic) { wanted_[topic] = {}; }
