@@ -33,6 +33,7 @@ strandlog_library(client_core
     producer/producer_core.cc
     producer/producer_numbers.cc
     producer/producer_split.cc
+    producer/producer_topics.cc
     producer_transactions.cc
     queue/queue_watch.cc
     queue_consumer.cc

@@ -140,8 +140,9 @@ Result<void> Producer::Impl::learn_topic(const Record& record, Time deadline) {
   auto route = runtime().lookup(TopicPartition{topic, record.partition.value_or(0)},
                                 std::max<int64_t>(left_ms(deadline), 1));
   if (!route.ok()) return route.error();
-  auto count = static_cast<uint32_t>(route->partitions.size());
-  set_partitions(topic, count);
+  runtime().run([&](Core&, Time) {
+    if (core_) core_->publish_partitions(topic);
+  });
   return {};
 }
 

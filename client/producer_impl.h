@@ -52,8 +52,9 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
     });
     gate_.notify();
   }
-  void set_partitions(const std::string& topic, uint32_t count) override {
-    gate_.with([&] { accumulator_.set_partitions(topic, count); });
+  void set_partitions(const std::string& topic, Partitioning partitioning,
+                      std::set<uint32_t> unavailable) override {
+    gate_.with([&] { accumulator_.set_partitions(topic, partitioning, std::move(unavailable)); });
   }
   void forget_topic(const std::string& topic) override {
     gate_.with([&] { accumulator_.forget_topic(topic); });

@@ -33,8 +33,17 @@ size_t Accumulator::batch_limit() const {
   return std::min(config_.batch_size, config_.max_message_bytes);
 }
 
-void Accumulator::set_partitions(const std::string& name, uint32_t count) {
+void Accumulator::set_partitions(const std::string& name, Partitioning partitioning,
+                                 std::set<uint32_t> unavailable) {
   Topic& topic = topics_[name];
+  const uint32_t count = partitioning.partitions;
+  if ((!topic.id.is_nil() && topic.id != partitioning.topic) || count < topic.partitions.size()) {
+    close_open();  // a batch must not mix keys that were hashed for two topics
+    topic = {};
+  }
+  topic.id = partitioning.topic;
+  if (unavailable.size() >= count) unavailable.clear();
+  topic.unavailable = std::move(unavailable);
   if (topic.partitions.empty() && count > 0) topic.sticky = spread_ % count;
   for (auto number = static_cast<uint32_t>(topic.partitions.size()); number < count; ++number) {
     auto [partition, added] = partitions_.try_emplace({name, static_cast<int32_t>(number)});
@@ -46,7 +55,9 @@ void Accumulator::set_partitions(const std::string& name, uint32_t count) {
   }
 }
 
-void Accumulator::forget_topic(const std::string& name) { topics_.erase(name); }
+void Accumulator::forget_topic(const std::string& name) {
+  if (topics_.erase(name) > 0) close_open();
+}
 
 Accumulator::Partition* Accumulator::choose(Topic& topic, const Record& record, Error& refusal) {
   auto count = static_cast<uint32_t>(topic.partitions.size());
@@ -69,7 +80,8 @@ Accumulator::Partition* Accumulator::stick(Topic& topic, Time now, size_t bytes)
   constexpr int64_t kStickyMs = 100;
   const bool has_had_enough =
       topic.sticky_bytes + bytes > batch_limit() || now >= topic.sticky_since.plus_ms(kStickyMs);
-  if (topic.sticky_bytes > 0 && has_had_enough && !topic.partitions[topic.sticky]->open) {
+  bool moves = topic.sticky_bytes > 0 && has_had_enough && !topic.partitions[topic.sticky]->open;
+  for (; moves || topic.unavailable.contains(topic.sticky); moves = false) {
     topic.sticky = (topic.sticky + 1) % static_cast<uint32_t>(topic.partitions.size());
     topic.sticky_bytes = 0;
   }
@@ -132,6 +144,10 @@ Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Reco
     refusal = public_error(added.error());
     return Verdict::kRefused;
   }
+  if (record.key && !record.partition && !batch.hashed_for) {
+    const Topic& topic = topics_.at(record.topic);
+    batch.hashed_for = {static_cast<uint32_t>(topic.partitions.size()), topic.id};
+  }
   if (done) {
     batch.callbacks.resize(static_cast<size_t>(batch.builder.record_count() - 1));
     batch.callbacks.push_back(std::move(done));
@@ -153,8 +169,7 @@ void Accumulator::open_batch(Time now, Partition& partition) {
   partition.open->id = next_id_++;
   partition.open->slot = partition.slot;
   partition.open->where = *partition.where;
-  partition.open->partitions =
-      static_cast<uint32_t>(topics_.at(partition.where->topic).partitions.size());
+
   partition.open->opened = now;
   if (!spare_builders_.empty()) {
     partition.open->builder = std::move(spare_builders_.back());

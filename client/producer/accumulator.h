@@ -19,12 +19,18 @@ namespace strandlog::client {
 /// A number for each partition that was ever sent to; small, dense, of one producer.
 using Slot = uint32_t;
 
+/// What a key's partition depends on.
+struct Partitioning {
+  uint32_t partitions = 0;
+  TopicId topic = {};  ///< nil: not known
+};
+
 /// A batch on its way from send() to the core.
 struct GatheredBatch {
   uint64_t id = 0;  ///< rising in the order of opening
   Slot slot = 0;
   TopicPartition where;
-  uint32_t partitions = 0;  ///< of the topic, as far as send() knew
+  std::optional<Partitioning> hashed_for;  ///< if keys have chosen its partition
   BatchBuilder builder;
   std::vector<Callback> callbacks;  ///< of the records in order, up to the last with one
   uint64_t memory_bytes = 0;        ///< of buffer.memory, until completion
@@ -55,8 +61,9 @@ class BatchSource {
   /// in their order.
   virtual void collect(const MayTakeOpen& may_take, std::vector<GatheredBatch>& out) = 0;
   virtual void settle(Settled settled) = 0;
-  /// So many are known now; never fewer than before.
-  virtual void set_partitions(const std::string& topic, uint32_t count) = 0;
+  /// Records without a key avoid the `unavailable` partitions.
+  virtual void set_partitions(const std::string& topic, Partitioning partitioning,
+                              std::set<uint32_t> unavailable) = 0;
   /// No such topic any more: later records are looked up again.
   virtual void forget_topic(const std::string& topic) = 0;
 };
@@ -78,7 +85,8 @@ class Accumulator : public BatchSource {
   };
   /// Takes `record` and `done` only when it answers kGathered or kOpenedOrClosed.
   Verdict append(Time now, int64_t wall_ms, const Record& record, Callback& done, Error& refusal);
-  void set_partitions(const std::string& topic, uint32_t count) override;
+  void set_partitions(const std::string& topic, Partitioning partitioning,
+                      std::set<uint32_t> unavailable) override;
   void forget_topic(const std::string& topic) override;
   /// Closes what is open, so that it leaves without waiting for linger.
   void close_open();
@@ -103,9 +111,11 @@ class Accumulator : public BatchSource {
     std::unique_ptr<GatheredBatch> open;
   };
   struct Topic {
+    TopicId id;
     std::vector<Partition*> partitions;
-    uint32_t sticky = 0;      ///< the partition of records without a key
-    size_t sticky_bytes = 0;  ///< of those that went there, each as a batch of its own
+    std::set<uint32_t> unavailable;  ///< never all of them
+    uint32_t sticky = 0;             ///< the partition of records without a key
+    size_t sticky_bytes = 0;         ///< of those that went there, each as a batch of its own
     Time sticky_since;
   };
 

@@ -152,6 +152,7 @@ void ProducerCore::fail_gone(Queue& queue, Error error) {
   queue.refresh_at = {};
   if (queue.requests > 0) return;
   source_.forget_topic(queue.where.topic);
+  published_.erase(queue.where.topic);
   for (Batch& batch : queue.batches) {
     if (batch.state == State::kDone) continue;
     batch.state = State::kRefused;

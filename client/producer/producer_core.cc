@@ -111,17 +111,7 @@ void ProducerCore::collect_everything() {
   for (GatheredBatch& batch : gathered) enqueue(std::move(batch));
 }
 
-// Somebody may have added some since: keys are spread over all of them from then on.
-void ProducerCore::look_for_partitions(const GatheredBatch& gathered) {
-  const std::string& topic = gathered.where.topic;
-  router_.want_if_older(topic, config_.metadata_max_age.count());
-  const TopicRoute* route = router_.topic(topic);
-  if (route == nullptr || route->partitions.size() <= gathered.partitions) return;
-  source_.set_partitions(topic, static_cast<uint32_t>(route->partitions.size()));
-}
-
 void ProducerCore::enqueue(GatheredBatch gathered) {
-  look_for_partitions(gathered);
   Queue& queue = queues_[gathered.slot];
   if (queue.where.topic.empty()) {
     queue.slot = gathered.slot;
@@ -132,6 +122,7 @@ void ProducerCore::enqueue(GatheredBatch gathered) {
   batch.records = static_cast<uint32_t>(gathered.builder.record_count());
   batch.memory_bytes = gathered.memory_bytes;
   batch.callbacks = std::move(gathered.callbacks);
+  batch.hashed_for = gathered.hashed_for;
   batch.expires = gathered.opened.plus_ms(config_.delivery_timeout.count());
   auto bytes = packed(gathered.builder, next_stamp(queue, batch.records));
   if (bytes.ok()) {
@@ -201,6 +192,8 @@ std::map<std::string, std::vector<Slot>> ProducerCore::sendable(Time now) {
   order.insert(order.end(), active_.begin(), active_.lower_bound(rotation_));
   for (Slot slot : order) {
     Queue& queue = queues_[slot];
+    follow_topic(queue.where.topic);
+    refuse_misplaced(queue);
     if (auto gone = router_.why_gone(queue.where)) {
       fail_gone(queue, std::move(*gone));
       continue;

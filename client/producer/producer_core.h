@@ -45,6 +45,8 @@ class ProducerCore {
   Time next_deadline() const;
   /// Completes everything with kClosed; takes nothing any more.
   void abort();
+  /// Tells the source what the router knows of the topic.
+  void publish_partitions(const std::string& topic);
   std::map<TopicPartition, ProducerStatistics> statistics() const;
 
   /// For a transactional producer, before its first batch. It then keeps this ID and epoch.
@@ -70,6 +72,7 @@ class ProducerCore {
     uint64_t memory_bytes = 0;
     std::vector<Callback> callbacks;
     Time expires;
+    std::optional<Partitioning> hashed_for;
     State state = State::kUnsent;
     bool maybe_written = false;  ///< sent before, without a clear "not written"
     int64_t offset = -1;         ///< kDone
@@ -123,7 +126,8 @@ class ProducerCore {
   bool may_take_open(Time now, const GatheredBatch& gathered);
   void enqueue(GatheredBatch gathered);
   strandlog::Result<Bytes> packed(const BatchBuilder& builder, const ProducerStamp& stamp) const;
-  void look_for_partitions(const GatheredBatch& gathered);
+  void follow_topic(const std::string& topic);
+  void refuse_misplaced(Queue& queue);
   std::map<std::string, std::vector<Slot>> sendable(Time now);
   std::string usable_leader(Time now, Queue& queue);
   void send_all(Time now, const std::string& address, std::vector<Slot> slots);
@@ -165,6 +169,11 @@ class ProducerCore {
   Time now_;
   Throttles throttles_;
   bool closed_ = false;
+  struct Published {
+    Partitioning partitioning;
+    Time until;
+  };
+  std::map<std::string, Published> published_;  ///< by topic
   std::map<Slot, Queue> queues_;
   std::set<Slot> active_;                    ///< with batches
   std::map<std::string, size_t> in_flight_;  ///< requests per leader address

@@ -28,6 +28,7 @@ strandlog::Result<void> ProducerCore::split(Queue& queue, Batch& first) {
   second.memory_bytes = std::exchange(first.memory_bytes, 0);
   second.settles = std::exchange(first.settles, false);
   second.expires = first.expires;
+  second.hashed_for = first.hashed_for;
   second.maybe_written = first.maybe_written;
   if (!first.callbacks.empty()) {
     first.callbacks.resize(first.records);  // there are as many as up to the last that has one

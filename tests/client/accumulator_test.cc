@@ -12,7 +12,7 @@ class AccumulatorTester {
  public:
   explicit AccumulatorTester(ProducerConfig config = {}, uint32_t partitions = 3)
       : accumulator(config) {
-    accumulator.set_partitions("t", partitions);
+    accumulator.set_partitions("t", {partitions}, {});
   }
   Verdict add(Record record) {
     record.topic = record.topic.empty() ? "t" : record.topic;
@@ -63,7 +63,7 @@ TEST(Accumulator, AsksForAPartitionThatItDoesNotKnow) {
   record.partition = 3;
   EXPECT_EQ(tester.add(record), Verdict::kUnknownPartition);
   EXPECT_EQ(tester.refusal.code, Code::kNotFound);
-  tester.accumulator.set_partitions("t", 4);
+  tester.accumulator.set_partitions("t", {4}, {});
   EXPECT_EQ(tester.add(record), Verdict::kOpenedOrClosed);
 }
 

@@ -16,7 +16,7 @@ class ProducerTester {
                           ProducerPace pace = {4, 4}, bool is_idempotent = false)
       : world(partitions), accumulator(config) {
     config.enable_idempotence = is_idempotent;
-    accumulator.set_partitions("t", partitions);
+    accumulator.set_partitions("t", {partitions}, {});
     core = std::make_unique<ProducerCore>(world.core.requests(), world.core.router(),
                                           world.core.any(), accumulator, config, 77, pace);
     world.core.add(*core);

@@ -120,7 +120,7 @@ bool SimClient::produce(const Place& where, uint32_t partitions, size_t bytes) {
     if (!ack.ok()) sent.written = ack.error().written;
   };
   find(where.topic);
-  accumulator_.set_partitions(where.topic, partitions);
+  accumulator_.set_partitions(where.topic, {partitions}, {});
   client::Error refusal;
   auto verdict = accumulator_.append(clock_.now(), clock_.wall_ms(), record, done, refusal);
   using Verdict = client::Accumulator::Verdict;
