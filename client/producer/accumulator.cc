@@ -129,9 +129,15 @@ Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Reco
   size_t grown = (builder != nullptr ? builder->estimated_bytes_with(view)
                                      : BatchBuilder().estimated_bytes_with(view)) -
                  before;
+  if (done) {
+    const size_t without = builder != nullptr ? static_cast<size_t>(builder->record_count()) -
+                                                    partition.open->callbacks.size()
+                                              : 0;
+    grown += (without + 1) * sizeof(Callback);
+  }
   bool too_many = builder == nullptr && config_.max_in_flight_batches != 0 &&
                   unfinished_.size() >= config_.max_in_flight_batches;
-  if (too_many || memory_used_ + grown > config_.buffer_memory) {
+  if (too_many || !has_room(grown)) {
     close_open();  // nothing may wait for linger while a sender waits for room
     return Verdict::kFull;
   }
@@ -212,8 +218,10 @@ void Accumulator::settle(Settled settled) {
   totals_.possible_duplicates += settled.possible_duplicates;
   totals_.requests += settled.requests;
   totals_.batches += settled.sent_batches;
+  // A builder keeps up to twice the bytes of its largest batch.
+  const size_t most = std::min<uint64_t>(kSpareBuilders, config_.buffer_memory / 8 / batch_limit());
   for (BatchBuilder& builder : settled.builders) {
-    if (spare_builders_.size() >= kSpareBuilders) break;
+    if (spare_builders_.size() >= most) break;
     spare_builders_.push_back(std::move(builder));
   }
 }

@@ -126,6 +126,9 @@ class Accumulator : public BatchSource {
   void open_batch(Time now, Partition& partition);
   void close_batch(Partition& partition);
   size_t batch_limit() const;
+  bool has_room(size_t bytes) const {
+    return memory_used_ == 0 || memory_used_ + bytes <= config_.buffer_memory;
+  }
 
   ProducerConfig config_;
   uint32_t spread_;

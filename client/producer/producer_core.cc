@@ -122,6 +122,7 @@ void ProducerCore::enqueue(GatheredBatch gathered) {
   batch.records = static_cast<uint32_t>(gathered.builder.record_count());
   batch.memory_bytes = gathered.memory_bytes;
   batch.callbacks = std::move(gathered.callbacks);
+  batch.callbacks.shrink_to_fit();
   batch.hashed_for = gathered.hashed_for;
   batch.expires = gathered.opened.plus_ms(config_.delivery_timeout.count());
   auto bytes = packed(gathered.builder, next_stamp(queue, batch.records));
@@ -131,8 +132,10 @@ void ProducerCore::enqueue(GatheredBatch gathered) {
     batch.state = State::kRefused;
     batch.error = public_error(bytes.error());
   }
-  gathered.builder.clear();
-  settled_.builders.push_back(std::move(gathered.builder));
+  if (gathered.builder.estimated_bytes() <= config_.batch_size) {
+    gathered.builder.clear();
+    settled_.builders.push_back(std::move(gathered.builder));
+  }
   queue.batches.push_back(std::move(batch));
   active_.insert(gathered.slot);
   if (queue.batches.back().state == State::kRefused) advance(queue);
