@@ -34,6 +34,7 @@ strandlog_library(client_core
     producer/producer_numbers.cc
     producer/producer_split.cc
     producer/producer_topics.cc
+    producer_held.cc
     producer_transactions.cc
     queue/queue_watch.cc
     queue_consumer.cc

@@ -72,12 +72,14 @@ void Producer::Impl::start_core() {
     core_ = std::make_unique<ProducerCore>(core.requests(), core.router(), core.any(), *this,
                                            config_, new_fence_id(runtime().random()));
     core.add(*core_);
+    router_ = &core.router();
   });
 }
 
-Result<void> Producer::Impl::send(const Record& record, Callback done) {
+Result<void> Producer::Impl::send(const Record& record, Callback done, bool may_wait) {
   if (runtime().is_forked()) return forked_error();
-  auto sent = enqueue(record, done);
+  auto sent = enqueue(record, done,
+                      may_wait && config_.max_block.count() > 0 && !runtime().on_own_thread());
   if (sent.ok() || sent.error().code == Code::kBusy) return sent;
   // A transaction must not commit without the record.
   gate_.with([&] {
@@ -86,9 +88,9 @@ Result<void> Producer::Impl::send(const Record& record, Callback done) {
   return sent;
 }
 
-Result<void> Producer::Impl::enqueue(const Record& record, Callback& done) {
+Result<void> Producer::Impl::enqueue(const Record& record, Callback& done, bool may_wait) {
   Time now = runtime().now();
-  Time deadline = now.plus_ms(config_.max_block.count());
+  Time deadline = now.plus_ms(may_wait ? config_.max_block.count() : 0);
   int64_t wall_ms = record.timestamp_ms ? 0 : runtime().wall_ms();
   while (true) {
     Error refusal;
@@ -102,7 +104,13 @@ Result<void> Producer::Impl::enqueue(const Record& record, Callback& done) {
         refusal = wrong_phase("send()", phase_);
         return Accumulator::Verdict::kRefused;
       }
-      return accumulator_.append(now, wall_ms, record, done, refusal);
+      using enum Accumulator::Verdict;
+      if (!held_.contains(record.topic)) {  // otherwise it would overtake
+        const auto appended = accumulator_.append(now, wall_ms, record, done, refusal);
+        if (may_wait || (appended != kUnknownTopic && appended != kUnknownPartition))
+          return appended;
+      }
+      return hold(now, record, done, refusal);
     });
     if (closed) return public_error(strandlog::Code::kClosed, "the producer is closed");
     switch (verdict) {
@@ -112,8 +120,7 @@ Result<void> Producer::Impl::enqueue(const Record& record, Callback& done) {
         runtime().nudge();
         return {};
       case Accumulator::Verdict::kUnknownPartition:
-        if (runtime().on_own_thread()) return refusal;  // must not wait
-        [[fallthrough]];
+
       case Accumulator::Verdict::kUnknownTopic: {
         auto learned = learn_topic(record, deadline);
         if (!learned.ok()) return learned.error();
@@ -133,10 +140,7 @@ Result<void> Producer::Impl::enqueue(const Record& record, Callback& done) {
 
 Result<void> Producer::Impl::learn_topic(const Record& record, Time deadline) {
   const std::string& topic = record.topic;
-  if (runtime().on_own_thread()) {
-    return public_error(strandlog::Code::kBusy,
-                        "topic \"" + topic + "\" is not known yet, and a callback must not wait");
-  }
+
   auto route = runtime().lookup(TopicPartition{topic, record.partition.value_or(0)},
                                 std::max<int64_t>(left_ms(deadline), 1));
   if (!route.ok()) return route.error();
@@ -153,13 +157,14 @@ Result<void> Producer::Impl::await_room(uint64_t seen, Time deadline) {
     room = settles_ != seen || closed_;
     return room || runtime().interrupted();
   };
-  bool may_wait = !runtime().on_own_thread();
+  const bool may_wait = left_ms(deadline) > 0;
   if (may_wait && gate_.wait_ms(left_ms(deadline), changed)) {
     if (room) return {};
     return interrupted_error(Written::kNo);
   }
-  std::string text = "no buffer space became free within max.block.ms = " +
-                     std::to_string(config_.max_block.count()) +
+  std::string text = (may_wait ? "no buffer space became free within max.block.ms = " +
+                                     std::to_string(config_.max_block.count())
+                               : "the buffer is full") +
                      ": buffer.memory = " + std::to_string(config_.buffer_memory);
   if (config_.max_in_flight_batches > 0) {
     text += ", batches in flight at most " + std::to_string(config_.max_in_flight_batches);
@@ -169,13 +174,21 @@ Result<void> Producer::Impl::await_room(uint64_t seen, Time deadline) {
 
 // What was accepted so far; true when all of it is completed.
 bool Producer::Impl::await_completion(Time deadline, bool interruptible) {
-  const uint64_t below = let_all_leave();
-  bool done = false;
-  (void)gate_.wait_ms(left_ms(deadline), [&] {
-    done = accumulator_.completed_below(below);
-    return done || (interruptible && runtime().interrupted());
-  });
-  return done;
+  const auto await = [&](const std::function<bool()>& is_done) {
+    bool done = false;
+    (void)gate_.wait_ms(left_ms(deadline), [&] {
+      done = is_done();
+      return done || (interruptible && runtime().interrupted());
+    });
+    return done;
+  };
+  const uint64_t held = gate_.with([this] { return next_held_; });
+  uint64_t below = let_all_leave();
+  if (held > 0) {
+    if (!await([&] { return !holds_below(held); })) return false;
+    below = let_all_leave();
+  }
+  return await([&] { return accumulator_.completed_below(below); });
 }
 
 uint64_t Producer::Impl::let_all_leave() {
@@ -214,7 +227,10 @@ Result<Producer::Totals> Producer::Impl::close(milliseconds patience) {
 
 void Producer::Impl::end() {
   runtime().run([this](Core& core, Time) {
+    for (const auto& [topic, lookup] : std::exchange(lookups_, {})) router_->cancel(lookup);
+    router_ = nullptr;
     core_->abort();
+    fail_all_held();
     core.remove(*core_);
     core_.reset();
   });
@@ -235,6 +251,10 @@ Result<Producer> Client::producer(ProducerConfig config) {
 
 Result<void> Producer::send(Record record, Callback done) {
   return impl_->send(record, std::move(done));
+}
+
+Result<void> Producer::try_send(Record record, Callback done) {
+  return impl_->send(record, std::move(done), false);
 }
 
 Result<Ack> Producer::send_sync(Record record) { return impl_->send_sync(record); }

@@ -1,4 +1,4 @@
-// Producer::Impl: what a producer is made of; see producer.cc and producer_transactions.cc.
+// Producer::Impl: what a producer is made of; its parts are in producer*.cc.
 #pragma once
 
 #include "client/lookup/transaction_session.h"
@@ -22,7 +22,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
     (void)close(kDestructorPatience).ok();
   }
 
-  Result<void> send(const Record& record, Callback done);
+  Result<void> send(const Record& record, Callback done, bool may_wait = true);
   Result<Ack> send_sync(const Record& record);
   Result<void> flush(milliseconds patience);
   Result<Totals> close(milliseconds patience);
@@ -43,6 +43,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   }
 
   void collect(const MayTakeOpen& may_take, std::vector<GatheredBatch>& out) override {
+    look_up_held_topics();
     gate_.with([&] { accumulator_.collect(may_take, out); });
   }
   void settle(Settled settled) override {
@@ -76,7 +77,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   bool has_written() { return has_offsets_ || totals().records != records_before_; }
   void start_core();
   Runtime& runtime() { return client_->runtime; }
-  Result<void> enqueue(const Record& record, Callback& done);
+  Result<void> enqueue(const Record& record, Callback& done, bool may_wait);
   Result<void> learn_topic(const Record& record, Time deadline);
   Result<void> await_room(uint64_t seen, Time deadline);
   uint64_t let_all_leave();
@@ -84,19 +85,38 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   void end();
   int64_t left_ms(Time deadline) { return runtime().left_ms(deadline); }
 
+  // ---- producer_held.cc: records that wait for their topic's metadata
+  struct Held {
+    Record record;
+    Callback done;
+    Time since;
+    uint64_t number = 0;
+  };
+  /// These two need the lock.
+  Accumulator::Verdict hold(Time now, const Record& record, Callback& done, Error& refusal);
+  bool holds_below(uint64_t number) const;
+  void look_up_held_topics();
+  void release_held(const std::string& topic,
+                    const std::function<std::optional<Error>(const Held&)>& why_failed);
+  void fail_all_held();
+
   std::shared_ptr<Client::Impl> client_;
   ProducerConfig config_;
   Gate gate_{runtime().turns()};
-  Accumulator accumulator_;  // under gate_
-  uint64_t settles_ = 0;     // under gate_
-  bool closed_ = false;      // under gate_
+  Accumulator accumulator_;                       // under gate_
+  uint64_t settles_ = 0;                          // under gate_
+  std::map<std::string, std::deque<Held>> held_;  // under gate_; by topic
+  uint64_t next_held_ = 0;                        // under gate_
+  bool closed_ = false;                           // under gate_
   Phase phase_ =
       config_.transactional_id.empty() ? Phase::kPlain : Phase::kUninitialized;  // under gate_
   // Of the thread that makes the transactional calls.
   TransactionSession session_{config_};
   uint64_t records_before_ = 0;
   bool has_offsets_ = false;
-  std::unique_ptr<ProducerCore> core_;  // of the library's thread
+  std::unique_ptr<ProducerCore> core_;       // of the library's thread
+  Router* router_ = nullptr;                 // of the library's thread; null without a core
+  std::map<std::string, uint64_t> lookups_;  // of the library's thread; by topic
 };
 
 }  // namespace strandlog::client

@@ -24,6 +24,15 @@ RecordView view_record(const Record& record, int64_t wall_ms) {
   return view;
 }
 
+size_t bytes_alone(const Record& record) {
+  return BatchBuilder().estimated_bytes_with(view_record(record, 0));
+}
+
+size_t reserved_bytes(const Record& record) {
+  return bytes_alone(record) + sizeof record + record.topic.size() +
+         record.headers.size() * sizeof(Header) + sizeof(Callback);
+}
+
 }  // namespace
 
 Accumulator::Accumulator(const ProducerConfig& config, uint32_t spread)
@@ -91,19 +100,57 @@ Accumulator::Partition* Accumulator::stick(Topic& topic, Time now, size_t bytes)
 
 Accumulator::Verdict Accumulator::append(Time now, int64_t wall_ms, const Record& record,
                                          Callback& done, Error& refusal) {
+  return place(now, record, view_record(record, wall_ms), done, refusal, false);
+}
+
+bool Accumulator::is_too_large(size_t bytes, Error& refusal) const {
+  if (bytes <= config_.max_message_bytes && bytes <= config_.buffer_memory) return false;
+  refusal = public_error(
+      strandlog::Code::kTooLarge,
+      "a record of " + std::to_string(bytes) + " bytes (with batch overhead) exceeds " +
+          (bytes > config_.max_message_bytes
+               ? "max.message.bytes = " + std::to_string(config_.max_message_bytes)
+               : "buffer.memory = " + std::to_string(config_.buffer_memory)));
+  return true;
+}
+
+void Accumulator::count_accepted(const Record& record) {
+  ++totals_.records;
+  totals_.bytes +=
+      (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+}
+
+Accumulator::Verdict Accumulator::reserve(const Record& record, Error& refusal) {
+  if (is_too_large(bytes_alone(record), refusal)) return Verdict::kRefused;
+  if (!has_room(reserved_bytes(record))) {
+    close_open();
+    return Verdict::kFull;
+  }
+  memory_used_ += reserved_bytes(record);
+  count_accepted(record);
+  return Verdict::kGathered;
+}
+
+Accumulator::Verdict Accumulator::append_reserved(Time since, const Record& record, Callback& done,
+                                                  Error& refusal) {
+  const Verdict verdict = place(since, record, view_record(record, 0), done, refusal, true);
+  if (verdict == Verdict::kGathered || verdict == Verdict::kOpenedOrClosed)
+    memory_used_ -= reserved_bytes(record);
+  return verdict;
+}
+
+void Accumulator::fail_reserved(const Record& record) {
+  memory_used_ -= reserved_bytes(record);
+  ++totals_.failed;
+}
+
+Accumulator::Verdict Accumulator::place(Time now, const Record& record, const RecordView& view,
+                                        Callback& done, Error& refusal, bool is_reserved) {
   auto topic = topics_.find(record.topic);
   if (topic == topics_.end() || topic->second.partitions.empty()) return Verdict::kUnknownTopic;
-  RecordView view = view_record(record, wall_ms);
+
   size_t alone = BatchBuilder().estimated_bytes_with(view);
-  if (alone > config_.max_message_bytes || alone > config_.buffer_memory) {
-    refusal = public_error(
-        strandlog::Code::kTooLarge,
-        "a record of " + std::to_string(alone) + " bytes (with batch overhead) exceeds " +
-            (alone > config_.max_message_bytes
-                 ? "max.message.bytes = " + std::to_string(config_.max_message_bytes)
-                 : "buffer.memory = " + std::to_string(config_.buffer_memory)));
-    return Verdict::kRefused;
-  }
+  if (is_too_large(alone, refusal)) return Verdict::kRefused;
   const bool is_sticky = !record.partition && !record.key;
   Partition* partition =
       is_sticky ? stick(topic->second, now, alone) : choose(topic->second, record, refusal);
@@ -116,13 +163,14 @@ Accumulator::Verdict Accumulator::append(Time now, int64_t wall_ms, const Record
     closed = true;
     if (is_sticky) partition = stick(topic->second, now, alone);
   }
-  Verdict verdict = add(now, *partition, record, view, done, refusal);
+  Verdict verdict = add(now, *partition, record, view, done, refusal, is_reserved);
   if (is_sticky && verdict != Verdict::kFull) topic->second.sticky_bytes += alone;
   return closed && verdict == Verdict::kGathered ? Verdict::kOpenedOrClosed : verdict;
 }
 
 Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Record& record,
-                                      const RecordView& view, Callback& done, Error& refusal) {
+                                      const RecordView& view, Callback& done, Error& refusal,
+                                      bool is_reserved) {
   bool look = false;
   BatchBuilder* builder = partition.open ? &partition.open->builder : nullptr;
   size_t before = builder != nullptr ? builder->estimated_bytes() : 0;
@@ -137,7 +185,7 @@ Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Reco
   }
   bool too_many = builder == nullptr && config_.max_in_flight_batches != 0 &&
                   unfinished_.size() >= config_.max_in_flight_batches;
-  if (too_many || !has_room(grown)) {
+  if (!is_reserved && (too_many || !has_room(grown))) {
     close_open();  // nothing may wait for linger while a sender waits for room
     return Verdict::kFull;
   }
@@ -160,9 +208,8 @@ Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Reco
   }
   batch.memory_bytes += grown;
   memory_used_ += grown;
-  ++totals_.records;
-  totals_.bytes +=
-      (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+  if (!is_reserved) count_accepted(record);
+
   if (batch.builder.estimated_bytes() + kMinRecordBytes > batch_limit()) {
     close_batch(partition);
     look = true;

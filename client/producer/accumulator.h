@@ -88,6 +88,11 @@ class Accumulator : public BatchSource {
   void set_partitions(const std::string& topic, Partitioning partitioning,
                       std::set<uint32_t> unavailable) override;
   void forget_topic(const std::string& topic) override;
+  /// Counts a record that must wait for its topic's metadata. kGathered, kFull or kRefused.
+  Verdict reserve(const Record& record, Error& refusal);
+  /// Like append(), but never kFull. The reservation ends if it takes the record.
+  Verdict append_reserved(Time since, const Record& record, Callback& done, Error& refusal);
+  void fail_reserved(const Record& record);
   /// Closes what is open, so that it leaves without waiting for linger.
   void close_open();
 
@@ -119,10 +124,14 @@ class Accumulator : public BatchSource {
     Time sticky_since;
   };
 
+  Verdict place(Time now, const Record& record, const RecordView& view, Callback& done,
+                Error& refusal, bool is_reserved);
+  bool is_too_large(size_t bytes, Error& refusal) const;
+  void count_accepted(const Record& record);
   Partition* choose(Topic& topic, const Record& record, Error& refusal);
   Partition* stick(Topic& topic, Time now, size_t bytes) const;
   Verdict add(Time now, Partition& partition, const Record& record, const RecordView& view,
-              Callback& done, Error& refusal);
+              Callback& done, Error& refusal, bool is_reserved);
   void open_batch(Time now, Partition& partition);
   void close_batch(Partition& partition);
   size_t batch_limit() const;

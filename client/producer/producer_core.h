@@ -58,6 +58,9 @@ class ProducerCore {
   void begin_transaction(uint64_t number) { transaction_ = number; }
   /// Why the first failed batch has failed.
   const std::optional<Error>& first_failure() const { return first_failure_; }
+  void note_failure(const Error& error) {
+    if (!first_failure_) first_failure_ = error;
+  }
 
  private:
   enum class State { kUnsent, kSent, kDone, kRefused };

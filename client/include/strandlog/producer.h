@@ -80,7 +80,7 @@ struct Ack {
 using Callback = std::function<void(Result<Ack>)>;
 
 /// Any thread. Each accepted send() completes exactly once, by its callback, on the library's
-/// thread. A callback must neither throw nor block; it may send(), which then never waits (kBusy),
+/// thread. A callback must neither throw nor block; it may send(), which then is try_send(),
 /// but send_sync(), flush() and close() answer kInvalidArgument in it. Completions of one partition
 /// come in the order of their sends.
 class STRANDLOG_API Producer {
@@ -105,6 +105,10 @@ class STRANDLOG_API Producer {
   /// known of a new topic. After any error no callback follows: kTooLarge, kNotFound,
   /// kInvalidArgument and kClosed come at once, kUnreachable when no broker can be asked.
   Result<void> send(Record record, Callback done = {});
+  /// For event loops: it never waits, and returns kBusy while the buffer is full. A record for a
+  /// topic that is not known yet waits in the buffer, so kNotFound then comes by the callback.
+  /// With a max_block of 0, send() does the same.
+  Result<void> try_send(Record record, Callback done = {});
   /// As send(), and waits for the outcome.
   Result<Ack> send_sync(Record record);
   /// Waits until everything accepted so far is completed, or kTimeout.
