@@ -19,6 +19,7 @@ strandlog_library(client_core
     consumer/group_commits.cc
     consumer/group_core.cc
     consumer/run_reader.cc
+    consumer/start_finder.cc
     consumer/topic_patterns.cc
     consumer_group.cc
     lookup/coordinator.cc

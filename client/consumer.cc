@@ -316,7 +316,7 @@ Result<Polled> Consumer::Impl::poll(size_t max_records, milliseconds wait) {
 
 Polled Consumer::Impl::read(size_t max_records, milliseconds wait) {
   Polled out;
-  Time deadline = runtime().now().plus_ms(std::min(wait.count(), kLongestMs));
+  Time deadline = runtime().deadline_after(wait);
   max_records = std::max<size_t>(max_records, 1);
   last_given_.clear();
   while (true) {
@@ -341,7 +341,7 @@ Polled Consumer::Impl::read(size_t max_records, milliseconds wait) {
       woken = woken_.exchange(false);
       return woken || is_news || runtime().interrupted();
     });
-    const bool is_over = !anything && step_ms == left_ms;
+    const bool is_over = left_ms <= 0 || (!anything && step_ms == left_ms);
     if (is_over || woken || runtime().interrupted()) return given(std::move(out));
   }
 }

@@ -9,8 +9,6 @@ namespace strandlog::client {
 namespace {
 
 constexpr int64_t kLeavePatienceMs = 1'000;
-constexpr int64_t kBeginPatienceMs = 500;
-constexpr int64_t kTakeInAgainMs = 1'000;  // what could not be begun
 
 Error no_group(const std::string& what) {
   return public_error(strandlog::Code::kInvalidArgument, what + " needs a group.id");
@@ -18,6 +16,12 @@ Error no_group(const std::string& what) {
 
 std::vector<TopicPartition> listed(const std::set<TopicPartition>& partitions) {
   return {partitions.begin(), partitions.end()};
+}
+
+std::set<TopicPartition> without(std::set<TopicPartition> all,
+                                 const std::set<TopicPartition>& some) {
+  for (const TopicPartition& where : some) all.erase(where);
+  return all;
 }
 
 }  // namespace
@@ -35,6 +39,9 @@ void Consumer::Impl::begin_group(Core& core) {
       std::make_unique<GroupCore>(core.requests(), core.router(), core.any(), *this, settings,
                                   [this] { return runtime().random().uuid<StoreId>().text(); });
   core.add(*group_);
+  finder_ = std::make_unique<StartFinder>(core.requests(), core.router(), *group_, config_,
+                                          settings.request_timeout_ms);
+  core.add(*finder_);
 }
 
 Result<void> Consumer::Impl::subscribe(const std::vector<std::string>& topics,
@@ -147,14 +154,17 @@ void Consumer::Impl::follow_group(Polled& out) {
       if (group_) group_->polled(now);
     });
   }
-  auto [news, lost] = gate_.with(
-      [this] { return std::pair(std::exchange(to_read_, {}), std::exchange(lost_, {})); });
+  auto [news, lost, found] = gate_.with([this] {
+    return std::tuple(std::exchange(to_read_, {}), std::exchange(lost_, {}),
+                      std::exchange(found_, {}));
+  });
   for (ConsumerEvent& event : gate_.with([this] { return std::exchange(group_events_, {}); })) {
     tell_event(std::move(event), out);
   }
   if (lost) {
     const std::set<TopicPartition> had = now_read();
     let_go(had);
+    find_starts({});
     wants_.reset();
     if (listener_ && !had.empty()) listener_->on_lost(listed(had));
     runtime().post([this](Core&, Time) {
@@ -165,28 +175,33 @@ void Consumer::Impl::follow_group(Polled& out) {
   }
   if (news) {
     wants_ = std::move(news);
-    takes_in_at_ = {};
+    if (const auto goes = without(now_read(), *wants_); !goes.empty()) give_away(goes);
+    find_starts(without(*wants_, now_read()));
+  } else if (wants_) {
+    take_in(found.starts, out);
+    if (found.trouble)
+      out.events.push_back({ConsumerEvent::Kind::kError, {}, 0, 0, std::move(*found.trouble)});
   }
-  if (!wants_ || runtime().now() < takes_in_at_) return;
-  const std::set<TopicPartition> reads = now_read();
-  std::set<TopicPartition> goes, comes;
-  std::set_difference(reads.begin(), reads.end(), wants_->begin(), wants_->end(),
-                      std::inserter(goes, goes.end()));
-  std::set_difference(wants_->begin(), wants_->end(), reads.begin(), reads.end(),
-                      std::inserter(comes, comes.end()));
-  if (!goes.empty()) give_away(goes);
-  auto taken = comes.empty() ? Result<void>() : take_in(comes, out);
-  takes_in_at_ = runtime().now().plus_ms(kTakeInAgainMs);
-  const std::set<TopicPartition> now = now_read();
-  if (now == *wants_) wants_.reset();
-  if (!taken.ok()) {
-    Error why = taken.error();
-    why.retry = Retry::kSafe;  // it is tried again
-    out.events.push_back({ConsumerEvent::Kind::kError, {}, 0, 0, std::move(why)});
-  }
-  if (wants_) return;  // it says that it reads them all once it does
-  runtime().post([this, now](Core&, Time) {
-    if (group_) group_->reads(now);
+  if (!wants_ || assigned_.size() < wants_->size()) return;
+  runtime().post([this, all = *std::exchange(wants_, {})](Core&, Time) {
+    if (group_) group_->reads(all);
+  });
+}
+
+void Consumer::Impl::find_starts(std::set<TopicPartition> partitions) {
+  const uint64_t search = gate_.with([this] {
+    found_ = {};
+    return ++search_;
+  });
+  const auto report = [this, search](FoundStarts more) {
+    tell([&] {
+      if (search != search_) return;
+      found_.starts.merge(more.starts);
+      found_.trouble = std::move(more.trouble);
+    });
+  };
+  runtime().post([this, report, partitions = std::move(partitions)](Core&, Time now) {
+    if (finder_) finder_->find(now, partitions, report);
   });
 }
 
@@ -202,7 +217,8 @@ std::set<TopicPartition> Consumer::Impl::now_read() const {
 void Consumer::Impl::give_away(const std::set<TopicPartition>& partitions) {
   std::map<TopicPartition, int64_t> last = proven_positions();
   std::erase_if(last, [&](const auto& one) { return !partitions.contains(one.first); });
-  if (config_.enable_auto_commit) (void)commit(last).ok();
+  // GroupCore keeps the partitions until the commit has ended.
+  if (config_.enable_auto_commit) post_commit(last, [](const Result<void>&) {});
   if (listener_) listener_->on_revoking(listed(partitions));  // it may know better
   let_go(partitions);
   std::set<TopicPartition> stay = now_read();
@@ -224,57 +240,33 @@ void Consumer::Impl::let_go(const std::set<TopicPartition>& partitions) {
   });
 }
 
-Result<void> Consumer::Impl::take_in(const std::set<TopicPartition>& partitions, Polled& out) {
-  std::set<std::string> names;
-  for (const TopicPartition& where : partitions) names.insert(where.topic);
-  auto known = stable_of({names.begin(), names.end()}, &partitions, kBeginPatienceMs);
-  if (!known.ok()) return known.error();
-  subscribed_to_.insert(known->partitions.begin(), known->partitions.end());  // found by a pattern
-  std::map<TopicPartition, int64_t> starts;
-  std::vector<TopicPartition> unknown;
-  for (const TopicPartition& where : partitions) {
-    if (known->unstable.contains(where)) continue;  // a later poll() takes it in
-    auto committed = known->offsets.find(where);
-    if (committed != known->offsets.end()) {
-      starts[where] = committed->second;
-    } else if (config_.auto_offset_reset != OffsetReset::kNone) {
-      unknown.push_back(where);
-    } else {
-      starts[where] = kUntilSought;
-    }
-  }
-  // One without a leader does not hold up the others.
-  FoundEnds found;
-  if (!unknown.empty())
-    found = find_ends(runtime(), unknown, kBeginPatienceMs, config_.isolation_level);
-  std::map<TopicPartition, int64_t> begun;
-  for (const auto& [where, ends] : found.ends) {
+void Consumer::Impl::take_in(const std::map<TopicPartition, FoundStart>& found, Polled& out) {
+  std::map<TopicPartition, int64_t> starts, begun;
+  for (const auto& [where, one] : found) {
+    subscribed_to_.try_emplace(where.topic, one.topic_partitions);  // found by a pattern
+    starts[where] = one.committed.value_or(kUntilSought);
     const bool at_end = config_.auto_offset_reset == OffsetReset::kEnd && !is_added(where);
-    starts[where] = begun[where] = at_end ? ends.end : ends.start;
+    if (one.ends) starts[where] = begun[where] = at_end ? one.ends->end : one.ends->start;
   }
-  // Put out while nobody answered: others read them by now.
-  if (gate_.with([this] { return lost_.has_value(); })) return {};
   begin(starts);
   if (config_.auto_offset_reset == OffsetReset::kEnd) say_where_it_began(begun);
-  tell_resets(*known, starts, out);
-  if (!found.missing) return {};
-  return *found.missing;
+  tell_resets(found, starts, out);
 }
 
 // Only a group that never committed there begins as auto.offset.reset says without a word.
-void Consumer::Impl::tell_resets(const Kept& kept, const std::map<TopicPartition, int64_t>& starts,
-                                 Polled& out) {
+void Consumer::Impl::tell_resets(const std::map<TopicPartition, FoundStart>& found,
+                                 const std::map<TopicPartition, int64_t>& starts, Polled& out) {
   for (const auto& [where, start] : starts) {
     const bool is_sought = assigned_[where].position != start;  // its listener knew better
-    if (kept.offsets.contains(where) || is_sought) continue;
-    const std::string cause = kept.has_expired(where)
+    if (found.at(where).committed || is_sought) continue;
+    const std::string cause = found.at(where).has_expired
                                   ? "the group's offsets expired (offsets.retention)"
                                   : "the group has no committed offset for this partition";
     if (start == kUntilSought) {
       out.events.push_back(
           {ConsumerEvent::Kind::kError, where, 0, 0,
            public_error(strandlog::Code::kOutOfRange, cause + ", and auto.offset.reset is none")});
-    } else if (kept.has_expired(where)) {
+    } else if (found.at(where).has_expired) {
       Error why = public_error(strandlog::Code::kExpired,
                                cause + ": the consumer restarts at offset " +
                                    std::to_string(start) + ", according to auto.offset.reset");
@@ -426,9 +418,10 @@ void Consumer::Impl::commit_now_and_then() {
 Result<std::map<TopicPartition, int64_t>> Consumer::Impl::committed(
     const std::vector<std::string>& topics) {
   if (config_.group_id.empty()) return no_group("committed()");
+  const Time deadline = runtime().deadline_after(client_->config.request_timeout);
   auto kept = config_.isolation_level == IsolationLevel::kReadCommitted
-                  ? stable_of(topics, nullptr, client_->config.request_timeout.count())
-                  : kept_of(topics);
+                  ? stable_of(topics, deadline)
+                  : kept_of(topics, deadline);
   if (!kept.ok()) return kept.error();
   if (config_.isolation_level == IsolationLevel::kReadCommitted && !kept->unstable.empty())
     return public_error(strandlog::Code::kTimeout,
@@ -448,19 +441,17 @@ Result<GroupMetadata> Consumer::Impl::group_metadata() {
 }
 
 Result<Consumer::Impl::Kept> Consumer::Impl::stable_of(const std::vector<std::string>& topics,
-                                                       const std::set<TopicPartition>* partitions,
-                                                       int64_t patience_ms) {
+                                                       Time deadline) {
   constexpr int64_t kUnstablePauseMs = 10;
-  const Time deadline = runtime().now().plus_ms(patience_ms);
-  auto kept = kept_of(topics);
+
+  auto kept = kept_of(topics, deadline);
   if (!kept.ok()) return kept;
-  if (partitions != nullptr)
-    std::erase_if(kept->unstable, [&](const auto& where) { return !partitions->contains(where); });
+
   // Busy partitions are seldom all stable at once, so each needs to be stable only once.
   while (!kept->unstable.empty() && runtime().now() < deadline) {
     runtime().pause(kUnstablePauseMs);
-    auto later = kept_of(topics);
-    if (!later.ok()) return later;
+    auto later = kept_of(topics, deadline);
+    if (!later.ok()) return runtime().now() < deadline ? later : kept;
     std::erase_if(kept->unstable,
                   [&](const auto& where) { return !later->unstable.contains(where); });
     for (const auto& [where, offset] : later->offsets) kept->offsets[where] = offset;
@@ -468,20 +459,19 @@ Result<Consumer::Impl::Kept> Consumer::Impl::stable_of(const std::vector<std::st
   return kept;
 }
 
-Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::string>& topics) {
+Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::string>& topics,
+                                                     Time deadline) {
   Kept kept;
   std::map<TopicId, std::string> names;
   for (const std::string& topic : topics) {
-    auto route =
-        runtime().lookup(TopicPartition{topic, 0}, client_->config.request_timeout.count());
+    auto route = runtime().lookup(TopicPartition{topic, 0}, runtime().left_ms(deadline));
     if (!route.ok()) return route.error();
     names[route->id] = topic;
-    kept.partitions[topic] = route->partitions.size();
   }
   auto answer = ask_coordinator(
       runtime(), config_.group_id,
       wire::DescribeGroupsRequest{.names = {config_.group_id}, .omits_members = true},
-      client_->config.request_timeout.count(), true);
+      runtime().left_ms(deadline), true);
   if (!answer.ok()) return answer.error();
   const auto* described = std::get_if<wire::DescribeGroupsAnswer>(&*answer);
   if (!described || described->groups.empty()) return kept;
@@ -496,10 +486,7 @@ Result<Consumer::Impl::Kept> Consumer::Impl::kept_of(const std::vector<std::stri
     if (name != names.end())
       kept.unstable.insert({name->second, static_cast<int32_t>(where.partition)});
   }
-  for (const wire::TopicPartition& highest : described->groups[0].expired) {
-    auto name = names.find(highest.topic);
-    if (name != names.end()) kept.expired[name->second] = static_cast<int32_t>(highest.partition);
-  }
+
   return kept;
 }
 

@@ -12,6 +12,7 @@
 
 #include "client/consumer/consumer_core.h"
 #include "client/consumer/group_core.h"
+#include "client/consumer/start_finder.h"
 #include "client/lookup/offset_lookup.h"
 #include "client/one_owner.h"
 #include "client/ready_fd.h"
@@ -34,6 +35,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   ~Impl() override {
     leave_group();
     runtime().run([this](Core& core, Time) {
+      if (finder_) core.remove(*finder_);
+      finder_.reset();
       if (group_) core.remove(*group_);
       group_.reset();
       core.remove(*core_);
@@ -112,13 +115,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   /// What the coordinator has of the group.
   struct Kept {
     std::map<TopicPartition, int64_t> offsets;
-    std::map<std::string, int32_t> expired;    ///< up to this partition of a topic
-    std::map<std::string, size_t> partitions;  ///< how many each topic has
-    std::set<TopicPartition> unstable;         ///< an open transaction may change their offsets
-    bool has_expired(const TopicPartition& where) const {
-      const auto topic = expired.find(where.topic);
-      return topic != expired.end() && where.partition <= topic->second;
-    }
+
+    std::set<TopicPartition> unstable;  ///< an open transaction may change their offsets
   };
 
   Runtime& runtime() { return client_->runtime; }
@@ -133,7 +131,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   }
   bool has_news() const {
     return woken_ || !runs_.empty() || !troubles_.empty() || to_read_ || lost_ ||
-           !group_events_.empty();
+           !group_events_.empty() || !found_.starts.empty() || found_.trouble;
   }
   static constexpr int64_t kUntilSought = -1;  ///< a position
   static Error either_or();
@@ -145,13 +143,13 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   void follow_group(Polled& out);
   void let_go(const std::set<TopicPartition>& partitions);
   void give_away(const std::set<TopicPartition>& partitions);
-  Result<void> take_in(const std::set<TopicPartition>& partitions, Polled& out);
-  Result<Kept> kept_of(const std::vector<std::string>& topics);
-  /// The same, after waiting for open transactions that may change the offsets of `partitions`, or
-  /// without those of any partition. `unstable` is empty unless time is up.
-  Result<Kept> stable_of(const std::vector<std::string>& topics,
-                         const std::set<TopicPartition>* partitions, int64_t patience_ms);
-  void tell_resets(const Kept& kept, const std::map<TopicPartition, int64_t>& starts, Polled& out);
+  void find_starts(std::set<TopicPartition> partitions);
+  void take_in(const std::map<TopicPartition, FoundStart>& found, Polled& out);
+  Result<Kept> kept_of(const std::vector<std::string>& topics, Time deadline);
+  /// The same, after waiting for open transactions. `unstable` is empty unless time is up.
+  Result<Kept> stable_of(const std::vector<std::string>& topics, Time deadline);
+  void tell_resets(const std::map<TopicPartition, FoundStart>& found,
+                   const std::map<TopicPartition, int64_t>& starts, Polled& out);
   bool is_added(const TopicPartition& where) const;
   void say_where_it_began(const std::map<TopicPartition, int64_t>& offsets);
   void begin(const std::map<TopicPartition, int64_t>& offsets);
@@ -178,6 +176,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   std::optional<std::set<TopicPartition>> to_read_;  // under gate_: news of the group
   std::optional<Error> lost_;                        // under gate_: the same
   std::vector<ConsumerEvent> group_events_;          // under gate_: the same
+  FoundStarts found_;                                // under gate_
+  uint64_t search_ = 0;                              // under gate_: the one that counts
   bool has_failed_to_commit_ = false;                // under gate_
   ReadyFd ready_;                                    // under gate_
   OneOwner owner_;
@@ -193,11 +193,12 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   size_t last_poll_records_ = 0;  ///< the next poll reserves as many
   /// Where the last poll() began in what it gave: that may not be processed yet.
   std::map<TopicPartition, int64_t> last_given_;
-  Time commits_at_, tells_at_, takes_in_at_;
+  Time commits_at_, tells_at_;
   std::optional<std::set<TopicPartition>> wants_;  ///< what it is to read, until it reads that
   std::map<TopicPartition, int64_t> committed_;    ///< last, by itself
   std::unique_ptr<ConsumerCore> core_;             // of the library's thread
   std::unique_ptr<GroupCore> group_;               // of the library's thread; none without group.id
+  std::unique_ptr<StartFinder> finder_;            // the same
 };
 
 }  // namespace strandlog::client

@@ -70,6 +70,11 @@ class GroupCore : private GroupCommits::Owner {
     return GroupMetadata{settings_.group, id_, generation_};
   }
   bool has_commits() const { return !commits_.empty(); }
+  std::set<wire::TopicPartition> committing() const { return commits_.partitions(); }
+  /// Its address; empty unless it is known and connected.
+  std::string coordinator(Time now);
+  /// As Router::explain_leader().
+  std::string explain_coordinator() const;
   void polled(Time now) { polled_at_ = now; }
   /// Offsets of the next records to read. kFenced: some belong to another member by now, and these
   /// alone were not committed.
@@ -87,8 +92,6 @@ class GroupCore : private GroupCommits::Owner {
     return first != partitions.end() && first->first.topic == topic;
   }
   void choose_topics();
-  std::string coordinator(Time now);
-  std::string explain_coordinator() const;
   void leave_silent(Time now);
   void tell_silence(Time now);
   void tell_gone(Time now);

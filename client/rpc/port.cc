@@ -38,6 +38,7 @@ template Result<wire::DescribePartitionsAnswer> body_of(const Reply&, const std:
 template Result<wire::QueueFetchAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::QueueOffsetsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::QueueHeartbeatAnswer> body_of(const Reply&, const std::string&);
+template Result<wire::DescribeGroupsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::TrimAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::ProduceAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::DoneAnswer> body_of(const Reply&, const std::string&);

@@ -17,13 +17,14 @@ void Core::turn(Time now) {
   producers_.turn(now);
   consumers_.turn(now);
   groups_.turn(now);
+  others_.turn(now);
   router_.turn(now);  // what the others just asked for
 }
 
 Time Core::next_deadline() const {
   return std::min({requests_.next_deadline(), any_.next_deadline(), router_.next_deadline(),
-                   producers_.next_deadline(), consumers_.next_deadline(),
-                   groups_.next_deadline()});
+                   producers_.next_deadline(), consumers_.next_deadline(), groups_.next_deadline(),
+                   others_.next_deadline()});
 }
 
 }  // namespace strandlog::client

@@ -10,6 +10,7 @@
 #include "client/consumer/group_core.h"
 #include "client/producer/producer_core.h"
 #include "client/rpc/any_broker.h"
+#include "client/rpc/core_part.h"
 #include "client/rpc/request_table.h"
 #include "client/rpc/router.h"
 
@@ -68,6 +69,8 @@ class Core {
   void remove(ConsumerCore& consumer) { consumers_.remove(consumer); }
   void add(GroupCore& group) { groups_.add(group); }
   void remove(GroupCore& group) { groups_.remove(group); }
+  void add(CorePart& part) { others_.add(part); }
+  void remove(CorePart& part) { others_.remove(part); }
 
   void handle(Time now, NetEvent event) { requests_.handle(now, std::move(event)); }
   void turn(Time now);
@@ -80,6 +83,7 @@ class Core {
   Parts<ProducerCore> producers_;
   Parts<ConsumerCore> consumers_;
   Parts<GroupCore> groups_;
+  Parts<CorePart> others_;
 };
 
 }  // namespace strandlog::client
