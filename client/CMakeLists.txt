@@ -21,6 +21,7 @@ strandlog_library(client_core
     consumer/run_reader.cc
     consumer/start_finder.cc
     consumer/topic_patterns.cc
+    consumer_close.cc
     consumer_group.cc
     lookup/coordinator.cc
     lookup/leader_plan.cc

@@ -8,8 +8,6 @@
 namespace strandlog::client {
 namespace {
 
-constexpr int64_t kLeavePatienceMs = 1'000;
-
 Error no_group(const std::string& what) {
   return public_error(strandlog::Code::kInvalidArgument, what + " needs a group.id");
 }
@@ -80,32 +78,6 @@ Result<void> Consumer::Impl::subscribe(const std::vector<std::string>& topics,
     group_->subscribe(names, patterns);
   });
   return {};
-}
-
-// What is committed here is read by others at once.
-void Consumer::Impl::leave_group() {
-  if (config_.group_id.empty()) return;
-  if (is_subscribed_ && config_.enable_auto_commit) {
-    std::map<TopicPartition, int64_t> done = proven_positions();
-    for (const auto& [where, offset] : last_given_) done[where] = offset;
-    (void)commit(done).ok();
-  }
-  // An instance may be back before its session is over.
-  const bool leaves = is_subscribed_ && config_.group_instance_id.empty();
-  runtime().run([&](Core&, Time) {
-    if (is_subscribed_) group_->knows_loss();
-    if (!leaves) return;
-    group_->subscribe({});
-    group_->reads({});
-  });
-  const Time deadline = runtime().now().plus_ms(kLeavePatienceMs);
-  while (true) {
-    bool is_done = false;
-    runtime().run(
-        [&](Core&, Time) { is_done = !group_->has_commits() && (!leaves || group_->is_out()); });
-    if (is_done || runtime().now() >= deadline) return;
-    gate_.wait_ms(2, [] { return false; });
-  }
 }
 
 // ------------------------------------------------------------------------------ what it is to read
@@ -393,7 +365,12 @@ void Consumer::Impl::post_commit(const std::map<TopicPartition, int64_t>& offset
     for (const auto& [name, id] : topics) {
       if (auto replaced = core.router().why_replaced(name, id)) return done(*replaced);
     }
-    group_->commit(now, offsets, done);
+    group_->commit(now, offsets, [this, done](const Result<void>& result) {
+      gate_.with([&] {
+        if (final_commits_.ok() && (is_closed_ || runtime().interrupted())) final_commits_ = result;
+      });
+      done(result);
+    });
   });
 }
 

@@ -1,4 +1,4 @@
-// Consumer::Impl: what a consumer is made of; its parts are in consumer.cc and consumer_group.cc.
+// Consumer::Impl: what a consumer is made of; its parts are in consumer*.cc.
 #pragma once
 
 #include <deque>
@@ -32,17 +32,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
       if (!config_.group_id.empty()) begin_group(core);
     });
   }
-  ~Impl() override {
-    leave_group();
-    runtime().run([this](Core& core, Time) {
-      if (finder_) core.remove(*finder_);
-      finder_.reset();
-      if (group_) core.remove(*group_);
-      group_.reset();
-      core.remove(*core_);
-      core_.reset();
-    });
-  }
+  ~Impl() override;
+  Result<void> close(milliseconds timeout);
 
   /// For calls of the owner thread; kInvalidArgument while another one's is under way.
   template <class Call>
@@ -50,6 +41,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     if (runtime().is_forked()) return forked_error();
     const OneOwner::Stay stay(owner_);
     if (!stay.is_alone()) return two_threads();
+    if (is_closed_) return public_error(strandlog::Code::kClosed, "the consumer is closed");
     return call();
   }
 
@@ -139,7 +131,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   Polled read(size_t max_records, milliseconds wait);
   Polled given(Polled polled);
   void begin_group(Core& core);
-  void leave_group();
+  Result<void> shut_down(Time deadline, int64_t leave_ms);
+  Result<void> leave_group(Time deadline, int64_t leave_ms);
   void follow_group(Polled& out);
   void let_go(const std::set<TopicPartition>& partitions);
   void give_away(const std::set<TopicPartition>& partitions);
@@ -178,8 +171,9 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   std::vector<ConsumerEvent> group_events_;          // under gate_: the same
   FoundStarts found_;                                // under gate_
   uint64_t search_ = 0;                              // under gate_: the one that counts
-  bool has_failed_to_commit_ = false;                // under gate_
-  ReadyFd ready_;                                    // under gate_
+  Result<void> final_commits_;         // under gate_: the first error that only close() can report
+  bool has_failed_to_commit_ = false;  // under gate_
+  ReadyFd ready_;                      // under gate_
   OneOwner owner_;
   // The rest belongs to the owner thread.
   std::map<TopicPartition, Assigned> assigned_;
@@ -190,6 +184,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   std::set<std::string> told_gone_;              ///< topics
   std::map<std::string, size_t> subscribed_to_;  ///< and how many partitions they had then
   bool is_polling_ = false;
+  std::atomic<bool> is_closed_ = false;
   size_t last_poll_records_ = 0;  ///< the next poll reserves as many
   /// Where the last poll() began in what it gave: that may not be processed yet.
   std::map<TopicPartition, int64_t> last_given_;

@@ -195,6 +195,11 @@ class STRANDLOG_API Consumer {
   /// The offsets that positions mean now: what assign() would begin at.
   Result<std::map<TopicPartition, int64_t>> offsets(
       const std::map<TopicPartition, Position>& positions);
+  /// Does what the destructor does, within `timeout` and also after Client::interrupt(): waits for
+  /// the commits in flight, auto-commits, and leaves the group. Call commit() first if the last
+  /// poll's records are processed. It returns the error of a commit that fails meanwhile or was
+  /// interrupted, or kTimeout. Later calls return kClosed.
+  Result<void> close(milliseconds timeout = milliseconds{5000});
   /// It is async-signal-safe.
   void wake() noexcept;
   /// For loops of one's own: readable while poll() would find something. Then poll with a wait of
