@@ -38,6 +38,7 @@ strandlog_library(client_core
     producer/producer_topics.cc
     producer_held.cc
     producer_transactions.cc
+    queue/acknowledger.cc
     queue/queue_watch.cc
     queue_consumer.cc
     rpc/any_broker.cc
