@@ -39,6 +39,7 @@ strandlog_library(client_core
     producer_held.cc
     producer_transactions.cc
     queue/acknowledger.cc
+    queue/held_jobs.cc
     queue/queue_watch.cc
     queue_consumer.cc
     rpc/any_broker.cc

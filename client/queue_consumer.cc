@@ -1,268 +1,296 @@
-// QueueConsumer: fetches and acknowledges on the caller's thread.
+// QueueConsumer: the caller's thread says what it wants, and the library's thread does it.
 #include <algorithm>
 
 #include "client/lookup/coordinator.h"
+#include "client/queue/held_jobs.h"
 #include "client/queue/queue_watch.h"
-#include "client/rpc/settings.h"
+#include "client/ready_fd.h"
+#include "client/runtime/runtime.h"
 #include "strandlog/queue.h"
 
 namespace strandlog::client {
 namespace {
 
-using AckKind = wire::Acknowledgement::Kind;
-
 constexpr int64_t kLeaveQueueMs = 2000;
 constexpr int64_t kMinCommitMs = 1000;
-constexpr size_t kMaxUnpackedJobBytes = 256u << 20;
 
-std::optional<std::string> copy_of(const std::optional<ByteView>& bytes) {
-  return bytes ? std::optional(std::string(text_of(*bytes))) : std::nullopt;
-}
-
-/// The records of a batch that cannot be read stay locked until they time out.
-void add_jobs(ByteView batch, const std::vector<wire::AcquiredRange>& acquired, const Job& blank,
-              std::vector<Job>& jobs) {
-  std::vector<uint8_t> scratch;
-  const auto records = read_records(batch, kMaxUnpackedJobBytes, scratch);
-  if (!records.ok()) return;
-  for (const RecordView& record : *records) {
-    const auto range = std::ranges::partition_point(
-        acquired, [&](const auto& one) { return one.first.plus(one.count) <= record.offset; });
-    if (range == acquired.end() || range->first > record.offset) continue;
-    const auto offset = static_cast<int64_t>(record.offset.value);
-    if (!jobs.empty() && jobs.back().offset >= offset && jobs.back().where == blank.where) continue;
-    Job& job = jobs.emplace_back(blank);
-    job.offset = offset;
-    job.timestamp_ms = record.timestamp_ms;
-    job.key = copy_of(record.key);
-    job.value = copy_of(record.value);
-    for (const HeaderView& header : record.headers)
-      job.headers.push_back({std::string(header.key), copy_of(header.value)});
-    job.deliveries = range->deliveries;
+AckFailures fail_all(const Acknowledgements& all, const Error& error) {
+  AckFailures failed;
+  for (const auto& [where, kinds] : all) {
+    for (const auto& [offset, kind] : kinds) failed.push_back({where, offset, error});
   }
-}
-
-std::vector<wire::Acknowledgement> as_ranges(const std::map<Offset, AckKind>& kinds) {
-  std::vector<wire::Acknowledgement> ranges;
-  for (const auto& [offset, kind] : kinds) {
-    if (!ranges.empty() && ranges.back().kind == kind &&
-        ranges.back().first.plus(ranges.back().count) == offset) {
-      ++ranges.back().count;
-    } else {
-      ranges.push_back({offset, 1, kind});
-    }
-  }
-  return ranges;
-}
-
-void add_failures(const TopicPartition& where, const std::vector<wire::Acknowledgement>& ranges,
-                  const Error& error, std::vector<FailedAcknowledgement>& failed) {
-  for (const wire::Acknowledgement& range : ranges) {
-    for (uint32_t i = 0; i < range.count; ++i)
-      failed.push_back({where, static_cast<int64_t>(range.first.value + i), error});
-  }
-}
-
-Error lock_has_ended() {
-  return public_error(strandlog::Code::kConflict,
-                      "this worker does not hold the job: its lock has expired, or the partition's "
-                      "leader has changed");
-}
-
-Error error_of_item(const wire::QueueFetchAnswer::Item& item) {
-  if (item.refusal) return public_error(item.refusal->code, item.refusal->text);
-  if (!item.error) return lock_has_ended();
-  const strandlog::Code code = item.error->code;
-  // After kDiskFull, the leader appends the changes when it has room.
-  const bool may_count = code == strandlog::Code::kDiskFull || !certainly_not_written(code);
-  return public_error(code, item.error->text, may_count ? Written::kMaybe : Written::kNo);
+  return failed;
 }
 
 }  // namespace
 
-class STRANDLOG_HIDDEN QueueConsumer::Impl {
+class STRANDLOG_HIDDEN QueueConsumer::Impl : private CorePart {
  public:
   Impl(std::shared_ptr<Client::Impl> client, wire::QueueHeartbeatRequest member,
        wire::QueueHeartbeatAnswer joined)
       : client_(std::move(client)),
         runtime_(client_->runtime),
         member_(std::move(member)),
-        watch_(std::make_shared<QueueWatch>(runtime_, member_, std::move(joined))) {}
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
-  ~Impl() {
-    commit(true);
-    member_.action = wire::QueueHeartbeatRequest::Action::kLeave;
-    (void)ask_about_queue(runtime_, member_.queue, member_, kLeaveQueueMs).ok();
+        watch_(std::make_shared<QueueWatch>(runtime_.random(), member_, std::move(joined))) {
+    runtime_.run([this](Core& core, Time) {
+      core_ = &core;
+      acknowledger_.emplace(core.requests(), core.router(),
+                            wire::QueueFetchRequest{member_.queue, member_.member});
+      core.add(*this);
+    });
+  }
+  ~Impl() override {
+    close(runtime_.interrupted() ? milliseconds(kMinCommitMs) : client_->config.request_timeout);
   }
 
-  Result<std::vector<Job>> poll(size_t max_jobs, int64_t wait_ms);
-  void acknowledge(const Job& job, AckKind kind);
-  std::vector<FailedAcknowledgement> commit(bool leaves);
+  Result<std::vector<Job>> poll(size_t max_jobs, milliseconds wait);
+  void acknowledge(const Job& job, AckKind kind) { unsent_[job.where][job.offset] = kind; }
+  AckFailures commit();
+  void commit_async(const Acknowledger::Done& done);
+  AckFailures close(milliseconds timeout);
+  int fd();
 
  private:
-  struct Partition {
-    wire::TopicPartition where;
-    std::string address;  ///< of its leader, as far as is known
-    std::map<Offset, AckKind> pending;
-    std::optional<Error> failure = {};  ///< of the last attempt to send `pending`
-    std::map<int64_t, Time> held = {};  ///< unacknowledged offsets, and when their locks end
+  struct Commit {
+    Acknowledgements all;
+    Acknowledger::Done done;
+    Time deadline;
   };
-  bool holds_jobs();
-  void send_pending(bool leaves, int64_t timeout_ms, std::vector<FailedAcknowledgement>& failed);
-  std::vector<Job> fetch(QueueWatch::Source source, size_t max_jobs);
-  void check(const Port::Ask& ask, const Reply& reply, std::vector<FailedAcknowledgement>& failed);
-  TopicPartition named(const wire::TopicPartition& where) {
-    return {watch_->name_of(where.topic), static_cast<int32_t>(where.partition)};
+
+  std::optional<Error> why_unusable(bool waits) const;
+  // These need the lock.
+  void submit(Acknowledgements all, Acknowledger::Done done);
+  void submit_awaited(Acknowledgements all);
+  bool has_result() const { return jobs_.has_waiting() || failure_; }
+  // These run on the library's thread.
+  void turn(Time now) override;
+  Time next_deadline() const override {
+    return std::min(next_turn_, acknowledger_->next_deadline());
   }
+  void pass_on_commits(Time now);
+  void look_for_jobs(Time now);
+  void fetch(Time now);
+  void take_jobs(const std::string& address, const Reply& reply);
 
   std::shared_ptr<Client::Impl> client_;
   Runtime& runtime_;
   wire::QueueHeartbeatRequest member_;
+  Acknowledgements unsent_;
+  bool is_closed_ = false;
+
+  Gate gate_{runtime_.turns()};  // for this group
+  HeldJobs jobs_;
+  std::optional<Error> failure_;
+  std::vector<Commit> commits_;
+  size_t awaited_commits_ = 0;
+  AckFailures failed_;  ///< of the awaited commits
+  size_t wanted_ = 0;   ///< jobs
+  bool is_polling_ = false;
+  bool has_new_poll_ = false;
+  bool was_called_ = false;  ///< only a worker that makes calls sends heartbeats
+  uint64_t fetch_ = 0;       ///< the request in flight
+  Acknowledgements during_fetch_;
+  ReadyFd ready_;
+
+  // Of the library's thread.
+  Core* core_ = nullptr;
   std::shared_ptr<QueueWatch> watch_;
-  std::map<TopicPartition, Partition> partitions_;
-  int64_t lock_ms_ = 0;
+  std::optional<Acknowledger> acknowledger_;
+  uint64_t fetch_after_ = 0;  ///< a commit
+  Time next_turn_ = kNoDeadline;
 };
 
-void QueueConsumer::Impl::acknowledge(const Job& job, AckKind kind) {
-  Partition& partition = partitions_[job.where];
-  partition.pending[Offset{static_cast<uint64_t>(job.offset)}] = kind;
-  if (kind == AckKind::kRenew) {
-    partition.held[job.offset] = runtime_.now().plus_ms(job.lock_timeout.count());
-  } else {
-    partition.held.erase(job.offset);
-  }
+std::optional<Error> QueueConsumer::Impl::why_unusable(bool waits) const {
+  if (runtime_.is_forked()) return forked_error();
+  if (is_closed_) return public_error(strandlog::Code::kClosed, "the consumer is closed");
+  if (!waits || !runtime_.on_own_thread()) return std::nullopt;
+  return public_error(strandlog::Code::kInvalidArgument, "a callback must not wait for a queue");
 }
 
-bool QueueConsumer::Impl::holds_jobs() {
+// A commit ends early enough for the worker to renew its locks in other partitions.
+void QueueConsumer::Impl::submit(Acknowledgements all, Acknowledger::Done done) {
   const Time now = runtime_.now();
-  bool holds_any = false;
-  for (auto& [where, partition] : partitions_) {
-    auto& held = partition.held;
-    while (!held.empty() && held.begin()->second <= now) held.erase(held.begin());
-    holds_any |= !held.empty();
+  was_called_ = true;
+  if (all.empty() && !done) return;
+  jobs_.acknowledge(now, all);
+  if (fetch_ != 0) {
+    for (const auto& [where, kinds] : all) {
+      for (const auto& [offset, kind] : kinds) during_fetch_[where][offset] = kind;
+    }
   }
-  return holds_any;
+  const int64_t timeout_ms = std::min(client_->config.request_timeout.count(),
+                                      std::max(jobs_.lock_ms() / 2, kMinCommitMs));
+  commits_.push_back({std::move(all), std::move(done), now.plus_ms(timeout_ms)});
 }
 
-Result<std::vector<Job>> QueueConsumer::Impl::poll(size_t max_jobs, int64_t wait_ms) {
+void QueueConsumer::Impl::submit_awaited(Acknowledgements all) {
+  ++awaited_commits_;
+  submit(std::move(all), [this](AckFailures failed) {
+    gate_.with([&] {
+      std::ranges::move(failed, std::back_inserter(failed_));
+      --awaited_commits_;
+    });
+    gate_.notify();
+  });
+}
+
+Result<std::vector<Job>> QueueConsumer::Impl::poll(size_t max_jobs, milliseconds wait) {
+  const bool waits = wait.count() > 0;
+  if (auto refusal = why_unusable(waits)) return *refusal;
   if (max_jobs == 0)
     return public_error(strandlog::Code::kInvalidArgument, "max_jobs must be at least 1");
-  commit(false);
-  const Time deadline = runtime_.now().plus_ms(std::clamp<int64_t>(wait_ms, 0, kLongestMs));
-  std::vector<Job> jobs;
-  do {
-    watch_->set_holds_jobs(holds_jobs());
-    auto source = watch_->next(std::max<int64_t>(deadline.us - runtime_.now().us + 999, 0) / 1000);
-    if (!source.ok()) return source.error();
-    if (*source) jobs = fetch(std::move(**source), max_jobs);
-  } while (jobs.empty() && runtime_.now() < deadline);
-  return jobs;
+  if (runtime_.interrupted()) return interrupted_error(Written::kNo);
+  gate_.with([&] {
+    submit(std::exchange(unsent_, {}), {});
+    wanted_ = max_jobs;
+    is_polling_ = waits;
+    has_new_poll_ = true;
+  });
+  runtime_.nudge();
+  (void)gate_.wait_ms(runtime_.left_ms(runtime_.deadline_after(wait)),
+                      [this] { return has_result() || runtime_.interrupted(); });
+  return gate_.with([&]() -> Result<std::vector<Job>> {
+    is_polling_ = false;
+    if (waits || has_result()) wanted_ = 0;
+    if (runtime_.interrupted()) return interrupted_error(Written::kNo);
+    if (failure_) return *std::exchange(failure_, std::nullopt);
+    Acknowledgements renewals;
+    std::vector<Job> jobs = jobs_.take(runtime_.now(), max_jobs, renewals);
+    ready_.set(has_result());
+    if (!renewals.empty() || ready_.is_open()) runtime_.nudge();
+    submit(std::move(renewals), {});
+    return jobs;
+  });
 }
 
-std::vector<Job> QueueConsumer::Impl::fetch(QueueWatch::Source source, size_t max_jobs) {
-  source.request.max_records = static_cast<uint32_t>(std::min<size_t>(max_jobs, UINT32_MAX));
-  Reply reply{public_error(strandlog::Code::kUnreachable, "not connected"), {}, {}};
-  if (watch_->is_connected(source.address))
-    reply = runtime_.call(source.address, std::move(source.request),
-                          client_->config.request_timeout.count());
-  watch_->hear(source.address, reply);
-  std::vector<Job> jobs;
+AckFailures QueueConsumer::Impl::commit() {
+  const Acknowledgements all = std::exchange(unsent_, {});
+  if (const auto refusal = why_unusable(true)) return fail_all(all, *refusal);
+  gate_.with([&] { submit_awaited(all); });
+  runtime_.nudge();
+  gate_.wait([this] { return awaited_commits_ == 0 || runtime_.interrupted(); });
+  return gate_.with([&] {
+    return awaited_commits_ == 0 ? std::exchange(failed_, {})
+                                 : fail_all(all, interrupted_error(Written::kMaybe));
+  });
+}
+
+void QueueConsumer::Impl::commit_async(const Acknowledger::Done& done) {
+  Acknowledgements all = std::exchange(unsent_, {});
+  if (const auto refusal = why_unusable(false)) {
+    if (done) done(fail_all(all, *refusal));
+    return;
+  }
+  gate_.with([&] { submit(std::move(all), done); });
+  runtime_.nudge();
+}
+
+AckFailures QueueConsumer::Impl::close(milliseconds timeout) {
+  if (const auto refusal = why_unusable(true))
+    return fail_all(std::exchange(unsent_, {}), *refusal);
+  const Time deadline = runtime_.deadline_after(timeout);
+  is_closed_ = true;
+  gate_.with([&] {
+    wanted_ = 0;
+    submit_awaited(std::exchange(unsent_, {}));
+  });
+  runtime_.nudge();
+  (void)gate_.wait_ms(runtime_.left_ms(deadline),
+                      [this] { return awaited_commits_ == 0 && fetch_ == 0; });
+  std::vector<Port::Ask> leaving;
+  runtime_.run([&](Core& core, Time now) {
+    core.remove(*this);
+    core.requests().cancel(fetch_);
+    gate_.with([&] { pass_on_commits(now); });
+    acknowledger_->turn(now);
+    for (auto& [address, request] : acknowledger_->close())
+      leaving.push_back({address, std::move(request)});
+    acknowledger_.reset();
+    watch_.reset();
+  });
+  // If these fail, the locks and the membership time out.
+  Runtime::ClosingPort port(runtime_);
+  const auto left_ms = [&] { return std::min(runtime_.left_ms(deadline), kLeaveQueueMs); };
+  port.call_all(std::move(leaving), left_ms());
+  member_.action = wire::QueueHeartbeatRequest::Action::kLeave;
+  if (left_ms() > 0) (void)ask_about_queue(port, member_.queue, member_, left_ms());
+  ready_.set(false);
+  return std::move(failed_);
+}
+
+int QueueConsumer::Impl::fd() {
+  if (runtime_.is_forked()) return -1;
+  const int fd = gate_.with([this] { return ready_.open(); });
+  runtime_.nudge();
+  return fd;
+}
+
+void QueueConsumer::Impl::turn(Time now) {
+  gate_.with([&] { pass_on_commits(now); });
+  acknowledger_->turn(now);  // it calls the application, so not under the lock
+  const bool has_news = gate_.with([&] {
+    look_for_jobs(now);
+    return has_result();
+  });
+  if (has_news) gate_.notify();
+}
+
+void QueueConsumer::Impl::pass_on_commits(Time now) {
+  for (Commit& one : std::exchange(commits_, {}))
+    acknowledger_->commit(one.all, one.deadline, std::move(one.done));
+  if (std::exchange(has_new_poll_, false)) fetch_after_ = acknowledger_->commit({}, now, {});
+  if (const Acknowledgements renewals = jobs_.renew(now); !renewals.empty()) {
+    acknowledger_->commit(
+        renewals, now.plus_ms(jobs_.lock_ms() / 3),
+        [this](const AckFailures& failed) { gate_.with([&] { jobs_.drop(failed); }); });
+  }
+}
+
+void QueueConsumer::Impl::look_for_jobs(Time now) {
+  watch_->begin_turn(now, jobs_.holds_any(now));
+  const bool is_watching = is_polling_ || ready_.is_open();
+  if (std::exchange(was_called_, false) || is_watching || jobs_.has_waiting())
+    watch_->refresh(*core_);
+  if (!failure_) failure_ = watch_->take_failure();
+  next_turn_ = std::min(jobs_.next_renewal(), is_watching ? watch_->next_refresh() : kNoDeadline);
+  const bool may_fetch = fetch_ == 0 && !has_result() && !has_new_poll_ && commits_.empty() &&
+                         acknowledger_->has_ended(fetch_after_);
+  if (may_fetch && wanted_ > 0 && watch_->has_jobs()) fetch(now);
+  if (may_fetch && !is_polling_) wanted_ = 0;  // a poll() without a wait gets one attempt
+  ready_.set(has_result() || (may_fetch && fetch_ == 0 && watch_->has_jobs()));
+}
+
+void QueueConsumer::Impl::fetch(Time now) {
+  QueueWatch::Source source = watch_->next();
+  source.request.max_records = static_cast<uint32_t>(std::min<size_t>(wanted_, UINT32_MAX));
+  // Without a connection it fails at once, so that another leader gets its turn.
+  const bool is_up = core_->requests().is_up(source.address);
+  const Time deadline = now.plus_ms(is_up ? client_->config.request_timeout.count() : 0);
+  fetch_ = core_->requests().send(now, {source.address, std::move(source.request), {}, deadline},
+                                  [this, address = source.address](const Reply& reply) {
+                                    gate_.with([&] { take_jobs(address, reply); });
+                                    gate_.notify();
+                                  });
+}
+
+void QueueConsumer::Impl::take_jobs(const std::string& address, const Reply& reply) {
+  fetch_ = 0;
+  const Acknowledgements meanwhile = std::exchange(during_fetch_, {});
+  watch_->hear(address, reply);
   const auto* answer = std::get_if<wire::QueueFetchAnswer>(&reply.answer.body);
-  if (answer == nullptr) return jobs;
+  if (answer == nullptr) return;
+  const Time now = runtime_.now();
   auto batch = reply.blobs.begin();
   for (const auto& item : answer->items) {
     if (item.frames == 0) continue;
     Job blank;
-    blank.where = named(item.where);
-    lock_ms_ = answer->lock_ms;
+    blank.where = {watch_->name_of(item.where.topic), static_cast<int32_t>(item.where.partition)};
     blank.lock_timeout = milliseconds(answer->lock_ms);
-    Partition& partition = partitions_[blank.where];
-    partition = {item.where, source.address, {}, {}, std::move(partition.held)};
-    const size_t first = jobs.size();
+    acknowledger_->learn(blank.where, item.where, address);
     for (uint32_t i = 0; i < item.frames && batch != reply.blobs.end(); ++i)
-      add_jobs(*batch++, item.acquired, blank, jobs);
-    const Time lock_ends = runtime_.now().plus_ms(lock_ms_);
-    for (size_t i = first; i < jobs.size(); ++i)
-      partition.held.insert_or_assign(partition.held.end(), jobs[i].offset, lock_ends);
+      jobs_.add(now, *batch++, item.acquired, blank);
   }
-  return jobs;
-}
-
-// It ends early enough for the worker to renew its locks in other partitions.
-std::vector<FailedAcknowledgement> QueueConsumer::Impl::commit(bool leaves) {
-  const Time deadline = runtime_.now().plus_ms(
-      std::min(client_->config.request_timeout.count(), std::max(lock_ms_ / 2, kMinCommitMs)));
-  const auto left_ms = [&] { return (deadline.us - runtime_.now().us) / 1000; };
-  std::vector<FailedAcknowledgement> failed;
-  if (!leaves) watch_->refresh();
-  for (Backoff backoff(10);;) {
-    send_pending(leaves, std::max<int64_t>(left_ms(), 1), failed);
-    if (std::ranges::all_of(partitions_,
-                            [](const auto& one) { return one.second.pending.empty(); }))
-      return failed;
-    runtime_.pause(std::clamp<int64_t>(left_ms(), 0, std::min<int64_t>(backoff.next_ms(), 100)));
-    for (auto& [where, partition] : partitions_) {
-      if (partition.pending.empty()) continue;
-      partition.address = watch_->find_leader(where);
-      if (left_ms() > 0 && !runtime_.interrupted()) continue;
-      const Error unsent =
-          public_error(strandlog::Code::kUnreachable, "the partition has no reachable leader");
-      add_failures(where, as_ranges(std::exchange(partition.pending, {})),
-                   std::exchange(partition.failure, std::nullopt).value_or(unsent), failed);
-    }
-  }
-}
-
-void QueueConsumer::Impl::send_pending(bool leaves, int64_t timeout_ms,
-                                       std::vector<FailedAcknowledgement>& failed) {
-  std::map<std::string, wire::QueueFetchRequest> by_address;
-  for (auto& [where, partition] : partitions_) {
-    if (partition.where.topic.is_nil()) {  // the job is another consumer's
-      add_failures(where, as_ranges(std::exchange(partition.pending, {})), lock_has_ended(),
-                   failed);
-    } else if (!partition.pending.empty() || leaves) {
-      auto& items = by_address[partition.address].items;
-      if (items.size() < wire::kMaxQueueItems)
-        items.push_back({partition.where, false, as_ranges(partition.pending)});
-    }
-  }
-  std::vector<Port::Ask> asks;
-  for (auto& [address, request] : by_address) {
-    request.queue = member_.queue;
-    request.member = member_.member;
-    request.leaves = leaves;
-    request.skips_unheld = true;
-    if (watch_->is_connected(address)) asks.push_back({address, std::move(request)});
-  }
-  const std::vector<Reply> replies = runtime_.call_all(asks, timeout_ms);
-  for (size_t i = 0; i < asks.size(); ++i) check(asks[i], replies[i], failed);
-}
-
-void QueueConsumer::Impl::check(const Port::Ask& ask, const Reply& reply,
-                                std::vector<FailedAcknowledgement>& failed) {
-  const auto& sent = std::get<wire::QueueFetchRequest>(ask.body).items;
-  auto answer = body_of<wire::QueueFetchAnswer>(reply, ask.address);
-  if (answer.ok() && answer->items.size() != sent.size())
-    answer = public_error(strandlog::Code::kInternal, "the response has other partitions",
-                          Written::kMaybe);
-  for (size_t i = 0; i < sent.size(); ++i) {
-    const TopicPartition where = named(sent[i].where);
-    Partition& partition = partitions_.at(where);
-    const auto* item = answer.ok() ? &answer->items[i] : nullptr;
-    const bool is_served = item != nullptr && !item->error && !item->refusal;
-    Error error = item == nullptr ? answer.error() : error_of_item(*item);
-    // If an earlier attempt has counted, this one finds no lock.
-    if (partition.failure && partition.failure->written == Written::kMaybe)
-      error.written = Written::kMaybe;
-    partition.failure.reset();
-    if (error.retry == Retry::kSafe) {
-      partition.failure = std::move(error);
-    } else {
-      partition.pending.clear();
-      add_failures(where, is_served ? item->unheld : sent[i].acknowledgements, error, failed);
-    }
-  }
+  jobs_.acknowledge(now, meanwhile);
 }
 
 Result<QueueConsumer> Client::queue_consumer(const std::string& queue) {
@@ -271,6 +299,7 @@ Result<QueueConsumer> Client::queue_consumer(const std::string& queue) {
 
 Result<QueueConsumer> Client::queue_consumer(const std::string& queue, const std::string& worker) {
   Runtime& runtime = impl_->runtime;
+  if (runtime.is_forked()) return forked_error();
   const int64_t timeout_ms = impl_->config.request_timeout.count();
   wire::QueueHeartbeatRequest member{queue, runtime.random().uuid<GroupId>().text()};
   member.client = worker.substr(0, 255);
@@ -291,12 +320,17 @@ QueueConsumer& QueueConsumer::operator=(QueueConsumer&&) noexcept = default;
 QueueConsumer::~QueueConsumer() = default;
 
 Result<std::vector<Job>> QueueConsumer::poll(size_t max_jobs, milliseconds wait) {
-  return impl_->poll(max_jobs, wait.count());
+  return impl_->poll(max_jobs, wait);
 }
 void QueueConsumer::accept(const Job& job) { impl_->acknowledge(job, AckKind::kAccept); }
 void QueueConsumer::release(const Job& job) { impl_->acknowledge(job, AckKind::kRelease); }
 void QueueConsumer::reject(const Job& job) { impl_->acknowledge(job, AckKind::kReject); }
 void QueueConsumer::renew(const Job& job) { impl_->acknowledge(job, AckKind::kRenew); }
-std::vector<FailedAcknowledgement> QueueConsumer::commit() { return impl_->commit(false); }
+std::vector<FailedAcknowledgement> QueueConsumer::commit() { return impl_->commit(); }
+void QueueConsumer::commit_async(const std::function<void(AckFailures)>& done) {
+  impl_->commit_async(done);
+}
+AckFailures QueueConsumer::close(milliseconds timeout) { return impl_->close(timeout); }
+int QueueConsumer::fd() { return impl_->fd(); }
 
 }  // namespace strandlog::client

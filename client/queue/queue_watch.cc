@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "client/rpc/port.h"
+
 namespace strandlog::client {
 namespace {
 constexpr uint32_t kWatchMs = 2000;
@@ -12,17 +14,19 @@ constexpr int64_t kNewPartitionsMs = 5000;
 constexpr int64_t kAskForSuspectMs = 500;
 }  // namespace
 
-void QueueWatch::refresh() {
-  if (!gate_.with([&] { return has_news_ || runtime_.now() >= next_refresh_; })) return;
-  runtime_.run([this](Core& core, Time now) {
-    gate_.with([&] {
-      has_news_ = false;
-      next_refresh_ = now.plus_ms(kRefreshLeadersMs);
-      find_leaders(core);
-      for (auto& [address, leader] : leaders_) watch(core, now, address, leader);
-      if (now >= next_heartbeat_) send_heartbeat(core, now);
-    });
-  });
+void QueueWatch::begin_turn(Time now, bool holds_jobs) {
+  now_ = now;
+  holds_jobs_ = holds_jobs;
+  for (const auto& [address, reply] : std::exchange(heard_, {})) apply(address, reply);
+}
+
+void QueueWatch::refresh(Core& core) {
+  if (now_ < next_refresh()) return;
+  has_news_ = false;
+  next_refresh_ = now_.plus_ms(kRefreshLeadersMs);
+  find_leaders(core);
+  for (auto& [address, leader] : leaders_) watch(core, now_, address, leader);
+  if (now_ >= next_heartbeat_) send_heartbeat(core, now_);
 }
 
 void QueueWatch::find_leaders(Core& core) {
@@ -50,13 +54,10 @@ void QueueWatch::find_leaders(Core& core) {
   if (!leaders_.contains(suspect_at_)) suspect_at_.clear();
 }
 
-void QueueWatch::set_holds_jobs(bool holds_jobs) {
-  gate_.with([&] { holds_jobs_ = holds_jobs; });
-}
-
-bool QueueWatch::may_fetch_from(const std::string& address) const {
+bool QueueWatch::may_fetch_from(const std::pair<const std::string, Leader>& leader) const {
+  if (!leader.second.has_jobs) return false;
   return suspect_at_.empty() ||
-         (address == suspect_at_ && (!holds_jobs_ || runtime_.now() >= ask_for_suspect_));
+         (leader.first == suspect_at_ && (!holds_jobs_ || now_ >= ask_for_suspect_));
 }
 
 wire::QueueFetchRequest QueueWatch::request_for(Leader& leader) const {
@@ -66,7 +67,7 @@ wire::QueueFetchRequest QueueWatch::request_for(Leader& leader) const {
   request.holds_jobs = holds_jobs_;
   auto& items = request.items;
   if (items.size() > wire::kMaxQueueItems) {
-    const auto first = static_cast<ptrdiff_t>(runtime_.random().next() % items.size());
+    const auto first = static_cast<ptrdiff_t>(random_.next() % items.size());
     std::rotate(items.begin(), items.begin() + first, items.end());
     items.resize(wire::kMaxQueueItems);
   }
@@ -100,14 +101,13 @@ void QueueWatch::send_heartbeat(Core& core, Time now) {
                          if (!self) return;
                          auto answer = body_of<wire::QueueHeartbeatAnswer>(reply, address);
                          if (!answer.ok()) core.router().want(wire::kGroupsTopic);
-                         self->gate_.with([&] {
-                           if (!answer.ok()) return self->note_failure(answer.error());
-                           // A leader needs only the catalog of the join, and must not wait for
-                           // every later change.
-                           answer->catalog_index =
-                               std::min(answer->catalog_index, self->joined_.catalog_index);
-                           self->joined_ = std::move(*answer);
-                         });
+
+                         if (!answer.ok()) return self->note_failure(answer.error());
+                         // A leader needs only the catalog of the join, and must not wait for
+                         // every later change.
+                         answer->catalog_index =
+                             std::min(answer->catalog_index, self->joined_.catalog_index);
+                         self->joined_ = std::move(*answer);
                        });
 }
 
@@ -115,72 +115,46 @@ void QueueWatch::note_failure(const Error& error) {
   if (error.code == Code::kDenied || error.code == Code::kNotFound) failure_ = error;
 }
 
-void QueueWatch::hear(const std::string& address, const Reply& reply) {
+void QueueWatch::hear(std::string address, const Reply& reply) {
+  heard_.emplace_back(std::move(address), Reply{reply.failure, reply.answer, {}});
+}
+
+void QueueWatch::apply(const std::string& address, const Reply& reply) {
   const auto answer = body_of<wire::QueueFetchAnswer>(reply, address);
-  gate_.with([&] {
-    Leader& leader = leaders_[address];
-    leader.is_watched = leader.has_jobs = false;
-    bool has_failed = !answer.ok();
-    if (has_failed) note_failure(answer.error());
-    for (size_t i = 0; answer.ok() && i < answer->items.size(); ++i) {
-      const auto& item = answer->items[i];
-      has_failed |= item.error.has_value();
-      leader.has_jobs |= !item.error && (item.has_more || item.frames > 0);
-    }
-    const bool awaits_idle = answer.ok() && (answer->awaits_idle || answer->is_isolated);
-    leader.has_jobs |= awaits_idle;
-    if (reply.answer.throttle_ms > 0 || leader.items.empty()) leader.has_jobs = false;
-    if (answer.ok() && answer->is_isolated) holds_jobs_ = true;
-    if (address == suspect_at_) suspect_at_.clear();
-    if (awaits_idle && holds_jobs_ && leader.has_jobs && suspect_at_.empty()) {
-      suspect_at_ = address;
-      ask_for_suspect_ = runtime_.now().plus_ms(kAskForSuspectMs);
-    }
-    leader.not_before = runtime_.now().plus_ms(
-        std::max<int64_t>(reply.answer.throttle_ms, has_failed ? kRefreshLeadersMs : 0));
-    doubts_leaders_ |= has_failed;
-    has_news_ |= !leader.has_jobs;
-  });
-  gate_.notify();
+  Leader& leader = leaders_[address];
+  leader.is_watched = leader.has_jobs = false;
+  bool has_failed = !answer.ok();
+  if (has_failed) note_failure(answer.error());
+  for (size_t i = 0; answer.ok() && i < answer->items.size(); ++i) {
+    const auto& item = answer->items[i];
+    has_failed |= item.error.has_value();
+    leader.has_jobs |= !item.error && (item.has_more || item.frames > 0);
+  }
+  const bool awaits_idle = answer.ok() && (answer->awaits_idle || answer->is_isolated);
+  leader.has_jobs |= awaits_idle;
+  if (reply.answer.throttle_ms > 0 || leader.items.empty()) leader.has_jobs = false;
+  if (answer.ok() && answer->is_isolated) holds_jobs_ = true;
+  if (address == suspect_at_) suspect_at_.clear();
+  if (awaits_idle && holds_jobs_ && leader.has_jobs && suspect_at_.empty()) {
+    suspect_at_ = address;
+    ask_for_suspect_ = now_.plus_ms(kAskForSuspectMs);
+  }
+  leader.not_before =
+      now_.plus_ms(std::max<int64_t>(reply.answer.throttle_ms, has_failed ? kRefreshLeadersMs : 0));
+  doubts_leaders_ |= has_failed;
+  has_news_ |= !leader.has_jobs;
 }
 
-Result<std::optional<QueueWatch::Source>> QueueWatch::next(int64_t wait_ms) {
-  const auto has_jobs = [this](const auto& one) {
-    return one.second.has_jobs && may_fetch_from(one.first);
-  };
-  refresh();
-  gate_.wait_ms(std::min(wait_ms, kRefreshLeadersMs), [&] {
-    return has_news_ || runtime_.interrupted() || std::ranges::any_of(leaders_, has_jobs);
-  });
-  if (runtime_.interrupted()) return interrupted_error(Written::kNo);
-  return gate_.with([&]() -> Result<std::optional<Source>> {
-    if (failure_) return *std::exchange(failure_, std::nullopt);
-    auto found = std::find_if(leaders_.upper_bound(last_address_), leaders_.end(), has_jobs);
-    if (found == leaders_.end()) found = std::ranges::find_if(leaders_, has_jobs);
-    if (found == leaders_.end()) return {std::nullopt};
-    last_address_ = found->first;
-    return {Source{found->first, request_for(found->second)}};
-  });
+bool QueueWatch::has_jobs() const {
+  return std::ranges::any_of(leaders_, [this](const auto& one) { return may_fetch_from(one); });
 }
 
-std::string QueueWatch::name_of(const TopicId& topic) {
-  return gate_.with([&] { return names_[topic]; });
-}
-
-std::string QueueWatch::find_leader(const TopicPartition& where) {
-  std::string address;
-  runtime_.run([&](Core& core, Time now) {
-    core.router().want(where.topic);
-    address = core.router().leader_of(where.topic, static_cast<uint32_t>(where.partition));
-    if (!address.empty()) core.requests().want(now, address);
-  });
-  return address;
-}
-
-bool QueueWatch::is_connected(const std::string& address) {
-  bool is_up = false;
-  runtime_.run([&](Core& core, Time) { is_up = core.requests().is_up(address); });
-  return is_up;
+QueueWatch::Source QueueWatch::next() {
+  const auto is_ready = [this](const auto& one) { return may_fetch_from(one); };
+  auto found = std::find_if(leaders_.upper_bound(last_address_), leaders_.end(), is_ready);
+  if (found == leaders_.end()) found = std::ranges::find_if(leaders_, is_ready);
+  last_address_ = found->first;
+  return {found->first, request_for(found->second)};
 }
 
 }  // namespace strandlog::client

@@ -4,14 +4,14 @@
 #include <map>
 #include <memory>
 
-#include "client/runtime/runtime.h"
+#include "client/runtime/core.h"
 
 namespace strandlog::client {
 
 /// Each leader gets a fetch for no records, which returns when some are available. Real fetches to
 /// all leaders at once would lock more jobs than the worker has asked for.
 ///
-/// The consumer's thread calls it. Responses arrive on the library's thread.
+/// It belongs to the library's thread.
 class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
  public:
   struct Source {
@@ -19,26 +19,22 @@ class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
     wire::QueueFetchRequest request;  ///< for all its partitions
   };
 
-  QueueWatch(Runtime& runtime, wire::QueueHeartbeatRequest heartbeat,
+  QueueWatch(Random& random, wire::QueueHeartbeatRequest heartbeat,
              wire::QueueHeartbeatAnswer joined)
-      : runtime_(runtime),
-        gate_(runtime.turns()),
-        heartbeat_(std::move(heartbeat)),
-        joined_(std::move(joined)) {}
+      : random_(random), heartbeat_(std::move(heartbeat)), joined_(std::move(joined)) {}
 
-  Gate& gate() { return gate_; }
+  /// Call it first in each turn. Whether the worker has unacknowledged jobs decides about suspects.
+  void begin_turn(Time now, bool holds_jobs);
   /// Updates the leaders, and sends what is due.
-  void refresh();
-  /// Whether the worker has unacknowledged jobs. It decides about suspects.
-  void set_holds_jobs(bool holds_jobs);
-  /// The leaders that have jobs take turns. Nothing if none has any within `wait_ms`.
-  Result<std::optional<Source>> next(int64_t wait_ms);
-  /// Takes the result of a fetch.
-  void hear(const std::string& address, const Reply& reply);
-  std::string name_of(const TopicId& topic);
-  /// For a partition whose leader has failed. Empty if none is known.
-  std::string find_leader(const TopicPartition& where);
-  bool is_connected(const std::string& address);
+  void refresh(Core& core);
+  Time next_refresh() const { return has_news_ ? Time{} : next_refresh_; }
+  bool has_jobs() const;
+  /// Only if has_jobs(). The leaders that have jobs take turns.
+  Source next();
+  /// Takes the result of a fetch. It counts from the next begin_turn().
+  void hear(std::string address, const Reply& reply);
+  std::optional<Error> take_failure() { return std::exchange(failure_, std::nullopt); }
+  std::string name_of(const TopicId& topic) { return names_[topic]; }
 
  private:
   struct Leader {
@@ -47,16 +43,17 @@ class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
     bool is_watched = false;
     Time not_before;
   };
-  // These run under the gate.
+  void apply(const std::string& address, const Reply& reply);
   void find_leaders(Core& core);
   void watch(Core& core, Time now, const std::string& address, Leader& leader);
   void send_heartbeat(Core& core, Time now);
   void note_failure(const Error& error);
-  bool may_fetch_from(const std::string& address) const;
+  bool may_fetch_from(const std::pair<const std::string, Leader>& leader) const;
   wire::QueueFetchRequest request_for(Leader& leader) const;
 
-  Runtime& runtime_;
-  Gate gate_;
+  Random& random_;
+  Time now_;
+  std::vector<std::pair<std::string, Reply>> heard_;
   const wire::QueueHeartbeatRequest heartbeat_;
   wire::QueueHeartbeatAnswer joined_;
   std::map<std::string, Leader> leaders_;  ///< by address

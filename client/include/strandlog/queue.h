@@ -27,19 +27,20 @@ struct FailedAcknowledgement {
   Error error;
 };
 
-/// For one thread at a time. It locks only the jobs that poll() returns.
+/// For one thread at a time. It locks only the jobs that poll() has asked for.
 class STRANDLOG_API QueueConsumer {
  public:
   QueueConsumer(QueueConsumer&&) noexcept;
   QueueConsumer& operator=(QueueConsumer&&) noexcept;
-  /// Sends the pending acknowledgements, and releases the other jobs.
+  /// Closes within the request timeout, or within a second after Client::interrupt().
   ~QueueConsumer();
 
-  /// Returns as soon as it has a job, or none after `wait`. A leader that stops responding can add
-  /// the request timeout. It first sends the pending acknowledgements, without reporting failures.
-  /// A job that may have crashed workers runs alone: to get one, or while it holds one, the
-  /// consumer gets no others until it has acknowledged all that it holds. Errors do not pass by
-  /// themselves: kNotFound, kDenied, kInterrupted.
+  /// Returns as soon as it has a job, or none after `wait`. Jobs that arrive later are kept locked
+  /// for the next poll(), for up to five minutes. So with a `wait` of 0, one call asks and a later
+  /// one returns them. It first sends the pending acknowledgements, without reporting failures. A
+  /// job that may have crashed workers runs alone: to get one, or while it holds one, the consumer
+  /// gets no others until it has acknowledged all that it holds. Errors do not pass by themselves:
+  /// kNotFound, kDenied, kInterrupted.
   Result<std::vector<Job>> poll(size_t max_jobs = 1, milliseconds wait = milliseconds{500});
 
   // The next commit() or poll() sends these. Of several for one job, the last counts.
@@ -55,6 +56,14 @@ class STRANDLOG_API QueueConsumer {
   /// delivered again. It follows a new leader, and waits up to the client's request timeout, or
   /// half the lock timeout if that is less.
   [[nodiscard]] std::vector<FailedAcknowledgement> commit();
+  /// As commit(), without waiting. `done` runs once, like a producer's callback.
+  void commit_async(const std::function<void(std::vector<FailedAcknowledgement>)>& done = {});
+  /// Commits, releases the other jobs and leaves the queue, also after Client::interrupt(). It also
+  /// returns the failures of an interrupted commit(). Later calls fail with kClosed.
+  [[nodiscard]] std::vector<FailedAcknowledgement> close(milliseconds timeout = milliseconds{5000});
+  /// For event loops: readable while poll() with a wait of 0 would make progress. It belongs to the
+  /// consumer; -1 when the process has no descriptor left.
+  int fd();
 
  private:
   friend class Client;
