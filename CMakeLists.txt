@@ -14,7 +14,8 @@ if(STRANDLOG_MUTANTS)
   add_compile_definitions(STRANDLOG_MUTANTS)
 endif()
 set(STRANDLOG_SANITIZE "" CACHE STRING "Value for -fsanitize=, empty for none")
-# A project that takes this one by FetchContent or add_subdirectory gets strandlog::client alone.
+# A project that takes this one by FetchContent or add_subdirectory gets strandlog::client alone,
+# unless it turns this option off.
 if(PROJECT_IS_TOP_LEVEL)
   set(client_only_default OFF)
 else()

@@ -249,6 +249,10 @@ strandlog_library(node
     daemon/token_keys.cc
   DEPS strandlog_http strandlog_broker strandlog_bucket strandlog_oauth strandlog_stream_server)
 
+if(NOT STRANDLOG_ONLY OR "client" IN_LIST STRANDLOG_ONLY)
+  add_subdirectory(embedded)
+endif()
+
 # These sources change the whole process, so no library has them.
 add_executable(strandlogd
   daemon/cached_pid.cc

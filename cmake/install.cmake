@@ -14,16 +14,26 @@ install(DIRECTORY deploy/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/strandl
 install(TARGETS strandlog_client EXPORT strandlog
   LIBRARY COMPONENT libstrandlog NAMELINK_COMPONENT libstrandlog-dev)
 install(DIRECTORY client/include/strandlog TYPE INCLUDE COMPONENT libstrandlog-dev)
-install(EXPORT strandlog NAMESPACE strandlog:: FILE strandlogConfig.cmake
+install(EXPORT strandlog NAMESPACE strandlog:: FILE strandlogClient.cmake
   DESTINATION ${package_dir} COMPONENT libstrandlog-dev)
 write_basic_package_version_file(strandlogConfigVersion.cmake COMPATIBILITY SameMajorVersion)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/strandlogConfigVersion.cmake
+install(FILES cmake/strandlogConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/strandlogConfigVersion.cmake
   DESTINATION ${package_dir} COMPONENT libstrandlog-dev)
 # Found from where the file lies: the prefix may be chosen at the installation.
 file(RELATIVE_PATH up_to_prefix /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 configure_file(cmake/strandlog.pc.in strandlog.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/strandlog.pc
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libstrandlog-dev)
+
+# The broker's library has packages of its own, so that clients need no RocksDB.
+install(TARGETS strandlog_embedded EXPORT strandlog_broker
+  LIBRARY COMPONENT libstrandlog-broker NAMELINK_COMPONENT libstrandlog-broker-dev)
+install(DIRECTORY broker/include/strandlog TYPE INCLUDE COMPONENT libstrandlog-broker-dev)
+install(EXPORT strandlog_broker NAMESPACE strandlog:: FILE strandlogBroker.cmake
+  DESTINATION ${package_dir} COMPONENT libstrandlog-broker-dev)
+configure_file(cmake/strandlog-broker.pc.in strandlog-broker.pc @ONLY)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/strandlog-broker.pc
+  DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libstrandlog-broker-dev)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
@@ -48,7 +58,15 @@ set(CPACK_DEBIAN_LIBSTRANDLOG_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_LIBSTRANDLOG-DEV_PACKAGE_NAME libstrandlog-dev)
 set(CPACK_DEBIAN_LIBSTRANDLOG-DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBSTRANDLOG-DEV_PACKAGE_DEPENDS "libstrandlog${soversion} (= ${PROJECT_VERSION})")
-foreach(component strandlog libstrandlog libstrandlog-dev)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR}/client)
+set(CPACK_DEBIAN_LIBSTRANDLOG-BROKER_PACKAGE_NAME libstrandlog-broker${soversion})
+set(CPACK_DEBIAN_LIBSTRANDLOG-BROKER_PACKAGE_SECTION libs)
+set(CPACK_DEBIAN_LIBSTRANDLOG-BROKER_PACKAGE_DEPENDS "libstrandlog${soversion} (= ${PROJECT_VERSION}), libcurl4 (>= 7.85)")
+set(CPACK_DEBIAN_LIBSTRANDLOG-BROKER-DEV_PACKAGE_NAME libstrandlog-broker-dev)
+set(CPACK_DEBIAN_LIBSTRANDLOG-BROKER-DEV_PACKAGE_SECTION libdevel)
+set(CPACK_DEBIAN_LIBSTRANDLOG-BROKER-DEV_PACKAGE_DEPENDS
+  "libstrandlog-broker${soversion} (= ${PROJECT_VERSION}), libstrandlog-dev (= ${PROJECT_VERSION})")
+foreach(component strandlog libstrandlog libstrandlog-dev libstrandlog-broker libstrandlog-broker-dev)
   string(TOUPPER ${component} name)
   install(FILES LICENSE RENAME copyright COMPONENT ${component}
     DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${CPACK_DEBIAN_${name}_PACKAGE_NAME})

@@ -62,10 +62,14 @@ void apply_runtime_settings(const OptionValues& values, BrokerConfig& config) {
     config.kafka.initial_rebalance_delay_ms = 0;
 }
 
-void apply_log_settings(const OptionValues& values) {
+LogLevel log_level_in(const OptionValues& values) {
   constexpr std::array<std::string_view, 4> kLevels = {"debug", "info", "warn", "error"};
-  set_log_level(static_cast<LogLevel>(std::ranges::find(kLevels, values.text("log.level")) -
-                                      kLevels.begin()));
+  return static_cast<LogLevel>(std::ranges::find(kLevels, values.text("log.level")) -
+                               kLevels.begin());
+}
+
+void apply_log_settings(const OptionValues& values) {
+  set_log_level(log_level_in(values));
   set_log_json(values.text("log.format") == "json");
 }
 

@@ -1,6 +1,7 @@
 // Applies the table of settings to a BrokerConfig, at startup and after SIGHUP.
 #pragma once
 
+#include "base/log.h"
 #include "base/options.h"
 #include "broker/common/config.h"
 
@@ -10,6 +11,7 @@ namespace strandlog::broker {
 void apply_startup_settings(const OptionValues& values, BrokerConfig& config);
 /// Sets the fields that SIGHUP can change.
 void apply_runtime_settings(const OptionValues& values, BrokerConfig& config);
+LogLevel log_level_in(const OptionValues& values);
 /// Sets the level and format of the process's log.
 void apply_log_settings(const OptionValues& values);
 

@@ -27,6 +27,8 @@ ARROWS = {
     "store/": {"base"},
     "wire/": {"base"},
     "broker/": {"raft", "store", "wire", "base"},
+    "broker/embedded/": {"base", "strandlog"},
+    "broker/include/strandlog/": {"strandlog"},
     "client/": {"wire", "base", "strandlog"},
     "client/include/strandlog/": {"strandlog"},
     "tools/": {"client", "base", "strandlog"},
@@ -66,6 +68,8 @@ INNER_ARROWS = {
     "broker/http": ["broker/api"],
     "broker": ["broker/kafka"],
     "broker/daemon": ["broker", "broker/http"],
+    "broker/embedded": ["broker/daemon"],
+    "broker/include/strandlog": [],
     "store": [],
     "store/state": [],
     "store/archive": ["store"],
@@ -116,9 +120,9 @@ LIBRARIES = [
     ("Boost.Program_options", r"boost/program_options.*", ["base/options.cc"]),
     ("nlohmann-json", r"nlohmann/.*", ["tools/*", "broker/http/*", "wire/oauth/key_set.cc",
                                        "store/bucket/credential_source.cc"]),
-    ("Boost.Beast or Asio", r"boost/(beast|asio).*", ["broker/http/server.cc"]),
+    ("Boost.Beast or Asio", r"boost/(beast|asio).*", ["broker/http/server.cc", "examples/*"]),
     ("prometheus-cpp", r"prometheus/.*", ["broker/http/metric_writer.cc"]),
-    ("GoogleTest", r"gtest/.*|gmock/.*", []),
+    ("GoogleTest", r"gtest/.*|gmock/.*", ["examples/*"]),
 ]
 
 # What has one owner, and the files that may name it; tests may name anything.
@@ -162,6 +166,7 @@ MAY_BE_REAL = (
     r"broker/daemon/(security_files|token_keys|job_threads)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"broker/daemon/heap_trimmer\..*|tests/broker/daemon/heap_trimmer_test\.cc|"
+    r"broker/embedded/broker_thread\..*|tests/library/.*|"
     r"wire/stream/io_thread\..*|tests/wire/stream_server_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )
@@ -232,7 +237,7 @@ def target_folder(header):
 
 def allowed_folders(path):
     prefix = max((p for p in ARROWS if path.startswith(p)), key=len)
-    own = "strandlog" if prefix == "client/include/strandlog/" else path.split("/")[0]
+    own = "strandlog" if prefix.endswith("/include/strandlog/") else path.split("/")[0]
     allowed = ARROWS[prefix] | {own}
     return allowed | {"tests/sim"} if "tests" in allowed else allowed
 
