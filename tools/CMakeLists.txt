@@ -55,6 +55,7 @@ strandlog_library(tools
     cli/records/misses.cc
     cli/records/printing.cc
     cli/records/produce.cc
+    cli/records/range_reader.cc
     cli/records/record_format.cc
     cli/records/record_view.cc
     cli/records/replay.cc

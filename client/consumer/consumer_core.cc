@@ -237,15 +237,22 @@ void ConsumerCore::on_reply(const std::string& address, Reply reply) {
     for (const Asked& asked : fetch.asked) on_error(asked, error, address);
     return;
   }
+  const bool is_full = total_bytes(reply.blobs) >= fetch.bytes / 2;
+  auto asked = fetch.asked.begin();
   size_t frame = 0;
   for (const auto& item : answer->items) {
     if (item.frames > reply.blobs.size() - frame) return;
     auto begin = reply.blobs.begin() + static_cast<ptrdiff_t>(frame);
     std::vector<Bytes> frames(begin, begin + item.frames);
     frame += item.frames;
-    auto asked = std::find_if(fetch.asked.begin(), fetch.asked.end(),
-                              [&](const Asked& one) { return one.wire_where == item.where; });
-    if (asked != fetch.asked.end()) on_item(*asked, item, std::move(frames), address);
+    const auto is_it = [&](const Asked& one) { return one.wire_where == item.where; };
+    asked = std::find_if(asked, fetch.asked.end(), is_it);  // a broker keeps the order
+    if (asked == fetch.asked.end()) asked = std::ranges::find_if(fetch.asked, is_it);
+    if (asked == fetch.asked.end()) continue;
+    // The partitions for which the response had no room come first next time.
+    if (item.frames > 0 && is_full && asked + 1 != fetch.asked.end())
+      rotation_[address] = asked->where;
+    on_item(*asked, item, std::move(frames), address);
   }
 }
 

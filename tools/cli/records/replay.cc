@@ -9,6 +9,7 @@
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/records/bookmark.h"
 #include "tools/cli/records/misses.h"
+#include "tools/cli/records/range_reader.h"
 #include "tools/cli/records/record_view.h"
 
 namespace strandlog::tools {
@@ -17,61 +18,12 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using client::ConsumedRecord;
 using client::milliseconds;
-using client::Position;
 using client::TopicPartition;
 
-constexpr size_t kReplayedAtOnce = 2000;
 constexpr milliseconds kReplayWait{200};
-constexpr uint64_t kFetchBytes = 64u << 20;  // ahead, of all partitions together
-constexpr uint64_t kLeastFetchBytes = 64u << 10;
-constexpr uint64_t kUsualRecordBytes = 1024;
 constexpr milliseconds kFlushPatience{60'000};
 constexpr milliseconds kLastPatience{1'000};   // after an interrupt
 constexpr std::chrono::seconds kLongWait{60};  // between two records: said
-
-/// One partition of the range, a record at a time.
-class Cursor {
- public:
-  Cursor(client::Consumer consumer, TopicPartition where, int64_t to, milliseconds patience)
-      : consumer_(std::move(consumer)), where_(std::move(where)), to_(to), patience_(patience) {}
-
-  /// Null behind the last one, and after an interrupt.
-  Result<const ConsumedRecord*> head(Misses& misses) {
-    const auto begun = Clock::now();
-    while (next_ == polled_.records.size()) {
-      ASSIGN(const int64_t position, lift(consumer_.position(where_)));
-      if (position >= to_ || interrupted()) return static_cast<const ConsumedRecord*>(nullptr);
-      if (Clock::now() - begun > patience_) {
-        return Error{Code::kTimeout, "no record for " + std::to_string(patience_.count() / 1000) +
-                                         " s: " + name_of(where_) + " is at " +
-                                         std::to_string(position) + " of " + std::to_string(to_)};
-      }
-      ASSIGN(polled_, poll(consumer_, kReplayedAtOnce, kReplayWait));
-      next_ = 0;
-      for (const auto& event : polled_.events) {
-        if (!is_gap_from(event, to_)) TRY(misses.take(event));
-      }
-    }
-    const ConsumedRecord& record = polled_.records[next_];
-    return record.offset < to_ ? &record : nullptr;
-  }
-  void pop() {
-    ++next_;
-    has_begun_ = true;
-  }
-  bool has_begun() const { return has_begun_; }
-  const TopicPartition& where() const { return where_; }
-  int64_t end() const { return to_; }
-
- private:
-  client::Consumer consumer_;
-  TopicPartition where_;
-  int64_t to_;
-  milliseconds patience_;
-  client::Polled polled_;
-  size_t next_ = 0;
-  bool has_begun_ = false;
-};
 
 /// How fast the time of the records passes.
 class Pace {
@@ -239,25 +191,15 @@ class Merge {
         misses_(misses),
         pace_(pace) {}
 
-  Result<void> add(client::Client& client, const TopicPartition& where, int64_t from, int64_t to,
-                   size_t partitions) {
-    client::ConsumerConfig config;
-    // A consumer knows no end: of a short range it would fetch far more than all.
-    const uint64_t records = std::min(static_cast<uint64_t>(to - from), kFetchBytes);
-    const uint64_t ahead = std::min(kFetchBytes / partitions, records * kUsualRecordBytes);
-    config.fetch_max_bytes = static_cast<uint32_t>(std::max(ahead, kLeastFetchBytes));
-    ASSIGN(auto consumer, lift(client.consumer(config)));
-    TRY(lift(consumer.assign({{where, Position::at(from)}})));
-    begun_.push_back(std::make_unique<Cursor>(std::move(consumer), where, to,
-                                              invocation_.values.duration("wait-timeout")));
-    return {};
+  Result<void> open(client::Client& client, const Offsets& from, const Offsets& to) {
+    return reader_.open(client, from, to);
   }
   Result<Exit> run() {
     Out& out = *invocation_.out;
-    for (auto& cursor : std::exchange(begun_, {})) TRY(queue(std::move(cursor)));
+    for (auto& [where, range] : reader_.ranges()) TRY(queue(range));
     while (!next_.empty() && !interrupted() && !out.stopped()) {
-      auto cursor = std::move(next_.extract(next_.begin()).mapped());
-      ASSIGN(const ConsumedRecord* record, cursor->head(misses_));
+      RangeReader::Range& range = *next_.extract(next_.begin()).mapped();
+      const ConsumedRecord* record = &range.records.front();
       const auto due = pace_.due(record->timestamp_ms);
       if (bookmark_.is_due(std::max(due, Clock::now()))) TRY(save());
       if (due - Clock::now() > kLongWait) tell_wait(*record, due);
@@ -266,9 +208,9 @@ class Merge {
       TRY(target_.give(*record));
       bookmark_.pass(record->where, record->offset + 1);
       // It may be the one at which the last replay ended: then no other may be on its way already.
-      if (!cursor->has_begun()) TRY(target_.settle());
-      cursor->pop();
-      TRY(queue(std::move(cursor)));
+      if (!range.has_begun && invocation_.values.has("name")) TRY(target_.settle());
+      reader_.pop(range);
+      TRY(queue(range));
     }
     return interrupted() ? Exit::kInterrupted : misses_.worst();
   }
@@ -288,14 +230,14 @@ class Merge {
     if (!invocation_.out->wait_until_read(timeout)) return bookmark_.postpone();
     return bookmark_.save();
   }
-  Result<void> queue(std::unique_ptr<Cursor> cursor) {
-    ASSIGN(const ConsumedRecord* record, cursor->head(misses_));
+  Result<void> queue(RangeReader::Range& range) {
+    ASSIGN(const ConsumedRecord* record, reader_.head(range));
     if (record == nullptr) {
       // Markers and aborted records can follow the last record.
-      if (!interrupted()) bookmark_.pass(cursor->where(), cursor->end());
+      if (!interrupted()) bookmark_.pass(range.where, range.end);
       return {};
     }
-    next_.emplace(by_time_ ? record->timestamp_ms : record->where.partition, std::move(cursor));
+    next_.emplace(by_time_ ? record->timestamp_ms : record->where.partition, &range);
     return {};
   }
 
@@ -305,8 +247,8 @@ class Merge {
   Misses& misses_;
   Pace pace_;
   const bool by_time_ = invocation_.values.text("order") == "time";
-  std::vector<std::unique_ptr<Cursor>> begun_;            ///< their first records are on their way
-  std::multimap<int64_t, std::unique_ptr<Cursor>> next_;  ///< in the order of their turns
+  RangeReader reader_{misses_, invocation_.values.duration("wait-timeout")};
+  std::multimap<int64_t, RangeReader::Range*> next_;  ///< in the order of their turns
 };
 
 /// What --from says is for partitions that the name does not know yet.
@@ -365,9 +307,7 @@ Result<Exit> replay(Invocation& invocation) {
   TRY(bookmark.begin(from));
   const auto begun = Clock::now();
   Merge merge(invocation, target, bookmark, misses, pace);
-  for (const auto& [where, offset] : from) {
-    if (offset < to.at(where)) TRY(merge.add(client, where, offset, to.at(where), from.size()));
-  }
+  TRY(merge.open(client, from, to));
   const auto result = merge.run();
   // The last transaction commits before the producer closes. After an error it is aborted.
   Result<void> saved = is_exactly_once && result.ok() ? target.settle() : Result<void>();

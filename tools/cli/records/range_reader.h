@@ -1,0 +1,48 @@
+// RangeReader: reads ranges of many partitions with one consumer, in any interleaving.
+#pragma once
+
+#include <deque>
+#include <set>
+
+#include "tools/cli/records/bookmark.h"
+#include "tools/cli/records/misses.h"
+
+namespace strandlog::tools {
+
+/// It keeps the records that arrive before they are needed, up to about 64 MiB or 256 KiB for each
+/// partition. Beyond that, it pauses the partitions that are ahead.
+class RangeReader {
+ public:
+  struct Range {
+    client::TopicPartition where;
+    int64_t end = 0;
+    std::deque<client::ConsumedRecord> records = {};
+    size_t bytes = 0;
+    bool is_complete = false;  ///< nothing more is to be fetched
+    bool is_paused = false;
+    bool has_begun = false;  ///< a record was popped
+  };
+
+  RangeReader(Misses& misses, client::milliseconds timeout) : misses_(misses), timeout_(timeout) {}
+
+  Result<void> open(client::Client& client, const Offsets& from, const Offsets& to);
+  /// Those that are not empty.
+  std::map<client::TopicPartition, Range>& ranges() { return ranges_; }
+  /// Null after the last record, and after an interrupt. kTimeout if none arrives in time.
+  Result<const client::ConsumedRecord*> head(Range& range);
+  void pop(Range& range);
+
+ private:
+  Result<void> fill();
+  Result<void> update_pauses();
+
+  Misses& misses_;
+  client::milliseconds timeout_;
+  std::optional<client::Consumer> consumer_;
+  std::map<client::TopicPartition, Range> ranges_;
+  size_t share_ = 0;  ///< of one partition
+  size_t bytes_ = 0;
+  size_t unwanted_ = 0;  ///< complete ranges and records beyond them, since the last pause
+};
+
+}  // namespace strandlog::tools
