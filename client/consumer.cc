@@ -31,13 +31,14 @@ Error Consumer::Impl::two_threads() {
 }
 
 // What is not known, or old, all at once: one lookup after the other would have a request each.
-void Consumer::Impl::want_topics(const std::map<TopicPartition, Position>& positions) {
+void Consumer::Impl::want_topics(const std::map<TopicPartition, Position>& positions,
+                                 int64_t age_ms) {
   std::set<std::string> names;
   for (const auto& [where, position] : positions) names.insert(where.topic);
-  runtime().post([names = std::move(names)](Core& core, Time) {
+  runtime().post([age_ms, names = std::move(names)](Core& core, Time) {
     for (const std::string& name : names) {
       if (core.router().topic(name) == nullptr) core.router().want(name);
-      core.router().want_if_older(name, kFreshRouteMs);
+      core.router().want_if_older(name, age_ms);
     }
   });
 }
@@ -72,7 +73,7 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
   std::map<TopicPartition, int64_t> offsets;
   std::map<TopicPartition, int64_t> times, record_times;
   std::vector<TopicPartition> unknown;
-  want_topics(positions);
+  want_topics(positions, kFreshRouteMs);
   for (const auto& [where, position] : positions) {
     if (auto exists = check_exists(where); !exists.ok()) return exists.error();
     if (position.kind == Position::Kind::kTime) {
@@ -116,10 +117,10 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
 // An offset in a partition that is being read is of that topic, until poll() has told of its end.
 // Other positions are of the topic that has the name now.
 Result<std::map<TopicPartition, TopicId>> Consumer::Impl::topics_of(
-    const std::map<TopicPartition, Position>& positions) {
-  const Time since = runtime().now().plus_ms(-kFreshRouteMs);
+    const std::map<TopicPartition, Position>& positions, int64_t age_ms) {
+  const Time since = runtime().now().plus_ms(-age_ms);
   std::map<TopicPartition, TopicId> topics;
-  want_topics(positions);
+  want_topics(positions, age_ms);
   for (const auto& [where, position] : positions) {
     const auto read = assigned_.find(where);
     const bool is_read = read != assigned_.end() && !read->second.is_gone;
@@ -136,7 +137,7 @@ Result<std::map<TopicPartition, TopicId>> Consumer::Impl::topics_of(
 
 Result<void> Consumer::Impl::assign(const std::map<TopicPartition, Position>& positions) {
   if (is_subscribed_) return either_or();
-  auto topics = topics_of(positions);
+  auto topics = topics_of(positions, 0);
   if (!topics.ok()) return topics.error();
   auto offsets = resolve(positions);
   if (!offsets.ok()) return offsets.error();
@@ -161,7 +162,7 @@ Result<void> Consumer::Impl::assign(const std::map<TopicPartition, Position>& po
 Result<void> Consumer::Impl::seek(const TopicPartition& where, Position position) {
   auto found = assigned_.find(where);
   if (found == assigned_.end()) return not_assigned(where);
-  auto topics = topics_of({{where, position}});
+  auto topics = topics_of({{where, position}}, kFreshRouteMs);
   if (!topics.ok()) return topics.error();
   auto offsets = resolve({{where, position}});
   if (!offsets.ok()) return offsets.error();

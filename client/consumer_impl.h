@@ -149,9 +149,9 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   void post_commit(const std::map<TopicPartition, int64_t>& offsets, GroupCore::Committed done);
   void commit_now_and_then();
   std::set<TopicPartition> now_read() const;
-  void want_topics(const std::map<TopicPartition, Position>& positions);
+  void want_topics(const std::map<TopicPartition, Position>& positions, int64_t age_ms);
   Result<std::map<TopicPartition, TopicId>> topics_of(
-      const std::map<TopicPartition, Position>& positions);
+      const std::map<TopicPartition, Position>& positions, int64_t age_ms);
   Result<void> check_exists(const TopicPartition& where);
   bool next_run();
   void take_troubles(Polled& out);
