@@ -21,8 +21,8 @@ class NoRandom : public Random {
 
 class Inspector {
  public:
-  Inspector(Disk& disk, const StoreId& store, const EntryVisitor& visit)
-      : disk_(disk), store_(store), visit_(visit), table_(kChunkBytes) {}
+  Inspector(Disk& disk, const StoreId& store, const EntryVisitor& visit, const ReplicaFilter& wants)
+      : disk_(disk), store_(store), visit_(visit), wants_(wants), table_(kChunkBytes) {}
   Result<Inspection> run();
 
  private:
@@ -47,6 +47,7 @@ class Inspector {
   Disk& disk_;
   StoreId store_;
   const EntryVisitor& visit_;
+  const ReplicaFilter& wants_;
   ReplicaTable table_;
   std::optional<Pages> memory_;
   Inspection out_;
@@ -170,6 +171,7 @@ Result<void> Inspector::look_at_segment(const ReplicaLog& log, const SegmentRang
   if (!header.ok() && is_kept) add_damage(file.path, 0, spec.uid, range.first, header.error().text);
   SegmentWalk walk(file, first_point_of(range));
   while (auto wanted = walk.wanted()) {
+    if (wants_ && !wants_(spec)) break;
     window.resize(wanted->bytes);
     got = read_around_damage(disk_, *handle, wanted->position, window);
     if (!got.ok()) break;
@@ -270,15 +272,17 @@ Result<Inspection> Inspector::run() {
 
 }  // namespace
 
-Result<Inspection> inspect(Disk& disk, const StoreId& store, const EntryVisitor& visit) {
+Result<Inspection> inspect(Disk& disk, const StoreId& store, const EntryVisitor& visit,
+                           const ReplicaFilter& wants) {
   ReadOnlyDisk read_only(disk);
-  return Inspector(read_only, store, visit).run();
+  return Inspector(read_only, store, visit, wants).run();
 }
 
-Result<Inspection> inspect_directory(const std::string& path, const EntryVisitor& visit) {
+Result<Inspection> inspect_directory(const std::string& path, const EntryVisitor& visit,
+                                     const ReplicaFilter& wants) {
   ASSIGN(DataDirectory directory, DataDirectory::open_read_only(path));
   ASSIGN(std::unique_ptr<PosixDisk> disk, PosixDisk::open(path));
-  return inspect(*disk, directory.identity().store, visit);
+  return inspect(*disk, directory.identity().store, visit, wants);
 }
 
 }  // namespace strandlog::store

@@ -60,10 +60,15 @@ struct InspectedEntry {
 };
 using EntryVisitor = std::function<void(const InspectedEntry&)>;
 
+/// Whether to read more of this replica. The findings about one that is cut short are incomplete.
+using ReplicaFilter = std::function<bool(const ReplicaSpec&)>;
+
 /// Walks journal and segments; `visit`, when set, sees each whole entry once, by uid and index.
 /// Damage is a finding, not an error; an error means that looking itself failed. Blocks.
-Result<Inspection> inspect(Disk& disk, const StoreId& store, const EntryVisitor& visit = {});
+Result<Inspection> inspect(Disk& disk, const StoreId& store, const EntryVisitor& visit = {},
+                           const ReplicaFilter& wants = {});
 /// The same for a directory of a stopped broker, which stays locked meanwhile.
-Result<Inspection> inspect_directory(const std::string& path, const EntryVisitor& visit = {});
+Result<Inspection> inspect_directory(const std::string& path, const EntryVisitor& visit = {},
+                                     const ReplicaFilter& wants = {});
 
 }  // namespace strandlog::store

@@ -33,6 +33,7 @@ ARROWS = {
     "client/include/strandlog/": {"strandlog"},
     "tools/": {"client", "base", "strandlog"},
     "tools/cli/records/log": {"client", "base", "strandlog", "store"},
+    "tools/cli/records/deleted_records": {"base", "wire"},
     "tools/cli/backup/": {"client", "base", "strandlog", "store"},
     "tools/sim": {"client", "base", "strandlog", "broker", "tests/sim"},
     "examples/": {"client", "base", "strandlog"},

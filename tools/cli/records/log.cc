@@ -11,6 +11,7 @@
 #include "store/engine/inspect.h"
 #include "tools/cli/frame/command.h"
 #include "tools/cli/frame/time_text.h"
+#include "tools/cli/records/deleted_records.h"
 #include "tools/cli/records/record_format.h"
 
 namespace strandlog::tools {
@@ -176,7 +177,9 @@ Result<Exit> dump(Invocation& invocation) {
     }
     first = false;
   };
-  ASSIGN(const auto inspection, store::inspect_directory(invocation.positionals[0], visit));
+  const auto is_read = [&](const store::ReplicaSpec&) { return !out.stopped(); };
+  ASSIGN(const auto inspection,
+         store::inspect_directory(invocation.positionals[0], visit, is_read));
   if (array) out.write(first ? "[]\n" : "]\n");
   for (const auto& damage : inspection.damage)
     invocation.note("corruption: " + damage.file + " at " + std::to_string(damage.position) + ": " +
@@ -259,12 +262,25 @@ Result<TopicId> choose_topic(Invocation& invocation, const store::Inspection& in
   return newest;
 }
 
+bool is_in_open_transaction(const store::InspectedEntry& one) {
+  if (one.entry.header.kind != EntryKind::kData) return false;
+  const auto& open = one.log.producers.transactions().open();
+  const auto found = open.find(store::transactional_producer_of(one.entry.body).value_or(-1));
+  return found != open.end() && found->second.first_index <= one.entry.header.index;
+}
+
 /// A deleted topic's records, too, as long as they lie there.
 Result<Exit> cat_log(Invocation& invocation) {
   const std::string& topic = invocation.positionals[1];
-  ASSIGN(const auto inspection, store::inspect_directory(invocation.positionals[0]));
+  const std::string& directory = invocation.positionals[0];
+  const bool prints_all = invocation.values.flag("all");
+  DeletedRecords deleted;
+  ASSIGN(auto inspection,
+         store::inspect_directory(
+             directory, [&](const store::InspectedEntry& one) { deleted.take(one.entry); },
+             [](const store::ReplicaSpec& spec) { return spec.topic_name == "__catalog"; }));
   ASSIGN(const TopicId id, choose_topic(invocation, inspection));
-  uint64_t written = 0, gaps = 0;
+  uint64_t written = 0, gaps = 0, hidden = 0;
   const auto print = [&](const store::InspectedEntry& entry, const Bytes& whole, Offset begin,
                          bool is_compacted) {
     const client::TopicPartition where{topic, static_cast<int32_t>(entry.replica.partition)};
@@ -278,6 +294,11 @@ Result<Exit> cat_log(Invocation& invocation) {
     client::Polled found;
     auto position = static_cast<int64_t>(begin.value);
     reader.read(SIZE_MAX, position, found);
+    const auto start = static_cast<int64_t>(deleted.below({id, entry.replica.partition}).value);
+    const bool is_open = !is_compacted && is_in_open_transaction(entry);
+    hidden += std::erase_if(found.records, [&](const auto& one) {
+      return !prints_all && (is_open || one.offset < start);
+    });
     for (const auto& record : found.records) write_record(invocation, record, written++ == 0);
     for (const auto& event : found.events) invocation.note("gap: " + event.error.text);
     gaps += found.events.size();
@@ -295,13 +316,24 @@ Result<Exit> cat_log(Invocation& invocation) {
       print(entry, Bytes::copy(entry.entry.whole), header.base_offset, false);
     }
   };
-  TRY(store::inspect_directory(invocation.positionals[0], visit));
+  // The first scan also looks for corruption in the other topics.
+  const auto wants = [&](const store::ReplicaSpec& spec) {
+    return !invocation.out->stopped() && (is_first_scan || spec.topic == id);
+  };
+  ASSIGN(inspection, store::inspect_directory(directory, visit, wants));
   is_first_scan = false;
-  while (parts.has_prefix() && !is_last_scan) {
+  while (parts.has_prefix() && !is_last_scan && !invocation.out->stopped()) {
     is_last_scan = !parts.needs_another_scan();
-    TRY(store::inspect_directory(invocation.positionals[0], visit));
+    TRY(store::inspect_directory(directory, visit, wants));
   }
   end_records(invocation, written > 0);
+  if (hidden > 0)
+    print_warning(
+        "left out " + std::to_string(hidden) +
+        " records that are deleted, or whose transaction has no end here; --all prints them");
+  if (!deleted.has_catalog())
+    invocation.note(
+        "this directory has no catalog, so records that DeleteRecords has hidden may appear");
   for (const auto& damage : inspection.damage)
     invocation.note("corruption: " + damage.file + " at " + std::to_string(damage.position) + ": " +
                     damage.what);
@@ -348,7 +380,11 @@ std::vector<Command> log_commands() {
        .options = {{.name = "id",
                     .unit = "ID",
                     .help =
-                        "the topic's ID (default: the topic of this name that was created last)"}},
+                        "the topic's ID (default: the topic of this name that was created last)"},
+                   {.name = "all",
+                    .type = OptionType::kBool,
+                    .help = "also print records that DeleteRecords has hidden, and those of open "
+                            "transactions"}},
        .positionals = {directory, topic},
        .examples = {"strandlog log cat .strandlog-dev/broker-1 orders -o jsonl"},
        .json = R"([{"topic","partition","offset","timestamp","key","value",)"
