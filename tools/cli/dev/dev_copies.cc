@@ -72,6 +72,7 @@ class Stillness {
 
   Result<void> begin() {
     ours_ = cluster_.state(broker_) == ProcessState::kRunning;
+    if (ours_) guard_.emplace(cluster_.process(broker_));
     if (ours_) TRY(cluster_.pause(broker_));
     if (wait_still(cluster_.process(broker_), kStillPatience)) return {};
     return Error{Code::kTimeout, "broker " + std::to_string(broker_) +
@@ -82,6 +83,7 @@ class Stillness {
   DevCluster& cluster_;
   int broker_;
   bool ours_ = false;
+  std::optional<ResumeOnDeath> guard_;
 };
 
 Result<void> copy_broker(DevCluster& cluster, int broker, const std::string& to) {

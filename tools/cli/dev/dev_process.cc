@@ -226,4 +226,24 @@ bool accepts_connections(const std::string& address) {
          0;
 }
 
+ResumeOnDeath::ResumeOnDeath(const ProcessId& process) {
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC) != 0) return;
+  watcher_ = ::fork();
+  if (watcher_ == 0) {
+    ::setsid();
+    ::close(ends[1]);
+    for (char byte = 0; ::read(ends[0], &byte, 1) < 0 && errno == EINTR;) continue;
+    ::kill(process.pid, SIGCONT);
+    ::_exit(0);
+  }
+  ::close(ends[0]);
+  pipe_ = ends[1];
+}
+
+ResumeOnDeath::~ResumeOnDeath() {
+  if (watcher_ > 0 && ::kill(watcher_, SIGKILL) == 0) ::waitpid(watcher_, nullptr, 0);
+  if (pipe_ >= 0) ::close(pipe_);
+}
+
 }  // namespace strandlog::tools

@@ -50,6 +50,19 @@ bool wait_gone(const ProcessId& process, std::chrono::milliseconds patience);
 /// process is gone; false when `patience` ran out first.
 bool wait_still(const ProcessId& process, std::chrono::milliseconds patience);
 
+/// Resumes `process` if this program dies before the object ends, even by SIGKILL.
+class ResumeOnDeath {
+ public:
+  explicit ResumeOnDeath(const ProcessId& process);
+  ~ResumeOnDeath();
+  ResumeOnDeath(const ResumeOnDeath&) = delete;
+  ResumeOnDeath& operator=(const ResumeOnDeath&) = delete;
+
+ private:
+  int pipe_ = -1;
+  pid_t watcher_ = -1;
+};
+
 /// The file beside this program, or kNotFound.
 Result<std::string> program_beside(const std::string& name);
 
