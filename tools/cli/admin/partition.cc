@@ -6,6 +6,7 @@
 #include "tools/cli/admin/broker.h"
 #include "tools/cli/admin/health.h"
 #include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/waiting.h"
 
 namespace strandlog::tools {
@@ -148,11 +149,44 @@ void print_done(const Invocation& invocation, const PartitionName& name, const s
        .names = {name_text(name)}});
 }
 
+/// The leader may already have been promoting the learner, which then stays.
+Result<void> confirm_cancel(const Invocation& invocation, client::Admin& admin,
+                            const PartitionName& name, int32_t to) {
+  const auto deadline = std::chrono::steady_clock::now() + invocation.values.duration("timeout");
+  const auto is_pending = [&](const client::MoveDescription& one) {
+    return one.topic == name.topic && one.partition == name.partition && one.under_way &&
+           (one.state == "cancelled" || one.state == "no_majority");
+  };
+  for (; std::chrono::steady_clock::now() < deadline && !interrupted();
+       sleep_or_interrupt(std::chrono::milliseconds(50))) {
+    const auto moves = admin.list_moves();
+    if (!moves.ok() || std::ranges::any_of(*moves, is_pending)) continue;
+    ASSIGN(const Step again, look_at_move(admin, name));
+    ASSIGN(const auto now, find(invocation, admin, name));
+    if (!again.done ||
+        std::ranges::none_of(now.replicas, [to](const auto& one) { return one.broker == to; }))
+      return {};
+    return Error{Code::kConflict, "too late: the replica of " + name_text(name) + " on broker " +
+                                      std::to_string(to) + " has become a voter"};
+  }
+  print_warning(
+      "the leader has not confirmed it yet, and the move can still complete: see `strandlog "
+      "partition status`");
+  return {};
+}
+
 Result<Exit> cancel(Invocation& invocation) {
   ASSIGN(const auto name, partition_name(invocation.positionals[0]));
   ASSIGN(auto client, invocation.connect());
-  const auto asked = lift(client.admin().cancel_move(name.topic, name.partition));
+  auto admin = client.admin();
+  ASSIGN(const auto moves, lift(admin.list_moves()));
+  const auto asked = lift(admin.cancel_move(name.topic, name.partition));
   if (!asked.ok()) return explained(invocation, asked.error(), "partition list");
+  const auto move = std::ranges::find_if(moves, [&](const auto& one) {
+    return one.under_way && one.topic == name.topic && one.partition == name.partition;
+  });
+  if (move != moves.end() && move->to && move->to != move->from)
+    TRY(confirm_cancel(invocation, admin, name, *move->to));
   print_done(invocation, name, "cancelled");
   return Exit::kDone;
 }
