@@ -219,7 +219,7 @@ void Balancer::start_moves() {
     if (!proposed.ok()) return false;
     reporter_.tell(events::kMoveBegun,
                    {kv("partition", name_of(catalog_, step.where)), kv("broker", step.to),
-                    kv("uid", uid), kv("instead_of", move.from)});
+                    kv("uid", uid), kv("instead_of", move.from), kv("by", "balancer")});
     last_proposal_ = *proposed;
     running_[uid] = step;
     placed_.emplace(step.where, step.to);

@@ -7,6 +7,7 @@
 
 #include "tools/cli/admin/partition.h"
 #include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/time_text.h"
 
 namespace strandlog::tools {
 namespace {
@@ -56,6 +57,38 @@ class Speed {
   std::map<std::pair<std::string, int32_t>, Seen> seen_;
 };
 
+/// What the controller's last event about a partition's move says.
+struct MoveNews {
+  std::optional<int64_t> started_ms;
+  std::string by;
+  bool lacks_room = false;
+};
+using NewsByPartition = std::map<std::string, MoveNews>;
+
+/// It knows nothing from before the controller's oldest event, or without the right to read them.
+NewsByPartition news_of_moves(client::Admin& admin) {
+  NewsByPartition news;
+  const auto cluster = admin.describe_cluster();
+  for (size_t i = 0; cluster.ok() && i < cluster->brokers.size(); ++i) {
+    if (cluster->brokers[i].broker != cluster->catalog_leader) continue;
+    auto found = admin.broker_events(cluster->brokers[i].address);
+    if (!found.ok()) break;
+    for (auto& [time_ms, level, name, text, fields] : found->events) {
+      constexpr std::string_view kMove = "move ";
+      if (name == "admin-change" && fields["change"].starts_with(kMove) &&
+          fields["result"] == "ok") {
+        const std::string rest = fields["change"].substr(kMove.size());
+        news[rest.substr(0, rest.find(' '))] = {time_ms, "user " + fields["user"]};
+      } else if (name == "move-begun") {
+        news[fields["partition"]] = {time_ms, fields.contains("by") ? fields["by"] : "controller"};
+      } else if (name.starts_with("move-")) {
+        news[fields["partition"]] = {{}, {}, name == "move-without-room"};
+      }
+    }
+  }
+  return news;
+}
+
 Json number_or_null(const std::optional<int32_t>& number) {
   return number ? Json(*number) : Json();
 }
@@ -63,7 +96,10 @@ std::string text_or_dash(const std::optional<int32_t>& number) {
   return number ? std::to_string(*number) : "-";
 }
 
-void add_move(Report& report, Table& table, const client::MoveDescription& move, uint64_t rate) {
+void add_move(Report& report, Table& table, client::MoveDescription move, uint64_t rate,
+              const MoveNews& news) {
+  if (news.lacks_room && move.state == "queued") move.state = "no_room";
+  const bool is_known = move.under_way && news.started_ms;
   const uint64_t left = move.bytes_wanted - std::min(move.bytes, move.bytes_wanted);
   const Json eta = rate > 0 ? Json(left / rate) : Json();
   report.document.push_back({{"topic", move.topic},
@@ -77,7 +113,9 @@ void add_move(Report& report, Table& table, const client::MoveDescription& move,
                              {"bytes", move.bytes},
                              {"bytes_wanted", move.bytes_wanted},
                              {"bytes_per_s", rate > 0 ? Json(rate) : Json()},
-                             {"eta_s", eta}});
+                             {"eta_s", eta},
+                             {"started", is_known ? Json(rfc3339(*news.started_ms)) : Json()},
+                             {"by", is_known ? Json(news.by) : Json()}});
   const std::string where = move.topic + "/" + std::to_string(move.partition);
   report.names.push_back(where);
   const bool copies = move.entries_wanted > 0;
@@ -86,7 +124,11 @@ void add_move(Report& report, Table& table, const client::MoveDescription& move,
        copies ? std::to_string(move.entries) + "/" + std::to_string(move.entries_wanted) : "-",
        copies ? human_bytes(move.bytes) + "/" + human_bytes(move.bytes_wanted) : "-",
        rate > 0 ? human_bytes(rate) + "/s" : "-",
-       rate > 0 ? std::to_string(left / rate) + " s" : "-"});
+       rate > 0 ? std::to_string(left / rate) + " s" : "-",
+       is_known
+           ? std::to_string(std::max<int64_t>(wall_now_ms() - *news.started_ms, 0) / 1000) + " s"
+           : "-",
+       is_known ? news.by : "-"});
 }
 
 bool is_copied(const std::vector<client::MoveDescription>& moves) {
@@ -94,10 +136,13 @@ bool is_copied(const std::vector<client::MoveDescription>& moves) {
                      [](const auto& move) { return move.state == "catching_up"; });
 }
 
-Report moves_report(const std::vector<client::MoveDescription>& moves, Speed& speed) {
+Report moves_report(const std::vector<client::MoveDescription>& moves, Speed& speed,
+                    NewsByPartition news) {
   Report report{.document = Json::array()};
-  Table table({"PARTITION", "FROM -> TO", "STATE", "ENTRIES", "BYTES", "RATE", "ETA"});
-  for (const auto& move : moves) add_move(report, table, move, move.under_way ? speed.of(move) : 0);
+  Table table({"PARTITION", "FROM -> TO", "STATE", "ENTRIES", "BYTES", "RATE", "ETA", "AGE", "BY"});
+  for (const auto& move : moves)
+    add_move(report, table, move, move.under_way ? speed.of(move) : 0,
+             news[name_of(client::TopicPartition{move.topic, move.partition})]);
   report.table = moves.empty() ? "no replicas to rebuild or move\n" : table.text();
   return report;
 }
@@ -123,7 +168,8 @@ Result<Exit> restore_status(Invocation& invocation) {
   Speed speed;
   for (bool first = true;; first = false) {
     ASSIGN(const auto moves, list_moves(invocation, admin));
-    const Report report = moves_report(moves, speed);
+    const Report report =
+        moves_report(moves, speed, moves.empty() ? NewsByPartition() : news_of_moves(admin));
     // Two looks tell how fast it goes.
     const bool again = first && is_copied(moves);
     if (watch || !again) {
@@ -155,7 +201,7 @@ std::vector<Command> restore_commands() {
           R"([{"topic","partition","from"|null,"to"|null,"under_way","state":"not_made|)"
           R"(catching_up|leaving|cancelled|newcomer_silent|queued|broker_silent|no_broker|no_room|)"
           R"(no_majority","entries","entries_wanted","bytes","bytes_wanted",)"
-          R"("bytes_per_s"|null,"eta_s"|null},…])",
+          R"("bytes_per_s"|null,"eta_s"|null,"started"|null,"by"|null},…])",
       .exits = asking({{Exit::kDone, "done, also when there is nothing to rebuild or move"},
                        {Exit::kNotFound, "no such partition"}}),
       .handler = restore_status};
