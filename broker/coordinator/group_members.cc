@@ -201,7 +201,17 @@ void Groups::plan(Replica& replica, const std::string& name, const ConsumerGroup
   if (live.settled == now) return;
   live.leaving.clear();
   wire::groups::Give give{name, {}};
-  for (auto& item : plan_group(group, partitions_of(group))) {
+  // The catalog of a broker that has just started may lack a topic that its predecessor assigned.
+  constexpr int64_t kCatalogLagMs = 5000;
+  const auto may_be_new = [&](const TopicId& topic) {
+    return turn_.now < replica.elected_at.plus_ms(kCatalogLagMs) &&
+           catalog_.topic(topic) == nullptr && !catalog_.deleted_topics().contains(topic);
+  };
+  auto items = plan_group(group, partitions_of(group));
+  live.needs_look =
+      std::ranges::any_of(items, [&](const auto& one) { return may_be_new(one.where.topic); });
+  if (live.needs_look) return;
+  for (auto& item : items) {
     const Session* owner = item.from.empty() ? nullptr : &live.sessions.at(item.from);
     const bool is_read = owner && (!owner->holds || owner->holds->contains(item.where));
     live.leaving.insert(item.where);
