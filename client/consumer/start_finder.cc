@@ -28,10 +28,11 @@ void StartFinder::find(Time now, std::set<TopicPartition> partitions, Report rep
   backoff_ = Backoff(kFirstStartRetryMs);
   ask_at_ = now;
   report_at_ = now.plus_ms(kGatherStartsMs);
-  complain_at_ = now.plus_ms(std::min(kStartAttemptMs, request_timeout_ms_));
+  complain_at_ = now.plus_ms(request_timeout_ms_);
 }
 
 void StartFinder::turn(Time now) {
+  now_ = now;
   if (is_searching() && now >= ask_at_) {
     ask_at_ = now.plus_ms(awaits_transactions_ ? kAskAboutTransactionsMs : backoff_.next_ms());
     ask_for_offsets(now);
@@ -113,7 +114,9 @@ void StartFinder::take_offsets(const Asked& asked, const wire::DescribeGroupsAns
     if (offsets.contains(id)) start.committed = offsets[id];
     const bool needs_ends = !start.committed && config_.auto_offset_reset != OffsetReset::kNone;
     (needs_ends ? without_ends_ : found_)[where] = start;
-    if (needs_ends) ask_at_ = {};
+    if (!needs_ends) continue;
+    ask_at_ = {};
+    complain_at_ = std::min(complain_at_, now_.plus_ms(kStartAttemptMs));
   }
 }
 

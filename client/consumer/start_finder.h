@@ -64,7 +64,7 @@ class StartFinder : public CorePart {
   bool awaits_transactions_ = false;
   std::optional<Error> last_error_;
   Backoff backoff_;
-  Time ask_at_, report_at_, complain_at_;
+  Time now_, ask_at_, report_at_, complain_at_;
 };
 
 }  // namespace strandlog::client

@@ -288,8 +288,7 @@ TEST_F(ConsumerGroup, BeginsNothingThatItLostWhileItAskedWhereTo) {
   EXPECT_EQ(heard.lines, (Lines{"assigned 0"})) << "as another member";
 }
 
-// While its listener took its time, what it was to read next went to another one: it says that it
-// reads it for as long as it does.
+// While its listener took its time, what it was to read next went to another one.
 TEST_F(ConsumerGroup, ReadsNothingThatItSaysItDoesNot) {
   struct Slow : GroupListener {
     void on_revoking(const std::vector<TopicPartition>&) override {
@@ -298,9 +297,7 @@ TEST_F(ConsumerGroup, ReadsNothingThatItSaysItDoesNot) {
       EXPECT_TRUE(comes_true([&] { return groups->said().times >= before + 2; }));
     }
     void on_assigned(const std::vector<TopicPartition>& partitions) override {
-      if (partitions[0] != kSecond) return;
-      EXPECT_TRUE(comes_true([&] { return groups->said().reads == std::set<uint32_t>{1}; }));
-      has_begun = true;
+      has_begun |= partitions[0] == kSecond;
     }
     TinyCoordinator* groups = nullptr;
     bool has_begun = false;
@@ -315,12 +312,9 @@ TEST_F(ConsumerGroup, ReadsNothingThatItSaysItDoesNot) {
 
   ASSERT_TRUE(comes_true([&] {
     (void)consumer->poll(1, milliseconds(1)).ok();
-    return slow.has_begun;
-  }));
-  ASSERT_TRUE(comes_true([&] {
-    (void)consumer->poll(1, milliseconds(1)).ok();
     return broker_.groups.said().reads.empty();
   }));
+  EXPECT_FALSE(slow.has_begun) << "it knew by then that the partition was revoked";
 }
 
 TEST_F(ConsumerGroup, RefusesToPollInsideItsListener) {
