@@ -144,7 +144,8 @@ class OptionParser {
                 "--" + option->name));
       }
     } catch (const po::unknown_option& unknown) {
-      const std::string name = trim_dashes(unknown.get_option_name());
+      const std::string name =
+          trim_dashes(unknown.get_option_name().substr(0, unknown.get_option_name().find('=')));
       return bad("no option \"" + unknown.get_option_name() + "\"" +
                  did_you_mean(name, names_of(table_)));
     } catch (const std::exception& failure) {
