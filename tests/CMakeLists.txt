@@ -33,7 +33,7 @@ if(TCMALLOC AND NOT STRANDLOG_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
 endif()
 
 # Each folder's tests are one binary; added when the folder they test is built.
-foreach(folder base raft store wire broker client tools security sim e2e chaos soak tidy fuzz bench)
+foreach(folder base raft store wire broker client library tools security sim e2e chaos soak tidy fuzz bench)
   if(STRANDLOG_ONLY AND NOT folder IN_LIST STRANDLOG_ONLY)
     continue()
   endif()

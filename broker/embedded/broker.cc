@@ -1,3 +1,4 @@
+// Broker: the public front of Broker::Impl.
 #include "strandlog/broker.h"
 
 #include "broker/embedded/broker_thread.h"

@@ -1,3 +1,4 @@
+// TestCluster: embedded brokers with reserved ports, in a temporary directory.
 #include "strandlog/test_cluster.h"
 
 #include <unistd.h>

@@ -1,3 +1,4 @@
+// Expression: the classes that POSIX lacks.
 #include "base/expression.h"
 
 #include <gtest/gtest.h>

@@ -1,0 +1,11 @@
+# The two shared libraries through their public headers, with real brokers in the test's process.
+strandlog_test(library_test
+  SOURCES
+    broker_test.cc
+    calls_test.cc
+    guest_test.cc
+    producing_test.cc
+    reading_test.cc
+  DEPS strandlog::broker RocksDB::rocksdb-shared)
+set_tests_properties(library_test PROPERTIES RESOURCE_GROUPS clusters:1 COST 2000)
+target_compile_definitions(library_test PRIVATE STRANDLOG_HEADERS="${PROJECT_SOURCE_DIR}/client/include/strandlog/")

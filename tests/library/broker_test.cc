@@ -1,0 +1,123 @@
+// Broker and TestCluster.
+#include <rocksdb/env.h>
+#include <sys/resource.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include "tests/library/live.h"
+
+namespace strandlog::client {
+namespace {
+
+namespace fs = std::filesystem;
+
+class EmbeddedBroker : public testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NE(::mkdtemp(root_.data()), nullptr); }
+  void TearDown() override { fs::remove_all(root_); }
+  std::string directory() const { return root_ + "/data"; }
+
+  std::string root_ = fs::temp_directory_path() / "embedded.XXXXXX";
+};
+
+auto count_entries(const char* folder) { return std::distance(fs::directory_iterator(folder), {}); }
+
+std::string process_settings() {
+  std::string text;
+  std::ifstream status("/proc/self/status"), limits("/proc/self/limits");
+  for (std::string line; std::getline(status, line);) {
+    for (const char* name : {"Umask", "SigBlk", "SigIgn", "SigCgt"})
+      text += line.starts_with(name) ? line : "";
+  }
+  for (std::string line; std::getline(limits, line);) text += line;
+  for (const auto pool : {rocksdb::Env::LOW, rocksdb::Env::HIGH})
+    text += std::to_string(rocksdb::Env::Default()->GetBackgroundThreads(pool));
+  return text;
+}
+
+TEST_F(EmbeddedBroker, StartsAndStopsLeakNothing) {
+  const char* wanted = std::getenv("STRANDLOG_TEST_STARTS");
+  const int starts = wanted != nullptr ? std::stoi(wanted) : 10;
+  const auto usage = [] {
+    return std::pair(count_entries("/proc/self/fd"), count_entries("/proc/self/task"));
+  };
+  std::thread([] {}).join();  // a sanitizer starts its own thread with the first
+  const auto before = usage();
+  for (int i = 0; i < starts; ++i) {
+    Broker broker = Broker::start({directory(), {{"listen.http", "127.0.0.1:0"}}, true}).value();
+    Client client = connect_to(broker.servers());
+    if (i == 0) {
+      ASSERT_DONE(client.admin().create_topic({"t", 1, 0, {}}));
+    }
+    ASSERT_EQ(client.producer({})->send_sync(record("t", "x"))->offset, i);
+    ASSERT_DONE(broker.stop());
+  }
+  EXPECT_TRUE(eventually([&] {
+    return usage().first == before.first && usage().second <= before.second;
+  })) << testing::PrintToString(std::pair(before, usage()));
+}
+
+TEST_F(EmbeddedBroker, LeavesTheProcessAlone) {
+  rocksdb::Env::Default()->SetBackgroundThreads(2, rocksdb::Env::HIGH);
+  const std::string before = process_settings();
+  ::setenv("STRANDLOG_LISTEN_KAFKA", "nonsense", 1);
+  const auto broker = Broker::start({directory()});
+  ::unsetenv("STRANDLOG_LISTEN_KAFKA");
+  EXPECT_EQ(broker->kafka_servers(), "");
+  const Live another;
+  EXPECT_EQ(process_settings(), before);
+  EXPECT_EQ(fs::status(directory()).permissions(), fs::perms::owner_all);
+}
+
+TEST_F(EmbeddedBroker, RefusalsNameTheirCause) {
+  const Broker first = Broker::start({directory()}).value();
+  const auto start = [&](const std::string& name, const std::string& value) {
+    return outcome(Broker::start({root_ + "/other", {{name, value}}}));
+  };
+  EXPECT_THAT(outcome(Broker::start({})), HasSubstr("data_dir"));
+  EXPECT_THAT(outcome(Broker::start({directory()})), HasSubstr("locked"));
+  EXPECT_THAT(start("listen", first.servers()[0]), HasSubstr("in use"));
+  EXPECT_THAT(start("listen", "0.0.0.0:0"), HasSubstr("not encrypted"));
+  EXPECT_THAT(start("memory.budgit", "1GiB"), HasSubstr("memory.budget"));
+  EXPECT_THAT(start("dev", "true"), HasSubstr("no setting"));
+  EXPECT_THAT(outcome(TestCluster::start({.settings = {{"seeds", "a:1"}}})), HasSubstr("seeds"));
+}
+
+TEST_F(EmbeddedBroker, AFailureStopsOnlyThatBroker) {
+  Lines lines;
+  Live another;
+  auto broker = Broker::start(
+      {.data_dir = directory(),
+       .settings = {{"log.level", "info"}, {"broker.id", "7"}, {"journal.file.bytes", "1MiB"}},
+       .on_log = [&](const LogMessage& one) { lines.add(one.text); },
+       .on_failure = [&](const Error&) { lines.add("on_failure"); }});
+  EXPECT_TRUE(lines.await("node=7"));
+  Client client = connect_to(broker->servers());
+  ASSERT_DONE(client.admin().create_topic({"t", 1, 0, {}}));
+  Producer producer = client.producer({.compression = Compression::kNone}).value();
+  for (std::error_code error; fs::exists(directory());) fs::remove_all(directory(), error);
+  for (int i = 0; i < 30; ++i) ASSERT_DONE(producer.send(record("t", std::string(1'000'000, 'x'))));
+  EXPECT_TRUE(lines.await("on_failure"));
+  EXPECT_FALSE(broker->stop().ok());
+  ASSERT_DONE(producer.close(0ms));
+  ASSERT_DONE(another.producer.send_sync(record("t", "x")));
+}
+
+TEST(TestCluster, EveryBrokerCanBeWipedInTurn) {
+  TestCluster cluster = TestCluster::start({.timeout = kPatience}).value();
+  Client client = connect_to(cluster.servers());
+  ASSERT_DONE(client.admin().create_topic({"t", 1, 3, {}}));
+  ASSERT_DONE(client.producer({})->send_sync(record("t", "kept")));
+  for (int broker = 1; broker <= 3; ++broker) {
+    ASSERT_DONE(cluster.wipe(broker));
+    ASSERT_DONE(cluster.restart(broker));
+    ASSERT_DONE(cluster.wait_until_healthy());
+  }
+  EXPECT_THAT(read_values(client, "t", 1), ElementsAre("kept"));
+  EXPECT_THAT(outcome(cluster.crash(4)), HasSubstr("not-found"));
+  ASSERT_DONE(cluster.stop());
+}
+
+}  // namespace
+}  // namespace strandlog::client
