@@ -140,18 +140,21 @@ Result<std::vector<Job>> QueueConsumer::Impl::poll(size_t max_jobs, milliseconds
   if (max_jobs == 0)
     return public_error(strandlog::Code::kInvalidArgument, "max_jobs must be at least 1");
   if (runtime_.interrupted()) return interrupted_error(Written::kNo);
-  gate_.with([&] {
+  const bool has_any = gate_.with([&] {
     submit(std::exchange(unsent_, {}), {});
     wanted_ = max_jobs;
     is_polling_ = waits;
     has_new_poll_ = true;
+    ready_.set(has_result());
+    return has_result();
   });
   runtime_.nudge();
+  if (!waits && !has_any) return std::vector<Job>();
   (void)gate_.wait_ms(runtime_.left_ms(runtime_.deadline_after(wait)),
                       [this] { return has_result() || runtime_.interrupted(); });
   return gate_.with([&]() -> Result<std::vector<Job>> {
     is_polling_ = false;
-    if (waits || has_result()) wanted_ = 0;
+    wanted_ = 0;
     if (runtime_.interrupted()) return interrupted_error(Written::kNo);
     if (failure_) return *std::exchange(failure_, std::nullopt);
     Acknowledgements renewals;

@@ -29,7 +29,7 @@ const std::vector<Wrong<ProducerConfig>> kWrongProducers = {
     {"max.request.size", "0", [](auto& config) { config.max_request_size = 0; }},
     {"max.request.size", "12582913", [](auto& config) { config.max_request_size = 12582913; }},
     {"max.message.bytes", "0", [](auto& config) { config.max_message_bytes = 0; }},
-    {"max.message.bytes", "3145729", [](auto& config) { config.max_message_bytes = 3145729; }},
+    {"max.message.bytes", "68157441", [](auto& config) { config.max_message_bytes = 68157441; }},
     {"linger.ms", "-1", [](auto& config) { config.linger = milliseconds(-1); }},
     {"linger.ms", kEternityMs, [](auto& config) { config.linger = kEternity; }},
     {"linger.ms", "20",
