@@ -142,6 +142,9 @@ def outside_project():
         runs_until_it_is_stopped(k, i)
         k.on_cluster("queue", "create", "jobs", "--topic", "file", "--from", "start")
         same(i.start("14_queue_worker", "jobs").communicate(timeout=c.DEADLINE)[0], b"a\nb\nc\n")
+        k.on_cluster("topic", "create", "numbers")
+        k.on_cluster("queue", "create", "sums", "--topic", "numbers")
+        same(sorted(i.example("15_asio", "numbers", "sums").split()), list("0123456789"))
         same(run(os.path.join(i.build, "13_cluster_in_a_test"), env=i.env),
              "before: 1, killed: 1, after: 1\n")
 
