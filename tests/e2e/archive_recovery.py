@@ -101,6 +101,15 @@ def recoveries_of_a_restored_topic_use_no_offset_twice():
             c.require(k.partitions("t")[0]["end"] > before["end"], "an offset is used twice")
 
 
+def commits(producer):
+    try:
+        producer.commit_transaction(c.DEADLINE)
+    except confluent_kafka.KafkaException:
+        producer.abort_transaction(c.DEADLINE)
+        return False
+    return True
+
+
 def a_lost_abort_marker_exposes_no_records():
     with directory() as (_, settings), c.Cluster(3, settings) as k:
         k.on_cluster("topic", "create", "t", "-r", "1")
@@ -123,13 +132,15 @@ def a_lost_abort_marker_exposes_no_records():
         busy.produce("t", b"refused")
         c.wait_for("the next transaction is open", lambda: k.json("txn", "list", "--open"))
         k.on_cluster("restore", "force", "--yes")
-        try:
-            busy.commit_transaction(c.DEADLINE)
-        except confluent_kafka.KafkaException:
-            busy.abort_transaction(c.DEADLINE)
-        busy.begin_transaction()
-        busy.produce("t", b"committed")
-        busy.commit_transaction(c.DEADLINE)
+        c.require(not commits(busy), "the old transaction was continued")
+
+        def commits_another():
+            busy.begin_transaction()
+            busy.produce("t", b"committed")
+            return commits(busy)
+
+        # librdkafka takes a new epoch only after it has found the gap in its sequence numbers.
+        c.wait_for("the producer continues", commits_another)
         c.wait_for("no transaction is open", lambda: not k.json("txn", "list", "--topic=t"))
         same(kcat(k, "t"), [b"committed"])
 
