@@ -87,6 +87,10 @@ void OperatorRequests::settle_operation(const wire::catalog::Command& command) {
     if (!partition || !partition->find(move->to.uid)) {
       return to.fail(Code::kBusy, "a concurrent change took the replica ID for this move: retry");
     }
+    reporter_.tell(events::kMoveBegun,
+                   {kv("partition", name_of(catalog_, move->where)), kv("broker", move->to.broker),
+                    kv("uid", move->to.uid), kv("instead_of", move->from),
+                    kv("by", "user " + to.principal.name)});
   }
   if (const auto* access = std::get_if<wire::ChangeAccess>(&command)) {
     for (const wire::UserChange& change : access->users) {

@@ -7,6 +7,7 @@
 
 #include "broker/catalog/catalog.h"
 #include "broker/common/config.h"
+#include "broker/common/event_reporter.h"
 #include "broker/common/turn.h"
 #include "broker/controller/catalog_writer.h"
 #include "broker/controller/confirmed_reads.h"
@@ -19,13 +20,15 @@ namespace strandlog::broker {
 class OperatorRequests {
  public:
   OperatorRequests(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
-                   const PeerHealth& health, CatalogWriter& writer, ConfirmedReads& confirmed)
+                   const PeerHealth& health, CatalogWriter& writer, ConfirmedReads& confirmed,
+                   EventReporter& reporter)
       : config_(config),
         turn_(turn),
         catalog_(catalog),
         health_(health),
         writer_(writer),
-        confirmed_(confirmed) {}
+        confirmed_(confirmed),
+        reporter_(reporter) {}
 
   /// Takes each request that has a plan_for(). Requires that this broker leads the catalog.
   template <class Request>
@@ -66,6 +69,7 @@ class OperatorRequests {
   const PeerHealth& health_;
   CatalogWriter& writer_;
   ConfirmedReads& confirmed_;
+  EventReporter& reporter_;
   std::map<Index, Operation> operations_;  ///< by the index of the command
 };
 

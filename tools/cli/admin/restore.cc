@@ -74,12 +74,7 @@ NewsByPartition news_of_moves(client::Admin& admin) {
     auto found = admin.broker_events(cluster->brokers[i].address);
     if (!found.ok()) break;
     for (auto& [time_ms, level, name, text, fields] : found->events) {
-      constexpr std::string_view kMove = "move ";
-      if (name == "admin-change" && fields["change"].starts_with(kMove) &&
-          fields["result"] == "ok") {
-        const std::string rest = fields["change"].substr(kMove.size());
-        news[rest.substr(0, rest.find(' '))] = {time_ms, "user " + fields["user"]};
-      } else if (name == "move-begun") {
+      if (name == "move-begun") {
         news[fields["partition"]] = {time_ms, fields.contains("by") ? fields["by"] : "controller"};
       } else if (name.starts_with("move-")) {
         news[fields["partition"]] = {{}, {}, name == "move-without-room"};
