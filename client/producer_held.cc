@@ -40,11 +40,13 @@ void Producer::Impl::look_up_held_topics() {
     return next_held_;
   });
   for (const auto& [where, deadline] : wanted) {
-    const auto on_route = [=, this, topic = where.topic](const Result<TopicRoute>& route) {
+    const auto on_route = [=, this, topic = where.topic,
+                           asked = where.partition](const Result<TopicRoute>& route) {
       lookups_.erase(topic);
       if (route.ok()) core_->publish_partitions(topic);
       release_held(topic, [&](const Held& held) -> std::optional<Error> {
         if (held.number >= before) return std::nullopt;  // its topic may be newer than the response
+        if (route.ok() && held.record.partition > asked) return std::nullopt;
         if (route.ok())
           return no_partition(topic, route->partitions.size(), held.record.partition.value_or(0));
         if (route.error().retry != Retry::kSafe) return route.error();

@@ -45,6 +45,7 @@ class ProducerCore {
   Time next_deadline() const;
   /// Completes everything with kClosed; takes nothing any more.
   void abort();
+  Time turn_time() const { return now_; }
   /// Tells the source what the router knows of the topic.
   void publish_partitions(const std::string& topic);
   std::map<TopicPartition, ProducerStatistics> statistics() const;

@@ -48,6 +48,7 @@ void ProducerCore::refuse_misplaced(Queue& queue) {
                                    "\" was deleted and created again with another number of "
                                    "partitions: send the record again");
     batch.error.retry = Retry::kSafe;
+    if (batch.maybe_written) batch.error.written = Written::kMaybe;
   }
   advance(queue);
 }

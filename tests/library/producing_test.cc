@@ -49,6 +49,24 @@ TEST(Producing, KeysFollowARecreatedTopic) {
   }
 }
 
+TEST(Producing, AMissingPartitionDelaysNoOtherRecord) {
+  Live live;
+  ASSERT_DONE(live.producer.send_sync(record("t", "x")));
+  std::this_thread::sleep_for(100ms);  // until it may ask for metadata at once
+  ASSERT_DONE(live.producer.try_send(record("t", "x", 9)));
+  ASSERT_DONE(live.producer.try_send(record("t", "x", 0)));
+  ASSERT_DONE(live.producer.flush(kPatience));
+  EXPECT_EQ(live.producer.totals().failed, 1u);
+
+  TopicChange change;
+  change.name = "t";
+  change.partitions = 6;
+  ASSERT_DONE(connect_to(live.cluster.servers()).admin().alter_topic(change));
+  Producer fresh = live.client.producer({}).value();
+  for (const int partition : {0, 5}) ASSERT_DONE(fresh.try_send(record("t", "x", partition)));
+  EXPECT_EQ(fresh.close(kPatience)->acked, 2u);
+}
+
 TEST(Producing, ACallbackReachesANewTopic) {
   Live live;
   ASSERT_DONE(live.producer.try_send(record("missing", "x"), [&](const Result<Ack>& ack) {
