@@ -143,7 +143,11 @@ void ProducerCore::enqueue(GatheredBatch gathered) {
 
 strandlog::Result<Bytes> ProducerCore::packed(const BatchBuilder& builder,
                                               const ProducerStamp& stamp) const {
-  ASSIGN(auto bytes, builder.build(codec_of(config_.compression), stamp));
+  // Brokers and consumers unpack no more than this by default.
+  constexpr size_t kMaxCompressedBytes = 64u << 20;
+  const bool compresses = builder.estimated_bytes() <= kMaxCompressedBytes;
+  ASSIGN(auto bytes,
+         builder.build(compresses ? codec_of(config_.compression) : Codec::kNone, stamp));
   // What does not compress may grow past the limit that the plain batch keeps.
   if (bytes.size() > builder.estimated_bytes()) {
     ASSIGN(bytes, builder.build(Codec::kNone, stamp));

@@ -1,6 +1,7 @@
 // bench: how fast the public Producer and Consumer are against a cluster.
 #include <algorithm>
 
+#include "base/record_batch.h"
 #include "strandlog/consumer.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
@@ -24,6 +25,8 @@ double seconds_between(Clock::time_point begin, Clock::time_point end) {
 
 client::ProducerConfig producer_config(const OptionValues& values) {
   client::ProducerConfig config;
+  config.max_message_bytes = kMaxBatchBytes;
+  config.buffer_memory = std::max(config.buffer_memory, 2 * values.bytes("size"));
   const auto& acks = values.text("acks");
   config.acks = acks == "1" ? client::Acks::kLeader : client::Acks::kAll;
   if (values.flag("defaults")) return config;
@@ -180,7 +183,7 @@ std::vector<Command> bench_commands() {
                     .type = OptionType::kBytes,
                     .fallback = "1024",
                     .min = 1,
-                    .max = 1 << 20,
+                    .max = 64 << 20,
                     .help = "size of each record's value"},
                    {.name = "batch-bytes",
                     .type = OptionType::kBytes,
