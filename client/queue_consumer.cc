@@ -22,6 +22,13 @@ AckFailures fail_all(const Acknowledgements& all, const Error& error) {
   return failed;
 }
 
+bool ends_a_job(const Acknowledgements& all) {
+  return std::ranges::any_of(all, [](const auto& partition) {
+    return std::ranges::any_of(partition.second,
+                               [](const auto& one) { return one.second != AckKind::kRenew; });
+  });
+}
+
 }  // namespace
 
 class STRANDLOG_HIDDEN QueueConsumer::Impl : private CorePart {
@@ -96,7 +103,7 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl : private CorePart {
   Core* core_ = nullptr;
   std::shared_ptr<QueueWatch> watch_;
   std::optional<Acknowledger> acknowledger_;
-  uint64_t fetch_after_ = 0;  ///< a commit
+  uint64_t last_ending_ = 0, fetch_after_ = 0;  ///< commits
   Time next_turn_ = kNoDeadline;
 };
 
@@ -239,12 +246,16 @@ void QueueConsumer::Impl::turn(Time now) {
 }
 
 void QueueConsumer::Impl::pass_on_commits(Time now) {
-  for (Commit& one : std::exchange(commits_, {}))
-    acknowledger_->commit(one.all, one.deadline, std::move(one.done));
-  if (std::exchange(has_new_poll_, false)) fetch_after_ = acknowledger_->commit({}, now, {});
+  for (Commit& one : std::exchange(commits_, {})) {
+    const uint64_t number = acknowledger_->commit(one.all, one.deadline, std::move(one.done));
+    // A fetch does not wait for renewals, because a worker can send them without end.
+    if (ends_a_job(one.all)) last_ending_ = number;
+  }
+  if (std::exchange(has_new_poll_, false)) fetch_after_ = last_ending_;
   if (const Acknowledgements renewals = jobs_.renew(now); !renewals.empty()) {
     acknowledger_->commit(
-        renewals, now.plus_ms(jobs_.lock_ms() / 3),
+        renewals,
+        now.plus_ms(std::min(jobs_.lock_ms() / 3, client_->config.request_timeout.count())),
         [this](const AckFailures& failed) { gate_.with([&] { jobs_.drop(failed); }); });
   }
 }
@@ -256,7 +267,8 @@ void QueueConsumer::Impl::look_for_jobs(Time now) {
     watch_->refresh(*core_);
   if (!failure_) failure_ = watch_->take_failure();
   next_turn_ = std::min(jobs_.next_renewal(), is_watching ? watch_->next_refresh() : kNoDeadline);
-  const bool may_fetch = fetch_ == 0 && !has_result() && !has_new_poll_ && commits_.empty() &&
+  const bool may_fetch = fetch_ == 0 && !has_result() &&
+                         std::ranges::none_of(commits_, ends_a_job, &Commit::all) &&
                          acknowledger_->has_ended(fetch_after_);
   if (may_fetch && wanted_ > 0 && watch_->has_jobs()) fetch(now);
   if (may_fetch && !is_polling_) wanted_ = 0;  // a poll() without a wait gets one attempt

@@ -56,8 +56,7 @@ uint64_t Acknowledger::commit(const Acknowledgements& all, Time deadline, Done d
       Entry& entry =
           pending.try_emplace(pending.end(), offset, Entry{kind, number, number, deadline})->second;
       if (entry.first_commit == number) ++open_[number];
-      entry.kind = kind;
-      entry.last_commit = number;
+      entry.replace_by({kind, number, number, deadline});
     }
   }
   return number;
@@ -151,8 +150,7 @@ void Acknowledger::take_result(const TopicPartition& where, const Error& error,
     entry.may_count |= error.written == Written::kMaybe;
     if (partition.failure) {
       if (const auto later = partition.pending.extract(offset)) {
-        entry.kind = later.mapped().kind;
-        entry.last_commit = later.mapped().last_commit;
+        entry.replace_by(later.mapped());
         forget(later.mapped());
       }
       partition.pending.insert(one);

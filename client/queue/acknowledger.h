@@ -41,6 +41,13 @@ class Acknowledger : public CorePart {
     uint64_t first_commit = 0, last_commit = 0;  ///< they differ if it has replaced another
     Time deadline;
     bool may_count = false;
+
+    /// The end of a job gets its whole time, however long a renewal has been failing.
+    void replace_by(const Entry& later) {
+      if (kind == AckKind::kRenew && later.kind != kind) deadline = later.deadline;
+      kind = later.kind;
+      last_commit = later.last_commit;
+    }
   };
   using Entries = std::map<int64_t, Entry>;
   struct Partition {

@@ -78,6 +78,18 @@ TEST(Working, AJobThatArrivesAfterThePollStaysLocked) {
   }
 }
 
+TEST(Working, RenewalsDelayNoFetch) {
+  Live live;
+  live.create_queue();
+  for (const char* value : {"long", "next"})
+    ASSERT_DONE(live.producer.send_sync(record("t", value)));
+  QueueConsumer queue = live.client.queue_consumer("q").value();
+  const Job first = queue.poll(1, kPatience)->at(0);
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  for (queue.renew(first); queue.poll(1, 0ms)->empty(); queue.renew(first))
+    ASSERT_TRUE(std::chrono::steady_clock::now() < deadline);
+}
+
 TEST(Working, CloseAcknowledgesAndReleasesAfterAnInterrupt) {
   Live live;
   live.create_queue({{"share.record.lock.duration.ms", "600000"}});
