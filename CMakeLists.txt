@@ -7,6 +7,9 @@ endif()
 # C is enabled because Cap'n Proto's package check needs it.
 project(strandlog VERSION 0.3.0 LANGUAGES C CXX)
 
+# Of the shared libraries. Its minor number rises as soon as a public struct grows.
+set(STRANDLOG_SOVERSION 0.4)
+
 option(STRANDLOG_WERROR "Warnings are errors" OFF)
 option(STRANDLOG_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(STRANDLOG_MUTANTS "Bugs that can be switched on, for strandlog-sim mutants" OFF)

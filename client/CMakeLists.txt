@@ -67,7 +67,7 @@ target_include_directories(strandlog_client INTERFACE
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 # Structs go by value and grow: a minor version is another library to the loader.
 set_target_properties(strandlog_client PROPERTIES OUTPUT_NAME strandlog EXPORT_NAME client
-  VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  VERSION ${STRANDLOG_SOVERSION}.${PROJECT_VERSION_PATCH} SOVERSION ${STRANDLOG_SOVERSION})
 if(STRANDLOG_CLIENT_ONLY OR NOT PROJECT_IS_TOP_LEVEL)
   # A parent's installed programs need it. Otherwise cmake/install.cmake has the rules.
   install(TARGETS strandlog_client LIBRARY COMPONENT libstrandlog NAMELINK_SKIP)

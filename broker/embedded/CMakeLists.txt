@@ -10,7 +10,7 @@ target_link_options(strandlog_embedded PRIVATE -Wl,--as-needed,--no-undefined,--
 target_include_directories(strandlog_embedded PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/broker/include>)
 set_target_properties(strandlog_embedded PROPERTIES ${STRANDLOG_SHAREABLE}
   OUTPUT_NAME strandlog-broker EXPORT_NAME broker INSTALL_RPATH $ORIGIN
-  VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  VERSION ${STRANDLOG_SOVERSION}.${PROJECT_VERSION_PATCH} SOVERSION ${STRANDLOG_SOVERSION})
 if(NOT PROJECT_IS_TOP_LEVEL)
   install(TARGETS strandlog_embedded LIBRARY COMPONENT libstrandlog-broker NAMELINK_SKIP)
 endif()
