@@ -1,10 +1,10 @@
 #include "base/descriptors.h"
 
-#include <sys/eventfd.h>
+#include <fcntl.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
-#include <vector>
+#include <algorithm>
+#include <climits>
 
 namespace strandlog {
 
@@ -14,14 +14,12 @@ uint64_t descriptor_limit() {
 }
 
 bool has_free_descriptors(size_t count) {
-  std::vector<int> probes;
-  while (probes.size() < count) {
-    const int probe = ::eventfd(0, EFD_CLOEXEC);
-    if (probe < 0) break;
-    probes.push_back(probe);
+  // Opening that many could take the last ones from other threads.
+  for (auto fd = static_cast<int>(std::min<uint64_t>(descriptor_limit(), INT_MAX));
+       fd > 0 && count > 0;) {
+    if (::fcntl(--fd, F_GETFD) < 0) --count;
   }
-  for (const int probe : probes) ::close(probe);
-  return probes.size() == count;
+  return count == 0;
 }
 
 }  // namespace strandlog

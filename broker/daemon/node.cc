@@ -58,6 +58,16 @@ bool may_quarantine(const BrokerConfig& config, const Error& why) {
          (why.code == Code::kStale || (why.code == Code::kCorruption && has_others));
 }
 
+/// An application's AWS credentials are not the broker's, unless its settings ask for S3.
+Result<store::S3Settings> s3_settings_of(const OptionValues& values, const Settings& settings) {
+  if (settings.owns_process || settings.broker.archive.url.starts_with("s3://") ||
+      values.has("archive.s3.endpoint") || values.has("archive.s3.region"))
+    return store::S3Settings::from(values);
+  return Error{
+      Code::kInvalidArgument,
+      "an embedded broker uses S3 only with archive.url, archive.s3.region or archive.s3.endpoint"};
+}
+
 wire::TlsSource tls_of(const SecurityFiles* files) {
   if (files == nullptr) return {};
   return [files] { return files->tls(); };
@@ -185,7 +195,7 @@ Result<void> Node::Runner::open_and_serve() {
         "--accept-copied-directory");
   }
   config.is_unverified_copy = directory.is_copy() && !settings_.accepts_copied_directory;
-  BucketThreads objects(store::S3Settings::from(values_), [&ports] { ports.wake(); });
+  BucketThreads objects(s3_settings_of(values_, settings_), [&ports] { ports.wake(); });
   ASSIGN(auto shard,
          Shard::open(config, store_id, clock, random, *opened, *state, ports.transport(), events_,
                      ports.kafka_port(tokens_), &ports.worker(), ports.job_pool(), &objects));

@@ -3,13 +3,13 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <filesystem>
 
 #include "base/background_thread.h"
 #include "base/descriptors.h"
 #include "base/printable.h"
 #include "broker/daemon/runtime_settings.h"
+#include "broker/embedded/exit_handlers.h"
 
 namespace strandlog {
 namespace {
@@ -52,15 +52,17 @@ client::Error to_public(const Error& error) {
 
 struct Broker::Impl::Running {
   static Running& all() {
-    static auto* const instance = new Running;  // it outlives static destructors
-    return *instance;
+    static Running instance;
+    return instance;
   }
   void add(const std::shared_ptr<Impl>& one) {
     const std::lock_guard lock(mutex);
     std::erase_if(brokers, [](const auto& other) { return other.expired(); });
     brokers.push_back(one);
+    process = ::getpid();
   }
-  static void stop_all() {
+  static void stop_all(void*) {
+    if (all().process != ::getpid()) return;  // a fork may have copied the mutex locked
     std::unique_lock lock(all().mutex);
     const auto left = all().brokers;
     lock.unlock();
@@ -69,6 +71,7 @@ struct Broker::Impl::Running {
     }
   }
 
+  std::atomic<pid_t> process = 0;
   std::mutex mutex;
   std::vector<std::weak_ptr<Impl>> brokers;
 };
@@ -152,10 +155,12 @@ Result<void> Broker::Impl::on_control(broker::Shard& shard) {
   return {};
 }
 
+void Broker::Impl::on_state(const std::string& /*state*/) { was_ready_ = false; }
+
 void Broker::Impl::on_turn(const broker::Shard& shard) {
   if (waiters_ == 0 && was_ready_) return;
   // By now RocksDB and OpenSSL have registered their own handlers, which run after this one.
-  [[maybe_unused]] static const int registered = std::atexit(Running::stop_all);
+  [[maybe_unused]] static const int registered = broker::run_at_exit(Running::stop_all);
   const std::lock_guard lock(mutex_);
   has_opened_ = true;
   stage_ = Stage::kOpen;

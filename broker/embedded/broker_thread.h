@@ -43,6 +43,7 @@ class __attribute__((visibility("hidden"))) Broker::Impl : private broker::NodeH
   void run(OptionValues values);
   int control_fd() const override { return control_; }
   Result<void> on_control(broker::Shard& shard) override;
+  void on_state(const std::string& state) override;
   void on_turn(const broker::Shard& shard) override;
 
   const pid_t process_;

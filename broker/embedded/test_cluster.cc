@@ -37,6 +37,7 @@ class __attribute__((visibility("hidden"))) TestCluster::Impl {
   std::string address_list(const std::string& setting) const;
 
  private:
+  Result<void> check(int id) const;
   Result<void> make_root();
   Result<void> configure(int id);
   Result<void> initialize() const;
@@ -96,8 +97,8 @@ Result<void> TestCluster::Impl::start() {
 
 Result<void> TestCluster::Impl::initialize() const {
   // The environment may name a key file for another cluster.
-  auto connected =
-      client::Client::connect({.servers = addresses("listen"), .allow_plaintext = true});
+  auto connected = client::Client::connect(
+      {.servers = addresses("listen"), .allow_plaintext = true, .on_log = options_.on_log});
   const auto done = connected.ok() ? connected->admin().initialize_if_needed(addresses("listen"))
                                    : connected.error();
   if (done.ok()) return {};
@@ -114,12 +115,17 @@ Result<void> TestCluster::Impl::await(Stage stage) {
   return {};
 }
 
-Result<void> TestCluster::Impl::end(int id, End how) {
+Result<void> TestCluster::Impl::check(int id) const {
   if (::getpid() != process_)
     return Error{Code::kClosed, "this cluster belongs to the parent process"};
   if (!brokers_.contains(id))
     return Error{Code::kNotFound,
                  "the cluster has brokers 1 to " + std::to_string(options_.brokers)};
+  return {};
+}
+
+Result<void> TestCluster::Impl::end(int id, End how) {
+  TRY(check(id));
   const auto one = running_.extract(id);
   return one ? one.mapped()->end(how) : Result<void>();
 }
@@ -136,7 +142,8 @@ Result<void> TestCluster::Impl::end_all(End how) {
 }
 
 Result<void> TestCluster::Impl::wipe(int id) {
-  TRY(end(id, End::kCrash));
+  TRY(check(id));
+  (void)end(id, End::kCrash);  // it may have failed earlier
   std::error_code error;
   std::filesystem::remove_all(brokers_.at(id).settings.at("data.dir"), error);
   if (error) return Error{Code::kIo, "cannot delete the broker's data: " + error.message()};
@@ -144,7 +151,8 @@ Result<void> TestCluster::Impl::wipe(int id) {
 }
 
 Result<void> TestCluster::Impl::restart(int id) {
-  TRY(end(id, End::kOrderly));
+  TRY(check(id));
+  (void)end(id, End::kOrderly);
   ASSIGN(auto one, Broker::Impl::launch(brokers_.at(id)));
   TRY(one->await(Stage::kOpen, options_.timeout));
   running_[id] = std::move(one);

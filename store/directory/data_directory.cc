@@ -115,9 +115,12 @@ Result<void> check_log_directories(const std::string& path) {
 DataDirectory::~DataDirectory() {
   if (lock_fd_ >= 0) {
     [[maybe_unused]] int ignored = ::ftruncate(lock_fd_, 0);
-    ::close(lock_fd_);
   }
-  if (directory_fd_ >= 0) ::close(directory_fd_);
+  for (const int fd : {lock_fd_, directory_fd_}) {
+    if (fd < 0) continue;
+    ::flock(fd, LOCK_UN);  // the child of a fork() may have a copy
+    ::close(fd);
+  }
 }
 
 DataDirectory::DataDirectory(DataDirectory&& other) noexcept

@@ -1,6 +1,6 @@
 // Broker and TestCluster.
 #include <rocksdb/env.h>
-#include <sys/resource.h>
+#include <sys/wait.h>
 
 #include <filesystem>
 #include <fstream>
@@ -102,6 +102,28 @@ TEST_F(EmbeddedBroker, AFailureStopsOnlyThatBroker) {
   EXPECT_FALSE(broker->stop().ok());
   ASSERT_DONE(producer.close(0ms));
   ASSERT_DONE(another.producer.send_sync(record("t", "x")));
+}
+
+TEST_F(EmbeddedBroker, AForkedChildDoesNotKeepTheDirectoryLocked) {
+  auto broker = Broker::start({directory()});
+  const pid_t child = ::fork();
+  ASSERT_GE(child, 0);
+  if (child == 0) ::_exit(::pause());
+  EXPECT_EQ(outcome(broker->stop()), "ok");
+  EXPECT_EQ(outcome(Broker::start({directory()})), "ok");
+  ::kill(child, SIGKILL);
+  ::waitpid(child, nullptr, 0);
+}
+
+TEST(EmbeddedBrokerDeathTest, AProgramMayExitUnderTraffic) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto exit_early = [] {
+    static std::optional<Live> live;  // it is destroyed after the libraries' static objects
+    live.emplace();
+    for (int i = 0; i < 1000; ++i) (void)live->producer.send(record("t", std::string(1000, 'x')));
+    std::exit(7);
+  };
+  EXPECT_EXIT(exit_early(), testing::ExitedWithCode(7), "");
 }
 
 TEST(TestCluster, EveryBrokerCanBeWipedInTurn) {

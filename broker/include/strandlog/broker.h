@@ -18,6 +18,7 @@ struct BrokerOptions {
   /// Without `seeds`, a new broker is a cluster of its own.
   std::map<std::string, std::string> settings = {};
   bool kafka = false;  ///< opens a Kafka port, as the setting listen.kafka does
+  /// A recovery of the directory is not interrupted, so start() can return later than this.
   std::chrono::milliseconds start_timeout{60'000};
   /// Gets the messages from log.level on, which is warn by default. Without it, they go to stderr.
   client::LogCallback on_log = {};
