@@ -56,8 +56,9 @@ void Producer::Impl::look_up_held_topics() {
       });
     };
     lookups_[where.topic] = 0;  // the handler may run at once
-    const uint64_t lookup = router_->lookup(
-        runtime().now(), where.topic, static_cast<size_t>(where.partition) + 1, deadline, on_route);
+    const uint64_t lookup =
+        router_->lookup(core_->turn_time(), where.topic, static_cast<size_t>(where.partition) + 1,
+                        deadline, on_route);
     if (lookups_.contains(where.topic)) lookups_[where.topic] = lookup;
   }
 }
