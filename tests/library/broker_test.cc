@@ -126,6 +126,17 @@ TEST(EmbeddedBrokerDeathTest, AProgramMayExitUnderTraffic) {
   EXPECT_EXIT(exit_early(), testing::ExitedWithCode(7), "");
 }
 
+TEST(TestCluster, IsNotHealthyBeforeALateReplicaIsAdded) {
+  TestCluster cluster = TestCluster::start({.timeout = kPatience}).value();
+  Admin admin = connect_to(cluster.servers()).admin();
+  ASSERT_DONE(cluster.crash(1));
+  ASSERT_DONE(admin.create_topic({"t", 30, 0, {}}));
+  ASSERT_DONE(cluster.restart(1));
+  ASSERT_DONE(cluster.wait_until_healthy());
+  const TopicDescription topic = admin.describe_topic("t").value();
+  for (const auto& partition : topic.partitions) EXPECT_EQ(partition.replicas.size(), 3u);
+}
+
 TEST(TestCluster, EveryBrokerCanBeWipedInTurn) {
   TestCluster cluster = TestCluster::start({.timeout = kPatience}).value();
   Client client = connect_to(cluster.servers());

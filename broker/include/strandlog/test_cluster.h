@@ -40,8 +40,8 @@ class STRANDLOG_API TestCluster {
   /// Stops it if it runs, and starts it. Returns when its ports are open.
   client::Result<void> restart(int broker);
 
-  /// Waits until the running brokers are ready, every partition has a leader, and wiped replicas
-  /// are rebuilt. Call it before wiping the next broker.
+  /// Waits until the running brokers are ready, and every partition has a leader and all its
+  /// replicas. Call it before wiping the next broker.
   client::Result<void> wait_until_healthy();
   /// Stops all brokers, and returns the first failure of one.
   client::Result<void> stop();
