@@ -80,6 +80,7 @@ class Shard {
   Conditions& conditions() { return reporter_.conditions(); }
   /// For figures of the process that `status` shows beside the shard's own.
   void set_counter(const std::string& name, uint64_t value) { metrics_.counters[name] = value; }
+  const Metrics& metrics() const { return metrics_; }
 
  private:
   Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random, store::Store& store,

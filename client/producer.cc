@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/log.h"
 #include "base/record_batch.h"
 #include "client/producer/producer_core.h"
 #include "client/producer_impl.h"
@@ -66,6 +67,18 @@ int64_t new_fence_id(Random& random) {
 }
 
 }  // namespace
+
+Producer::Impl::~Impl() {
+  constexpr milliseconds kDestructorPatience{5000};
+  const uint64_t failed_before = totals().failed;
+  (void)close(kDestructorPatience);
+  const uint64_t failed = totals().failed - failed_before;
+  if (failed == 0 || !config_.transactional_id.empty() || runtime().interrupted()) return;
+  runtime().run([failed](Core&, Time) {  // that thread has the client's log
+    LOG(kWarn, "a producer was destroyed with records that it could not deliver",
+        kv("records", failed));
+  });
+}
 
 void Producer::Impl::start_core() {
   runtime().run([this](Core& core, Time) {

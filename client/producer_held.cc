@@ -103,7 +103,7 @@ void Producer::Impl::fail_all_held() {
   while (const auto topic = gate_.with(first_topic)) {
     release_held(*topic, [](const Held&) {
       return public_error(strandlog::Code::kClosed,
-                          "the producer was closed before it knew the topic's partitions");
+                          "the record was not sent before close() or abort_transaction()");
     });
   }
 }

@@ -17,10 +17,7 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
         accumulator_(config, static_cast<uint32_t>(runtime().random().next())) {
     start_core();
   }
-  ~Impl() override {
-    constexpr milliseconds kDestructorPatience{5000};
-    (void)close(kDestructorPatience).ok();
-  }
+  ~Impl() override;
 
   Result<void> send(const Record& record, Callback done, bool may_wait = true);
   Result<Ack> send_sync(const Record& record);

@@ -81,10 +81,26 @@ struct Broker::Impl::Running {
   static void stop_all(void*) {
     if (all().process != ::getpid()) return;  // a fork may have copied the mutex locked
     std::unique_lock lock(all().mutex);
-    const auto left = all().brokers;
+    std::vector<std::shared_ptr<Impl>> left;
+    for (const auto& one : all().brokers) {
+      if (auto alive = one.lock(); alive && alive->ending_ == End::kNone)
+        left.push_back(std::move(alive));
+    }
     lock.unlock();
-    for (const auto& one : left) {
-      if (const auto alive = one.lock()) (void)alive->end(End::kOrderly);
+    if (!left.empty()) await_producers(left);
+    for (const auto& one : left) (void)one->end(End::kOrderly);
+  }
+  /// A global Producer is destroyed only after the brokers have stopped. So they stay for as long
+  /// as its destructor would wait, unless no more records arrive.
+  static void await_producers(const std::vector<std::shared_ptr<Impl>>& left) {
+    constexpr int kSteps = 10;
+    constexpr std::chrono::milliseconds kQuiet{500};
+    for (const auto& one : left) ++one->waiters_;
+    uint64_t before = UINT64_MAX, produced = 0;
+    for (int step = 0; step < kSteps && produced != before; ++step) {
+      std::this_thread::sleep_for(kQuiet);
+      before = std::exchange(produced, 0);
+      for (const auto& one : left) produced += one->produced_;
     }
   }
 
@@ -179,6 +195,10 @@ void Broker::Impl::on_turn(const broker::Shard& shard) {
   // By now RocksDB and OpenSSL have registered their own handlers, which run after this one.
   [[maybe_unused]] static const int registered = broker::run_at_exit(Running::stop_all);
   const std::lock_guard lock(mutex_);
+  const auto& counters = shard.metrics().counters;
+  if (const auto found = counters.find(broker::counter_name("produce_records_total"));
+      found != counters.end())
+    produced_ = found->second;
   has_opened_ = true;
   stage_ = Stage::kOpen;
   obstacle_ = shard.state();

@@ -54,7 +54,8 @@ class __attribute__((visibility("hidden"))) Broker::Impl : private broker::NodeH
   std::function<void(const client::Error&)> on_failure_;
   std::atomic<End> ending_ = End::kNone;
   std::atomic<int> waiters_ = 0;
-  bool was_ready_ = false;  ///< of the broker's thread
+  std::atomic<uint64_t> produced_ = 0;  ///< records; updated while somebody waits
+  bool was_ready_ = false;              ///< of the broker's thread
 
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -118,9 +118,15 @@ TEST_F(EmbeddedBroker, AForkedChildDoesNotKeepTheDirectoryLocked) {
 TEST(EmbeddedBrokerDeathTest, AProgramMayExitUnderTraffic) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto exit_early = [] {
+    static std::atomic<int> acked = 0;
+    std::atexit([] {
+      if (acked < 1000) ::_exit(1);
+    });
     static std::optional<Live> live;  // it is destroyed after the libraries' static objects
     live.emplace();
-    for (int i = 0; i < 1000; ++i) (void)live->producer.send(record("t", std::string(1000, 'x')));
+    for (int i = 0; i < 1000; ++i)
+      (void)live->producer.send(record("t", std::string(1000, 'x')),
+                                [](const Result<Ack>& ack) { acked += ack.ok() ? 1 : 0; });
     std::exit(7);
   };
   EXPECT_EXIT(exit_early(), testing::ExitedWithCode(7), "");
