@@ -61,7 +61,8 @@ target_include_directories(strandlog_client_core PUBLIC ${CMAKE_CURRENT_SOURCE_D
 add_library(strandlog_client SHARED $<TARGET_OBJECTS:strandlog_client_core>)
 add_library(strandlog::client ALIAS strandlog_client)
 target_link_libraries(strandlog_client PRIVATE strandlog_wire strandlog_base)
-target_link_options(strandlog_client PRIVATE -Wl,--as-needed,--no-undefined,--exclude-libs,ALL)
+target_link_options(strandlog_client PRIVATE -Wl,--as-needed,--no-undefined,--exclude-libs,ALL
+  -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 target_compile_features(strandlog_client INTERFACE cxx_std_20)
 target_include_directories(strandlog_client INTERFACE
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
