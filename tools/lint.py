@@ -11,7 +11,8 @@ from pathlib import Path
 
 EXEMPT_COMMIT = "3146f38"
 CLANG_TIDY = "clang-tidy"
-CLANG_FLAGS = ["-xc++", "-std=c++20", "-I.", "-Iclient/include", "-isystem", "build-lint/generated",
+CLANG_FLAGS = ["-xc++", "-std=c++20", "-I.", "-Iclient/include",
+               "-Ibroker/include", "-isystem", "build-lint/generated",
                '-DSTRANDLOG_SOURCE_DIR="."',
                # By default, the analyzer spends most of the run inside the standard library.
                "-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=10000"]
@@ -54,7 +55,7 @@ def direct_includes(path: str) -> list[str]:
     """A generated header counts as its schema."""
     names = [name.replace(".capnp.h", ".capnp").replace("kafka/messages.h", "kafka/protocol.txt")
              for name in INCLUDE.findall(Path(path).read_text())]
-    candidates = [folder + name for name in names for folder in ("", "client/include/")]
+    candidates = [folder + name for name in names for folder in ("", "client/include/", "broker/include/")]
     return [candidate for candidate in candidates if Path(candidate).is_file()]
 
 

@@ -27,13 +27,17 @@ def replay_pauses_partitions_that_are_ahead():
     """Each partition is older than the one before it, and together they exceed the read-ahead."""
     count, partitions = 12_000, 40
     lines = (
-        json.dumps({"partition": (count - 1 - n) * partitions // count, "timestamp": n + 1, "value": f"{n:<10000}"})
+        json.dumps(
+            {"partition": (count - 1 - n) * partitions // count, "timestamp": n + 1, "value": f"{n:<10000}"}
+        )
         for n in range(count)
     )
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", "-p", str(partitions), "--config=retention.ms=-1")
         web.produce(k, "t", "\n".join(lines).encode(), "--format=jsonl")
-        c.require([int(n) for n in k.on_cluster("replay", "t").stdout.split()] == list(range(count)), "disorder")
+        c.require(
+            [int(n) for n in k.on_cluster("replay", "t").stdout.split()] == list(range(count)), "disorder"
+        )
 
 
 def log_cat_prints_what_consumers_could_read():

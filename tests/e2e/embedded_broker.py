@@ -47,7 +47,10 @@ def from_the_installed_package():
         run("cmake", "--install", c.BIN, "--prefix", f"{folder}/prefix")
         symbols = run("nm", "-DC", "--defined-only", str(next(folder.rglob("libstrandlog-broker.so"))))
         ours = [line for line in symbols.splitlines() if "strandlog::" in line or "std::" not in line]
-        same([one for one in ours if not re.search(r" T strandlog::(Broker|TestCluster)::[^:(]+[\[(]", one)], [])
+        same(
+            [one for one in ours if not re.search(r" T strandlog::(Broker|TestCluster)::[^:(]+[\[(]", one)],
+            [],
+        )
         build_examples(folder, f"-DCMAKE_PREFIX_PATH={folder}/prefix")
         same(run(f"{folder}/build/durable_log", f"{folder}/data", "a", "b"), "a\nb\n")
         same(run(f"{folder}/build/durable_log", f"{folder}/data", "c"), "c\n")

@@ -8,4 +8,4 @@ strandlog_test(library_test
     reading_test.cc
   DEPS strandlog::broker RocksDB::rocksdb-shared)
 set_tests_properties(library_test PROPERTIES RESOURCE_GROUPS clusters:1 COST 2000)
-target_compile_definitions(library_test PRIVATE STRANDLOG_HEADERS="${PROJECT_SOURCE_DIR}/client/include/strandlog/")
+target_compile_definitions(library_test PRIVATE STRANDLOG_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

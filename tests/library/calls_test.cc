@@ -202,6 +202,7 @@ struct Application {
 
 void expect_returns(const std::vector<Calls>& lists) {
   std::vector<std::jthread> threads;
+  threads.reserve(lists.size());
   for (const Calls& calls : lists) {
     threads.emplace_back([&calls] {
       for (const auto& [name, call] : calls) {
@@ -219,7 +220,7 @@ void expect_complete(const std::vector<Calls>& lists) {
     for (const auto& [name, call] : calls) called += name;
   }
   for (const std::string header : {"admin.h", "client.h", "consumer.h", "producer.h", "queue.h"}) {
-    std::ifstream file(STRANDLOG_HEADERS + header);
+    std::ifstream file(STRANDLOG_SOURCE_DIR "/client/include/strandlog/" + header);
     std::string line;
     while (std::getline(file, line) && !line.starts_with("class STRANDLOG_API")) continue;
     ASSERT_TRUE(file.good()) << header;
