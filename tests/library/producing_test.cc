@@ -20,6 +20,7 @@ TEST(Producing, TakesEveryCodecAndTheLargestRecord) {
   for (const size_t bytes : {64u << 20, 1u, 20u << 20})
     ASSERT_DONE(producer.send(record("large", sent.emplace_back(bytes, 'x'))));
   EXPECT_THAT(outcome(producer.send_sync(record("t", sent.back()))), HasSubstr("too-large"));
+  ASSERT_EQ(producer.close(10min)->acked, 3u);
   config.compression = Compression::kLz4;
   ASSERT_DONE(
       live.client.producer(config)->send_sync(record("large", sent.emplace_back(64u << 20, 'y'))));
