@@ -1,6 +1,7 @@
 #include "broker/queue/parked_spans.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strandlog::broker {
 namespace {
