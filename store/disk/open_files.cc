@@ -1,6 +1,7 @@
 #include "store/disk/open_files.h"
 
 #include <fcntl.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -133,7 +134,7 @@ OpenFiles::Lease OpenFiles::lease(File& file) {
 }
 
 void OpenFiles::check_headroom() {
-  const int probe = ::fcntl(root_fd_, F_DUPFD_CLOEXEC, 0);
+  const int probe = ::eventfd(0, EFD_CLOEXEC);
   const std::lock_guard lock(mutex_);
   if (probe < 0 || is_near_the_limit(probe)) close_idle_files(idle_.size() / 2 + 1);
   if (probe < 0) return;
