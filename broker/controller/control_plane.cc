@@ -34,6 +34,8 @@ void ControlPlane::join_if_founded(Founding& founding) {
   for (const auto& [uid, state] : store_.replicas()) {
     if (state.life == store::Life::kDead || replicas_.find(uid)) continue;
     replicas_.open(uid, state.life == store::Life::kLive);  // the bootstrap created it
+    // A new catalog has no leader to wait for.
+    if (founding.document()->founders.front().catalog_uid == uid) replicas_.campaign_first(uid);
   }
   begin(*founding.document());
   for (const auto& founder : founding.document()->founders) {
