@@ -1,6 +1,7 @@
 #include "wire/stream/poller.h"
 
 #include <sys/epoll.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,7 +19,9 @@ void Poller::watch(std::span<const pollfd> items) {
   epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
   for (size_t i = 0; i < items.size() && epoll_ >= 0; ++i) {
     epoll_event interest{EPOLLIN, {.u64 = i}};
-    if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, items[i].fd, &interest) != 0) reset();
+    // Not through libc: ThreadSanitizer would see this use of a libzmq descriptor but not its
+    // close, and report a race with the next owner of the number.
+    if (::syscall(SYS_epoll_ctl, epoll_, EPOLL_CTL_ADD, items[i].fd, &interest) != 0) reset();
   }
 }
 
