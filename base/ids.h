@@ -42,7 +42,7 @@ struct LogEnd {
 template <class Tag>
 struct UuidOf {
   std::array<uint8_t, 16> bytes{};
-  constexpr bool operator==(const UuidOf&) const = default;
+  constexpr bool operator==(const UuidOf& other) const { return (*this <=> other) == 0; }
   /// In the order of the bytes, without a call of memcmp: maps compare these very often.
   constexpr std::strong_ordering operator<=>(const UuidOf& other) const {
     using Words = std::array<uint64_t, 2>;
@@ -74,5 +74,15 @@ using TopicId = UuidOf<struct TopicTag>;      ///< one topic; a deleted name's s
 
 template <class Tag>
 struct std::hash<strandlog::Id<Tag>> {
-  size_t operator()(const strandlog::Id<Tag>& id) const { return std::hash<uint64_t>{}(id.value); }
+  size_t operator()(const strandlog::Id<Tag>& id) const noexcept {
+    return std::hash<uint64_t>{}(id.value);
+  }
+};
+
+template <class Tag>
+struct std::hash<strandlog::UuidOf<Tag>> {
+  size_t operator()(const strandlog::UuidOf<Tag>& id) const noexcept {
+    const auto words = std::bit_cast<std::array<uint64_t, 2>>(id.bytes);
+    return words[0] ^ words[1];
+  }
 };

@@ -14,7 +14,7 @@ Group& Host::add(GroupConfig config, Restored restored, uint64_t seed) {
   CHECK(is_new);
   local->second.group = std::make_unique<Group>(config, std::move(restored), seed);
   local->second.uid = uid;
-  by_uid_[uid.value] = &local->second;
+  by_uid_.set(uid, local->second);
   touch(local->second);
   return *local->second.group;
 }
@@ -24,13 +24,8 @@ void Host::remove(Uid uid) {
   if (local == nullptr) return;
   if (local->is_listed) std::erase(awake_, local);
   if (local->is_touched) std::erase(touched_, local);
-  by_uid_.erase(uid.value);
+  by_uid_.erase(uid);
   groups_.erase(uid);
-}
-
-Host::Local* Host::local_of(Uid uid) const {
-  const auto found = by_uid_.find(uid.value);
-  return found == by_uid_.end() ? nullptr : found->second;
 }
 
 Group* Host::find(Uid uid) {

@@ -5,9 +5,9 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
+#include "base/pointer_index.h"
 #include "raft/group.h"
 
 namespace strandlog::raft {
@@ -86,7 +86,7 @@ class Host : public Liveness {
     bool is_listed = false;  ///< in awake_
   };
 
-  Local* local_of(Uid uid) const;
+  Local* local_of(Uid uid) const { return by_uid_.find(uid); }
   void touch(Local& local);
   Output take(Local& local);
   void session_ended(BrokerId broker);
@@ -108,7 +108,7 @@ class Host : public Liveness {
   std::map<BrokerId, Session> sessions_;
   std::map<BrokerId, uint64_t> heard_until_;  ///< in ticks
   std::map<Uid, Local> groups_;
-  std::unordered_map<uint64_t, Local*> by_uid_;  // order never escapes
+  PointerIndex<Uid, Local> by_uid_;
   std::vector<Local*> touched_;
   std::vector<Local*> awake_;  ///< and some that have fallen asleep since the last tick
 };

@@ -28,8 +28,9 @@ void Replicas::open(Uid uid, bool active) {
   Replica& replica = replicas_[uid];
   replica.spec = state.spec;
   replica.stored = &state;
-  by_uid_[uid.value] = &replica;
+  by_uid_.set(uid, replica);
   by_group_[state.spec.group].insert(uid);
+  index_group(state.spec.group);
   if (state.fault) return on_fault(uid, *state.fault);
   raft::Restored restored;
   for (const store::KeptConfiguration& kept : state.configurations) {
@@ -94,7 +95,8 @@ void Replicas::close(Uid uid) {
   auto of_group = by_group_.find(found->second.spec.group);
   of_group->second.erase(uid);
   if (of_group->second.empty()) by_group_.erase(of_group);
-  by_uid_.erase(uid.value);
+  index_group(found->second.spec.group);
+  by_uid_.erase(uid);
   faulty_.erase(uid);
   forget_damage(uid);
   if (found->second.group) host_.remove(uid);
@@ -104,12 +106,14 @@ void Replicas::close(Uid uid) {
   trim_gate_.on_closed(uid);
 }
 
-Replica* Replicas::find(Uid uid) {
-  auto found = by_uid_.find(uid.value);
-  return found == by_uid_.end() ? nullptr : found->second;
+void Replicas::index_group(const GroupId& group) {
+  const auto found = by_group_.find(group);
+  if (found == by_group_.end() || found->second.size() > 1) return only_of_group_.erase(group);
+  only_of_group_.set(group, *find(*found->second.begin()));
 }
 
 Replica* Replicas::find(const GroupId& group) {
+  if (Replica* only = only_of_group_.find(group)) return only;
   auto found = by_group_.find(group);
   if (found == by_group_.end()) return nullptr;
   for (Uid uid : found->second) {

@@ -10,10 +10,10 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <unordered_map>
 #include <vector>
 
 #include "base/env.h"
+#include "base/pointer_index.h"
 #include "broker/common/config.h"
 #include "broker/common/token_bucket.h"
 #include "broker/replication/peers.h"
@@ -125,7 +125,7 @@ class Replicas {
   void set_held(Uid uid, bool is_held);
   /// Stops the group; the store's part is the caller's.
   void close(Uid uid);
-  Replica* find(Uid uid);
+  Replica* find(Uid uid) { return by_uid_.find(uid); }
   /// Of a group that has two here for a while (one takes the other's place): the one that leads,
   /// else the newest.
   Replica* find(const GroupId& group);
@@ -237,6 +237,7 @@ class Replicas {
     auto operator<=>(const HeldKey&) const = default;
   };
 
+  void index_group(const GroupId& group);
   bool in_service(Replica& replica);
   void forget_damage(Uid uid);
   Result<void> catch_up_with_group(Replica& replica);
@@ -282,8 +283,9 @@ class Replicas {
   Random& random_;
   raft::Host host_;
   std::map<Uid, Replica> replicas_;
-  std::unordered_map<uint64_t, Replica*> by_uid_;  // order never escapes
+  PointerIndex<Uid, Replica> by_uid_;
   std::map<GroupId, std::set<Uid>> by_group_;
+  PointerIndex<GroupId, Replica> only_of_group_;  ///< of the groups with one local replica
   std::map<uint64_t, PendingSend> pending_sends_;
   std::vector<PendingOffer> offers_;
   struct KeptOffer {

@@ -7,24 +7,14 @@ ReplicaLog& ReplicaTable::add(const ReplicaSpec& spec) {
   ReplicaState& state = states[spec.uid];
   state.spec = spec;
   ReplicaLog& log = logs.try_emplace(spec.uid, state).first->second;
-  by_uid_[spec.uid.value] = &log;
+  by_uid_.set(spec.uid, log);
   return log;
 }
 
 void ReplicaTable::erase(Uid uid) {
-  by_uid_.erase(uid.value);
+  by_uid_.erase(uid);
   logs.erase(uid);
   states.erase(uid);
-}
-
-ReplicaLog* ReplicaTable::find(Uid uid) {
-  auto found = by_uid_.find(uid.value);
-  return found == by_uid_.end() ? nullptr : found->second;
-}
-
-const ReplicaLog* ReplicaTable::find(Uid uid) const {
-  auto found = by_uid_.find(uid.value);
-  return found == by_uid_.end() ? nullptr : found->second;
 }
 
 void ReplicaTable::note_chunk(ReplicaLog& log, uint64_t chunk) {

@@ -4,9 +4,9 @@
 
 #include <map>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
+#include "base/pointer_index.h"
 #include "store/memory/base_image.h"
 #include "store/memory/replica_log.h"
 #include "store/memory/round_buffer.h"
@@ -21,8 +21,8 @@ class ReplicaTable {
   ReplicaLog& add(const ReplicaSpec& spec);
   void erase(Uid uid);
   /// Null when the uid was never made.
-  ReplicaLog* find(Uid uid);
-  const ReplicaLog* find(Uid uid) const;
+  ReplicaLog* find(Uid uid) { return by_uid_.find(uid); }
+  const ReplicaLog* find(Uid uid) const { return by_uid_.find(uid); }
   /// Copies a run that passed check_run(), whose headers these are, behind the replica's log.
   /// `aside`: no round has it.
   RoundBuffer::Place add_run(ReplicaLog& log, ByteView run, const std::vector<EntryHeader>& headers,
@@ -38,7 +38,7 @@ class ReplicaTable {
   RoundBuffer buffer;
 
  private:
-  std::unordered_map<uint64_t, ReplicaLog*> by_uid_;  // order never escapes
+  PointerIndex<Uid, ReplicaLog> by_uid_;
 };
 
 }  // namespace strandlog::store

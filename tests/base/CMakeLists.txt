@@ -7,6 +7,7 @@ strandlog_test(base_test
     golden_batch_test.cc
     expression_test.cc
     options_test.cc
+    pointer_index_test.cc
     printable_test.cc
     log_writer_test.cc
     text_file_test.cc
