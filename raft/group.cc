@@ -74,20 +74,19 @@ void Group::Impl::set_active(bool active) {
   restart_timer();
 }
 
-Output Group::Impl::take() {
+std::optional<Output> Group::Impl::poll() {
   if (leading() != nullptr) advance_change();
   if (Leader* leader = leading()) fill_sends(*leader);
+  if (out_.empty() && commit_ == taken_commit_) return std::nullopt;
   // A promise repeated before its term and vote became durable waits for a write of its own.
   if (!out_.after_write.empty()) {
     if (!out_.hard_state) mark<"raft 7: a promise is repeated before it is durable">();
     out_.hard_state = hard_;
   }
-  Output out = std::move(out_);
-  out_ = Output{};
-  out.commit = commit_;
+  out_.commit = commit_;
   CHECK(commit_ >= taken_commit_);
   taken_commit_ = commit_;
-  return out;
+  return std::exchange(out_, {});
 }
 
 bool Group::Impl::is_sole_voter() const {
@@ -205,7 +204,12 @@ bool Group::recover_start(Index index, Term index_term) {
   return impl_->recover_start(index, index_term);
 }
 void Group::step_down() { impl_->step_down(); }
-Output Group::take() { return impl_->take(); }
+std::optional<Output> Group::poll() { return impl_->poll(); }
+Output Group::take() {
+  Output output = poll().value_or(Output{});
+  output.commit = commit();
+  return output;
+}
 Role Group::role() const { return impl_->role(); }
 Term Group::term() const { return impl_->hard().term; }
 Uid Group::leader() const { return impl_->leader(); }

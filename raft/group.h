@@ -221,6 +221,8 @@ class Group {
   /// Everything decided since the last take(). A leader asks for one Send per follower at a time:
   /// answer it by sent() and take() again until the Output is empty.
   Output take();
+  /// Like take(), but nothing if the Output would be empty and have the same commit as the last.
+  std::optional<Output> poll();
 
   Role role() const;
   Term term() const;

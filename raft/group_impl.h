@@ -78,7 +78,7 @@ class Group::Impl {
   void persisted(Index last, Term last_term, HardState hard);
   void trimmed(Index start);
   void set_active(bool active);
-  Output take();
+  std::optional<Output> poll();
   Status status() const;
   // invariants.cc
   std::vector<std::string> broken_invariants() const;

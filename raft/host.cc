@@ -166,15 +166,18 @@ void Host::tick() {
 }
 
 void Host::step(const Message& message) {
-  Group* group = find(message.to);
-  if (group == nullptr) return;
+  if (Local* local = local_of(message.to)) step(local, message);
+}
+
+void Host::step(Handle local, const Message& message) {
+  Group* group = local->group.get();
   group->step(message);
   if (message.from == group->leader()) {
     // Entries may have waited here for the disk while their leader died.
     const BrokerId broker = broker_led_by(*group);
     if (!alive(broker)) group->peer_down(broker);
   }
-  touch(message.to);
+  touch(*local);
 }
 
 void Host::touch(Uid uid) {
@@ -190,18 +193,24 @@ void Host::touch(Local& local) {
 Output Host::take(Uid uid) {
   Local* local = local_of(uid);
   CHECK(local != nullptr);
-  return take(*local);
+  Output output = local->group->take();
+  if (output.lost_leadership) note_loss(uid);
+  return output;
 }
 
-Output Host::take(Local& local) {
-  Output output = local.group->take();
-  if (output.lost_leadership && groups_.size() < kManyGroups) {
-    ++leaderships_lost_;
-  } else if (output.lost_leadership) {
-    uncounted_since_ = uncounted_since_.value_or(ticks_);
-    unchecked_losses_.emplace_back(ticks_, local.uid);
-  }
+std::optional<Output> Host::poll(Handle local) {
+  std::optional<Output> output = local->group->poll();
+  if (output && output->lost_leadership) note_loss(local->uid);
   return output;
+}
+
+void Host::note_loss(Uid uid) {
+  if (groups_.size() < kManyGroups) {
+    ++leaderships_lost_;
+    return;
+  }
+  uncounted_since_ = uncounted_since_.value_or(ticks_);
+  unchecked_losses_.emplace_back(ticks_, uid);
 }
 
 std::vector<GroupOutput> Host::take() {
@@ -209,12 +218,13 @@ std::vector<GroupOutput> Host::take() {
   std::ranges::sort(touched_, {}, &Local::uid);
   for (Local* local : touched_) {
     local->is_touched = false;
-    Output output = take(*local);
+    std::optional<Output> output = poll(local);
     const uint64_t version = local->group->in_sync_version();
-    if (std::exchange(local->taken_in_sync_version, version) != version || !output.empty() ||
-        output.commit != local->taken_commit) {
-      local->taken_commit = output.commit;
-      outputs.push_back({.uid = local->uid, .output = std::move(output)});
+    if (std::exchange(local->taken_in_sync_version, version) != version && !output)
+      output.emplace().commit = local->group->commit();
+    if (output) {
+      if (outputs.empty()) outputs.reserve(std::min(touched_.size(), kManyGroups));
+      outputs.push_back({.uid = local->uid, .output = std::move(*output)});
     }
     local->is_awake = !may_sleep(*local->group);
   }

@@ -20,7 +20,12 @@ struct GroupOutput {
 /// A session per broker pair, named by both boot ids; silence or a reported disconnect ends it.
 /// Used by one thread.
 class Host : public Liveness {
+  struct Local;
+
  public:
+  /// Names a group without a lookup, until it is removed.
+  using Handle = Local*;
+
   /// A session ends after `silence_ticks` without a message of that broker.
   explicit Host(uint32_t silence_ticks) : silence_ticks_(silence_ticks) {}
 
@@ -65,6 +70,12 @@ class Host : public Liveness {
   /// The same of one group, whatever it has. The uid must be known.
   Output take(Uid uid);
 
+  Handle handle_of(Uid uid) const { return local_of(uid); }
+  void step(Handle local, const Message& message);
+  void touch(Handle local) { touch(*local); }
+  /// As Group::poll().
+  std::optional<Output> poll(Handle local);
+
  private:
   static constexpr uint32_t kEchoTicks = 2;
   static constexpr size_t kManyGroups = 1000;
@@ -79,7 +90,6 @@ class Host : public Liveness {
   };
   struct Local {
     std::unique_ptr<Group> group;
-    Index taken_commit;
     uint64_t taken_in_sync_version = 0;
     Uid uid;
     bool is_touched = false, is_awake = false;
@@ -88,7 +98,7 @@ class Host : public Liveness {
 
   Local* local_of(Uid uid) const { return by_uid_.find(uid); }
   void touch(Local& local);
-  Output take(Local& local);
+  void note_loss(Uid uid);
   void session_ended(BrokerId broker);
   void stir_leaders();
   void count_losses();

@@ -2,6 +2,7 @@
 #include "raft/quorum.h"
 
 #include <algorithm>
+#include <boost/container/small_vector.hpp>
 
 #include "base/mutant.h"
 
@@ -19,8 +20,7 @@ size_t majority_of(const std::vector<Member>& voters) {
 Index committed_in(const std::vector<Member>& voters, const std::vector<Member>& learners,
                    const std::function<Index(Uid)>& match) {
   if (voters.empty()) return kNoLimit;
-  std::vector<Index> reached;
-  reached.reserve(voters.size());
+  boost::container::small_vector<Index, 7> reached;
   for (const Member& voter : voters) reached.push_back(match(voter.uid));
   if (is_mutant(Mutant::kListenersCount)) {
     for (const Member& learner : learners) reached.push_back(match(learner.uid));

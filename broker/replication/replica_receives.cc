@@ -126,7 +126,7 @@ void Replicas::receive(BrokerId from, const wire::RaftMessage& message,
     received.is_rotten = message.rotten;
   }
   take_one(*replica);
-  host_.step(step);
+  if (replica->group) host_.step(replica->handle, step);
   take_one(*replica, &received);
   const auto* append = std::get_if<raft::Append>(&step.body);
   if (append && !goes_on(*replica, *append, frames)) store_.hurry(message.to);
@@ -247,7 +247,7 @@ void Replicas::hear(BrokerId from, const wire::RaftMessage& message) {
   *append = raft::Append{};  // without entries, at a place that every log has
   append->read_round = read_round;
   take_one(*replica);
-  host_.step(step);
+  if (replica->group) host_.step(replica->handle, step);
   take_one(*replica);
 }
 

@@ -121,7 +121,7 @@ void Replicas::read_to_send(Replica& replica, const raft::Send& send) {
 }
 
 void Replicas::finish_send(Replica& replica, const raft::Send& send, store::ReadResult result) {
-  host_.touch(replica.spec.uid);
+  host_.touch(replica.handle);
   auto broker = broker_of(replica, send.to);
   bool anything = result.last > send.prev && result.first == send.prev.plus(1);
   if (!broker || !anything) {

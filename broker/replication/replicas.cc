@@ -65,6 +65,7 @@ void Replicas::open(Uid uid, bool active) {
   group.max_append_bytes = config_.replication_append_bytes;
   replica.high_watermark = state.start.offset;
   replica.group = &host_.add(group, std::move(restored), random_.next());
+  replica.handle = host_.handle_of(uid);
   replica.group->set_active(active);
 }
 
@@ -182,7 +183,7 @@ Result<EntryHeader> Replicas::propose(Replica& replica, EntryKind kind, uint32_t
   EntryHeader header =
       store_.append(replica.spec.uid, {kind, replica.group->term(), records, wall_ms, body});
   CHECK(header.index == *index);
-  host_.touch(replica.spec.uid);
+  host_.touch(replica.handle);
   replica.uncommitted.push_back({header.index, bytes, header.next_offset()});
   replica.uncommitted_bytes += bytes;
   uncommitted_bytes_ += bytes;
@@ -216,7 +217,7 @@ void Replicas::on_durable(const store::RoundDurable& event) {
     Replica* replica = find(touched.uid);
     if (!replica || !replica->group) continue;
     replica->group->persisted(touched.last, touched.last_term, {touched.term, touched.vote});
-    host_.touch(touched.uid);
+    host_.touch(replica->handle);
     events_.push_back({ReplicaEvent::Kind::kDurable, touched.uid, {}});
   }
   while (!held_.empty() && held_.begin()->first.round <= event.round) {
@@ -235,6 +236,7 @@ void Replicas::on_fault(Uid uid, const std::string& what) {
   give_up(*replica);
   host_.remove(uid);
   replica->group = nullptr;
+  replica->handle = nullptr;
 }
 
 // Who reads on comes to the next one: the one just found must be told, whatever has to go for it.
@@ -371,8 +373,8 @@ std::vector<ReplicaEvent> Replicas::settle(Time now) {
 
 void Replicas::take_one(Replica& replica, const Received* received) {
   if (!replica.group) return;
-  raft::Output output = host_.take(replica.spec.uid);
-  carry_out(replica, output, received);
+  if (const auto output = host_.poll(replica.handle)) return carry_out(replica, *output, received);
+  if (in_service(replica)) note_leader(replica);
 }
 
 void Replicas::carry_out(Replica& replica, const raft::Output& output, const Received* received) {

@@ -36,6 +36,7 @@ constexpr uint32_t offsets_given_up(Offset end) {
 struct Replica {
   store::ReplicaSpec spec;
   raft::Group* group = nullptr;                 ///< owned by the host; null while faulty
+  raft::Host::Handle handle = nullptr;          ///< of `group`
   const store::ReplicaState* stored = nullptr;  ///< owned by the store
   std::pair<Uid, Term> known_leader;            ///< as of the last kLeaderChanged
   uint64_t in_sync_version = 0;                 ///< as of the last kInSyncChanged

@@ -122,6 +122,7 @@ LIBRARIES = [
     ("nlohmann-json", r"nlohmann/.*", ["tools/*", "broker/http/*", "wire/oauth/key_set.cc",
                                        "store/bucket/credential_source.cc"]),
     ("Boost.Beast or Asio", r"boost/(beast|asio).*", ["broker/http/server.cc", "examples/*"]),
+    ("Boost containers", r"boost/(container|intrusive)/.*", ["raft/*", "broker/*"]),
     ("prometheus-cpp", r"prometheus/.*", ["broker/http/metric_writer.cc"]),
     ("GoogleTest", r"gtest/.*|gmock/.*", ["examples/*"]),
 ]
