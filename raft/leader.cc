@@ -194,6 +194,7 @@ void Group::Impl::on_append_answer(const Message& message, const AppendAnswer& a
   Progress& progress = found->second;
   if (answer.accepted && answer.match > log_.last()) return;  // no entry of ours
   progress.silent_ticks = 0;
+  progress.defers_commit = answer.defers_commit;
   progress.known_commit = std::max(progress.known_commit, std::min(answer.commit, commit_));
   progress.told_commit = std::max(progress.told_commit, progress.known_commit);
   // A round this leader never began confirms nothing.

@@ -53,6 +53,9 @@ struct AppendAnswer {
   Term hint_term;  ///< … or its own last entry of a term <= hint_term, if that is lower
   Index commit;    ///< what this follower knows to be committed
   uint64_t read_round = 0;
+  /// Nobody reads from this follower, so a new commit index can wait for the next append or tick.
+  /// Its driver sets this.
+  bool defers_commit = false;
   bool operator==(const AppendAnswer&) const = default;
 };
 

@@ -216,6 +216,7 @@ void Progress::heartbeat_passed() {
 void Progress::tick() {
   ++silent_ticks;
   commits_told = 0;
+  has_ticked = true;
   if (goal_) ++round_ticks_;
   if (lag_target_) ++lag_target_ticks_;
   if (in_sync_ticks_ > 0) --in_sync_ticks_;

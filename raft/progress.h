@@ -74,15 +74,17 @@ class Progress {
 
   // Written by the leader, without rules of their own.
   BrokerId broker;
-  bool tell = false;          ///< an empty append is due
-  bool told_quiet = false;    ///< the last append told it to rely on the session
-  uint32_t silent_ticks = 0;  ///< since its last answer; counts while the group is not quiet
-  bool reachable = true;      ///< its broker's session stands
-  bool was_in_sync = false;   ///< as of Group::in_sync_version()
-  Index told_commit;          ///< highest commit sent to it that it could take
-  uint32_t commits_told = 0;  ///< in this tick, by appends that had nothing else to say
-  Index known_commit;         ///< as its answers say
-  uint64_t read_round = 0;    ///< newest it echoed in this term
+  bool tell = false;           ///< an empty append is due
+  bool told_quiet = false;     ///< the last append told it to rely on the session
+  uint32_t silent_ticks = 0;   ///< since its last answer; counts while the group is not quiet
+  bool reachable = true;       ///< its broker's session stands
+  bool was_in_sync = false;    ///< as of Group::in_sync_version()
+  Index told_commit;           ///< highest commit sent to it that it could take
+  uint32_t commits_told = 0;   ///< in this tick, by appends that had nothing else to say
+  bool defers_commit = false;  ///< as its last answer says
+  bool has_ticked = false;     ///< since the last append with entries
+  Index known_commit;          ///< as its answers say
+  uint64_t read_round = 0;     ///< newest it echoed in this term
 
  private:
   struct Sent {

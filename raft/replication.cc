@@ -37,7 +37,9 @@ void Group::Impl::fill_send(Leader& leader, Uid to, Progress& progress) {
                            progress.told_commit < std::min(prev_to_tell(progress), commit_);
     const bool probe = progress.pace() == Pace::kProbe && progress.may_send(config_.window_bytes);
     if (probe) progress.tell = true;
-    if (is_behind && !progress.asked() && progress.commits_told < kCommitsToldPerTick) {
+    const bool can_wait = progress.defers_commit && !progress.has_ticked && !leader.transfer;
+    if (is_behind && !can_wait && !progress.asked() &&
+        progress.commits_told < kCommitsToldPerTick) {
       ++progress.commits_told;
       progress.tell = true;
     }
@@ -59,6 +61,7 @@ void Group::Impl::fill_send(Leader& leader, Uid to, Progress& progress) {
                   .read_round = leader.read_round,
                   .quiet = leader.is_steady};
   progress.told_quiet = progress.told_quiet && leader.is_steady;
+  progress.has_ticked = false;
   progress.ask(send);
   out_.sends.push_back(send);
 }

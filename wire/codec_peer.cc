@@ -29,6 +29,7 @@ static void put(const RaftMessage& message, schema::RaftMessage::Builder builder
   builder.setHintTerm(message.hint_term.value);
   builder.setReadRound(message.read_round);
   builder.setRotten(message.rotten);
+  builder.setDefersCommit(message.defers_commit);
   builder.setFrames(message.frames);
 }
 
@@ -123,6 +124,7 @@ static RaftMessage get(schema::RaftMessage::Reader reader, Reading& reading) {
   message.hint_term = {reader.getHintTerm()};
   message.read_round = reader.getReadRound();
   message.rotten = reader.getRotten();
+  message.defers_commit = reader.getDefersCommit();
   message.frames = reader.getFrames();
   return message;
 }

@@ -42,6 +42,7 @@ struct RaftMessage {
   /// `last` (as the body of a trim entry), the configuration there, which is that of `prev`, and
   /// what is known of producers there. kEntries: those from `prev` + 1 to `last`.
   uint32_t frames = 0;
+  bool defers_commit = false;  ///< kAppendAnswer: as in raft::AppendAnswer
   bool operator==(const RaftMessage&) const = default;
 };
 

@@ -154,6 +154,7 @@ bool Fetch::look(uint64_t id, size_t index) {
   }
   Replica& replica = *located.replica;
   item.uid = replica.spec.uid;
+  if (!replica.leads()) replica.has_follower_reads = true;
   const store::ReplicaState& state = store_.replicas().at(item.uid);
   const wire::FetchRequest& request = fetches_.at(id).request;
   if (!request.of_copy && !replica.leads()) return look_at_follower(id, index, replica);

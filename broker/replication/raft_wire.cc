@@ -33,6 +33,7 @@ struct Flatten {
     out.kind = Kind::kAppendAnswer;
     out.accepted = m.accepted;
     out.match = m.match;
+    out.defers_commit = m.defers_commit;
     out.prev = m.prev;
     out.hint = m.hint;
     out.hint_term = m.hint_term;
@@ -62,8 +63,8 @@ raft::Body body_of(const wire::RaftMessage& m) {
     case Kind::kAppend:
       return raft::Append{m.prev, m.prev_term, m.last, {}, m.commit, m.read_round, m.quiet};
     case Kind::kAppendAnswer:
-      return raft::AppendAnswer{m.accepted,  m.match,  m.prev,      m.hint,
-                                m.hint_term, m.commit, m.read_round};
+      return raft::AppendAnswer{m.accepted,  m.match,  m.prev,       m.hint,
+                                m.hint_term, m.commit, m.read_round, m.defers_commit};
     case Kind::kSnapshotOffer:
       return raft::SnapshotOffer{m.last, m.last_term};
     case Kind::kTimeoutNow:

@@ -197,9 +197,12 @@ bool Replicas::on_read(const store::ReadDone& event) {
 void Replicas::dispatch(const Replica& replica, const raft::Message& message) {
   auto broker = broker_of(replica, message.to);
   if (!broker) return;
+  wire::RaftMessage flat = to_wire(message);
+  const bool is_catalog = replica.spec.topic.is_nil();
+  flat.defers_commit = flat.accepted && !is_catalog && !replica.has_follower_reads;
   // Empty appends, too: entries may fill the other lane for seconds, and they speak of none that
   // are under way.
-  peers_.raft(*broker, to_wire(message));
+  peers_.raft(*broker, flat);
 }
 
 // Rounds become durable in order, so the first held message always waits for the lowest round.

@@ -53,10 +53,11 @@ struct Replica {
   std::vector<Uncommitted> uncommitted;  ///< a leader's own appends
   std::string fault;
   bool is_held = false;
-  std::set<Index> lost;     ///< committed, and no voter can read them
-  uint64_t hurried_at = 0;  ///< in ticks: its store, by a leader's word without entries
-  Time elected_at;          ///< when it last became leader
-  Time gives_way_again;     ///< as a leader that cannot read what somebody needs
+  bool has_follower_reads = false;  ///< a consumer has read it as a follower, since the start
+  std::set<Index> lost;             ///< committed, and no voter can read them
+  uint64_t hurried_at = 0;          ///< in ticks: its store, by a leader's word without entries
+  Time elected_at;                  ///< when it last became leader
+  Time gives_way_again;             ///< as a leader that cannot read what somebody needs
   RoundNumber trimmed_in;
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
   std::optional<std::pair<Uid, BrokerId>> stranger;

@@ -157,6 +157,27 @@ TEST(GroupSend, CommitsInCloseSuccessionAreToldByTheNextAppendOrTick) {
   EXPECT_THAT(group.tick(), Contains("1->2 t1 append prev=20/1 last=20 commit=20"));
 }
 
+TEST(GroupSend, AFollowerWithoutReadersLearnsOfACommitByTheNextTick) {
+  GroupTester group({});
+  group.elect();
+  group.accept(2, 1, 1);
+  const auto commit = [&](uint64_t index, bool defers, bool ticks_first = false) {
+    EXPECT_TRUE(group.group.propose().ok());
+    group.take();
+    group.answer_sends();
+    group.persist();
+    if (ticks_first) group.tick();
+    return group.receive(2, 1,
+                         AppendAnswer{true, Index{index}, {}, {}, {}, Index{index - 1}, 0, defers});
+  };
+
+  EXPECT_THAT(commit(2, true), IsEmpty());
+  EXPECT_THAT(group.tick(), Contains("1->2 t1 append prev=2/1 last=2 commit=2"));
+  EXPECT_THAT(commit(3, true), IsEmpty());
+  EXPECT_THAT(commit(4, false), ElementsAre("1->2 t1 append prev=4/1 last=4 commit=4"));
+  EXPECT_THAT(commit(5, true, true), ElementsAre("1->2 t1 append prev=5/1 last=5 commit=5"));
+}
+
 TEST(GroupSend, StreamsUntilTheWindowIsFull) {
   GroupTester group({});
   group.elect();

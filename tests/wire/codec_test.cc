@@ -55,6 +55,12 @@ TEST(Codec, TellsWhatIsRottenAndWhatIsSentToBeMended) {
   EXPECT_EQ(*back, message);
 }
 
+TEST(Codec, KeepsADeferredCommit) {
+  PeerMessage message = sample_peer_messages().back();
+  message.raft.front().defers_commit = true;
+  expect_round_trip(std::vector{message}, decode_peer_message);
+}
+
 TEST(Codec, ReadsFramesAtAnyAlignment) {
   PeerMessage message = sample_peer_messages().back();
   Bytes frame = encode(message);

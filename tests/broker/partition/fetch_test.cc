@@ -223,6 +223,22 @@ TEST_F(FetchTest, OfACopyEndsAtWhatIsCommittedWhereSomebodyLeads) {
   EXPECT_EQ(frames(), 1u);
 }
 
+TEST_F(FetchTest, AFollowerAsksForPromptCommitsOnceItIsRead) {
+  lose_the_leader();
+  wire::RaftMessage heartbeat;
+  heartbeat.kind = wire::RaftMessage::Kind::kAppend;
+  heartbeat.term = replica().group->term().plus(1);
+  const auto defers = [&] {
+    sent();
+    receive(heartbeat, 2);
+    write();
+    return sent().at(0).defers_commit;
+  };
+  EXPECT_TRUE(defers());
+  ask_for_copy(1, end_);
+  EXPECT_FALSE(defers());
+}
+
 TEST_F(FetchTest, OfACopyGoesOnBehindWhatIsDamagedThere) {
   rot();
   lose_the_leader();
