@@ -28,18 +28,22 @@ void AppendQueue::add_produce(const ReplyTo& to, wire::ProduceRequest request, T
 }
 
 void AppendQueue::add_append(const wire::PeerMessage& sender, const wire::RaftMessage& append,
-                             std::vector<Bytes> frames) {
+                             const std::vector<Bytes>& frames) {
   if (frames.empty() && !backlog_.has_entries_of(append.to)) {
     return replicas_.receive(sender.from, append, frames);
   }
   // A heartbeat that waits behind entries must not make its leader look unreachable.
   if (frames.empty()) replicas_.hear(sender.from, append);
+  const bool is_settled =
+      replicas_.is_settled(append, frames) ||
+      (!frames.empty() && append.commit >= append.last && store_.settles(append.to));
+  if (backlog_.bytes() == 0 && has_room_for(append, frames, is_settled))
+    return replicas_.receive(sender.from, append, frames);
   Backlog::Item item;
   item.from = sender.from;
   item.append = append;
-  item.is_settled = replicas_.is_settled(append, frames) ||
-                    (!frames.empty() && append.commit >= append.last && store_.settles(append.to));
-  item.frames = std::move(frames);
+  item.is_settled = is_settled;
+  item.frames = frames;
   item.boot = sender.boot_id;
   item.leaderships_lost = sender.leaderships_lost;
   if (backlog_.add(std::move(item))) {
@@ -57,17 +61,25 @@ bool AppendQueue::is_ready() const {
 // A full disk is for whoever asks to answer; a full journal empties by itself. What is too late
 // waits for nothing.
 bool AppendQueue::has_room_for(const Backlog::Item& next) const {
-  if (next.produce && next.deadline <= turn_.now) return true;
-  if (next.produce && !produce_.has_time_left()) return false;
-  if (next.append && next.frames.empty()) return true;  // only its place behind entries counts
-  const bool goes_aside = next.is_settled && (replicas_.is_settled(*next.append, next.frames) ||
-                                              store_.settles(next.append->to));
+  if (next.append) return has_room_for(*next.append, next.frames, next.is_settled);
+  if (next.deadline <= turn_.now) return true;
+  if (!produce_.has_time_left() || store_.full()) return false;
+  const auto room = store_.room_for(next.bytes());
+  return room.ok() || room.error().code != Code::kBusy;
+}
+
+bool AppendQueue::has_room_for(const wire::RaftMessage& append, const std::vector<Bytes>& frames,
+                               bool is_settled) const {
+  if (frames.empty()) return true;  // only its place behind entries counts
+  const bool goes_aside =
+      is_settled && (replicas_.is_settled(append, frames) || store_.settles(append.to));
   if (goes_aside ? !store_.may_settle() : store_.full()) return false;
-  auto room = next.append ? store_.room_to_follow(next.bytes()) : store_.room_for(next.bytes());
+  const auto room = store_.room_to_follow(Backlog::bytes_of(frames));
   return room.ok() || room.error().code != Code::kBusy;
 }
 
 void AppendQueue::run() {
+  if (bytes() == 0) return;
   while (scans_.is_ready()) backlog_.add(scans_.pop());
   const auto has_room = [this](const Backlog::Item& item) { return has_room_for(item); };
   while (auto next = backlog_.next(has_room)) {

@@ -36,7 +36,7 @@ class AppendQueue {
                    const std::vector<Bytes>& frames);
   /// Takes an append from `sender`. Drops it if the backlog is full; the leader sends it again.
   void add_append(const wire::PeerMessage& sender, const wire::RaftMessage& append,
-                  std::vector<Bytes> frames);
+                  const std::vector<Bytes>& frames);
   /// A produce to this partition might get kBusy now, and would not after a wait.
   bool is_backlogged(const wire::TopicPartition& where) const {
     return !backlog_.takes_records(scans_.bytes()) || produce_.is_backlogged(where, produce_bytes_);
@@ -49,6 +49,8 @@ class AppendQueue {
 
  private:
   bool has_room_for(const Backlog::Item& next) const;
+  bool has_room_for(const wire::RaftMessage& append, const std::vector<Bytes>& frames,
+                    bool is_settled) const;
 
   const BrokerConfig& config_;
   const Turn& turn_;

@@ -119,14 +119,15 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
                                   const std::vector<Bytes>& frames) {
   size_t used = 0;
   const bool late = replicas_.is_late(message.from, message.boot_id, message.leaderships_lost);
+  std::vector<Bytes> own;
   for (wire::RaftMessage raft : message.raft) {
     raft.quiet = raft.quiet && !late;
     if (raft.frames > frames.size() - used) return;  // the frame count is wrong: drop the rest
-    std::vector<Bytes> own(frames.begin() + static_cast<ptrdiff_t>(used),
-                           frames.begin() + static_cast<ptrdiff_t>(used + raft.frames));
+    own.assign(frames.begin() + static_cast<ptrdiff_t>(used),
+               frames.begin() + static_cast<ptrdiff_t>(used + raft.frames));
     used += raft.frames;
     if (raft.kind == wire::RaftMessage::Kind::kAppend) {
-      appends_.add_append(message, raft, std::move(own));
+      appends_.add_append(message, raft, own);
     } else if (raft.kind != wire::RaftMessage::Kind::kEntries) {
       replicas_.receive(message.from, raft, own);
     } else if (!cut_logs_.take(raft, own)) {

@@ -5,7 +5,7 @@
 
 namespace strandlog::broker {
 
-size_t Backlog::Item::bytes() const {
+size_t Backlog::bytes_of(const std::vector<Bytes>& frames) {
   constexpr size_t kOverhead = 256;
   return kOverhead * (1 + frames.size()) + total_bytes(frames);
 }

@@ -32,9 +32,11 @@ class Backlog {
     uint64_t leaderships_lost = 0;
     bool is_settled = false;  ///< an append that is not for the journal, but for its segment
     BatchScans scans = {};    ///< of a produce request
-    size_t bytes() const;     ///< with an overhead
+    size_t bytes() const { return bytes_of(frames); }
     bool has_entries() const { return append && !frames.empty(); }
   };
+  /// With an overhead.
+  static size_t bytes_of(const std::vector<Bytes>& frames);
   using HasRoom = std::function<bool(const Item&)>;
 
   /// Each lane takes items until it holds `most_bytes`: the last one may go beyond.
