@@ -163,7 +163,7 @@ void Shard::finish_disk() {
   store_.poll(store_events_);
   for (const store::StoreEvent& event : store_events_) {
     if (const auto* durable = std::get_if<store::RoundDurable>(&event)) {
-      metrics_.histograms[kJournalWriteHistogram].add(static_cast<uint64_t>(
+      journal_write_us_.add(static_cast<uint64_t>(
           turn_.now.us - cluster_->machine.writing_since().value_or(turn_.now).us));
       if (!durable->touched.empty()) worth_telling_ = durable->round;
       replicas_.on_durable(*durable);
@@ -248,6 +248,12 @@ void Shard::send() {
   space_.update();
   cluster_->announcer.flush();
   listeners_->gate.keep_remembered_stores();
+  told_deferred_ = partitions_->appends.bytes();
+  broker_state_.is_registered =
+      cluster_->control.follower().begun() && !cluster_->control.follower().registration();
+  const bool waits = turn_.now < broker_state_.waits_until;
+  if (broker_state_.is_registered && !waits && !peers_.has_to_send(turn_.now, config_.heartbeat_ms))
+    return;
   Peers::Announcement announcement;
   announcement.cluster = broker_state_.cluster;
   announcement.durable_round = worth_telling_;
@@ -255,11 +261,9 @@ void Shard::send() {
   announcement.founding = broker_state_.founding;
   announcement.clocks = turn_.clock.reading();
   if (broker_state_.founding == wire::FoundingState::kFounded)
-    announcement.document = cluster_->founding.document();
-  announcement.waits = turn_.now < broker_state_.waits_until;
+    announcement.document = &*cluster_->founding.document();
+  announcement.waits = waits;
   if (!announcement.waits) announcement.registration = cluster_->control.follower().registration();
-  broker_state_.is_registered =
-      cluster_->control.follower().begun() && !cluster_->control.follower().registration();
   announcement.outcast = !broker_state_.outcast.empty();
   announcement.catalog = cluster_->control.report();
   announcement.full = cluster_->machine.is_full();
@@ -276,7 +280,6 @@ void Shard::send() {
   announcement.lacking = repair_->cut_logs.lacking(kMostFaultyTold);
   peers_.flush(turn_.now, config_.heartbeat_ms, announcement);
   told_dropped_ = peers_.dropped();
-  told_deferred_ = partitions_->appends.bytes();
 }
 
 std::string Shard::state() const { return listeners_->admin.state(); }

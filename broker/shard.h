@@ -140,6 +140,7 @@ class Shard {
   uint64_t& told_dropped_ = metrics_.counters[counter_name("peer_messages_dropped_total")];
   uint64_t& told_deferred_ =
       metrics_.counters[counter_name("deferred_bytes")];  ///< set in each turn
+  Histogram& journal_write_us_ = metrics_.histograms[kJournalWriteHistogram];
   std::vector<NetEvent> net_events_;
   std::vector<store::StoreEvent> store_events_;
   Time next_tick_;

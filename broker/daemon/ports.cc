@@ -146,10 +146,11 @@ Result<void> Ports::refresh() {
   return apply_keys();
 }
 
-void Ports::wait(int64_t timeout_us, std::vector<int> fds) {
+void Ports::wait(int64_t timeout_us, const std::vector<int>& fds) {
   if (kafka_tls_ && kafka_tls_->has_handshakes_waiting()) timeout_us = 0;
-  if (kafka_) fds.push_back(kafka_->wake_fd());
-  transport_.wait(timeout_us, fds);
+  wait_fds_ = fds;
+  if (kafka_) wait_fds_.push_back(kafka_->wake_fd());
+  transport_.wait(timeout_us, wait_fds_);
   if (kafka_ && !was_readable(kafka_->wake_fd())) kafka_->note_idle();
 }
 

@@ -44,7 +44,7 @@ class Ports {
   /// Between turns: applies reloaded keys, and publishes the counters.
   Result<void> refresh();
   /// Waits for the ports and for `fds`.
-  void wait(int64_t timeout_us, std::vector<int> fds);
+  void wait(int64_t timeout_us, const std::vector<int>& fds);
   /// Of one of the `fds`, right after wait().
   bool was_readable(int fd) const { return transport_.was_readable(fd); }
 
@@ -64,6 +64,7 @@ class Ports {
   std::optional<wire::TlsServer> kafka_tls_;  ///< unless the threads do that
   std::unique_ptr<wire::ThreadedServer> kafka_threads_;
   std::optional<PasswordThread> passwords_;
+  std::vector<int> wait_fds_;
   std::optional<JobThreads> jobs_;
   WorkerThread worker_{[this] { transport_.wake(); }};
 };

@@ -11,6 +11,7 @@ namespace strandlog::broker {
 namespace {
 constexpr size_t kBulkMessageBytes = 1u << 20;
 constexpr size_t kRaftMessages = 2048;  // of one message: its control frame has a bound
+constexpr size_t kUsualRaftMessages = 8;
 constexpr size_t kNotices = 8192;
 constexpr int64_t kSeedMs = 300;
 }  // namespace
@@ -66,7 +67,7 @@ Peers::Outbox& Peers::control_box(Peer& peer) {
       !boxes.empty() &&
       (boxes.back().raft.size() >= kRaftMessages || boxes.back().leaders.size() >= kNotices ||
        boxes.back().replicas.size() >= kNotices || boxes.back().members.size() >= kNotices);
-  if (boxes.empty() || full) boxes.emplace_back();
+  if (boxes.empty() || full) boxes.emplace_back().raft.reserve(kUsualRaftMessages);
   return boxes.back();
 }
 
@@ -81,7 +82,10 @@ bool Peers::append(BrokerId to, wire::RaftMessage message, std::vector<Bytes> fr
               boxes.back().bytes + bytes <= kBulkMessageBytes &&
               boxes.back().frames.size() + frames.size() <= wire::kMaxBlobFrames &&
               boxes.back().raft.size() < kRaftMessages;
-  if (!fits) boxes.emplace_back();
+  if (!fits) {
+    boxes.emplace_back().raft.reserve(kUsualRaftMessages);
+    boxes.back().frames.reserve(kUsualRaftMessages);
+  }
   Outbox& box = boxes.back();
   message.frames = static_cast<uint32_t>(frames.size());
   box.raft.push_back(std::move(message));
@@ -165,12 +169,13 @@ wire::PeerMessage Peers::envelope(const Peer* peer, const Announcement& announce
     if (auto known = remembered_.find(peer->store); known != remembered_.end()) {
       message.known = known->second;
     }
-    if (peer->founding != wire::FoundingState::kFounded) message.document = announcement.document;
+    if (peer->founding != wire::FoundingState::kFounded && announcement.document)
+      message.document = *announcement.document;
   }
   return message;
 }
 
-void Peers::transmit(LinkId link, wire::PeerMessage message, Outbox box) {
+void Peers::transmit(LinkId link, wire::PeerMessage&& message, Outbox&& box) {
   message.raft = std::move(box.raft);
   message.leaders = std::move(box.leaders);
   message.replicas = std::move(box.replicas);
@@ -181,6 +186,14 @@ void Peers::transmit(LinkId link, wire::PeerMessage message, Outbox box) {
   message.request_for = box.request_for;
   message.response = std::move(box.response);
   if (!transport_.send(link, Message{wire::encode(message), std::move(box.frames)})) ++dropped_;
+}
+
+bool Peers::has_to_send(Time now, int64_t heartbeat_ms) const {
+  return !sought_.empty() || std::ranges::any_of(peers_, [&](const auto& entry) {
+    const Peer& peer = entry.second;
+    return !peer.control_boxes.empty() || !peer.bulk_boxes.empty() || !peer.forward_boxes.empty() ||
+           peer.answer_now || now >= peer.last_sent.plus_ms(heartbeat_ms);
+  });
 }
 
 void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announcement) {

@@ -41,7 +41,7 @@ class Peers {
     RoundNumber durable_round;
     uint64_t leaderships_lost = 0;
     wire::FoundingState founding = wire::FoundingState::kBlank;
-    std::optional<wire::FoundingDocument> document;    ///< sent to peers that are not founded
+    const wire::FoundingDocument* document = nullptr;  ///< sent to peers that are not founded
     std::optional<wire::RegisterReport> registration;  ///< with every message, not heartbeats
                                                        ///< alone, until the catalog has it
     std::vector<Uid> faulty;                           ///< replicas out of service here
@@ -77,6 +77,8 @@ class Peers {
   void speak_now() {
     for (auto& [id, peer] : peers_) peer.last_sent = Peer{}.last_sent;
   }
+  /// False if flush() would send nothing for a broker that the catalog knows.
+  bool has_to_send(Time now, int64_t heartbeat_ms) const;
   /// Sends what has gathered, and a heartbeat to whom nothing went for `heartbeat_ms`.
   void flush(Time now, int64_t heartbeat_ms, const Announcement& announcement);
 
@@ -143,9 +145,9 @@ class Peers {
     std::string address;
     LinkId control, bulk;
     StoreId store;
-    BootId boot_id;         ///< last heard; nil until then
-    Time sent_at;           ///< by that boot's clock: its newest message here
-    Time lived_at;          ///< by the clock here; see lived_at()
+    BootId boot_id;  ///< last heard; nil until then
+    Time sent_at;    ///< by that boot's clock: its newest message here
+    Time lived_at;   ///< by the clock here; see lived_at()
     Time taken_echo;
     bool reads_packed_frames = false;
     bool compared = false;  ///< all that this boot remembers of our store is here
@@ -167,7 +169,7 @@ class Peers {
   Outbox& control_box(Peer& peer);
   std::string why_not(const wire::PeerMessage& message, const ClusterId& cluster) const;
   wire::PeerMessage envelope(const Peer* peer, const Announcement& announcement, Time now) const;
-  void transmit(LinkId link, wire::PeerMessage message, Outbox box);
+  void transmit(LinkId link, wire::PeerMessage&& message, Outbox&& box);
 
   Self self_;
   Transport& transport_;

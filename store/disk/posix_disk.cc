@@ -431,8 +431,11 @@ void PosixDisk::poll(std::vector<DiskDone>& done) {
   uint64_t count = 0;
   // Cleared first: what completes from here on raises it again.
   if (is_signaled_ && ::read(wake_fd_, &count, sizeof count) > 0) is_signaled_ = false;
-  for (Lane& lane : lanes_) {
+  for (size_t i = 0; i < lanes_.size(); ++i) {
+    if (!has_done_[i]) continue;
+    Lane& lane = lanes_[i];
     std::lock_guard lock(lane.mutex);
+    has_done_[i] = false;
     std::move(lane.done.begin(), lane.done.end(), std::back_inserter(done));
     lane.done.clear();
   }
@@ -477,6 +480,7 @@ void PosixDisk::serve(Lane& lane) {
     const auto busy_us = (std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1);
     lock.lock();
     lane.done.push_back({task.op.ticket, std::move(result), static_cast<uint64_t>(busy_us)});
+    has_done_[lane_number(task.op.lane)] = true;
     Task finished = std::move(lane.queue.front());
     lane.queue.pop_front();
     const bool wakes = wakes_loop(finished.op.lane, lane.queue.size());

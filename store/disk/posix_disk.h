@@ -101,6 +101,7 @@ class PosixDisk : public Disk {
   bool direct_refused_ = false;
   uint64_t next_handle_ = 1;
   std::map<FileHandle, std::shared_ptr<const OpenFile>> files_;
+  std::array<std::atomic<bool>, DiskOp::kLanes> has_done_{};  ///< by lane; poll() locks only those
   std::array<Lane, DiskOp::kLanes> lanes_;
 };
 
