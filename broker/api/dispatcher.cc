@@ -37,7 +37,7 @@ Dispatcher::Dispatcher(const ShardContext& context, Security& security, Admin& a
       turn_(context.turn),
       broker_state_(context.broker_state),
       catalog_(context.catalog),
-      metrics_(context.metrics),
+      requests_total_(context.metrics.counters[counter_name("requests_total")]),
       locator_(context.locator),
       security_(security),
       admin_(admin),
@@ -58,7 +58,7 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
                           const std::vector<Bytes>& frames) {
   Result<void> allowed = check_identity(request);
   if (allowed.ok()) {
-    ++metrics_.counters[counter_name("requests_total")];
+    ++requests_total_;
     allowed = admit(request.body, to.principal);
   }
   if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
@@ -79,7 +79,7 @@ void Dispatcher::dispatch(const ReplyTo& to, wire::Request request,
 template <class Request>
 void Dispatcher::dispatch_classic(const Principal& principal, const Request& request,
                                   const KafkaClient& client, KafkaReply<Request> reply) {
-  ++metrics_.counters[counter_name("requests_total")];
+  ++requests_total_;
   if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka ||
       is_cluster_being_restored(catalog_)) {
     return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});

@@ -108,7 +108,7 @@ class Dispatcher {
   const Turn& turn_;
   const BrokerState& broker_state_;
   const Catalog& catalog_;
-  Metrics& metrics_;
+  uint64_t& requests_total_;
   const PartitionLocator& locator_;
   Security& security_;
   Admin& admin_;

@@ -77,7 +77,9 @@ bool is_cluster_being_restored(const Catalog& catalog) {
   return restore.is_running() && restore.topic.empty();
 }
 
-bool is_being_restored(const CatalogTopic& topic) { return topic.settings.contains(kRestoreId); }
+bool is_being_restored(const CatalogTopic& topic) {
+  return !topic.settings.empty() && topic.settings.contains(kRestoreId);
+}
 
 bool is_archived(const CatalogTopic& topic) {
   const auto enabled = topic.settings.find("archive.enable");

@@ -88,7 +88,7 @@ void KafkaListener::start_small_request(StreamId stream) {
   const auto started = found->second.connection->start_next(allowed);
   if (!started.ok()) return close(stream, started.error());
   recount(found->second, found->second.connection->usage());
-  if (*started) ++backend_.metrics().counters[counter_name("kafka_requests_total")];
+  if (*started) ++requests_total_;
 }
 
 // Requests that may wait for minutes get only half of the memory, so that others need not wait for
@@ -103,6 +103,7 @@ KafkaConnection::Allowance KafkaListener::allowance() const {
 }
 
 void KafkaListener::wake_starved() {
+  if (starved_.empty()) return;
   const KafkaConnection::Allowance allowed = allowance();
   std::erase_if(starved_, [&](StreamId stream) {
     const auto entry = connections_.find(stream);
@@ -135,7 +136,7 @@ size_t KafkaListener::start_requests(StreamId stream) {
     if (entry.connection->waits_for_memory() && !std::exchange(entry.is_starved, true))
       starved_.push_back(stream);
     if (!*started) return bytes;
-    ++backend_.metrics().counters[counter_name("kafka_requests_total")];
+    ++requests_total_;
     bytes += **started;
   }
   enqueue(stream);

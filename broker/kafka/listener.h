@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/common/conditions.h"
+#include "broker/common/counters.h"
 #include "broker/kafka/connection.h"
 
 namespace strandlog::broker {
@@ -58,6 +59,7 @@ class KafkaListener {
   Backend& backend_;
   KafkaPort port_;
   Conditions& conditions_;
+  uint64_t& requests_total_ = backend_.metrics().counters[counter_name("kafka_requests_total")];
   std::map<std::string, uint64_t> connections_by_host_;
   uint64_t refusals_reported_ = 0;
   std::vector<StreamEvent> events_;

@@ -28,21 +28,25 @@ struct Target {
 template <class Request, class Response>
 auto resolve_partitions(const Catalog& catalog, Request& request, Response& response) {
   std::vector<Target<typename Request::Partition, typename Response::Partition>> targets;
-  std::set<wire::TopicPartition> seen;
+  std::map<TopicId, std::vector<bool>> seen_by_topic;
   response.topics.reserve(request.topics.size());
   for (auto& asked : request.topics) {
     const CatalogTopic* topic = catalog.topic_named(translate_topic_name(asked.name));
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     answered.partitions.resize(asked.partitions.size());
+    if (targets.empty()) targets.reserve(asked.partitions.size());
+    std::vector<bool>& seen = seen_by_topic[topic ? topic->id : TopicId{}];
+    if (topic) seen.resize(topic->partitions.size());
     for (size_t i = 0; i < asked.partitions.size(); ++i) {
       answered.partitions[i].index = asked.partitions[i].index;
       const auto number = static_cast<uint32_t>(asked.partitions[i].index);
       if (!topic || number >= topic->partitions.size()) {
         answered.partitions[i].error = kafka::ErrorCode::kUnknownTopicOrPartition;
-      } else if (!seen.insert({topic->id, number}).second) {
+      } else if (seen[number]) {
         answered.partitions[i].error = kafka::ErrorCode::kInvalidRequest;
       } else {
+        seen[number] = true;
         targets.push_back({{topic->id, number},
                            topic->partitions[number].group,
                            &asked.partitions[i],

@@ -99,6 +99,8 @@ Task<Outcome<wire::ProduceAnswer>> start_append(const KafkaCall& call,
   native.transactional_id = request.transactional_id.value_or("");
   native.adds_partitions = call.client.version >= kFirstVersionThatAddsPartitions;
   std::vector<Bytes> frames;
+  frames.reserve(targets.size());
+  native.items.reserve(targets.size());
   for (const ProduceTarget& target : targets) {
     native.items.push_back(
         {.where = target.where, .attempt = wire::kNoAttempt, .may_encode_again = true});

@@ -144,7 +144,7 @@ Result<void> Produce::split(const Replica& replica, ByteView frame, const BatchR
       return Error{Code::kCorruptBatch,
                    "the item's batches are not consecutive batches of one producer"};
     }
-    out.push_back(batch);
+    out.push_back(std::move(batch));
     frame = frame.subspan(whole);
   }
   return {};
@@ -216,7 +216,7 @@ Result<bool> Produce::is_written(const wire::ProduceRequest::Item& item, const B
   using Verdict = store::ProducerTable::Verdict;
   if (!batch.producer) return false;
   const Replica& replica = *accepted.replica;
-  const store::ReplicaState& log = store_.replicas().at(replica.spec.uid);
+  const store::ReplicaState& log = *replica.stored;
   auto judged = log.producers.judge(*batch.producer);
   if (is_mutant(Mutant::kProducersOnLeaderOnly) && judged.written &&
       judged.written->index < log.terms.back().first) {
@@ -292,14 +292,14 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
     accepted.offsets.push_back(header->base_offset);
     accepted.last = header->index;
     accepted.append_time_ms = header->append_time_ms;
-    metrics_.counters[counter_name("produce_records_total")] += batch.records;
+    records_total_ += batch.records;
   }
   for (size_t i = 1; i < batches.size(); ++i) {
     accepted.are_adjacent &=
         accepted.offsets[i] == accepted.offsets[i - 1].plus(batches[i - 1].records);
   }
-  metrics_.counters[counter_name("produce_batches_total")] += batches.size();
-  metrics_.counters[counter_name("produce_bytes_total")] += bytes;
+  batches_total_ += batches.size();
+  bytes_total_ += bytes;
   return {};
 }
 
@@ -360,12 +360,13 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
 void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
                      const std::vector<Bytes>& frames, BatchScans scans) {
   scans_ = std::move(scans);
-  ++metrics_.counters[counter_name("produce_requests_total")];
+  ++requests_total_;
   auto pending = std::make_shared<Pending>();
   pending->to = to;
   pending->arrived = turn_.now;
   pending->deadline = deadline;
   pending->open = request.items.size();
+  pending->answer.items.reserve(request.items.size());
   pending->answered = request.acks == 0;  // nobody waits for it
   // With a frame missing or added, batches would be taken for those of a neighbouring item.
   const bool is_consistent = frames_add_up(request, frames.size());
@@ -395,7 +396,8 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
     const Accepted& accepted = std::get<Accepted>(outcome);
     pending->answer.items[index].base_offset = accepted.offsets.front();
     pending->answer.items[index].append_time_ms = accepted.append_time_ms;
-    if (!accepted.are_adjacent) pending->answer.items[index].offsets = accepted.offsets;
+    if (!accepted.are_adjacent)
+      pending->answer.items[index].offsets.assign(accepted.offsets.begin(), accepted.offsets.end());
     if (request.acks == 0) continue;
     Waiters& waiters = waiters_[accepted.replica->spec.uid];
     waiters.term = accepted.replica->group->term();
@@ -424,6 +426,8 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
 void Produce::wait_for(std::deque<Waiter>& waiters, Waiter waiter) {
   auto behind = std::upper_bound(waiters.begin(), waiters.end(), waiter.index,
                                  [](Index i, const Waiter& other) { return i < other.index; });
+  // An insertion into an empty deque would allocate a block before its first one.
+  if (behind == waiters.end()) return waiters.push_back(std::move(waiter));
   waiters.insert(behind, std::move(waiter));
 }
 
@@ -479,8 +483,7 @@ void Produce::decide(Pending& pending, size_t item, std::optional<wire::WireErro
   if (pending.open > 0) --pending.open;
   if (pending.open > 0) return;
   pending.answered = true;
-  metrics_.histograms[kProduceHistogram].add(
-      static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
+  duration_us_.add(static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
   pending.to.answer(std::move(pending.answer));
 }
 

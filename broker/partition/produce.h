@@ -1,10 +1,12 @@
 // Produce: validates batches, proposes them, and answers when they are as durable as was asked.
 #pragma once
 
+#include <boost/container/small_vector.hpp>
 #include <deque>
 #include <map>
 #include <memory>
 #include <set>
+#include <unordered_map>
 #include <variant>
 #include <vector>
 
@@ -14,6 +16,7 @@
 #include "broker/common/batch_scan.h"
 #include "broker/common/conditions.h"
 #include "broker/common/config.h"
+#include "broker/common/counters.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
 #include "broker/partition/fence.h"
@@ -110,7 +113,7 @@ class Produce {
     Replica* replica = nullptr;
     Index last;  ///< of its batches
     int64_t append_time_ms = 0;
-    std::vector<Offset> offsets;  ///< of the first records of its batches
+    boost::container::small_vector<Offset, 1> offsets;  ///< of the first records of its batches
     bool are_adjacent = true;
     bool waits_for_more = false;  ///< than a majority
     Sender sender;
@@ -189,9 +192,14 @@ class Produce {
   const PeerHealth& health_;
   Metrics& metrics_;
   Conditions& conditions_;
+  uint64_t& requests_total_ = metrics_.counters[counter_name("produce_requests_total")];
+  uint64_t& records_total_ = metrics_.counters[counter_name("produce_records_total")];
+  uint64_t& batches_total_ = metrics_.counters[counter_name("produce_batches_total")];
+  uint64_t& bytes_total_ = metrics_.counters[counter_name("produce_bytes_total")];
+  Histogram& duration_us_ = metrics_.histograms[kProduceHistogram];
   Fence fence_;
-  std::map<Uid, Waiters> waiters_;
-  std::set<Uid> replicating_;            ///< those that may have `replicated` waiters
+  std::unordered_map<Uid, Waiters> waiters_;  // order never escapes
+  std::set<Uid> replicating_;                 ///< those that may have `replicated` waiters
   std::map<uint64_t, Doubted> doubted_;  ///< by the token of a read that confirms the leadership
   uint64_t next_token_ = 0;
   /// Bytes unpacked for the request being handled, and for its items before the present one.

@@ -37,6 +37,8 @@ void TimeIndex::load() {
 }
 
 void TimeIndex::tick() {
+  std::ranges::sort(grown_);
+  grown_.erase(std::unique(grown_.begin(), grown_.end()), grown_.end());
   for (const Uid uid : std::exchange(grown_, {})) {
     const Replica* replica = replicas_.find(uid);
     if (replica && replica->group && !is_internal_topic(replica->spec.topic_name)) follow(*replica);
@@ -55,25 +57,25 @@ void TimeIndex::tick() {
 void TimeIndex::follow(const Replica& replica) {
   const Uid uid = replica.spec.uid;
   const GroupId& group = replica.spec.group;
-  Index& followed_to = logs_[group].followed_to;
-  const Index from = std::max(followed_to, store_.replicas().at(uid).start.index).plus(1);
-  followed_to = replica.commit;
+  Log& log = logs_[group];
+  const Index from = std::max(log.followed_to, replica.stored->start.index).plus(1);
+  log.followed_to = replica.commit;
   store::ReadResult result;
   for (Index next = from; next <= replica.commit && store_.is_in_memory(uid, next);
        next = result.last.plus(1)) {
     const auto ready = store_.read({uid, next, replica.commit, kFollowBytes}, 0, result);
     if (!ready.ok() || !*ready || result.last < next) return;
     for_each_entry(result.pieces, group, [&](const EntryView& entry) {
-      add(group, entry);
+      add(group, log, entry);
       return true;
     });
   }
 }
 
-void TimeIndex::add(const GroupId& group, const EntryView& entry) {
+void TimeIndex::add(const GroupId& group, Log& log, const EntryView& entry) {
   const Offset first = entry.header.base_offset;
   if (entry.header.record_count == 0) return;
-  auto& stretches = logs_[group].stretches;
+  auto& stretches = log.stretches;
   auto at = stretches.upper_bound(first);
   const bool has_previous = at != stretches.begin();
   if (has_previous && (--at)->second.end > first) return;
@@ -89,7 +91,7 @@ void TimeIndex::add(const GroupId& group, const EntryView& entry) {
       batch.ok() && entry.header.kind == EntryKind::kData) {
     stretch.max_timestamp_ms = std::max(stretch.max_timestamp_ms, batch->max_timestamp_ms);
   }
-  unsaved_.insert({group, at->first});
+  if (std::exchange(log.last_unsaved, at->first) != at->first) unsaved_.insert({group, at->first});
 }
 
 std::optional<std::pair<Offset, TimeIndex::Stretch>> TimeIndex::find(const GroupId& group,
@@ -126,6 +128,7 @@ void TimeIndex::save() {
   store::StateBatch batch;
   while (!unsaved_.empty() && batch.byte_count() < store::kMaxStateBatch / 2) {
     const auto [group, first] = unsaved_.extract(unsaved_.begin()).value();
+    if (const auto log = logs_.find(group); log != logs_.end()) log->second.last_unsaved.reset();
     std::array<uint8_t, kStretchKeyBytes> key{};
     std::ranges::copy(group.bytes, key.begin());
     store_be(key.data() + group.bytes.size(), first.value);

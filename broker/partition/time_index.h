@@ -40,11 +40,11 @@ class TimeIndex {
   }
 
   /// The replica's commit index has moved.
-  void advanced(Uid uid) { grown_.insert(uid); }
+  void advanced(Uid uid) { grown_.push_back(uid); }
   /// Indexes new entries, drops stretches of deleted records, and saves the changes.
   void tick();
   /// Indexes a committed entry, unless a stretch has it already.
-  void add(const GroupId& group, const EntryView& entry);
+  void add(const GroupId& group, const EntryView& entry) { add(group, logs_[group], entry); }
   /// The stretch that holds `offset`, with its first offset.
   std::optional<std::pair<Offset, Stretch>> find(const GroupId& group, Offset offset) const;
   /// The first offset of the next stretch after `offset`; the highest offset if there is none.
@@ -54,10 +54,12 @@ class TimeIndex {
   struct Log {
     std::map<Offset, Stretch> stretches;  ///< by first offset; they do not overlap
     Index followed_to;
+    std::optional<Offset> last_unsaved;  ///< a stretch that `unsaved_` has
   };
 
   void load();
   void follow(const Replica& replica);
+  void add(const GroupId& group, Log& log, const EntryView& entry);
   void prune(const GroupId& group);
   void save();
 
@@ -66,7 +68,7 @@ class TimeIndex {
   store::StateStore& state_store_;
   Replicas& replicas_;
   std::map<GroupId, Log> logs_;
-  std::set<Uid> grown_;
+  std::vector<Uid> grown_;  ///< since the last tick, with repeats
   std::set<std::pair<GroupId, Offset>> unsaved_;
   Time next_save_;
   Sweep<GroupId> pruning_;

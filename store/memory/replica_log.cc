@@ -260,8 +260,12 @@ std::optional<Term> ReplicaLog::term_at(Index index) const {
 }
 
 Index ReplicaLog::find_offset(Offset offset) const {
+  // Most readers are near the end, and the rest of the entries are not in the CPU's cache.
+  constexpr ptrdiff_t kRecent = 4;
+  const bool is_recent =
+      std::ssize(entries_) > kRecent && (entries_.end() - kRecent)->base <= offset;
   auto holds_or_after =
-      std::partition_point(entries_.begin(), entries_.end(),
+      std::partition_point(is_recent ? entries_.end() - kRecent : entries_.begin(), entries_.end(),
                            [&](const EntryRef& e) { return e.base.plus(e.records) <= offset; });
   return memory_begin().plus(static_cast<uint64_t>(holds_or_after - entries_.begin()));
 }
