@@ -43,7 +43,7 @@ TcpServer::TcpServer(std::function<size_t()> max_connections)
     : max_connections_(std::move(max_connections)), epoll_(epoll_create1(EPOLL_CLOEXEC)) {}
 
 TcpServer::~TcpServer() {
-  for (const auto& [stream, socket] : sockets_) ::close(socket);
+  for (const auto& [stream, socket] : sockets_) ::close(socket.fd);
   for (const auto& [listener, place] : listeners_) ::close(listener);
   if (epoll_ >= 0) ::close(epoll_);
 }
@@ -67,14 +67,14 @@ Result<std::unique_ptr<TcpServer>> TcpServer::create() {
 }
 
 int TcpServer::release(StreamId stream) {
-  const int socket = sockets_.extract(stream).mapped();
+  const int socket = sockets_.extract(stream).mapped().fd;
   epoll_ctl(epoll_, EPOLL_CTL_DEL, socket, nullptr);
   return socket;
 }
 
 void TcpServer::adopt(StreamEvent opened, int socket) {
-  sockets_[opened.stream] = socket;
-  epoll_event interest{EPOLLIN | EPOLLOUT | EPOLLET, {.u64 = opened.stream.value}};
+  sockets_[opened.stream] = {socket};
+  epoll_event interest{EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, {.u64 = opened.stream.value}};
   if (epoll_ctl(epoll_, EPOLL_CTL_ADD, socket, &interest) != 0) return close(opened.stream);
   adopted_.push_back(std::move(opened));
 }
@@ -117,6 +117,10 @@ void TcpServer::poll(std::vector<StreamEvent>& events) {
       may_accept_ = true;
       continue;
     }
+    if (const auto socket = sockets_.find(stream); socket != sockets_.end()) {
+      socket->second.is_drained = false;
+      socket->second.is_closing |= (event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+    }
     if (event.events != EPOLLOUT) events.push_back({StreamEvent::Kind::kReadable, stream, {}});
     if (event.events != EPOLLIN) events.push_back({StreamEvent::Kind::kWritable, stream, {}});
   }
@@ -134,7 +138,7 @@ void TcpServer::accept_from(int listener, std::vector<StreamEvent>& events) {
     if (socket < 0 && errno == EAGAIN) return;
     if (socket < 0) break;
     last_stream_ = last_stream_.plus(1);
-    epoll_event interest{EPOLLIN | EPOLLOUT | EPOLLET, {.u64 = last_stream_.value}};
+    epoll_event interest{EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, {.u64 = last_stream_.value}};
     if (sockets_.size() >= max_connections_() ||
         epoll_ctl(epoll_, EPOLL_CTL_ADD, socket, &interest) != 0) {
       ++refused_;
@@ -143,7 +147,7 @@ void TcpServer::accept_from(int listener, std::vector<StreamEvent>& events) {
     }
     switch_on(socket, IPPROTO_TCP, TCP_NODELAY);
     switch_on(socket, SOL_SOCKET, SO_KEEPALIVE);
-    sockets_[last_stream_] = socket;
+    sockets_[last_stream_] = {socket};
     std::array<char, NI_MAXHOST> host{};
     getnameinfo(peer, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST);
     events.push_back({StreamEvent::Kind::kOpened, last_stream_,
@@ -153,9 +157,27 @@ void TcpServer::accept_from(int listener, std::vector<StreamEvent>& events) {
 }
 
 Result<size_t> TcpServer::read(StreamId stream, MutableByteView into) {
-  const ssize_t count = recv(sockets_.at(stream), into.data(), into.size(), 0);
-  if (count == 0) return Error{Code::kClosed, "the peer closed the connection"};
-  return transferred(count);
+  Socket& socket = sockets_.at(stream);
+  if (std::vector<uint8_t>& ahead = socket.ahead; !ahead.empty()) {
+    const auto count = std::min(std::ssize(ahead), std::ssize(into));
+    std::copy_n(ahead.begin(), count, into.begin());
+    ahead.erase(ahead.begin(), ahead.begin() + count);
+    if (ahead.empty()) ahead.shrink_to_fit();
+    return static_cast<size_t>(count);
+  }
+  if (socket.is_drained) return size_t{0};
+  std::array<uint8_t, kReadAheadBytes> more;
+  std::array<iovec, 2> vectors{{{into.data(), into.size()}, {more.data(), more.size()}}};
+  msghdr message{};
+  message.msg_iov = vectors.data();
+  message.msg_iovlen = vectors.size();
+  const ssize_t received = recvmsg(socket.fd, &message, 0);
+  if (received == 0) return Error{Code::kClosed, "the peer closed the connection"};
+  ASSIGN(const size_t count, transferred(received));
+  socket.is_drained = count < into.size() + more.size() && !socket.is_closing;
+  if (count <= into.size()) return count;
+  socket.ahead.assign(more.data(), more.data() + (count - into.size()));
+  return into.size();
 }
 
 Result<size_t> TcpServer::write(StreamId stream, std::span<const ByteView> pieces) {
@@ -166,12 +188,12 @@ Result<size_t> TcpServer::write(StreamId stream, std::span<const ByteView> piece
   for (size_t i = 0; i < message.msg_iovlen; ++i) {
     vectors[i] = {const_cast<uint8_t*>(pieces[i].data()), pieces[i].size()};
   }
-  return transferred(sendmsg(sockets_.at(stream), &message, MSG_NOSIGNAL));
+  return transferred(sendmsg(sockets_.at(stream).fd, &message, MSG_NOSIGNAL));
 }
 
 void TcpServer::close(StreamId stream) {
   const auto entry = sockets_.extract(stream);
-  if (!entry.empty()) ::close(entry.mapped());
+  if (!entry.empty()) ::close(entry.mapped().fd);
 }
 
 }  // namespace strandlog::wire

@@ -40,6 +40,16 @@ class TcpServer : public StreamServer {
   uint64_t refused_connections() const { return refused_; }
 
  private:
+  /// A small request takes one system call, instead of one each for its size, its body, and the
+  /// news that nothing follows.
+  static constexpr size_t kReadAheadBytes = 4096;
+  struct Socket {
+    int fd = -1;
+    std::vector<uint8_t> ahead = {};  ///< received, and not read yet
+    bool is_drained = false;          ///< the kernel will report whatever comes next
+    bool is_closing = false;          ///< its end has been reported, and will not be again
+  };
+
   explicit TcpServer(std::function<size_t()> max_connections);
   Result<void> bind_to(const std::string& ip, uint16_t port, size_t place);
   void accept_from(int listener, std::vector<StreamEvent>& events);
@@ -47,9 +57,9 @@ class TcpServer : public StreamServer {
   std::function<size_t()> max_connections_;
   int epoll_;
   std::map<int, size_t> listeners_;  ///< sockets, with the places of their addresses
-  bool may_accept_ = false;  ///< a listener's queue may have connections
+  bool may_accept_ = false;          ///< a listener's queue may have connections
   bool is_idle_ = false;
-  std::map<StreamId, int> sockets_;
+  std::map<StreamId, Socket> sockets_;
   std::vector<StreamEvent> adopted_;
   StreamId last_stream_;
   uint64_t refused_ = 0;
