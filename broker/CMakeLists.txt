@@ -158,6 +158,7 @@ strandlog_library(broker
     kafka/topic_ids.cc
     kafka/topics.cc
     kafka/transactions_api.cc
+    log/fetch_sessions.cc
     log/gap_index.cc
     log/partition_log.cc
     log/partition_log_counts.cc

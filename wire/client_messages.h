@@ -104,6 +104,9 @@ struct FetchRequest {
   /// Not on the wire. The response does not have to fit a message, and only its first entry is of
   /// use beyond the limits.
   bool is_for_kafka = false;
+  /// The broker may keep partitions without news in a session; see FetchSessions.
+  bool may_park = false;
+  uint64_t session = 0;  ///< of the last response; its parked partitions are part of this request
   bool operator==(const FetchRequest&) const = default;
 };
 
@@ -420,9 +423,12 @@ struct FetchAnswer {
     std::string follower_address = {};  ///< its client address
     bool is_compacted = false;  ///< the frames hold entries of kind kCompacted, and they count
     std::vector<TransactionRange> aborted = {};  ///< that overlap the frames
+    bool is_parked = false;  ///< requests need not name it until a response does
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
+  uint64_t session = 0;    ///< for the next request; 0 if nothing is parked
+  uint64_t continues = 0;  ///< the request's session, or 0 if the broker has forgotten it
   bool operator==(const FetchAnswer&) const = default;
 };
 

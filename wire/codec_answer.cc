@@ -107,6 +107,7 @@ static void put(const FetchAnswer::Item& item, schema::FetchAnswer::Item::Builde
   builder.setFrames(item.frames);
   builder.setIsEnd(item.is_end);
   builder.setIsCompacted(item.is_compacted);
+  builder.setIsParked(item.is_parked);
   if (!item.aborted.empty()) put_all(item.aborted, builder.initAborted(count_of(item.aborted)));
   if (item.follower == BrokerId{}) return;
   builder.setFollower(item.follower.value);
@@ -224,7 +225,10 @@ struct PutAnswer {
     put_all(answer.items, body.initProduce().initItems(count_of(answer.items)));
   }
   void operator()(const FetchAnswer& answer) {
-    put_all(answer.items, body.initFetch().initItems(count_of(answer.items)));
+    auto builder = body.initFetch();
+    builder.setSession(answer.session);
+    builder.setContinues(answer.continues);
+    put_all(answer.items, builder.initItems(count_of(answer.items)));
   }
   void operator()(const ListOffsetsAnswer& answer) {
     put_all(answer.items, body.initListOffsets().initItems(count_of(answer.items)));
@@ -412,6 +416,7 @@ static FetchAnswer::Item get(schema::FetchAnswer::Item::Reader reader, Reading& 
   item.frames = reader.getFrames();
   item.is_end = reader.getIsEnd();
   item.is_compacted = reader.getIsCompacted();
+  item.is_parked = reader.getIsParked();
   item.aborted = reading.all(reader.getAborted());
   item.follower = {reader.getFollower()};
   item.follower_address = reading.text(reader.getFollowerAddress());
@@ -539,7 +544,8 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
     case Which::PRODUCE:
       return ProduceAnswer{reading.all(body.getProduce().getItems())};
     case Which::FETCH:
-      return FetchAnswer{reading.all(body.getFetch().getItems())};
+      return FetchAnswer{reading.all(body.getFetch().getItems()), body.getFetch().getSession(),
+                         body.getFetch().getContinues()};
     case Which::LIST_OFFSETS:
       return ListOffsetsAnswer{reading.all(body.getListOffsets().getItems())};
     case Which::CREATE_TOPIC:

@@ -78,6 +78,8 @@ struct PutRequest {
     builder.setReadsCompacted(request.reads_compacted);
     builder.setReadsCommitted(request.reads_committed);
     builder.setReadsLarge(request.reads_large);
+    builder.setMayPark(request.may_park);
+    builder.setSession(request.session);
     if (!request.rack.empty()) builder.setRack(text_ptr(request.rack));
   }
   void operator()(const ListOffsetsRequest& request) {
@@ -259,7 +261,8 @@ static FetchRequest get(schema::FetchRequest::Reader reader, Reading& reading) {
           reader.getMaxBytes(),       reading.all(reader.getItems()),
           reader.getOfCopy(),         reading.text(reader.getRack()).substr(0, kMaxRackBytes),
           reader.getReadsCompacted(), reader.getReadsCommitted(),
-          reader.getReadsLarge()};
+          reader.getReadsLarge(),     false,
+          reader.getMayPark(),        reader.getSession()};
 }
 
 static ReplicaAssignments get_assignments(capnp::List<schema::ReplicaAssignment>::Reader list,

@@ -115,6 +115,7 @@ class AccessRules {
     TRY(on_group(Operation::kRead, request.queue));
     const size_t asked = request.items.size();
     TRY(on_items<wire::QueueFetchAnswer>(Operation::kRead, request.items));
+    if (request.session != 0) whole_response.reset();  // its parked partitions are left
     if (request.items.size() < asked) request.max_wait_ms = 0;
     return {};
   }
@@ -408,6 +409,7 @@ Result<void> AccessRules::check(wire::ProduceRequest& request) {
 Result<void> AccessRules::check(wire::FetchRequest& request) {
   const size_t asked = request.items.size();
   TRY(on_items<wire::FetchAnswer>(Operation::kRead, request.items));
+  if (request.session != 0) whole_response.reset();  // its parked partitions are left
   if (request.items.size() < asked) request.max_wait_ms = 0;
   return {};
 }

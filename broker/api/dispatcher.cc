@@ -49,6 +49,23 @@ bool Dispatcher::is_backlogged(const wire::TopicPartition& where) const {
   return partitions_.appends.is_backlogged(where);
 }
 
+FetchScope Dispatcher::scope_of(const Principal& principal) const {
+  return {catalog_.applied(), principal.name, principal.host,
+          security_.authorizer.basis_for(principal)};
+}
+
+bool Dispatcher::has_fetch_session(const Principal& principal, uint64_t session) const {
+  return partitions_.fetch.sessions().has(session, scope_of(principal));
+}
+
+bool Dispatcher::has_queue_session(const Principal& principal, uint64_t session) const {
+  return partitions_.queues->has_session(session, scope_of(principal));
+}
+
+void Dispatcher::close_fetch_session(uint64_t session) {
+  partitions_.fetch.sessions().close(session);
+}
+
 const wire::LeaderNotice* Dispatcher::controller() const {
   const CatalogFollower& follower = cluster_.control.follower();
   return follower.begun() ? locator().serving_leader_of(follower.group()) : nullptr;
@@ -207,8 +224,9 @@ void Dispatcher::route(const Call& call, wire::ProduceRequest& request) {
                                   call.frames);
 }
 
-void Dispatcher::route(const Call& call, const wire::FetchRequest& request) {
-  partitions_.fetch.handle(call.to, request, call.deadline_ms);
+void Dispatcher::route(const Call& call, wire::FetchRequest& request) {
+  partitions_.fetch.handle(call.to, std::move(request), call.deadline_ms,
+                           scope_of(call.to.principal));
 }
 
 void Dispatcher::route(const Call& call, const wire::ListOffsetsRequest& request) {
@@ -371,7 +389,8 @@ void Dispatcher::route(const Call& call, wire::QueueFetchRequest& request) {
                                 before = security_.authorizer.basis_for(call.to.principal)] {
     return authorizer.basis_for(principal) == before;
   };
-  partitions_.queues->handle(call.to, std::move(request), call.deadline_ms, has_same_rights);
+  partitions_.queues->handle(call.to, std::move(request), call.deadline_ms, has_same_rights,
+                             scope_of(call.to.principal));
 }
 
 void Dispatcher::route(const Call& call, wire::QueueOffsetsRequest& request) {

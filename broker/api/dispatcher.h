@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "broker/api/access_rules.h"
+#include "broker/common/fetch_scope.h"
 #include "broker/coordinator/kafka_client.h"
 #include "broker/view/shard_context.h"
 
@@ -33,6 +34,10 @@ class Dispatcher {
   }
   /// For a protocol whose producers must wait instead of getting kBusy.
   bool is_backlogged(const wire::TopicPartition& where) const;
+  /// Whether a request would continue the session. For adapters, whose clients cannot be told.
+  bool has_fetch_session(const Principal& principal, uint64_t session) const;
+  bool has_queue_session(const Principal& principal, uint64_t session) const;
+  void close_fetch_session(uint64_t session);
   const PartitionLocator& locator() const { return locator_; }
   /// The reachable controller, or null.
   const wire::LeaderNotice* controller() const;
@@ -52,6 +57,7 @@ class Dispatcher {
   Result<void> admit(const wire::RequestBody& body, const Principal& principal) const;
   Result<void> check_in_cluster() const;
   TopicFilter visible_to(const Principal& principal) const;
+  FetchScope scope_of(const Principal& principal) const;
   /// These two return false if they have responded.
   bool authorize(PendingRequest& request) {
     return apply_access_rules(security_, catalog_, locator_, request);
@@ -62,7 +68,7 @@ class Dispatcher {
   // request type without a handler does not compile.
   void route(const Call& call, const wire::MetadataRequest& request);
   void route(const Call& call, wire::ProduceRequest& request);
-  void route(const Call& call, const wire::FetchRequest& request);
+  void route(const Call& call, wire::FetchRequest& request);
   void route(const Call& call, const wire::ListOffsetsRequest& request);
   void route(const Call& call, const wire::OffsetsForTimesRequest& request);
   void route(const Call& call, const wire::CountRecordsRequest& request);

@@ -98,6 +98,7 @@ void PartitionServices::resume() {
     list_offsets.on_download(uid);
     time_lookups.on_download(uid);
   }
+  fetch.run();
   queues->resume();
 }
 

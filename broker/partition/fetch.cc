@@ -19,6 +19,8 @@ constexpr size_t kMaxOpenReads = 8;
 
 // After its wait, a fetch that has read something begins new reads for only so long.
 constexpr int64_t kMaxReadingMs = 500;
+// No event says that a follower in the consumer's rack has caught up or fallen behind.
+constexpr int64_t kRecheckRackMs = 500;
 
 // From below: the size of a trimmed log includes all of its first segment.
 uint64_t mean_entry_bytes(const store::ReplicaState& log, uint64_t segment_bytes) {
@@ -35,8 +37,9 @@ wire::WireError above_end(Offset asked, Offset end) {
 }
 }  // namespace
 
-void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms) {
-  ++metrics_.counters[counter_name("fetch_requests_total")];
+void Fetch::handle(const ReplyTo& to, wire::FetchRequest request, uint32_t deadline_ms,
+                   FetchScope scope) {
+  ++requests_total_;
   if (request.items.size() > kMaxItems && !request.is_for_kafka) {
     to.fail(Code::kTooLarge, "a fetch can name at most 4096 partitions; this one names " +
                                  std::to_string(request.items.size()));
@@ -50,28 +53,38 @@ void Fetch::handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_
   uint64_t id = ++next_id_;
   PendingFetch& pending = fetches_[id];
   pending.to = to;
-  pending.request = request;
+  pending.id = id;
+  if (request.may_park && !request.of_copy) {
+    pending.session = sessions_.begin(
+        {.session = request.session,
+         .request = id,
+         .view = (request.reads_committed ? "c" : "u") + request.rack,
+         .recheck_ms = request.rack.empty() ? std::nullopt : std::optional(kRecheckRackMs)},
+        std::move(scope));
+    // The client must soon learn that nobody watches the partitions that it has left out.
+    if (pending.session->continues() != request.session) request.max_wait_ms = 0;
+  }
+  pending.request = std::move(request);
   pending.arrived = turn_.now;
   pending.latest = turn_.now.plus_ms(deadline_ms);
-  pending.items.reserve(request.items.size());
+  pending.items.reserve(pending.request.items.size() + 1);
   for (const auto& item : std::exchange(pending.request.items, {}))
     pending.items.emplace_back().asked = item;
-  set_deadline(id);
+  set_deadline(pending);
   attempt(id);
 }
 
 // Whoever does not wait for records hears all the same that there are none so far up.
-void Fetch::set_deadline(uint64_t id) {
-  PendingFetch& pending = fetches_.at(id);
+void Fetch::set_deadline(PendingFetch& pending) {
   const bool asks = std::any_of(pending.items.begin(), pending.items.end(),
                                 [](const Item& item) { return item.confirming; });
-  deadlines_.erase({pending.deadline, id});
+  deadlines_.erase({pending.deadline, pending.id});
   pending.deadline = pending.latest;
   if (!asks) {
     pending.deadline =
         std::min(pending.latest, pending.arrived.plus_ms(pending.request.max_wait_ms));
   }
-  if (pending.open_reads == 0) deadlines_.insert({pending.deadline, id});
+  if (pending.open_reads == 0) deadlines_.insert({pending.deadline, pending.id});
 }
 
 // The fetch that would be answered next is told to retry, later and later, and makes room: a few
@@ -88,17 +101,20 @@ void Fetch::attempt(uint64_t id) {
   auto found = fetches_.find(id);
   if (found == fetches_.end() || found->second.open_reads > 0) return;
   PendingFetch& pending = found->second;
-  bool anything = pending.items.empty();
+  while (pending.session && (pending.request.is_for_kafka || pending.items.size() < kMaxItems)) {
+    const auto woken = pending.session->take_woken();
+    if (!woken) break;
+    pending.items.emplace_back().asked = *woken;
+  }
+  bool anything = pending.items.empty() && !(pending.session && pending.session->size() > 0);
   while (pending.next_item < pending.items.size() && pending.open_reads < kMaxOpenReads)
-    anything |= look(id, pending.next_item++);
+    anything |= look(pending, pending.next_item++);
   if (pending.open_reads > 0) return;  // the last of them comes back here
   if (pending.has_read_disk || pending.deadline <= turn_.now ||
       (anything && is_worth_an_answer(pending))) {
     finish(id);
   } else {
-    for (Item& item : pending.items) let_go(item);  // read again when there is more
-    pending.next_item = pending.taken = 0;
-    park(id);
+    wait(pending);
   }
 }
 
@@ -144,10 +160,11 @@ void Fetch::let_go(Item& item) {
   item.limit = 0;
 }
 
-bool Fetch::look(uint64_t id, size_t index) {
-  Item& item = fetches_.at(id).items[index];
+bool Fetch::look(PendingFetch& pending, size_t index) {
+  Item& item = pending.items[index];
   if (item.error || item.follower || item.bytes > 0 || item.reading > 0) return true;
-  auto located = locate(fetches_.at(id).request, item);
+  if (item.is_caught_up && turn_.now < pending.deadline) return false;
+  auto located = locate(pending.request, item);
   if (!located.replica) {
     item.error = located.error;
     return true;
@@ -155,35 +172,35 @@ bool Fetch::look(uint64_t id, size_t index) {
   Replica& replica = *located.replica;
   item.uid = replica.spec.uid;
   if (!replica.leads()) replica.has_follower_reads = true;
-  const store::ReplicaState& state = store_.replicas().at(item.uid);
-  const wire::FetchRequest& request = fetches_.at(id).request;
-  if (!request.of_copy && !replica.leads()) return look_at_follower(id, index, replica);
+  const store::ReplicaState& state = *replica.stored;
+  const wire::FetchRequest& request = pending.request;
+  if (!request.of_copy && !replica.leads()) return look_at_follower(pending, index, replica);
   if (item.asked.from < replicas_.log_start(replica)) {  // it needs neither the disk nor memory
     return keep(
-        fetches_.at(id), item,
+        pending, item,
         log_.read(replica, {.from = item.asked.from, .last = {}, .is_of_copy = request.of_copy}));
   }
-  if (request.of_copy) return look_at_copy(id, index, replica);
+  if (request.of_copy) return look_at_copy(pending, index, replica);
   if (item.asked.from <= replica.high_watermark) {
     if (const wire::BrokerAddress* follower = locator_.follower_in(replica, request.rack)) {
       item.follower = *follower;
       return true;
     }
   }
-  if (item.asked.from < end_for(request, replica)) return start_read(id, index, replica);
+  if (item.asked.from < end_for(request, replica)) return start_read(pending, index, replica);
   if (item.asked.from > replica.high_watermark) {
     // What was committed is in a confirmed leader's log, whether it knows that yet or not.
     if (item.end_confirmed && item.asked.from > state.next_offset) {
       item.error = above_end(item.asked.from, state.next_offset);
       return true;
     }
-    if (!item.end_confirmed && !item.confirming) confirm_end(id, index, replica);
+    if (!item.end_confirmed && !item.confirming) confirm_end(pending, index, replica);
   }
+  item.is_caught_up = item.asked.from <= replica.high_watermark;
   return false;
 }
 
-bool Fetch::look_at_follower(uint64_t id, size_t index, Replica& replica) {
-  PendingFetch& pending = fetches_.at(id);
+bool Fetch::look_at_follower(PendingFetch& pending, size_t index, Replica& replica) {
   Item& item = pending.items[index];
   // A consumer that comes from the leader may be ahead for a moment.
   const bool stays_ahead =
@@ -192,19 +209,19 @@ bool Fetch::look_at_follower(uint64_t id, size_t index, Replica& replica) {
     item.error = locator_.leading(item.asked.where).error;
     return true;
   }
-  return item.asked.from < end_for(pending.request, replica) && start_read(id, index, replica);
+  return item.asked.from < end_for(pending.request, replica) && start_read(pending, index, replica);
 }
 
-bool Fetch::look_at_copy(uint64_t id, size_t index, Replica& replica) {
-  Item& item = fetches_.at(id).items[index];
-  const store::ReplicaState& state = store_.replicas().at(item.uid);
+bool Fetch::look_at_copy(PendingFetch& pending, size_t index, Replica& replica) {
+  Item& item = pending.items[index];
+  const store::ReplicaState& state = *replica.stored;
   if (!replica.group) {
     item.error = wire::WireError{
         Code::kFaulty, "this broker's replica is out of service: " + replica.fault, {}, {}};
   } else if (item.asked.from > state.next_offset) {
     item.error = above_end(item.asked.from, state.next_offset);
   } else {
-    return item.asked.from < end_of_copy(replica) && start_read(id, index, replica);
+    return item.asked.from < end_of_copy(replica) && start_read(pending, index, replica);
   }
   return true;
 }
@@ -235,8 +252,7 @@ PartitionLocator::Located Fetch::locate(const wire::FetchRequest& request, const
                          : locator_.serving(item.asked.where, request.rack);
 }
 
-bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
-  PendingFetch& pending = fetches_.at(id);
+bool Fetch::start_read(PendingFetch& pending, size_t index, Replica& replica) {
   Item& item = pending.items[index];
   uint64_t most = std::min(pending.request.max_bytes, kMaxFetchBytes);
   const uint64_t taken = pending.taken;
@@ -268,7 +284,7 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
   }
   const bool takes_all = (pending.request.of_copy && replica.group->leader() == Uid{}) ||
                          is_mutant(Mutant::kHighWatermarkOnAppend);
-  Index upto = takes_all ? store_.replicas().at(item.uid).last : replica.commit;
+  Index upto = takes_all ? replica.stored->last : replica.commit;
   if (pending.request.reads_committed && !pending.request.of_copy)
     upto = std::min(upto, replica.stable().last);
   if (!pending.request.reads_compacted &&
@@ -295,18 +311,18 @@ bool Fetch::start_read(uint64_t id, size_t index, Replica& replica) {
   pending.taken += item.reading;
   pending.has_read_disk = true;
   ++pending.open_reads;
-  deadlines_.erase({pending.deadline, id});  // its answer follows the read, however late
-  reads_[disk->ticket] = {{id, index}, *disk};
+  deadlines_.erase({pending.deadline, pending.id});  // its answer follows the read, however late
+  reads_[disk->ticket] = {{pending.id, index}, *disk};
   return true;
 }
 
 // Only a quorum-confirmed end may call an offset out of range: a leader that was just elected, or
 // was deposed without knowing, may simply not know of the records yet.
-void Fetch::confirm_end(uint64_t id, size_t index, Replica& replica) {
+void Fetch::confirm_end(PendingFetch& pending, size_t index, Replica& replica) {
   uint64_t token = kFetchTickets | ++next_token_;
-  confirmations_[token] = {id, index};
-  fetches_.at(id).items[index].confirming = true;
-  set_deadline(id);
+  confirmations_[token] = {pending.id, index};
+  pending.items[index].confirming = true;
+  set_deadline(pending);
   replicas_.read_index(replica, token);
 }
 
@@ -335,18 +351,40 @@ void Fetch::on_read_index(const raft::ReadReady& ready) {
   Item& item = fetch->second.items[owner.item];
   item.confirming = false;
   item.end_confirmed = ready.index.has_value();
-  set_deadline(owner.fetch);
+  set_deadline(fetch->second);
   attempt(owner.fetch);
 }
 
 void Fetch::advanced(Uid uid) {
-  auto found = parked_.find(uid);
-  if (found == parked_.end()) return;
-  for (uint64_t id : std::exchange(found->second, {})) attempt(id);
+  waiters_.wake_all(uid, [this](const Waiter& waiter) {
+    PendingFetch& pending = fetches_.at(waiter.fetch);
+    pending.items[waiter.item].is_caught_up = false;
+    mark_ready(pending);
+  });
+  sessions_.wake(uid, [this](uint64_t id) { mark_ready(fetches_.at(id)); });
 }
 
-void Fetch::park(uint64_t id) {
-  for (const Item& item : fetches_.at(id).items) parked_[item.uid].insert(id);
+void Fetch::mark_ready(PendingFetch& pending) {
+  if (!std::exchange(pending.is_ready, true)) ready_.push_back(pending.id);
+}
+
+void Fetch::run() {
+  for (const uint64_t id : ready_) attempt(id);
+  ready_.clear();
+}
+
+void Fetch::wait(PendingFetch& pending) {
+  pending.next_item = pending.taken = 0;
+  pending.is_ready = false;
+  if (pending.waiters.size() != pending.items.size())
+    pending.waiters = std::vector<Waiter>(pending.items.size());
+  for (size_t i = 0; i < pending.items.size(); ++i) {
+    let_go(pending.items[i]);  // read again when there is more
+    Waiter& waiter = pending.waiters[i];
+    waiter.fetch = pending.id;
+    waiter.item = i;
+    if (!waiter.is_linked()) waiters_.add(pending.items[i].uid, waiter);
+  }
 }
 
 // A message carries a bounded number of frames; joined small ones leave room for every item.
@@ -369,15 +407,43 @@ Fetch::PendingFetch Fetch::take(uint64_t id) {
   auto found = fetches_.find(id);
   PendingFetch pending = std::move(found->second);
   fetches_.erase(found);
-  deadlines_.erase({pending.deadline, id});
-  for (const Item& item : pending.items) {
-    held_bytes_ -= item.bytes;
-    auto parked = parked_.find(item.uid);
-    if (parked == parked_.end()) continue;
-    parked->second.erase(id);
-    if (parked->second.empty()) parked_.erase(parked);
-  }
+  deadlines_.erase({pending.deadline, pending.id});
+  for (const Item& item : pending.items) held_bytes_ -= item.bytes;
   return pending;
+}
+
+wire::FetchAnswer::Item Fetch::describe(const wire::FetchRequest& request, const Item& item,
+                                        const Replica* replica) const {
+  wire::FetchAnswer::Item out;
+  out.where = item.asked.where;
+  out.error = item.error ? item.error : item.remote_error;
+  if (item.follower) {
+    out.follower = item.follower->broker;
+    out.follower_address = item.follower->client_address;
+  }
+  if (replica) {
+    out.high_watermark = replica->high_watermark;
+    out.stable_end = replica->stable().end;
+    out.log_start = item.lost_until.value_or(replicas_.log_start(*replica));
+    // A deposed leader may have been given a log start whose compacted prefix it lacks so far.
+    if (!out.error && !replica->leads() && out.log_start >= item.asked.from) {
+      if (const auto located = locate(request, item); !located.replica) out.error = located.error;
+    }
+  } else if (!out.error || item.uid != Uid{}) {  // gone while others of this fetch were read
+    auto located = locate(request, item);
+    out.error = located.replica ? wire::WireError{Code::kStale,
+                                                  "the replica was removed during the fetch: retry",
+                                                  {},
+                                                  {}}
+                                : located.error;
+  }
+  const auto is_large = [](const Bytes& piece) { return piece.size() > wire::kFrameBytes; };
+  if (!out.error && !request.is_for_kafka && !request.reads_large &&
+      std::ranges::any_of(item.found.entries, is_large)) {
+    out.error = {
+        Code::kUnsupported, "this client cannot read a batch above 12 MiB: upgrade it", {}, {}};
+  }
+  return out;
 }
 
 void Fetch::finish(uint64_t id) {
@@ -386,65 +452,45 @@ void Fetch::finish(uint64_t id) {
   const bool is_message = !pending.request.is_for_kafka;
   if (is_message) share_frames(pending.items);
   wire::FetchAnswer answer;
+  answer.items.reserve(pending.items.size());
   std::vector<Bytes> frames;
   uint64_t bytes = 0;
   for (Item& item : pending.items) {
-    wire::FetchAnswer::Item out;
-    out.where = item.asked.where;
-    out.error = item.error ? item.error : item.remote_error;
-    if (item.follower) {
-      out.follower = item.follower->broker;
-      out.follower_address = item.follower->client_address;
-    }
-    if (Replica* replica = replicas_.find(item.uid)) {
-      out.high_watermark = replica->high_watermark;
-      out.stable_end = replica->stable().end;
-      out.log_start = item.lost_until.value_or(replicas_.log_start(*replica));
-      // A deposed leader may have been given a log start whose compacted prefix it lacks so far.
-      if (!out.error && !replica->leads() && out.log_start >= item.asked.from) {
-        if (const auto located = locate(pending.request, item); !located.replica)
-          out.error = located.error;
-      }
-    } else if (!out.error || item.uid != Uid{}) {  // gone while others of this fetch were read
-      auto located = locate(pending.request, item);
-      out.error = located.replica
-                      ? wire::WireError{Code::kStale,
-                                        "the replica was removed during the fetch: retry",
-                                        {},
-                                        {}}
-                      : located.error;
-    }
-    const auto is_large = [](const Bytes& piece) { return piece.size() > wire::kFrameBytes; };
-    if (!out.error && is_message && !pending.request.reads_large &&
-        std::ranges::any_of(item.found.entries, is_large)) {
-      out.error = {
-          Code::kUnsupported, "this client cannot read a batch above 12 MiB: upgrade it", {}, {}};
-    }
+    const Replica* replica = replicas_.find(item.uid);
+    wire::FetchAnswer::Item out = describe(pending.request, item, replica);
     bool has_room =
         (!is_message || frames.size() + item.found.entries.size() <= wire::kMaxBlobFrames) &&
         (bytes == 0 || bytes + item.bytes <= kMaxAnswerBytes);
     if (!out.error && has_room) {
-      const Replica* replica = replicas_.find(item.uid);
       out.is_end = replica && is_end(*replica, item, pending.request);
       out.is_compacted = item.found.location == PartitionLog::Location::kCompacted;
       out.aborted = std::move(item.found.aborted);
       bytes += item.bytes;
       out.frames = static_cast<uint32_t>(item.found.entries.size());
       for (Bytes& piece : item.found.entries) frames.push_back(std::move(piece));
-      metrics_.counters[counter_name("fetch_bytes_total")] += item.bytes;
+      bytes_total_ += item.bytes;
+      out.is_parked = pending.session && out.is_end && out.frames == 0 && !item.follower &&
+                      (replica->leads() || !pending.request.rack.empty()) &&
+                      sessions_.park(*pending.session, item.uid, item.asked);
     }
     answer.items.push_back(std::move(out));
   }
-  metrics_.histograms[kFetchHistogram].add(
-      static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
+  if (pending.session) {
+    answer.continues = pending.session->continues();
+    answer.session = sessions_.end(std::move(pending.session));
+  }
+  duration_us_.add(static_cast<uint64_t>(turn_.now.us - pending.arrived.us));
   pending.to.answer(std::move(answer), std::move(frames));
 }
 
 void Fetch::expire() {
+  run();
+  sessions_.expire();
   while (!deadlines_.empty() && deadlines_.begin()->first <= turn_.now) {
     attempt(deadlines_.begin()->second);  // what there is, be it less than was asked for
   }
   told_pending_ = fetches_.size();
+  parked_partitions_ = sessions_.partitions();
 }
 
 Time Fetch::next_deadline() const {

@@ -11,6 +11,7 @@
 #include "broker/common/counters.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
+#include "broker/log/fetch_sessions.h"
 #include "broker/log/partition_log.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
@@ -32,10 +33,14 @@ class Fetch {
         told_pending_(metrics.counters[counter_name("pending_fetches")]),
         held_bytes_(metrics.counters[counter_name("fetch_held_bytes")]) {}
 
-  void handle(const ReplyTo& to, const wire::FetchRequest& request, uint32_t deadline_ms);
+  void handle(const ReplyTo& to, wire::FetchRequest request, uint32_t deadline_ms,
+              FetchScope scope = {});
+  FetchSessions& sessions() { return sessions_; }
 
-  /// A replica's high watermark moved or its leadership changed: looks again.
+  /// A replica's high watermark moved or its leadership changed.
   void advanced(Uid uid);
+  /// Continues the fetches that have news, so that one response has all news of a turn.
+  void run();
   void on_read(const store::ReadDone& event);
   void on_read_index(const raft::ReadReady& ready);
   void expire();
@@ -46,6 +51,7 @@ class Fetch {
     wire::FetchRequest::Item asked;
     std::optional<wire::WireError> error;
     Uid uid;
+    bool is_caught_up = false;   ///< with its leader, which has had no news since
     bool confirming = false;     ///< a quorum is asked whether this replica still leads
     bool end_confirmed = false;  ///< it said so: what the log does not have, nobody committed
     uint64_t reading = 0;        ///< bytes a disk read under way may bring
@@ -57,13 +63,21 @@ class Fetch {
     /// It ends no wait, so that the other items are served as usual.
     std::optional<wire::WireError> remote_error;
   };
+  struct Waiter : WaitHook {
+    uint64_t fetch = 0;
+    size_t item = 0;
+  };
   struct PendingFetch {
+    uint64_t id = 0;
     ReplyTo to;
     wire::FetchRequest request;
     Time arrived;
     Time deadline;  ///< answered by then, with whatever is there
     Time latest;    ///< the same while a majority is asked about an end
     std::vector<Item> items;
+    std::vector<Waiter> waiters;  ///< by item
+    std::unique_ptr<FetchSessions::Session> session;
+    bool is_ready = false;  ///< it is in `ready_`
     size_t open_reads = 0;
     size_t next_item = 0;  ///< the first that the running attempt has not looked at
     uint64_t taken = 0;    ///< found, or expected from the open reads
@@ -78,27 +92,31 @@ class Fetch {
   PendingFetch take(uint64_t id);
   void attempt(uint64_t id);
   /// Decides what can be read for one item now. True when it has something to answer with.
-  bool look(uint64_t id, size_t index);
+  bool look(PendingFetch& pending, size_t index);
   /// The same, of what this broker has, whoever leads.
-  bool look_at_copy(uint64_t id, size_t index, Replica& replica);
+  bool look_at_copy(PendingFetch& pending, size_t index, Replica& replica);
   /// The same for a consumer in this follower's rack. Only the leader says that records are gone.
-  bool look_at_follower(uint64_t id, size_t index, Replica& replica);
+  bool look_at_follower(PendingFetch& pending, size_t index, Replica& replica);
   Offset end_of_copy(const Replica& replica) const;
   /// Nothing is behind what was found.
   bool is_end(const Replica& replica, const Item& item, const wire::FetchRequest& request) const;
   /// The offset up to which this request may read.
   Offset end_for(const wire::FetchRequest& request, const Replica& replica) const;
   PartitionLocator::Located locate(const wire::FetchRequest& request, const Item& item) const;
-  bool start_read(uint64_t id, size_t index, Replica& replica);
+  bool start_read(PendingFetch& pending, size_t index, Replica& replica);
   /// False while the item waits for a download.
   bool keep(PendingFetch& pending, Item& item, PartitionLog::Outcome outcome);
   void let_go(Item& item);
   static void share_frames(std::vector<Item>& items);
   bool is_worth_an_answer(const PendingFetch& pending) const;
-  void confirm_end(uint64_t id, size_t index, Replica& replica);
-  void set_deadline(uint64_t id);
+  void confirm_end(PendingFetch& pending, size_t index, Replica& replica);
+  void set_deadline(PendingFetch& pending);
   void finish(uint64_t id);
-  void park(uint64_t id);
+  void wait(PendingFetch& pending);
+  void mark_ready(PendingFetch& pending);
+  /// All but the records.
+  wire::FetchAnswer::Item describe(const wire::FetchRequest& request, const Item& item,
+                                   const Replica* replica) const;
 
   const BrokerConfig& config_;
   const Turn& turn_;
@@ -109,10 +127,16 @@ class Fetch {
   Metrics& metrics_;
   uint64_t& told_pending_;  ///< as of the last turn
   uint64_t& held_bytes_;    ///< found for fetches not answered yet
+  uint64_t& requests_total_ = metrics_.counters[counter_name("fetch_requests_total")];
+  uint64_t& bytes_total_ = metrics_.counters[counter_name("fetch_bytes_total")];
+  uint64_t& parked_partitions_ = metrics_.counters[counter_name("fetch_parked_partitions")];
+  Histogram& duration_us_ = metrics_.histograms[kFetchHistogram];
   uint64_t next_id_ = 0;
   uint64_t next_token_ = 0;
+  FetchSessions sessions_{config_, turn_, store_.boot_id()};
+  WaitLists<Waiter> waiters_;
   std::map<uint64_t, PendingFetch> fetches_;
-  std::map<Uid, std::set<uint64_t>> parked_;
+  std::vector<uint64_t> ready_;
   std::map<uint64_t, std::pair<ReadOwner, PartitionLog::DiskRead>> reads_;  ///< by store ticket
   std::map<uint64_t, ReadOwner> confirmations_;                             ///< by read-index token
   std::set<std::pair<Time, uint64_t>> deadlines_;  ///< of fetches without a read under way

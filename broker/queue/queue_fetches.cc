@@ -24,6 +24,10 @@ uint64_t ended_jobs_in(const std::vector<wire::QueueFetchRequest::Item>& items) 
   }
   return jobs;
 }
+bool may_have_jobs(const QueueReader& reader) {
+  return reader.is_reading() || reader.window().may_lock() || !reader.window().suspects().empty();
+}
+
 }  // namespace
 
 Result<void> QueueFetches::check(const wire::QueueFetchRequest& request) const {
@@ -54,13 +58,19 @@ bool QueueFetches::is_full(size_t factor) const {
 }
 
 void QueueFetches::handle(const ReplyTo& to, wire::QueueFetchRequest request, uint32_t deadline_ms,
-                          std::function<bool()> may_take) {
+                          std::function<bool()> may_take, FetchScope scope) {
   if (const auto valid = check(request); !valid.ok()) return to.fail(queue_error(valid.error()));
   if (is_full(1)) request.max_wait_ms = 0;
   const auto asked = std::exchange(request.items, {});
   const uint64_t id = ++last_id_;
   Pending& pending = pending_[id];
   pending.to = to;
+  if (request.may_park && !request.leaves) {
+    pending.session = sessions_.begin({request.session, id, request.queue + '\0' + request.member},
+                                      std::move(scope));
+    // The client must soon learn that nobody watches the partitions that it has left out.
+    if (pending.session->continues() != request.session) request.max_wait_ms = 0;
+  }
   pending.may_take = std::move(may_take);
   pending.member = wire::queue_hash(request.member);
   pending.key = {pending.member, request.queue};
@@ -70,27 +80,22 @@ void QueueFetches::handle(const ReplyTo& to, wire::QueueFetchRequest request, ui
   pending.wait_ends = context_.turn.now.plus_ms(std::min(request.max_wait_ms, deadline_ms));
   pending.expires = context_.turn.now.plus_ms(deadline_ms);
   pending.request = std::move(request);
-  bool fetches = false;
-  for (const auto& one : asked) {
-    Item& item =
-        pending.items.emplace_back(Item{{one.where}, one.fetches && !pending.request.leaves});
-    fetches |= item.fetches;
-    acknowledge(pending, one, item);
-    parked_[item.uid][id] = pending.items.size() - 1;
-  }
-  waiting_items_ += asked.size();
+  for (const auto& one : asked) add(id, pending, one);
+  add_woken(id, pending);
+  const size_t count = pending.items.size();
+  const bool fetches = std::ranges::any_of(pending.items, &Item::fetches) ||
+                       (pending.session && pending.session->size() > 0);
   if (const uint64_t ended = ended_jobs_in(asked); ended > 0) {
     members_.on_acknowledged(pending.key, ended, pending.is_late, context_.turn.now,
                              pending.lock_ms);
   }
   pending.budget.records = members_.batch_limit(pending.key, pending.budget.records);
   // A random beginning gives every partition its turn. A suspect needs a response of its own.
-  size_t first = asked.size() > 1 ? context_.random.next() % asked.size() : 0;
-  for (size_t i = 0; i < asked.size() && !pending.items[first].has_suspect; ++i)
-    first = (first + 1) % asked.size();
+  size_t first = count > 1 ? context_.random.next() % count : 0;
+  for (size_t i = 0; i < count && !pending.items[first].has_suspect; ++i)
+    first = (first + 1) % count;
   bool has_news = false;
-  for (size_t i = 0; i < asked.size(); ++i)
-    has_news |= look(pending, pending.items[(first + i) % asked.size()]);
+  for (size_t i = 0; i < count; ++i) has_news |= look(pending, pending.items[(first + i) % count]);
   for (const Item& item : pending.items) {
     if (item.barrier != 0 || item.is_reading || pending.request.leaves)
       context_.changed.insert(item.uid);
@@ -98,6 +103,36 @@ void QueueFetches::handle(const ReplyTo& to, wire::QueueFetchRequest request, ui
   pending.is_waiting = fetches && !has_news;
   if (pending.request.leaves) end_waits_of(pending);
   settle(id);
+}
+
+void QueueFetches::add(uint64_t id, Pending& pending, const wire::QueueFetchRequest::Item& asked) {
+  Item& item =
+      pending.items.emplace_back(Item{{asked.where}, asked.fetches && !pending.request.leaves});
+  acknowledge(pending, asked, item);
+  waiting_[item.uid][id] = pending.items.size() - 1;
+  ++waiting_items_;
+}
+
+void QueueFetches::add_woken(uint64_t id, Pending& pending) {
+  while (pending.session && pending.items.size() < wire::kMaxQueueItems) {
+    const auto woken = pending.session->take_woken();
+    if (!woken) return;
+    // A late acknowledgement names a partition although it is parked.
+    const Replica* leader = context_.locator.leading(woken->where).replica;
+    const auto requests = leader ? waiting_.find(leader->spec.uid) : waiting_.end();
+    if (requests != waiting_.end() && requests->second.contains(id)) {
+      pending.items[requests->second.at(id)].fetches = true;
+    } else {
+      add(id, pending, {woken->where, true});
+    }
+  }
+}
+
+bool QueueFetches::may_park(const Pending& pending, const Item& item) {
+  if (!pending.session || !item.fetches || item.result.error || item.result.frames > 0)
+    return false;
+  const QueueReader* reader = reader_of(pending, item.uid);
+  return reader && !may_have_jobs(*reader) && !reader->window().holds_any(pending.member);
 }
 
 void QueueFetches::acknowledge(Pending& pending, const wire::QueueFetchRequest::Item& asked,
@@ -261,10 +296,25 @@ void QueueFetches::fail(const Pending& pending, Item& item, const Error& error) 
 }
 
 void QueueFetches::on_changed(Uid uid) {
-  const auto found = parked_.find(uid);
-  if (found == parked_.end()) return;
-  const std::vector<std::pair<uint64_t, size_t>> parked(found->second.begin(), found->second.end());
-  for (const auto& [id, place] : parked) {
+  const auto led = partitions_.find(uid);
+  const auto has_jobs = [](const auto& queue) { return may_have_jobs(queue.second); };
+  std::vector<uint64_t> woken;
+  if (!led.queues || !led.queues->is_loaded() ||
+      std::ranges::any_of(led.queues->readers(), has_jobs))
+    sessions_.wake(uid, [&](uint64_t id) { woken.push_back(id); });
+  for (const uint64_t id : woken) {
+    const auto pending = pending_.find(id);
+    if (pending == pending_.end() || !pending->second.is_waiting) continue;
+    add_woken(id, pending->second);
+    if (!pending->second.items.back().result.error) continue;
+    pending->second.is_waiting = false;
+    settle(id);
+  }
+  const auto found = waiting_.find(uid);
+  if (found == waiting_.end()) return;
+  const std::vector<std::pair<uint64_t, size_t>> waiting(found->second.begin(),
+                                                         found->second.end());
+  for (const auto& [id, place] : waiting) {
     Pending& pending = pending_.at(id);
     if (look(pending, pending.items[place])) pending.is_waiting = false;
     if (!pending.is_waiting || pending.wait_ends <= context_.turn.now) settle(id);
@@ -294,8 +344,8 @@ void QueueFetches::respond(uint64_t id) {
   std::vector<Bytes> frames;
   uint64_t& delivered = context_.metrics.counters[counter_name("queue_deliveries_total")];
   for (Item& item : pending.items) {
-    parked_[item.uid].erase(id);
-    if (parked_[item.uid].empty()) parked_.erase(item.uid);
+    waiting_[item.uid].erase(id);
+    if (waiting_[item.uid].empty()) waiting_.erase(item.uid);
     if (item.barrier != 0) {
       fail(
           pending, item,
@@ -305,7 +355,13 @@ void QueueFetches::respond(uint64_t id) {
     item.result.acquired = std::move(item.taken.ranges);
     item.result.frames = static_cast<uint32_t>(item.taken.batches.size());
     frames.insert(frames.end(), item.taken.batches.begin(), item.taken.batches.end());
+    item.result.is_parked = may_park(pending, item) &&
+                            sessions_.park(*pending.session, item.uid, {item.result.where, {}});
     answer.items.push_back(std::move(item.result));
+  }
+  if (pending.session) {
+    answer.continues = pending.session->continues();
+    answer.session = sessions_.end(std::move(pending.session));
   }
   if (!frames.empty()) members_.on_delivered(pending.key, context_.turn.now);
   held_bytes_ -= total_bytes(frames);
@@ -313,6 +369,7 @@ void QueueFetches::respond(uint64_t id) {
 }
 
 void QueueFetches::expire() {
+  sessions_.expire();
   while (next_deadline() <= context_.turn.now) settle(deadlines_.begin()->second);
 }
 

@@ -1,6 +1,7 @@
 // QueueFetches: the requests that acknowledge and acquire records.
 #pragma once
 
+#include "broker/log/fetch_sessions.h"
 #include "broker/queue/queue_members.h"
 #include "broker/queue/queue_partition.h"
 
@@ -14,7 +15,8 @@ class QueueFetches {
       : context_(context), partitions_(partitions) {}
 
   void handle(const ReplyTo& to, wire::QueueFetchRequest request, uint32_t deadline_ms,
-              std::function<bool()> may_take);
+              std::function<bool()> may_take, FetchScope scope);
+  const FetchSessions& sessions() const { return sessions_; }
   /// The partition has advanced, or this broker no longer leads it.
   void on_changed(Uid uid);
   void expire();
@@ -42,6 +44,7 @@ class QueueFetches {
     QueueMembers::Key key;
     QueueReader::Budget budget;
     std::vector<Item> items;
+    std::unique_ptr<FetchSessions::Session> session;
     Time wait_ends, expires, deadline;
     bool is_waiting = true;         ///< for records
     std::optional<Time> fill_ends;  ///< until then, it waits for reads that would give it more
@@ -53,6 +56,10 @@ class QueueFetches {
 
   Result<void> check(const wire::QueueFetchRequest& request) const;
   void acknowledge(Pending& pending, const wire::QueueFetchRequest::Item& asked, Item& item);
+  void add(uint64_t id, Pending& pending, const wire::QueueFetchRequest::Item& asked);
+  void add_woken(uint64_t id, Pending& pending);
+  /// The member neither holds a job in the partition, nor could get one before it changes.
+  bool may_park(const Pending& pending, const Item& item);
   bool is_full(size_t factor) const;
   void end_waits_of(const Pending& leaving);
   /// True if the request has something to tell, and so waits for no further records.
@@ -70,11 +77,12 @@ class QueueFetches {
   QueueContext& context_;
   QueuePartitions& partitions_;
   QueueMembers members_;
+  FetchSessions sessions_{context_.config, context_.turn, context_.store.boot_id()};
   uint64_t last_id_ = 0;
   size_t waiting_items_ = 0;
   uint64_t held_bytes_ = 0;
   std::map<uint64_t, Pending> pending_;
-  std::map<Uid, std::map<uint64_t, size_t>> parked_;  ///< each request's item
+  std::map<Uid, std::map<uint64_t, size_t>> waiting_;  ///< each request's item
   std::set<std::pair<Time, uint64_t>> deadlines_;
 };
 

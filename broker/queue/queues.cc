@@ -28,8 +28,11 @@ class QueueService final : public Queues {
   }
 
   void handle(const ReplyTo& to, wire::QueueFetchRequest request, uint32_t deadline_ms,
-              std::function<bool()> may_take) override {
-    fetches_.handle(to, std::move(request), deadline_ms, std::move(may_take));
+              std::function<bool()> may_take, FetchScope scope) override {
+    fetches_.handle(to, std::move(request), deadline_ms, std::move(may_take), std::move(scope));
+  }
+  bool has_session(uint64_t session, const FetchScope& scope) const override {
+    return fetches_.sessions().has(session, scope);
   }
   void handle(const ReplyTo& to, wire::QueueOffsetsRequest request, uint32_t deadline_ms) override {
     offsets_.handle(to, std::move(request), deadline_ms);
@@ -141,6 +144,7 @@ class QueueService final : public Queues {
       }
     }
     metrics.counters[counter_name("queue_stalled_partitions")] = stalled;
+    metrics.counters[counter_name("queue_parked_partitions")] = fetches_.sessions().partitions();
     metrics.counters[counter_name("queue_window_records")] = context_.window_records;
     metrics.counters[counter_name("queue_cache_bytes")] = context_.cached_bytes;
   }

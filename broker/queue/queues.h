@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "broker/common/fetch_scope.h"
 #include "broker/common/job_pool.h"
 #include "broker/log/partition_log.h"
 #include "broker/view/service.h"
@@ -19,7 +20,8 @@ class Queues : public Service {
 
   /// A waiting request ends without records once `may_take` is false.
   virtual void handle(const ReplyTo& to, wire::QueueFetchRequest request, uint32_t deadline_ms,
-                      std::function<bool()> may_take) = 0;
+                      std::function<bool()> may_take, FetchScope scope) = 0;
+  virtual bool has_session(uint64_t session, const FetchScope& scope) const = 0;
   virtual void handle(const ReplyTo& to, wire::QueueOffsetsRequest request,
                       uint32_t deadline_ms) = 0;
 };

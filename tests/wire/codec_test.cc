@@ -61,6 +61,26 @@ TEST(Codec, KeepsADeferredCommit) {
   expect_round_trip(std::vector{message}, decode_peer_message);
 }
 
+template <class Fetch, class Fetched>
+void expect_session_round_trip() {
+  Request request;
+  Fetch& fetch = request.body.emplace<Fetch>();
+  fetch.may_park = true;
+  fetch.session = 7;
+  expect_round_trip(std::vector{request}, decode_request);
+  Answer answer;
+  Fetched& fetched = answer.body.emplace<Fetched>();
+  fetched.session = 8;
+  fetched.continues = 7;
+  fetched.items.emplace_back().is_parked = true;
+  expect_round_trip(std::vector{answer}, decode_answer);
+}
+
+TEST(Codec, KeepsFetchSessions) {
+  expect_session_round_trip<FetchRequest, FetchAnswer>();
+  expect_session_round_trip<QueueFetchRequest, QueueFetchAnswer>();
+}
+
 TEST(Codec, ReadsFramesAtAnyAlignment) {
   PeerMessage message = sample_peer_messages().back();
   Bytes frame = encode(message);

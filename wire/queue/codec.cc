@@ -47,6 +47,8 @@ void put(const QueueFetchRequest& value, schema::QueueFetchRequest::Builder buil
   builder.setSkipsUnheld(value.skips_unheld);
   builder.setFollowsLeaders(value.follows_leaders);
   builder.setHoldsJobs(value.holds_jobs);
+  builder.setMayPark(value.may_park);
+  builder.setSession(value.session);
   builder.setCatalogIndex(value.catalog_index);
 }
 
@@ -61,7 +63,9 @@ QueueFetchRequest get(schema::QueueFetchRequest::Reader reader, Reading& reading
           reader.getCatalogIndex(),
           reader.getSkipsUnheld(),
           reader.getFollowsLeaders(),
-          reader.getHoldsJobs()};
+          reader.getHoldsJobs(),
+          reader.getMayPark(),
+          reader.getSession()};
 }
 
 static void put(const QueueFetchAnswer::Item& value, schema::QueueFetchResult::Builder builder) {
@@ -71,6 +75,7 @@ static void put(const QueueFetchAnswer::Item& value, schema::QueueFetchResult::B
   put_all(value.acquired, builder.initAcquired(count_of(value.acquired)));
   builder.setFrames(value.frames);
   builder.setHasMore(value.has_more);
+  builder.setIsParked(value.is_parked);
   put_all(value.unheld, builder.initUnheld(count_of(value.unheld)));
 }
 
@@ -81,7 +86,8 @@ static QueueFetchAnswer::Item get(schema::QueueFetchResult::Reader reader, Readi
           reading.all(reader.getAcquired()),
           reader.getFrames(),
           reader.getHasMore(),
-          reading.all(reader.getUnheld())};
+          reading.all(reader.getUnheld()),
+          reader.getIsParked()};
 }
 
 void put(const QueueFetchAnswer& value, schema::QueueFetchAnswer::Builder builder) {
@@ -89,11 +95,13 @@ void put(const QueueFetchAnswer& value, schema::QueueFetchAnswer::Builder builde
   builder.setLockMs(value.lock_ms);
   builder.setIsIsolated(value.is_isolated);
   builder.setAwaitsIdle(value.awaits_idle);
+  builder.setSession(value.session);
+  builder.setContinues(value.continues);
 }
 
 QueueFetchAnswer get(schema::QueueFetchAnswer::Reader reader, Reading& reading) {
-  return {reading.all(reader.getItems()), reader.getLockMs(), reader.getIsIsolated(),
-          reader.getAwaitsIdle()};
+  return {reading.all(reader.getItems()), reader.getLockMs(),  reader.getIsIsolated(),
+          reader.getAwaitsIdle(),         reader.getSession(), reader.getContinues()};
 }
 
 static void put(const JobRange& value, schema::JobRange::Builder builder) {

@@ -95,6 +95,9 @@ struct QueueFetchRequest {
   bool follows_leaders =
       false;                ///< the member acknowledges at a new leader, so its locks are stored
   bool holds_jobs = false;  ///< on any broker, so it must not get a suspect
+  /// The broker may keep partitions without news in a session; see FetchSessions.
+  bool may_park = false;
+  uint64_t session = 0;  ///< of the last response; its parked partitions are part of this request
   bool operator==(const QueueFetchRequest&) const = default;
 };
 
@@ -108,6 +111,7 @@ struct QueueFetchAnswer {
     uint32_t frames = 0;    ///< blob frames, each a batch; it may have other records too
     bool has_more = false;  ///< records were available
     std::vector<Acknowledgement> unheld = {};  ///< with `skips_unheld`: these do not count
+    bool is_parked = false;                    ///< requests need not name it until a response does
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -116,6 +120,8 @@ struct QueueFetchAnswer {
   bool is_isolated = false;
   /// A suspect waits for this member, which should take no jobs elsewhere until it holds none.
   bool awaits_idle = false;
+  uint64_t session = 0;    ///< for the next request; 0 if nothing is parked
+  uint64_t continues = 0;  ///< the request's session, or 0 if the broker has forgotten it
   bool operator==(const QueueFetchAnswer&) const = default;
 };
 

@@ -170,11 +170,13 @@ TEST_F(FetchTest, OfWhatIsNotCommittedIsSentElsewhereWhenTheLeadershipEnds) {
   ASSERT_TRUE(one.ok());
   ask(1, end_);
   fetch_.advanced(kShared);
+  fetch_.run();
   ASSERT_TRUE(answers().empty());
 
   replicas_.step_down_all();
   settle();
   fetch_.advanced(kShared);
+  fetch_.run();
 
   EXPECT_EQ(refusal(), Code::kNoLeader);
 }
@@ -362,6 +364,124 @@ TEST_F(FetchTest, WithLessThanItsLeastIsAnsweredWithThatAtItsDeadline) {
   fetch_.expire();
   read();
   EXPECT_EQ(frames(), 1u);
+}
+
+/// Begins with the only partition parked.
+class ParkedFetchTest : public FetchTest {
+ protected:
+  void SetUp() override { ASSERT_TRUE(park()); }
+
+  bool park() {
+    fetch_.handle(client(1),
+                  {.max_wait_ms = 0, .items = {{partition(0), Offset{end_}}}, .may_park = true},
+                  60'000, scope_);
+    return response().items.at(0).is_parked;
+  }
+  void ask_in_session(uint32_t wait_ms = 1000, bool reads_committed = false) {
+    fetch_.handle(client(1),
+                  {.max_wait_ms = wait_ms,
+                   .items = {},
+                   .reads_committed = reads_committed,
+                   .may_park = true,
+                   .session = session_},
+                  60'000, scope_);
+  }
+  wire::FetchAnswer response() {
+    const auto all = answers();
+    wire::FetchAnswer answer = std::get<wire::FetchAnswer>(all.at(0).body);
+    session_ = answer.session;
+    return answer;
+  }
+  void report_news() {
+    fetch_.advanced(kShared);
+    fetch_.run();
+  }
+
+  FetchScope scope_{Index{1}, "reader"};
+  uint64_t session_ = 0;
+};
+
+TEST_F(ParkedFetchTest, APartitionWithoutNewsIsNotVisited) {
+  const uint64_t first = session_;
+  ask_in_session(0);
+  const wire::FetchAnswer answer = response();
+  EXPECT_TRUE(answer.items.empty());
+  EXPECT_EQ(answer.continues, first);
+  EXPECT_EQ(fetch_.sessions().partitions(), 1U);
+}
+
+TEST_F(ParkedFetchTest, ARecordEndsTheWait) {
+  ask_in_session();
+  ASSERT_TRUE(answers().empty());
+  append();
+  report_news();
+  const auto item = response().items.at(0);
+  EXPECT_EQ(item.frames, 1U);
+  EXPECT_FALSE(item.is_parked);
+  EXPECT_EQ(session_, 0U);
+}
+
+TEST_F(ParkedFetchTest, ARecordBetweenRequestsIsNotMissed) {
+  append();
+  report_news();
+  ask_in_session();
+  EXPECT_EQ(frames(), 1U);
+}
+
+TEST_F(ParkedFetchTest, APartitionThatWokeWithoutRecordsKeepsWaiting) {
+  ask_in_session();
+  report_news();
+  ASSERT_TRUE(answers().empty());
+  append();
+  report_news();
+  EXPECT_EQ(frames(), 1U);
+}
+
+TEST_F(ParkedFetchTest, ALostLeadershipIsReported) {
+  ask_in_session();
+  lose_the_leader();
+  report_news();
+  EXPECT_EQ(refusal(), Code::kNoLeader);
+}
+
+TEST_F(ParkedFetchTest, AnotherIsolationLevelVisitsAll) {
+  ask_in_session(0, true);
+  EXPECT_EQ(response().items.size(), 1U);
+}
+
+TEST_F(ParkedFetchTest, ASessionIdWorksOnce) {
+  ask_in_session();
+  ask_in_session();
+  EXPECT_EQ(response().continues, 0U);
+}
+
+TEST_F(ParkedFetchTest, AnotherUserCanNeitherUseNorEndTheSession) {
+  const uint64_t session = session_;
+  const FetchScope owner = std::exchange(scope_, {Index{1}, "other"});
+  append();
+  report_news();
+  ask_in_session();
+  EXPECT_TRUE(response().items.empty());
+  EXPECT_TRUE(fetch_.sessions().has(session, owner));
+}
+
+TEST_F(ParkedFetchTest, AChangeOfRightsEndsTheSession) {
+  std::get<Index>(scope_.rights) = Index{2};
+  append();
+  report_news();
+  ask_in_session();
+  EXPECT_EQ(response(), wire::FetchAnswer{});
+  EXPECT_EQ(fetch_.sessions().partitions(), 0U);
+}
+
+TEST_F(ParkedFetchTest, AnAbandonedSessionFreesItsShareOfTheLimit) {
+  config_.max_fetch_bytes = 1024;
+  EXPECT_FALSE(park());
+  turn_.now = turn_.now.plus_ms(1000);
+  EXPECT_TRUE(park());
+  turn_.now = turn_.now.plus_ms(FetchSessions::kIdleMs);
+  fetch_.expire();
+  EXPECT_EQ(fetch_.sessions().partitions(), 0U);
 }
 
 }  // namespace
