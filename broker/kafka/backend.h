@@ -93,6 +93,14 @@ class Backend {
   bool is_backlogged(const wire::TopicPartition& where) const {
     return dispatcher_.is_backlogged(where);
   }
+  /// Of FetchSessions: whether the principal's next request would continue it.
+  bool has_fetch_session(uint64_t id) const {
+    return dispatcher_.has_fetch_session(principal_, id);
+  }
+  bool has_queue_session(uint64_t id) const {
+    return dispatcher_.has_queue_session(principal_, id);
+  }
+  void close_fetch_session(uint64_t id) { dispatcher_.close_fetch_session(id); }
   std::optional<BrokerId> leader_of(const wire::TopicPartition& where) const {
     return dispatcher_.locator().broker_leading(where);
   }

@@ -75,7 +75,16 @@ KafkaCall KafkaConnection::call_for(const kafka::RequestHeader& header, Allowanc
           allowance.may_wait_long,
           is_held_back_,
           !in_flight_.empty(),
-          closes_after_response_};
+          closes_after_response_,
+          session_};
+}
+
+kafka::ErrorCode KafkaConnection::expand(kafka::FetchRequest& request, int16_t version) {
+  const uint64_t native = session_.native_id();
+  if (native != 0 && !backend_.has_fetch_session(native)) session_.unpark_all();
+  const kafka::ErrorCode error = session_.expand(request, version);
+  if (session_.native_id() != native) backend_.close_fetch_session(native);
+  return error;
 }
 
 void KafkaConnection::on_served(std::string_view api, Time arrived) {
@@ -93,8 +102,7 @@ Task<KafkaConnection::Response> KafkaConnection::run(Request request, kafka::Req
   const KafkaCall call = call_for(header, allowance);
   const Time arrived = backend_.now();
   if constexpr (std::is_same_v<Request, kafka::FetchRequest>) {
-    if (const auto error = session_.expand(request, header.version);
-        error != kafka::ErrorCode::kNone) {
+    if (const auto error = expand(request, header.version); error != kafka::ErrorCode::kNone) {
       on_served(Request::kApi.name, arrived);
       co_return kafka::encode_response<Request>({.error = error}, header.version,
                                                 header.correlation_id);
@@ -251,7 +259,7 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   if (!is_produce && raw.rest.size() >= kLargeToDecode)
     decoded_bytes_ = bytes + elements * kDecodedBytesPerElement;
   has_fetched_last_ = raw.header.key == kafka::FetchRequest::kApi.key;
-  if (has_fetched_last_) elements = std::max(elements, session_.size());
+  if (has_fetched_last_) elements = std::max(elements, session_.active());
   may_be_stuck_ = is_add_offsets_of_librdkafka(raw.header);
   in_flight_.push_back({bytes, is_produce, std::move(response)});
   in_flight_bytes_ += bytes;

@@ -98,6 +98,7 @@ class KafkaConnection {
   Result<std::optional<Bytes>> read_frame(Allowance allowance);
   Result<Task<Response>> start(const kafka::RawRequest& raw, Allowance allowance, size_t& elements);
   KafkaCall call_for(const kafka::RequestHeader& header, Allowance allowance);
+  kafka::ErrorCode expand(kafka::FetchRequest& request, int16_t version);
   void on_served(std::string_view api, Time arrived);
   template <class Request>
   Task<Response> run(Request request, kafka::RequestHeader header, Allowance allowance);

@@ -1,4 +1,7 @@
 // Fetch: stored batches go out as slices, without the entry headers between them.
+#include <list>
+#include <utility>
+
 #include "base/record_batch.h"
 #include "broker/common/counters.h"
 #include "broker/coordinator/offset_records.h"
@@ -131,6 +134,31 @@ Task<bool> append_next_batch(Backend& backend, wire::FetchRequest native, FetchT
   co_return true;
 }
 
+/// Tells the connection's session what is parked now, and adds a target for each woken partition.
+/// The target of a deleted topic is empty: the next request names all partitions, and gets its
+/// error.
+void follow_session(const KafkaCall& call, const wire::FetchAnswer& answer,
+                    std::vector<FetchTarget>& targets, std::list<WokenPartition>& woken) {
+  const size_t named = targets.size();
+  targets.resize(answer.items.size());
+  bool has_lost_track = answer.continues != call.fetch_session.native_id();
+  call.fetch_session.set_native_id(answer.session);
+  for (size_t i = 0; i < answer.items.size(); ++i) {
+    const wire::FetchAnswer::Item& item = answer.items[i];
+    if (i < named && !item.is_parked) continue;
+    const CatalogTopic* topic = call.backend.catalog().topic(item.where.topic);
+    std::string name = topic ? translate_topic_name(topic->name) : "";
+    const auto* asked =
+        topic ? call.fetch_session.set_parked(item.where, name, item.is_parked) : nullptr;
+    has_lost_track |= asked == nullptr;
+    if (i < named || asked == nullptr) continue;
+    woken.push_back({std::move(name), *asked, {.index = asked->index}});
+    targets[i] = {item.where, topic->partitions.at(item.where.partition).group, &woken.back().asked,
+                  &woken.back().answered};
+  }
+  if (has_lost_track || answer.session == 0) call.fetch_session.unpark_all();
+}
+
 }  // namespace
 
 // The connection's FetchSession has completed the request.
@@ -144,10 +172,13 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
     if (target.asked->offset < 0) target.answered->error = ErrorCode::kOffsetOutOfRange;
     return target.asked->offset < 0;
   });
-  if (targets.empty()) co_return response;
+  if (targets.empty() && call.fetch_session.native_id() == 0) co_return response;
   uint32_t bytes_left = at_least_zero(request.max_bytes);
   if (call.is_short_of_memory) bytes_left = std::min(bytes_left, kFetchBytesWhileShort);
   wire::FetchRequest native = native_fetch(request, bytes_left);
+  native.may_park = call.fetch_session.is_open();
+  native.session = call.fetch_session.native_id();
+  native.items.reserve(targets.size());
   if (targets.size() == asked && request.min_bytes > 0) {
     native.max_wait_ms = std::min(at_least_zero(request.max_wait_ms),
                                   call.may_wait_long ? kMaxFetchWaitMs : kMaxFetchWaitWhileShortMs);
@@ -163,17 +194,22 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
   const Time deadline = call.backend.now().plus_ms(native.max_wait_ms + kConfirmEndMs);
   auto task = call.backend.call<wire::FetchAnswer>(std::move(native), deadline);
   const auto outcome = co_await task;
-  std::span<const Bytes> runs = outcome.records;
+  if (outcome.error) {
+    call.fetch_session.unpark_all();
+    for (const FetchTarget& target : targets) target.answered->error = read_error(*outcome.error);
+    co_return response;
+  }
+  std::list<WokenPartition> woken;
+  follow_session(call, outcome.answer, targets, woken);
+  std::span<const Bytes> rest = outcome.records;
   bool has_records = false;
   for (size_t i = 0; i < targets.size(); ++i) {
-    kafka::FetchResponse::Partition& answered = *targets[i].answered;
-    if (outcome.error) {
-      answered.error = read_error(*outcome.error);
-      continue;
-    }
     const wire::FetchAnswer::Item& item = outcome.answer.items[i];
-    set_fetched(call.backend, targets[i], item, runs.first(item.frames));
-    runs = runs.subspan(item.frames);
+    const std::span<const Bytes> runs =
+        std::exchange(rest, rest.subspan(item.frames)).first(item.frames);
+    if (targets[i].answered == nullptr) continue;
+    kafka::FetchResponse::Partition& answered = *targets[i].answered;
+    set_fetched(call.backend, targets[i], item, runs);
     // As in Kafka, only the response's first batch may exceed the limits.
     const size_t limit =
         has_records ? std::min(bytes_left, at_least_zero(targets[i].asked->max_bytes)) : SIZE_MAX;
@@ -193,6 +229,11 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
     const size_t bytes = total_bytes(answered.records.pieces);
     bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));
     has_records |= bytes > 0;
+  }
+  for (WokenPartition& one : woken) {
+    if (response.topics.empty() || response.topics.back().name != one.topic)
+      response.topics.push_back({std::move(one.topic)});
+    response.topics.back().partitions.push_back(std::move(one.answered));
   }
   co_return response;
 }

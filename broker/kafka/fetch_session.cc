@@ -35,35 +35,65 @@ kafka::ErrorCode FetchSession::expand(kafka::FetchRequest& request, int16_t vers
   next_epoch_ = next_number(next_epoch_);
   request.topics.clear();
   for (const Entry& entry : order_) {
-    if (request.topics.empty() || request.topics.back().name != entry.key->first)
-      request.topics.push_back({entry.key->first});
+    if (request.topics.empty() || request.topics.back().name != *entry.topic)
+      request.topics.push_back({*entry.topic});
     request.topics.back().partitions.push_back(entry.asked);
   }
   return kNone;
 }
 
+std::optional<FetchSession::Entries::iterator> FetchSession::find(std::string_view topic,
+                                                                  int32_t index) const {
+  const auto partitions = topics_.find(topic);
+  if (partitions == topics_.end()) return std::nullopt;
+  const auto found = partitions->second.find(index);
+  return found == partitions->second.end() ? std::nullopt : std::optional(found->second);
+}
+
+const kafka::FetchRequest::Partition* FetchSession::set_parked(const wire::TopicPartition& where,
+                                                               std::string_view topic,
+                                                               bool is_parked) {
+  const auto found = find(uses_topic_ids_ ? text_of(where.topic.bytes) : topic,
+                          static_cast<int32_t>(where.partition));
+  if (!found) return nullptr;
+  Entries& to = is_parked ? parked_ : order_;
+  to.splice(to.end(), (*found)->is_parked ? parked_ : order_, *found);
+  (*found)->is_parked = is_parked;
+  return &(*found)->asked;
+}
+
+void FetchSession::unpark_all() {
+  for (Entry& entry : parked_) entry.is_parked = false;
+  order_.splice(order_.begin(), parked_);
+  native_id_ = 0;
+}
+
+// A parked partition cannot be changed or removed alone. That takes a seek, a pause or a rebalance.
 bool FetchSession::update(const kafka::FetchRequest& request) {
   for (const auto& topic : request.topics) {
     if (topic.name.size() > kMaxSessionTopicName) return false;
     for (const auto& asked : topic.partitions) {
-      Key key{topic.name, asked.index};
-      if (const auto known = partitions_.find(key); known != partitions_.end()) {
-        known->second->asked = asked;
+      if (const auto known = find(topic.name, asked.index)) {
+        if ((*known)->is_parked) unpark_all();
+        (*known)->asked = asked;
         continue;
       }
       if (pool_.partitions >= max_partitions_) return false;
-      const auto added = partitions_.emplace(std::move(key), order_.end()).first;
-      added->second = order_.insert(order_.end(), {&added->first, asked});
+      auto& [name, partitions] = *topics_.try_emplace(topic.name).first;
+      partitions[asked.index] = order_.insert(order_.end(), {&name, asked});
       ++pool_.partitions;
     }
   }
   for (const auto& topic : request.forgotten) {
     if (topic.name.size() > kMaxSessionTopicName) continue;
     for (const int32_t index : topic.partitions) {
-      const auto known = partitions_.find({topic.name, index});
-      if (known == partitions_.end()) continue;
-      order_.erase(known->second);
-      partitions_.erase(known);
+      const auto known = find(topic.name, index);
+      if (!known) continue;
+      if ((*known)->is_parked) unpark_all();
+      order_.erase(*known);
+      auto& partitions = topics_.at(topic.name);
+      partitions.erase(index);
+      if (partitions.empty()) topics_.erase(topic.name);
       --pool_.partitions;
     }
   }
@@ -71,23 +101,23 @@ bool FetchSession::update(const kafka::FetchRequest& request) {
 }
 
 void FetchSession::shrink(kafka::FetchResponse& response) {
-  if (partitions_.empty()) close();
+  if (topics_.empty()) close();
   response.session_id = id_;
   if (id_ == 0) return;
   for (auto& topic : response.topics) {
-    Key key{topic.name, 0};
-    std::erase_if(topic.partitions, [&](const auto& answered) {
-      key.second = answered.index;
-      return !is_news(key, answered);
-    });
+    std::erase_if(topic.partitions,
+                  [&](const auto& answered) { return !is_news(topic.name, answered); });
   }
   std::erase_if(response.topics, [](const auto& topic) { return topic.partitions.empty(); });
 }
 
-bool FetchSession::is_news(const Key& key, const kafka::FetchResponse::Partition& answered) {
-  const auto entry = partitions_.at(key);
+bool FetchSession::is_news(std::string_view topic,
+                           const kafka::FetchResponse::Partition& answered) {
+  const auto found = find(topic, answered.index);
+  if (!found) return false;  // the topic got another name during the fetch
+  const auto entry = *found;
   const bool has_records = !answered.records.pieces.empty();
-  if (has_records) order_.splice(order_.end(), order_, entry);
+  if (has_records && !entry->is_parked) order_.splice(order_.end(), order_, entry);
   std::optional<Offsets> offsets;
   if (answered.error == kafka::ErrorCode::kNone && answered.preferred_read_replica == -1)
     offsets =
@@ -96,8 +126,9 @@ bool FetchSession::is_news(const Key& key, const kafka::FetchResponse::Partition
 }
 
 void FetchSession::close() {
-  pool_.partitions -= partitions_.size();
-  partitions_.clear();
+  unpark_all();
+  pool_.partitions -= order_.size();
+  topics_.clear();
   order_.clear();
   id_ = 0;
 }

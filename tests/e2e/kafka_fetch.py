@@ -2,6 +2,7 @@
 """What a Kafka fetch waits for, what it reads, and how it passes ranges without records."""
 
 import os
+import random
 import time
 
 import cluster as c
@@ -112,6 +113,49 @@ def a_session_returns_only_what_has_changed():
         c.require(partition["index"] == 2 and b"new" in partition["records"], partition)
 
 
+def a_session_agrees_with_complete_fetches():
+    """Through records, seeks, pauses and changes of the catalog, while most partitions are parked."""
+
+    def fetch(connection, offsets, **session):
+        items = [{"index": index, "offset": at, "max_bytes": 1 << 20} for index, at in offsets.items()]
+        asked = request([], topics=[{"name": name, "partitions": items}], **session)
+        response = table.call(connection, "Fetch", version, **asked)
+        c.require(response["error"] == 0, response)
+        partitions = [one for topic in response["topics"] for one in topic["partitions"]]
+        return response["session_id"], {one["index"]: one for one in partitions}
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as consumer, wire.Connection(k, 1) as other:
+        k.on_cluster("topic", "create", "t", "-p", "12")
+        produce(other, range(12), batch(b"first"))
+        topic_id = table.call(other, "Metadata", topics=[{"name": "t"}])["topics"][0]["id"]
+        for version, name in ((12, "t"), (13, topic_id)):
+            dice, session, positions, known = random.Random(version), 0, {}, {}
+            changed = dict.fromkeys(range(12), 0)
+            for epoch in range(200):
+                index, action, forgotten = dice.randrange(1, 12), dice.random(), []
+                if action < 0.6:
+                    produce(other, dice.sample(range(12), 2), batch(b"%d" % epoch))
+                elif action < 0.7:
+                    changed[index] = dice.randrange(positions.get(index, 0) + 1)
+                elif action < 0.75 and index in positions:
+                    forgotten = [{"name": name, "partitions": [index]}]
+                    changed.pop(index, None)
+                    del positions[index], known[index]
+                elif action < 0.77:
+                    k.on_cluster("topic", "create", f"other-{version}-{epoch}")
+                positions |= changed
+                session, news = fetch(
+                    consumer, changed, session_id=session, session_epoch=epoch, forgotten=forgotten
+                )
+                known |= news
+                c.require(known == fetch(other, positions, session_epoch=-1)[1], (version, epoch, news))
+                changed = {index: one["high_watermark"] for index, one in news.items() if one["records"]}
+                for one in news.values():
+                    one["records"] = b""
+            parked = k.counters(1)["fetch_parked_partitions"]
+            c.require(parked == len(positions) - len(changed), f"{parked} partitions are parked")
+
+
 if __name__ == "__main__":
     rows = (
         a_full_response_does_not_wait_for_min_bytes,
@@ -120,5 +164,6 @@ if __name__ == "__main__":
         a_response_in_a_hole_has_the_next_record,
         a_topic_id_does_not_reach_a_recreated_topic,
         a_session_returns_only_what_has_changed,
+        a_session_agrees_with_complete_fetches,
     )
     c.main({row.__name__: row for row in rows})

@@ -185,11 +185,36 @@ def a_fetch_is_filled_from_a_topic_that_is_newer_than_its_subscription():
         same(Member(connection, "later").fetch(500), [(0, 399, 1)])
 
 
+def a_parked_partition_delivers_new_and_released_jobs():
+    def fetch(member, named=(), wait_ms=20_000):
+        member.epoch += 1
+        topics = [{"id": member.topic, "partitions": [{"index": index} for index in named]}]
+        limits = {"max_records": 10, "max_bytes": 1 << 20, "max_wait_ms": wait_ms}
+        response = member.call("ShareFetch", session_epoch=member.epoch, topics=topics, **limits)
+        partitions = [one for topic in response["topics"] for one in topic["partitions"]]
+        return [one["index"] for one in partitions if one["acquired"]]
+
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        declare(k, partitions=8)
+        first = Member(connection, "first")
+        with wire.Connection(k, 1) as other:
+            second = Member(other, "second")
+            same(fetch(first, range(8), wait_ms=200), [])
+            c.wait_for("all are parked", lambda: k.counters(1)["queue_parked_partitions"] == 8)
+            web.produce(k, "t", b"job\n", "-p", "5")
+            same(fetch(first), [5])
+            web.produce(k, "t", b"job\n", "-p", "2")
+            same(fetch(second, range(8)), [2])
+            same(fetch(first, wait_ms=0), [])
+        same(fetch(first), [2])
+
+
 if __name__ == "__main__":
     rows = (
         records_are_acquired_acknowledged_and_released,
         offsets_are_administered_while_the_group_is_empty,
         deploys_use_up_no_attempts,
+        a_parked_partition_delivers_new_and_released_jobs,
         a_late_accept_counts_and_halves_the_next_batch,
         a_lock_outlives_its_leader_until_its_member_fetches_again,
         a_declared_queue_keeps_its_topics_and_shares_all_partitions,

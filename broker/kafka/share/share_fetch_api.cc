@@ -77,6 +77,12 @@ KafkaError use_share_session(const KafkaCall& call, ShareRequest& request) {
   const ErrorCode error = call.backend.share_sessions().use(
       {native.queue, native.member}, request.epoch, call.connection, request.changes);
   if (error != ErrorCode::kNone) return {error};
+  native.may_park = native.max_records > 0 && !native.leaves;
+  if (native.may_park) {
+    native.session = call.backend.share_sessions().begin_fetch(
+        {native.queue, native.member}, request.changes,
+        [&](uint64_t id) { return call.backend.has_queue_session(id); });
+  }
   for (const auto& [where, named] : request.named) request.changes.try_emplace(where, false);
   for (const auto& [where, is_in_session] : request.changes) {
     wire::QueueFetchRequest::Item item{where, is_in_session && native.max_records > 0};
@@ -112,9 +118,13 @@ Task<kafka::ShareFetchResponse> serve_share_request(const KafkaCall& call, Share
   kafka::ShareFetchResponse response;
   use_share_session(call, request).copy_to(response);
   if (response.error != ErrorCode::kNone) co_return response;
+  ShareSessions& sessions = call.backend.share_sessions();
+  const uint64_t use = sessions.last_use();
   auto task = call.backend.call<wire::QueueFetchAnswer>(
       request.native, call.backend.now().plus_ms(request.native.max_wait_ms + kShareCommitMs));
   auto outcome = co_await task;
+  if (request.native.may_park)
+    sessions.end_fetch({request.native.queue, request.native.member}, outcome.answer, use);
   for (size_t i = 0; outcome.error && i < request.native.items.size(); ++i)
     outcome.answer.items.push_back({request.native.items[i].where, outcome.error});
   if (outcome.answer.lock_ms == 0)

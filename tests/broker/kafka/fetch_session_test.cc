@@ -65,5 +65,13 @@ TEST_F(FetchSessionTest, BeyondTheLimitFetchesAreComplete) {
   EXPECT_EQ(pool_.partitions, 0u);
 }
 
+TEST_F(FetchSessionTest, AWokenPartitionTakesItsTurnAfterThoseThatWait) {
+  fetch(0, {0, 1, 2});
+  session_.set_parked({{}, 0}, "t", true);
+  EXPECT_EQ(fetch(1, {}), "12 -> ");
+  session_.set_parked({{}, 0}, "t", false);
+  EXPECT_EQ(fetch(2, {}), "120 -> ");
+}
+
 }  // namespace
 }  // namespace strandlog::broker
