@@ -61,7 +61,10 @@ void ConsumerCore::seek(const TopicPartition& where, StartAt position) {
 void ConsumerCore::interrupt(const TopicPartition& where) {
   std::erase_if(fetches_, [&](const auto& entry) {
     const auto& asked = entry.second.asked;
-    bool named = std::any_of(asked.begin(), asked.end(),
+    const auto partition = partitions_.find(where);
+    bool named = (partition != partitions_.end() &&
+                  partition->second.parked_in == entry.second.session.serial) ||
+                 std::any_of(asked.begin(), asked.end(),
                              [&](const Asked& one) { return one.where == where; });
     if (named) requests_.cancel(entry.second.request);
     return named;
@@ -133,7 +136,7 @@ void ConsumerCore::avoid_followers() {
 void ConsumerCore::doubt_silent(Time now) {
   for (const auto& [address, fetch] : fetches_) {
     if (!requests_.is_silent(now, address)) continue;
-    for (const Asked& asked : fetch.asked) {
+    for (const Asked& asked : fetch.all()) {
       const auto& [topic, partition] = asked.where;
       bool leads = router_.leader_of(topic, static_cast<uint32_t>(partition)) == address;
       if (leads) router_.doubt(topic);
@@ -145,6 +148,7 @@ void ConsumerCore::turn(Time now) {
   now_ = now;
   doubt_silent(now);
   auto leaders = by_leader(now);
+  std::erase_if(sessions_, [&](const auto& one) { return !leaders.contains(one.first); });
   std::erase_if(rotation_, [&](const auto& one) { return !leaders.contains(one.first); });
   for (auto& [address, partitions] : leaders) {
     if (throttles_.is_paused(now, address)) continue;
@@ -152,7 +156,8 @@ void ConsumerCore::turn(Time now) {
     if (waiting != fetches_.end()) {
       // A long poll must not hold up a partition that came (back) to this leader meanwhile.
       if (config_.fetch_max_wait.count() == 0) continue;
-      if (partitions.size() <= waiting->second.asked.size()) continue;
+      if (partitions.size() <= waiting->second.asked.size() + waiting->second.session.parked.size())
+        continue;
       if (waiting->second.asked.size() >= kMaxItems) continue;
       requests_.cancel(waiting->second.request);
       fetches_.erase(waiting);
@@ -163,12 +168,38 @@ void ConsumerCore::turn(Time now) {
     uint64_t buffered = 0;
     for (const TopicPartition& where : partitions) buffered += partitions_[where].buffered;
     if (buffered > share) continue;
-    fetch(now, address, partitions, std::max<uint64_t>(share, 1));
+    fetch(now, address, std::move(partitions), std::max<uint64_t>(share, 1));
   }
 }
 
+std::vector<ConsumerCore::Asked> ConsumerCore::Fetch::all() const {
+  std::vector<Asked> partitions = asked;
+  for (const auto& [where, one] : session.parked) partitions.push_back(one);
+  return partitions;
+}
+
+ConsumerCore::Session ConsumerCore::take_session(const std::string& address,
+                                                 std::vector<TopicPartition>& partitions) {
+  if (auto kept = sessions_.extract(address)) {
+    std::vector<TopicPartition> active;
+    for (const TopicPartition& where : partitions) {
+      if (partitions_.at(where).parked_in != kept.mapped().serial) active.push_back(where);
+    }
+    if (active.size() + kept.mapped().parked.size() == partitions.size()) {
+      partitions = std::move(active);
+      return std::move(kept.mapped());
+    }
+  }
+  return {.serial = ++last_serial_};
+}
+
+void ConsumerCore::set_parked(Session& session, const Asked& asked, bool is_parked) {
+  if (Partition* partition = current(asked)) partition->parked_in = is_parked ? session.serial : 0;
+  if (is_parked) session.parked[asked.wire_where] = asked;
+}
+
 void ConsumerCore::fetch(Time now, const std::string& address,
-                         const std::vector<TopicPartition>& partitions, uint64_t share) {
+                         std::vector<TopicPartition> partitions, uint64_t share) {
   wire::FetchRequest request;
   request.max_wait_ms = static_cast<uint32_t>(config_.fetch_max_wait.count());
   request.min_bytes = config_.fetch_min_bytes;
@@ -180,6 +211,9 @@ void ConsumerCore::fetch(Time now, const std::string& address,
   if (now >= leaders_only_until_) request.rack = config_.client_rack;
   Fetch& fetch = fetches_[address];
   fetch.bytes = share;
+  fetch.session = take_session(address, partitions);
+  request.may_park = request.max_wait_ms > 0;
+  request.session = fetch.session.id;
   TopicPartition& last = rotation_[address];
   auto begin = std::upper_bound(partitions.begin(), partitions.end(), last);
   std::vector<TopicPartition> order(begin, partitions.end());
@@ -194,7 +228,7 @@ void ConsumerCore::fetch(Time now, const std::string& address,
                              config_.max_partition_fetch_bytes});
     fetch.asked.push_back({where, wire_where, group, partition.generation, partition.next});
   }
-  last = order.size() < partitions.size() ? order.back() : order.front();
+  if (!order.empty()) last = order.size() < partitions.size() ? order.back() : order.front();
   Outgoing outgoing;
   outgoing.address = address;
   outgoing.body = std::move(request);
@@ -234,9 +268,11 @@ void ConsumerCore::on_reply(const std::string& address, Reply reply) {
   if (reply.failure || reply.answer.error || answer == nullptr) {
     wire::WireError error{strandlog::Code::kTimeout, "no response", {}, {}};
     if (!reply.failure && reply.answer.error) error = *reply.answer.error;
-    for (const Asked& asked : fetch.asked) on_error(asked, error, address);
+    for (const Asked& asked : fetch.all()) on_error(asked, error, address);
     return;
   }
+  if (answer->continues != fetch.session.id) fetch.session = {.serial = ++last_serial_};
+  fetch.session.id = answer->session;
   const bool is_full = total_bytes(reply.blobs) >= fetch.bytes / 2;
   auto asked = fetch.asked.begin();
   size_t frame = 0;
@@ -245,6 +281,11 @@ void ConsumerCore::on_reply(const std::string& address, Reply reply) {
     auto begin = reply.blobs.begin() + static_cast<ptrdiff_t>(frame);
     std::vector<Bytes> frames(begin, begin + item.frames);
     frame += item.frames;
+    if (const auto woken = fetch.session.parked.extract(item.where)) {
+      set_parked(fetch.session, woken.mapped(), item.is_parked);
+      on_item(woken.mapped(), item, std::move(frames), address);
+      continue;
+    }
     const auto is_it = [&](const Asked& one) { return one.wire_where == item.where; };
     asked = std::find_if(asked, fetch.asked.end(), is_it);  // a broker keeps the order
     if (asked == fetch.asked.end()) asked = std::ranges::find_if(fetch.asked, is_it);
@@ -252,8 +293,10 @@ void ConsumerCore::on_reply(const std::string& address, Reply reply) {
     // The partitions for which the response had no room come first next time.
     if (item.frames > 0 && is_full && asked + 1 != fetch.asked.end())
       rotation_[address] = asked->where;
+    set_parked(fetch.session, *asked, item.is_parked);
     on_item(*asked, item, std::move(frames), address);
   }
+  if (fetch.session.id != 0) sessions_[address] = std::move(fetch.session);
 }
 
 void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& item,
@@ -306,6 +349,7 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
   }
   partition->answered();
   partition->next = next;
+  partition->parked_in = 0;  // another broker may watch its old position
   partition->buffered += bytes;
   sink_.deliver({asked.where,
                  asked.generation,

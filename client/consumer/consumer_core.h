@@ -67,7 +67,8 @@ class ConsumerCore {
     uint64_t generation = 0;
     TopicId topic;  ///< as in StartAt
     uint64_t buffered = 0;
-    bool paused = false;  ///< after trouble
+    uint64_t parked_in = 0;  ///< a Session::serial
+    bool paused = false;     ///< after trouble
     Time retry_at;
     Time refresh_at;
     LeaderBackoff backoff;
@@ -94,10 +95,19 @@ class ConsumerCore {
     uint64_t generation = 0;
     int64_t from = 0;
   };
+  /// The partitions that a broker watches although the fetches leave them out.
+  struct Session {
+    uint64_t id = 0;  ///< from the last response
+    uint64_t serial = 0;
+    std::map<wire::TopicPartition, Asked> parked = {};
+  };
   struct Fetch {
     uint64_t request = 0;
     uint64_t bytes = 0;  ///< asked for, at most
     std::vector<Asked> asked;
+    Session session;  ///< ends unless a response arrives
+    /// With the parked partitions.
+    std::vector<Asked> all() const;
   };
 
   void begin(const TopicPartition& where, const StartAt& start);
@@ -109,8 +119,11 @@ class ConsumerCore {
   /// After a follower has failed, all partitions are read from their leaders for a while.
   void avoid_followers();
   std::map<std::string, std::vector<TopicPartition>> by_leader(Time now);
-  void fetch(Time now, const std::string& address, const std::vector<TopicPartition>& partitions,
+  void fetch(Time now, const std::string& address, std::vector<TopicPartition> partitions,
              uint64_t share);
+  /// Removes the parked ones from `partitions`. The session is new if it has any other partition.
+  Session take_session(const std::string& address, std::vector<TopicPartition>& partitions);
+  void set_parked(Session& session, const Asked& asked, bool is_parked);
   void on_reply(const std::string& address, Reply reply);
   void learn_pace(const std::string& address, uint64_t asked_for, const Reply& reply);
   void on_item(const Asked& asked, const wire::FetchAnswer::Item& item, std::vector<Bytes> frames,
@@ -131,7 +144,9 @@ class ConsumerCore {
   Throttles throttles_;
   Time leaders_only_until_;
   std::map<TopicPartition, Partition> partitions_;
-  std::map<std::string, Fetch> fetches_;            ///< by leader address
+  std::map<std::string, Fetch> fetches_;     ///< by leader address
+  std::map<std::string, Session> sessions_;  ///< of the leaders without a fetch
+  uint64_t last_serial_ = 0;
   std::map<std::string, TopicPartition> rotation_;  ///< the next fetch of a leader begins behind it
   /// What a leader is asked for at most since an answer of it did not come in time.
   std::map<std::string, uint64_t> slow_;

@@ -61,15 +61,23 @@ bool QueueWatch::may_fetch_from(const std::pair<const std::string, Leader>& lead
 }
 
 wire::QueueFetchRequest QueueWatch::request_for(Leader& leader) const {
-  wire::QueueFetchRequest request{heartbeat_.queue, heartbeat_.member, leader.items};
+  wire::QueueFetchRequest request{heartbeat_.queue, heartbeat_.member};
+  request.may_park = true;
+  request.session = leader.session;
   request.catalog_index = joined_.catalog_index;
   request.follows_leaders = true;
   request.holds_jobs = holds_jobs_;
   auto& items = request.items;
-  if (items.size() > wire::kMaxQueueItems) {
+  for (const auto& item : leader.items) {
+    if (!leader.parked.contains(item.where)) items.push_back(item);
+  }
+  // The leader needs room for the partitions that it wakes.
+  const size_t limit =
+      wire::kMaxQueueItems - std::min(leader.parked.size(), wire::kMaxQueueItems / 2);
+  if (items.size() > limit) {
     const auto first = static_cast<ptrdiff_t>(random_.next() % items.size());
     std::rotate(items.begin(), items.begin() + first, items.end());
-    items.resize(wire::kMaxQueueItems);
+    items.resize(limit);
   }
   return request;
 }
@@ -119,10 +127,27 @@ void QueueWatch::hear(std::string address, const Reply& reply) {
   heard_.emplace_back(std::move(address), Reply{reply.failure, reply.answer, {}});
 }
 
+void QueueWatch::follow_session(Leader& leader, const wire::QueueFetchAnswer& answer) {
+  if (std::exchange(leader.session, 0) != answer.continues) {
+    leader.parked.clear();
+    if (answer.continues != 0) return;  // another response has come in between
+  }
+  leader.session = answer.session;
+  for (const auto& item : answer.items) {
+    if (item.is_parked) {
+      leader.parked.insert(item.where);
+    } else {
+      leader.parked.erase(item.where);
+    }
+  }
+  if (leader.session == 0) leader.parked.clear();
+}
+
 void QueueWatch::apply(const std::string& address, const Reply& reply) {
   const auto answer = body_of<wire::QueueFetchAnswer>(reply, address);
   Leader& leader = leaders_[address];
   leader.is_watched = leader.has_jobs = false;
+  follow_session(leader, answer.ok() ? *answer : wire::QueueFetchAnswer{});
   bool has_failed = !answer.ok();
   if (has_failed) note_failure(answer.error());
   for (size_t i = 0; answer.ok() && i < answer->items.size(); ++i) {

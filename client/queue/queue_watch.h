@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
 #include "client/runtime/core.h"
 
@@ -39,11 +40,14 @@ class QueueWatch : public std::enable_shared_from_this<QueueWatch> {
  private:
   struct Leader {
     std::vector<wire::QueueFetchRequest::Item> items;
+    uint64_t session = 0;
+    std::set<wire::TopicPartition> parked;  ///< in that session; requests leave them out
     bool has_jobs = false;
     bool is_watched = false;
     Time not_before;
   };
   void apply(const std::string& address, const Reply& reply);
+  static void follow_session(Leader& leader, const wire::QueueFetchAnswer& answer);
   void find_leaders(Core& core);
   void watch(Core& core, Time now, const std::string& address, Leader& leader);
   void send_heartbeat(Core& core, Time now);

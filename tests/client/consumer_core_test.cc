@@ -60,6 +60,18 @@ struct ConsumerTester : FetchSink {
     world.settle();
   }
 
+  /// Responds without records, and returns the next fetch.
+  Asked park(const Asked& asked, uint32_t partition, uint64_t session, uint64_t continues = 0) {
+    wire::FetchAnswer answer{{}, session, continues};
+    for (const auto& item : asked.body<wire::FetchRequest>().items) {
+      answer.items.emplace_back().where = item.where;
+      answer.items.back().is_parked = item.where.partition == partition;
+    }
+    world.answer(asked, answer);
+    world.settle();
+    return world.take();
+  }
+
   FakeWorld world;
   ConsumerCore core;
   std::vector<FetchedRun> runs;
@@ -73,6 +85,39 @@ TEST(ConsumerCore, AsksALeaderForAllItsPartitionsAtOnce) {
   Asked asked = consumer.world.take();
   EXPECT_EQ(ConsumerTester::text(asked), "0@10 1@20");
   EXPECT_EQ(asked.body<wire::FetchRequest>().max_wait_ms, 500u);
+}
+
+TEST(ConsumerCore, NamesAParkedPartitionAgainAfterItsRecords) {
+  ConsumerTester consumer;
+  consumer.assign({{0, 10}});
+  const Asked first = consumer.world.take();
+  const Asked second = consumer.park(first, 0, 7);
+  EXPECT_EQ(ConsumerTester::text(second), "");
+  EXPECT_EQ(second.body<wire::FetchRequest>().session, 7U);
+
+  wire::FetchAnswer woken{{}, 0, 7};
+  woken.items.emplace_back().where = first.body<wire::FetchRequest>().items.front().where;
+  woken.items.back().frames = 1;
+  consumer.world.answer(second, woken, {Bytes::take(data_entry(group_of(0), 10, {"a"}))});
+  consumer.world.settle();
+
+  EXPECT_EQ(consumer.runs.size(), 1U);
+  EXPECT_EQ(ConsumerTester::text(consumer.world.take()), "0@11");
+}
+
+TEST(ConsumerCore, NamesAParkedPartitionAgainAfterALostSessionOrASeek) {
+  ConsumerTester consumer;
+  consumer.assign({{0, 10}});
+  const Asked after_loss = consumer.park(consumer.park(consumer.world.take(), 0, 7), 0, 0);
+  EXPECT_EQ(ConsumerTester::text(after_loss), "0@10");
+
+  consumer.park(after_loss, 0, 8);
+  consumer.core.seek({"t", 0}, {3, 2});
+  consumer.world.settle();
+
+  const Asked after_seek = consumer.world.take();
+  EXPECT_EQ(ConsumerTester::text(after_seek), "0@3");
+  EXPECT_EQ(after_seek.body<wire::FetchRequest>().session, 0U);
 }
 
 TEST(ConsumerCore, FetchesOnBehindWhatItGot) {
