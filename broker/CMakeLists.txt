@@ -205,6 +205,7 @@ strandlog_library(broker
     replication/raft_wire.cc
     replication/replica_receives.cc
     replication/replica_sends.cc
+    replication/replica_sweep.cc
     replication/replicas.cc
     replication/restore_pace.cc
     replication/trim_gate.cc

@@ -362,10 +362,23 @@ void Admin::tick() {
                       "cannot reach " + name_of(broker) + ", although " + name_of(relay) + " can");
   if (turn_.now < next_check_) return;
   // At the first tick, the other parts have not set their counters yet.
-  if (std::exchange(next_check_, turn_.now.plus_ms(kCheckConditionsMs)) != Time{}) status();
+  if (std::exchange(next_check_, turn_.now.plus_ms(kCheckConditionsMs)) != Time{})
+    check_conditions();
 }
 
 wire::StatusAnswer Admin::status() {
+  wire::StatusAnswer answer = check_conditions();
+  uint64_t& replicas = answer.counters[counter_name("replicas")];
+  uint64_t& leaders = answer.counters[counter_name("replicas_leading")];
+  for (const auto& [uid, replica] : replicas_.all()) {
+    if (catalog_.is_deleted(replica.spec.topic)) continue;
+    ++replicas;
+    leaders += replica.leads() ? 1 : 0;
+  }
+  return answer;
+}
+
+wire::StatusAnswer Admin::check_conditions() {
   wire::StatusAnswer answer;
   answer.broker = self_.address.broker;
   answer.store = self_.address.store;
@@ -391,27 +404,18 @@ wire::StatusAnswer Admin::status() {
   answer.counters[counter_name("disk_full")] = figures.disk_full;
   answer.counters[counter_name("restore_sent_bytes_total")] = replicas_.copied_bytes();
   answer.counters[counter_name("appends_refused_total")] = replicas_.appends_refused();
-  uint64_t leaders = 0;
-  uint64_t faulty = 0;
-  std::set<Uid> deleted;
-  for (const auto& [uid, replica] : replicas_.all()) {
-    if (catalog_.is_deleted(replica.spec.topic)) {
-      deleted.insert(uid);
-      continue;
-    }
-    leaders += replica.leads() ? 1 : 0;
-    faulty += replica.group ? 0 : 1;
-  }
-  answer.counters[counter_name("replicas")] = replicas_.all().size() - deleted.size();
-  answer.counters[counter_name("replicas_leading")] = leaders;
-  answer.counters[counter_name("replicas_faulty")] = faulty;
+  const auto counts = [this](Uid uid) {
+    return !catalog_.is_deleted(replicas_.all().at(uid).spec.topic);
+  };
+  answer.counters[counter_name("replicas_faulty")] =
+      static_cast<uint64_t>(std::ranges::count_if(replicas_.faulty(), counts));
   answer.counters[counter_name("replicas_held_as_copies")] = copy_guard_.held();
   answer.counters[counter_name("feature_level")] = catalog_.feature_level();
   answer.counters[counter_name("stopped_at_unsupported_entry")] =
       broker_state_.unsupported_entry.empty() ? 0 : 1;
   std::set<Uid> damaged;
   for (const auto& entries : replicas_.damaged()) {
-    if (!deleted.contains(entries.uid)) damaged.insert(entries.uid);
+    if (counts(entries.uid)) damaged.insert(entries.uid);
   }
   answer.counters[counter_name("replicas_damaged")] = damaged.size();
   answer.counters[counter_name("replica_moves")] = catalog_.moving().size();

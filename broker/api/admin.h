@@ -55,6 +55,8 @@ class Admin {
   wire::DescribePartitionsAnswer::Item describe(const wire::TopicPartition& where) const;
 
  private:
+  /// The status without the counts that visit every replica.
+  wire::StatusAnswer check_conditions();
   wire::StatusAnswer status();
   wire::MetadataAnswer::Topic describe(const CatalogTopic& topic) const;
   wire::MetadataAnswer::Partition describe(uint32_t number,

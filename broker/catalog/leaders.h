@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <unordered_map>
 
 #include "base/env.h"
 #include "base/ids.h"
@@ -28,12 +29,11 @@ class Leaders {
   }
   /// What a leader says of itself.
   void hear(const wire::LeaderNotice& notice, Time now) {
-    learn(notice);
-    const wire::LeaderNotice* known = find(notice.group);
-    if (known && known->term == notice.term && known->leader == notice.leader) {
-      heard_at_[notice.group] = now;
-      known_[notice.group].out_of_sync = notice.out_of_sync;
-    }
+    wire::LeaderNotice& known = known_[notice.group];
+    if (known.term != notice.term || known.leader != notice.leader) learn(notice);
+    if (known.leader == Uid{} || known.term != notice.term || known.leader != notice.leader) return;
+    heard_at_[notice.group] = now;
+    known.out_of_sync = notice.out_of_sync;
   }
   /// When its present leader last said that it leads; long ago if it never did.
   Time heard_at(const GroupId& group) const {
@@ -61,7 +61,7 @@ class Leaders {
 
  private:
   std::map<GroupId, wire::LeaderNotice> known_;
-  std::map<GroupId, Time> heard_at_;  ///< of others' leaders
+  std::unordered_map<GroupId, Time> heard_at_;  // order never escapes
   size_t kept_ = 0;
 };
 

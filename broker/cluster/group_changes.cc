@@ -100,29 +100,33 @@ bool GroupChanges::knows_more(const Replica& replica) const {
 std::vector<wire::GroupMembers> GroupChanges::tidy(Time now) {
   constexpr int64_t kTidyMs = 1000;
   std::vector<wire::GroupMembers> news;
-  tidying_.start(now, kTidyMs);
-  tidying_.step(now, replicas_.all(), [&](Uid, const Replica& replica) { tidy(replica, news); });
+  tidying_.start(now, kTidyMs, catalog_.applied());
+  tidying_.step(now, [&](const Replica& replica) { return tidy(replica, news); });
   return news;
 }
 
-void GroupChanges::tidy(const Replica& replica, std::vector<wire::GroupMembers>& news) {
+bool GroupChanges::tidy(const Replica& replica, std::vector<wire::GroupMembers>& news) {
   const Uid uid = replica.spec.uid;
   wire::TopicPartition where{replica.spec.topic, replica.spec.partition};
   const auto* partition = catalog_.partition(where);
-  if (partition && !partition->written_off.empty() && partition->find(uid) &&
-      !knows_more(replica)) {
+  const bool has_losses = partition && !partition->written_off.empty();
+  if (has_losses && partition->find(uid) && !knows_more(replica)) {
     std::vector<wire::CatalogReplica> left = partition->copies_made();
     std::erase_if(left, [&](const auto& one) { return partition->written_off.contains(one.uid); });
     replicas_.go_on_with(uid, left);
   }
-  if (!is_at_rest(replica)) return;
-  if (!partition || partition->group != replica.spec.group || !partition->created) return;
+  if (!is_at_rest(replica)) return has_losses || replica.leads();
+  if (!partition || partition->group != replica.spec.group || !partition->created)
+    return has_losses;
   const raft::Membership& now = replica.group->membership();
   if (!is_known(*partition, now)) {
     news.push_back({where, partition->creation, now.index, to_wire(now).voters});
   } else if (!partition->move && !now.learners.empty()) {
     change(*replicas_.find(uid), now.voters, {});
+  } else {
+    return has_losses;
   }
+  return true;
 }
 
 // What is refused now is tried again: a newcomer that lags, a transfer under way.

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "broker/catalog/catalog.h"
-#include "broker/common/sweep.h"
+#include "broker/replication/replica_sweep.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/peer_health.h"
 
@@ -30,7 +30,8 @@ class GroupChanges {
   void hurry() { tidying_.hurry(); }
 
  private:
-  void tidy(const Replica& replica, std::vector<wire::GroupMembers>& news);
+  /// False if the replica needs nothing until it or the catalog changes.
+  bool tidy(const Replica& replica, std::vector<wire::GroupMembers>& news);
   bool knows_more(const Replica& replica) const;
   void advance(Replica& replica, const CatalogPartition& partition);
   void change(Replica& replica, std::vector<raft::Member> voters,
@@ -39,7 +40,7 @@ class GroupChanges {
   Replicas& replicas_;
   const Catalog& catalog_;
   const PeerHealth& health_;
-  Sweep<Uid> tidying_;
+  ReplicaSweep tidying_{replicas_};
 };
 
 }  // namespace strandlog::broker

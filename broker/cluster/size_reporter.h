@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/common/internal_client.h"
-#include "broker/common/sweep.h"
+#include "broker/replication/replica_sweep.h"
 #include "broker/replication/replicas.h"
 
 namespace strandlog::broker {
@@ -18,18 +18,25 @@ class SizeReporter {
     return kPeriodMs + Sweep<Uid>::pass_ms(replicas);
   }
 
-  void tick(Time now, const Replicas& replicas, BrokerId controller, InternalClient& client) {
+  explicit SizeReporter(Replicas& replicas) : sweep_(replicas) {}
+
+  /// A new controller knows no sizes. Its election moves the `catalog` index, so it gets all.
+  void tick(Time now, Index catalog, BrokerId controller, InternalClient& client) {
     wire::ReportSizesRequest report;
-    sweep_.start(now, kPeriodMs);
-    sweep_.step(now, replicas.all(), [&](Uid, const Replica& replica) {
-      if (!replica.leads() || replica.spec.topic.is_nil()) return;
+    sweep_.start(now, kPeriodMs, catalog);
+    sweep_.step(now, [&](const Replica& replica) {
+      if (!replica.leads() || replica.spec.topic.is_nil()) return false;
       report.items.push_back({{replica.spec.topic, replica.spec.partition}, replica.stored->bytes});
+      return !replica.stored->trims.empty();
     });
-    if (!report.items.empty()) client.send({controller, std::move(report)});
+    if (report.items.empty()) return;
+    client.send({controller, std::move(report)}, [this](const InternalClient::Response& response) {
+      if (response.error) sweep_.include_all();
+    });
   }
 
  private:
-  Sweep<Uid> sweep_;
+  ReplicaSweep sweep_;
 };
 
 }  // namespace strandlog::broker

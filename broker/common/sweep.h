@@ -21,6 +21,9 @@ class Sweep {
     return static_cast<int64_t>(entries / kStepEntries) * kStepMs;
   }
 
+  /// The period for entries that need no attention: 80 of them are visited per second.
+  static constexpr int64_t idle_period_ms(size_t entries) { return 16 * pass_ms(entries); }
+
   /// Starts a pass if none is running and the last one started at least `period_ms` ago.
   bool start(Time now, int64_t period_ms) {
     if (next_ || now < next_pass_) return false;

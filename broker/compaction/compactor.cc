@@ -94,7 +94,7 @@ void Compactor::on_elected(Uid uid) {
 
 void Compactor::look_around() {
   const Time now = context_.turn.now;
-  if (looking_.start(now, context_.config.cleaner.backoff_ms)) {
+  if (looking_.start(now, context_.config.cleaner.backoff_ms, context_.catalog.applied())) {
     std::erase_if(known_, [this](const auto& entry) {
       const Replica* replica = context_.replicas.find(entry.first);
       return !entry.second.is_queued && (!rule_for(replica) || !replica->leads());
@@ -107,8 +107,10 @@ void Compactor::look_around() {
         }));
     if (now >= suspended_until_) suspended_.reset();
   }
-  looking_.step(now, context_.replicas.all(), [&](Uid uid, const Replica& replica) {
-    if (replica.leads() && rule_for(&replica) && now >= known_[uid].retry_at) enqueue(uid);
+  looking_.step(now, [&](const Replica& replica) {
+    if (!replica.leads() || !rule_for(&replica)) return false;
+    if (now >= known_[replica.spec.uid].retry_at) enqueue(replica.spec.uid);
+    return true;
   });
   std::erase_if(elected_, [this](Uid uid) {
     const Replica* replica = context_.replicas.find(uid);

@@ -5,9 +5,9 @@
 
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
-#include "broker/common/sweep.h"
 #include "broker/compaction/pass.h"
 #include "broker/compaction/worker.h"
+#include "broker/replication/replica_sweep.h"
 #include "broker/view/partition_locator.h"
 
 namespace strandlog::broker {
@@ -72,7 +72,7 @@ class Compactor {
   EventReporter& reporter_;
   Worker* worker_;
 
-  Sweep<Uid> looking_;
+  ReplicaSweep looking_{context_.replicas};
   std::map<Uid, Known> known_;
   std::set<Uid> elected_;  ///< until they have committed an entry in their term
   std::deque<Uid> queue_;

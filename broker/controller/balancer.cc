@@ -22,6 +22,7 @@ constexpr int64_t kMinBytesRestMs = 30'000;
 // Transfers must end, and their results must be known, before the next survey.
 constexpr int64_t kRoundMs = 2000;
 constexpr int64_t kIdlePartitionsPerMs = 5;
+constexpr int64_t kRestingRounds = 12;
 // Moves start only at this distance from the mean, and then continue to the tolerance.
 constexpr double kTrigger = 0.10;
 constexpr size_t kMaxRunningShown = 1000;
@@ -38,11 +39,12 @@ std::string Balancer::why_disabled() const {
 void Balancer::tick() {
   if (turn_.now < next_tick_) return;
   next_tick_ = turn_.now.plus_ms(kTickMs);
-  survey_.watch_brokers();
+  if (survey_.watch_brokers()) surveyed_.reset();
   watch_topics();
   if (!why_disabled().empty() || catalog_.applied() < last_proposal_) return;
   if (phase_ == Phase::kRunning) {
-    if (turn_.now >= next_round_) {
+    if (turn_.now >= next_round_ &&
+        (turn_.now >= rests_until_ || surveyed_ != catalog_.applied())) {
       begin_round();
     } else if (!catalog_.is_balancing_paused()) {
       if (turn_.now >= std::min(topics_settle_, transfers_overdue_)) start_transfers();
@@ -95,6 +97,7 @@ void Balancer::watch_moves() {
 void Balancer::begin_round() {
   extend_holds();
   watch_moves();
+  surveyed_ = catalog_.applied();
   survey_.begin(load_);
   for (ClusterLoad::Broker& broker : load_.brokers)
     broker.has_room = broker.has_room && !failures_.holds(turn_.now, broker.id);
@@ -158,6 +161,9 @@ void Balancer::end_round(std::vector<BalanceStep> moves) {
   const auto sending_ms = static_cast<int64_t>(transfers_.size() / transfers_per_tick()) * kTickMs;
   const int64_t idle_ms = std::ssize(load_.partitions) / kIdlePartitionsPerMs;
   next_round_ = turn_.now.plus_ms(std::max(kRoundMs + sending_ms, idle_ms));
+  const bool has_work = has_just_finished_ || !moves_.empty() || !transfers_.empty() ||
+                        !waits_for_.empty() || !catalog_.moving().empty();
+  rests_until_ = turn_.now.plus_ms(has_work ? 0 : kRestingRounds * idle_ms);
 }
 
 // A cluster of any size evens out its leaders in about a minute.

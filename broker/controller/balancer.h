@@ -92,6 +92,9 @@ class Balancer {
   Time topics_settle_;      ///< balance.delay after the last change of that count
   Time transfers_overdue_;  ///< they then start even if it keeps changing
 
+  Time rests_until_;  ///< after a round without work, unless the brokers or the catalog change
+  std::optional<Index>
+      surveyed_;  ///< the catalog at the last survey, while the brokers are the same
   Index last_proposal_;
   bool is_moving_ = false;  ///< the last plan had moves, or some of them still run
   /// The last plan ended a run. The next one may move the replicas that this run has placed.

@@ -92,7 +92,7 @@ void ControlPlane::send_reports() {
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
   if (catalog_.feature_level() >= kLevelBalancing)
-    sizes_.tick(turn_.now, replicas_, notice->broker, context_.client);
+    sizes_.tick(turn_.now, catalog_.applied(), notice->broker, context_.client);
   if (notice->broker == self_.address.broker) {
     for (const auto& one : members) on_members(one);
     return;

@@ -99,7 +99,7 @@ class ControlPlane : private CatalogFollower::Observer {
   GroupChanges changes_;
   StoreClaims claims_;
   CatalogRecovery recovery_;
-  SizeReporter sizes_;
+  SizeReporter sizes_{replicas_};
   std::optional<Controller> controller_;
   bool needs_reconcile_ = false;  ///< the catalog was loaded, and not carried out yet
   Time next_tidying_;

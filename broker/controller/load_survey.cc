@@ -8,12 +8,16 @@
 
 namespace strandlog::broker {
 
-void LoadSurvey::watch_brokers() {
+bool LoadSurvey::watch_brokers() {
+  bool has_changed = false;
   for (const auto& [id, broker] : catalog_.brokers()) {
     const Reachability now{health_.is_reachable(id), broker.start, turn_.now};
     Reachability& known = brokers_.try_emplace(id, now).first->second;
-    if (known.is_reachable != now.is_reachable || known.start != now.start) known = now;
+    if (known.is_reachable == now.is_reachable && known.start == now.start) continue;
+    known = now;
+    has_changed = true;
   }
+  return has_changed;
 }
 
 void LoadSurvey::on_sizes(const wire::ReportSizesRequest& report) {

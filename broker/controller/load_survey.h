@@ -30,7 +30,8 @@ class LoadSurvey {
       : config_(config), turn_(turn), catalog_(catalog), locator_(locator), health_(health) {}
 
   /// Notes which brokers are reachable. Call it several times a second.
-  void watch_brokers();
+  /// True if one has come, gone or restarted.
+  bool watch_brokers();
   void on_sizes(const wire::ReportSizesRequest& report);
   /// The balancer has asked for this transfer. It counts as done until the partition has a leader
   /// of a later term, or for 10 s, because the news of the election may arrive after the next

@@ -224,12 +224,36 @@ void Retention::tick() {
     next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
     health_.forget_budgets_of_unreachable_brokers();
     health_.set_longest_log(self_.address.broker, longest_in_budget());
+    const std::pair defaults(config_.retention_ms, config_.retention_bytes);
+    const auto is_over_budget = [this](const auto& broker) {
+      return health_.longest_log(broker.first).has_value();
+    };
+    if (std::exchange(defaults_, defaults) != defaults ||
+        std::ranges::any_of(catalog_.brokers(), is_over_budget))
+      enforcing_.include_all();
     if (turn_.now >= budget_shown_until_)
       metrics_.counters[counter_name("budget_deletions_recent")] = 0;
   }
-  enforcing_.start(turn_.now, config_.retention_check_ms);
-  enforcing_.step(turn_.now, replicas_.all(),
-                  [this](Uid, const Replica& replica) { enforce(replica); });
+  enforcing_.start(turn_.now, config_.retention_check_ms, catalog_.applied());
+  enforcing_.step(turn_.now, [this](const Replica& replica) {
+    enforce(replica);
+    return may_trim_soon(replica);
+  });
+}
+
+bool Retention::may_trim_soon(const Replica& replica) const {
+  const store::ReplicaState& log = *replica.stored;
+  if (!replica.leads() || catalog_.topic(replica.spec.topic) == nullptr) return false;
+  if (log.start.remote || log.prefix || replica.deleted_below > log.start.offset) return true;
+  if (log.next_offset == log.start.offset) return false;
+  const RetentionRule rule = rule_of(replica.spec);
+  if (rule.bytes >= 0 && log.bytes > static_cast<uint64_t>(rule.bytes)) return true;
+  const int64_t soon_ms = turn_.wall_ms + 2 * enforcing_.idle_period_ms();
+  return rule.ms >= 0 &&
+         std::ranges::any_of(store_.pieces(replica.spec.uid), [&](const auto& piece) {
+           return piece.end.next_offset > log.start.offset &&
+                  piece.end.append_time_ms < soon_ms - rule.ms;
+         });
 }
 
 void Retention::enforce(const Replica& known) {

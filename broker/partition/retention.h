@@ -14,9 +14,9 @@
 #include "broker/common/config.h"
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
-#include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/replication/peers.h"
+#include "broker/replication/replica_sweep.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
@@ -83,6 +83,8 @@ class Retention {
   void limit_segments(const Replica& replica);
   void report_long_hold(const Replica& replica, const RetentionRule& rule);
   void enforce(const Replica& known);
+  /// Whether records may have to go before the next pass over all replicas, even if none are added.
+  bool may_trim_soon(const Replica& replica) const;
   /// How long a log may be for all that are here to fit `disk.budget`; none: they do. One that is
   /// still to get its vote counts for nothing: it may be given up.
   std::optional<uint64_t> longest_in_budget();
@@ -109,9 +111,11 @@ class Retention {
   PeerHealth& health_;
   Metrics& metrics_;
   EventReporter& reporter_;
-  Sweep<Uid> enforcing_, limiting_;
-  Time next_look_;             ///< at the disk budget
-  Index segments_limited_at_;  ///< the catalog's index then
+  ReplicaSweep enforcing_{replicas_};
+  Sweep<Uid> limiting_;
+  std::pair<int64_t, int64_t> defaults_;  ///< the broker's retention settings at the last look
+  Time next_look_;                        ///< at the disk budget
+  Index segments_limited_at_;             ///< the catalog's index then
   bool is_near_budget_ = false;
   Time budget_waits_until_;  ///< for the balancer
   Time budget_shown_until_;  ///< `health` reports the last deletion

@@ -44,7 +44,7 @@ void TimeIndex::tick() {
     if (replica && replica->group && !is_internal_topic(replica->spec.topic_name)) follow(*replica);
   }
   std::vector<GroupId> groups;
-  pruning_.start(turn_.now, kSaveTimesMs);
+  pruning_.start(turn_.now, kSaveTimesMs + Sweep<GroupId>::idle_period_ms(logs_.size()));
   pruning_.step(turn_.now, logs_,
                 [&](const GroupId& group, const Log&) { groups.push_back(group); });
   for (const GroupId& group : groups) prune(group);

@@ -16,7 +16,7 @@ constexpr int64_t kLeastRenewalMs = 3'600'000;  // it costs a flush of every log
 }  // namespace
 
 void Scrub::tick() {
-  measuring_.start(turn_.now, kScrubLookMs);
+  measuring_.start(turn_.now, kScrubLookMs + Sweep<Uid>::idle_period_ms(store_.replicas().size()));
   const auto add = [this](Uid, const store::ReplicaState& state) {
     measuring_bytes_ += state.bytes;
   };

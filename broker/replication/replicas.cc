@@ -25,7 +25,11 @@ Replicas::Replicas(const BrokerConfig& config, store::Store& store, Peers& peers
 
 void Replicas::open(Uid uid, bool active) {
   const store::ReplicaState& state = store_.replicas().at(uid);
-  Replica& replica = replicas_[uid];
+  const auto [entry, is_new] = replicas_.try_emplace(uid);
+  Replica& replica = entry->second;
+  if (!is_new) by_change_.erase(replica.change_place);
+  replica.change_place = by_change_.insert(by_change_.begin(), &replica);
+  replica.changed_at = ticks_;
   replica.spec = state.spec;
   replica.stored = &state;
   by_uid_.set(uid, replica);
@@ -101,6 +105,7 @@ void Replicas::close(Uid uid) {
   faulty_.erase(uid);
   forget_damage(uid);
   if (found->second.group) host_.remove(uid);
+  by_change_.erase(found->second.change_place);
   replicas_.erase(found);
   std::erase_if(pending_sends_, [&](const auto& entry) { return entry.second.uid == uid; });
   to_trim_.erase(uid);
@@ -368,6 +373,11 @@ std::vector<ReplicaEvent> Replicas::settle(Time now) {
     }
   }
   trim_committed();
+  for (const ReplicaEvent& event : events_) {
+    Replica* replica = find(event.uid);
+    if (replica && std::exchange(replica->changed_at, ticks_) != ticks_)
+      by_change_.splice(by_change_.begin(), by_change_, replica->change_place);
+  }
   return std::exchange(events_, {});
 }
 

@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -53,6 +54,8 @@ struct Replica {
   std::vector<Uncommitted> uncommitted;  ///< a leader's own appends
   std::string fault;
   bool is_held = false;
+  uint64_t changed_at = 0;  ///< in ticks: its last ReplicaEvent
+  std::list<Replica*>::iterator change_place;
   bool has_follower_reads = false;  ///< a consumer has read it as a follower, since the start
   std::set<Index> lost;             ///< committed, and no voter can read them
   uint64_t hurried_at = 0;          ///< in ticks: its store, by a leader's word without entries
@@ -134,6 +137,9 @@ class Replicas {
   /// The one that has more of the log; what is out of service comes last.
   Replica* fullest(const GroupId& group);
   const std::map<Uid, Replica>& all() const { return replicas_; }
+  /// All replicas, those with the newest Replica::changed_at first.
+  const std::list<Replica*>& by_change() const { return by_change_; }
+  uint64_t ticks() const { return ticks_; }
 
   /// kBusy while as much as the bounds allow waits for a majority. What is begun below them may go
   /// beyond: an item is taken as a whole, however long it is.
@@ -288,6 +294,7 @@ class Replicas {
   PointerIndex<Uid, Replica> by_uid_;
   std::map<GroupId, std::set<Uid>> by_group_;
   PointerIndex<GroupId, Replica> only_of_group_;  ///< of the groups with one local replica
+  std::list<Replica*> by_change_;
   std::map<uint64_t, PendingSend> pending_sends_;
   std::vector<PendingOffer> offers_;
   struct KeptOffer {

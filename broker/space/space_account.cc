@@ -52,7 +52,10 @@ void SpaceAccount::update() {
   wire::SpaceReport report{.budget = config_.disk_budget, .claims = own_claims()};
   report.verdicts = received_claims(report.claims);
   // What a copy has written moves from its reservation to `used`, so both are taken together.
-  if (turn_.now >= next_count_ || !std::ranges::all_of(report.verdicts, is_for_compaction)) {
+  const bool may_differ = counted_in_ != store_.gathering() || store_.dirty();
+  if ((may_differ && turn_.now >= next_count_) ||
+      !std::ranges::all_of(report.verdicts, is_for_compaction)) {
+    counted_in_ = store_.gathering();
     next_count_ =
         turn_.now.plus_ms(std::max(kCountLogsMs, std::ssize(replicas_.all()) / kLogsCountedPerMs));
     used_ = 0;

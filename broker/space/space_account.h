@@ -60,6 +60,7 @@ class SpaceAccount {
 
   std::vector<wire::SpaceClaim> compaction_claims_;
   std::set<Key> granted_;
+  RoundNumber counted_in_;
   uint64_t used_ = 0;
   uint64_t seen_claims_ = 0;  ///< PeerHealth::claims_version()
   Time next_update_, next_count_;

@@ -29,12 +29,15 @@ void RemoteScrub::tick() {
     log->second.due = std::min(log->second.due, now);
   }
   if (context_.config.scrub_interval_ms == 0 && logs_.empty()) return;
-  sweep_.start(now, kRemoteScrubMs);
-  sweep_.step(now, context_.replicas.all(), [&](Uid uid, const Replica& replica) {
-    if (!replica.stored->start.has_remote() || !replica.leads() || logs_.contains(uid)) return;
+  sweep_.start(now, kRemoteScrubMs, context_.catalog.applied());
+  sweep_.step(now, [&](const Replica& replica) {
+    const Uid uid = replica.spec.uid;
+    if (!replica.has_remote() || !replica.leads()) return false;
+    if (!replica.stored->start.has_remote() || logs_.contains(uid)) return true;
     const store::RemoteLog& remote = *replica.stored->start.remote;
     logs_[uid] = {replica.group->term(),
                   remote.first.begin.bytes + context_.random.next() % (remote.bytes() + 1), now};
+    return true;
   });
   if (checking_ || logs_.empty() || now < next_check_) return;
   next_check_ = now.plus_ms(kRemoteScrubMs);

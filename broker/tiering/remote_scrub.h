@@ -2,8 +2,8 @@
 #pragma once
 
 #include "broker/backup/backup_context.h"
-#include "broker/common/sweep.h"
 #include "broker/log/partition_log.h"
+#include "broker/replication/replica_sweep.h"
 
 namespace strandlog::broker {
 
@@ -33,7 +33,7 @@ class RemoteScrub {
   BackupContext& context_;
   PartitionLog& partitions_;
   std::map<Uid, Log> logs_;
-  Sweep<Uid> sweep_;
+  ReplicaSweep sweep_{context_.replicas};
   Uid current_;
   std::optional<Async<>> checking_;
   Time next_check_;

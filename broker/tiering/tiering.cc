@@ -25,16 +25,18 @@ Replica* Tiering::find(const Leadership& leadership) const {
 }
 
 void Tiering::tick() {
-  sweep_.start(context_.turn.now, std::min(kTierSweepMs, context_.config.retention_check_ms));
-  const auto visit = [this](Uid uid, const Replica& replica) {
-    if (!replica.leads()) return;
-    const Leadership leadership{uid, replica.group->term()};
-    if (!find(leadership)) return;
+  sweep_.start(context_.turn.now, std::min(kTierSweepMs, context_.config.retention_check_ms),
+               context_.catalog.applied());
+  const auto visit = [this](const Replica& replica) {
+    if (!replica.leads()) return false;
+    const Leadership leadership{replica.spec.uid, replica.group->term()};
+    if (!find(leadership)) return false;
     Log& log = logs_[leadership];
     if (context_.turn.now >= log.retry_at && !std::exchange(log.is_due, true))
       due_.push_back(leadership);
+    return true;
   };
-  if (!sweep_.step(context_.turn.now, context_.replicas.all(), visit) || logs_.empty()) return;
+  if (!sweep_.step(context_.turn.now, visit) || logs_.empty()) return;
   std::erase_if(logs_, [this](const auto& one) { return !one.second.is_due && !find(one.first); });
   context_.metrics.counters[counter_name("tiered_failing_partitions")] =
       static_cast<uint64_t>(std::ranges::count_if(

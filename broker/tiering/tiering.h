@@ -1,6 +1,7 @@
 // Tiering: runs the TierSteps of the partitions that this broker leads, a few at a time.
 #pragma once
 
+#include "broker/replication/replica_sweep.h"
 #include "broker/tiering/tier_step.h"
 
 namespace strandlog::broker {
@@ -36,7 +37,7 @@ class Tiering {
   std::map<Leadership, Log> logs_;
   std::deque<Leadership> due_;
   std::map<Leadership, Running> running_;
-  Sweep<Uid> sweep_;
+  ReplicaSweep sweep_{context_.replicas};
   Time next_event_;
 };
 

@@ -65,6 +65,7 @@ strandlog_test(broker_test
     replication/membership_test.cc
     replication/peers_test.cc
     replication/raft_wire_test.cc
+    replication/replica_sweep_test.cc
     replication/replicas_test.cc
     replication/restore_pace_test.cc
     replication/trim_gate_test.cc
