@@ -7,6 +7,7 @@ size, then sends random records for the asked time at each window and reads the 
 Between two measurements the brokers' disks come to rest. A program given by --beside runs between
 the clusters; its medians per window are what the ratios refer to. Nothing here judges a figure.
 
+Without any option, tools/bench measures everyday traffic instead: see tools/bench --everyday --help.
 For a comparison with NATS and Kafka, see tools/bench --peers --help.
 """
 import argparse
@@ -45,8 +46,9 @@ def numbers(text):
 
 def options():
     parser = argparse.ArgumentParser(
-        prog="tools/bench", description=__doc__,
+        prog="tools/bench --batches", description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--batches", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--repetitions", type=int, default=3, help="of everything (default 3)")
     parser.add_argument("--duration", type=int, default=5, help="seconds of each (default 5)")
     parser.add_argument("--partitions", type=numbers, default=[1, 6], help="default 1,6")

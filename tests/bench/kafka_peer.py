@@ -8,7 +8,6 @@ import contextlib
 import os
 import pathlib
 import statistics
-import subprocess
 import sys
 import time
 from functools import partial
@@ -19,6 +18,7 @@ import cluster as c
 import confluent_kafka
 import confluent_kafka.admin
 import peer_systems
+import workload
 
 # Each new load makes the JVMs compile again, which takes CPU time from the system under test.
 WARM_UP_TURNS = 2
@@ -26,9 +26,9 @@ WARM_UP_TURNS = 2
 
 def run_java(driver, servers, topic, seconds, megabytes_per_second=0, consumes=False):
     rate = int(megabytes_per_second * 1e6 / peer_systems.RECORD_BYTES)
-    print(servers, topic, seconds, rate, consumes, file=driver.stdin, flush=True)
-    figures = [float(word) for word in driver.stdout.readline().split()]
-    c.require(figures, "the Java clients failed")
+    traffic = workload.Traffic(rate, peer_systems.RECORD_BYTES, groups=int(consumes), is_bulk=True)
+    records_per_s, *latencies = driver.run(servers, topic, seconds, traffic)
+    figures = [records_per_s * peer_systems.RECORD_BYTES / 1e6, *latencies]
     return dict(zip(("MB/s", "p50 ms", "p99 ms", "p99.9 ms"), figures if rate else figures[:1], strict=False))
 
 
@@ -107,11 +107,7 @@ def main():
     parser.add_argument("--baseline", metavar="DIR", help="an earlier build, to compare its latency")
     options = parser.parse_args()
     c.require(peer_systems.kafka_jars(), "Java or Kafka's jars are missing")
-    command = peer_systems.java(str(pathlib.Path(__file__).with_name("Workload.java")))
-    with (
-        peer_systems.Kafka() as kafka,
-        subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as driver,
-    ):
+    with peer_systems.Kafka() as kafka, workload.driver() as driver:
         java = partial(run_java, driver, seconds=options.duration)
         kafka.launch(0)
         # Small requests make the JVMs compile their hot paths soonest.
