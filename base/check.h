@@ -3,7 +3,7 @@
 
 namespace strandlog {
 /// Prints file, line and the broken condition to stderr and aborts. Never returns.
-[[noreturn]] void check_failed(const char* file, int line, const char* condition);
+[[noreturn, gnu::cold]] void check_failed(const char* file, int line, const char* condition);
 }  // namespace strandlog
 
 /// Stays on in release. For states that cannot happen; bad input is a Result, never a CHECK.

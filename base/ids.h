@@ -44,7 +44,7 @@ struct UuidOf {
   std::array<uint8_t, 16> bytes{};
   constexpr bool operator==(const UuidOf& other) const { return (*this <=> other) == 0; }
   /// In the order of the bytes, without a call of memcmp: maps compare these very often.
-  constexpr std::strong_ordering operator<=>(const UuidOf& other) const {
+  [[gnu::always_inline]] constexpr std::strong_ordering operator<=>(const UuidOf& other) const {
     using Words = std::array<uint64_t, 2>;
     const auto a = std::bit_cast<Words>(bytes);
     const auto b = std::bit_cast<Words>(other.bytes);

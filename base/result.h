@@ -129,9 +129,10 @@ struct Error {
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(T value) : state_(std::move(value)) {}        // NOLINT: implicit by design
-  Result(const Error& error) : state_(error) {}        // NOLINT
-  Result(Error&& error) : state_(std::move(error)) {}  // NOLINT
+  Result(T value) : state_(std::move(value)) {}  // NOLINT: implicit by design
+  // Cold, so that the compiler moves the code that builds an error out of the usual path.
+  [[gnu::cold]] Result(const Error& error) : state_(error) {}        // NOLINT
+  [[gnu::cold]] Result(Error&& error) : state_(std::move(error)) {}  // NOLINT
 
   bool ok() const { return state_.has_value; }
   explicit operator bool() const { return ok(); }
@@ -164,8 +165,8 @@ template <>
 class [[nodiscard]] Result<void> {
  public:
   Result() = default;
-  [[gnu::noinline]] Result(const Error& error) : error_(error) {}  // NOLINT: implicit by design
-  [[gnu::noinline]] Result(Error&& error) : error_(std::move(error)) {}  // NOLINT
+  [[gnu::noinline, gnu::cold]] Result(const Error& error) : error_(error) {}        // NOLINT
+  [[gnu::noinline, gnu::cold]] Result(Error&& error) : error_(std::move(error)) {}  // NOLINT
   bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
   const Error& error() const {
