@@ -57,14 +57,16 @@ void PartitionServices::poll() { retention.tick(); }
 void PartitionServices::on_event(const ReplicaEvent& event, const Replica* replica) {
   using Kind = ReplicaEvent::Kind;
   queues->on_event(event, replica);
+  // kLostLeadership reaches whoever still waits at a former leader.
+  const bool leads = replica && replica->leads();
   switch (event.kind) {
     case Kind::kCommitted:
-      if (replica) produce.advanced(*replica);
-      fetch.advanced(event.uid);
+      if (leads) produce.advanced(*replica);
+      if (leads || !replica || replica->has_follower_reads) fetch.advanced(event.uid);
       time_index.advanced(event.uid);
       break;
     case Kind::kDurable:
-      if (replica) produce.advanced(*replica);
+      if (leads) produce.advanced(*replica);
       break;
     case Kind::kLeads:
       compactor.on_elected(event.uid);

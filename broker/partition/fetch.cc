@@ -469,9 +469,10 @@ void Fetch::finish(uint64_t id) {
       out.frames = static_cast<uint32_t>(item.found.entries.size());
       for (Bytes& piece : item.found.entries) frames.push_back(std::move(piece));
       bytes_total_ += item.bytes;
-      out.is_parked = pending.session && out.is_end && out.frames == 0 && !item.follower &&
-                      (replica->leads() || !pending.request.rack.empty()) &&
-                      sessions_.park(*pending.session, item.uid, item.asked);
+      out.is_parked =
+          pending.session && out.is_end && out.frames == 0 && !item.follower &&
+          (replica->leads() || (replica->has_follower_reads && !pending.request.rack.empty())) &&
+          sessions_.park(*pending.session, item.uid, item.asked);
     }
     answer.items.push_back(std::move(out));
   }
