@@ -248,6 +248,9 @@ void Group::Impl::advance_transfer(Leader& leader) {
   if (commit_ != log_.last()) return;
   mark<"raft 14: a transfer's target has caught up">();
   leader.transfer->fired = true;
+  // A deferred notice would be stale once the target has raised its term.
+  if (Progress& progress = target->second; progress.defers_commit && progress.told_commit < commit_)
+    tell(leader, target->first, progress);
   send_now(leader.transfer->target, TimeoutNow{});
 }
 

@@ -202,7 +202,12 @@ bool Fetch::look(PendingFetch& pending, size_t index) {
 
 bool Fetch::look_at_follower(PendingFetch& pending, size_t index, Replica& replica) {
   Item& item = pending.items[index];
-  // A consumer that comes from the leader may be ahead for a moment.
+  // A consumer that comes from the leader may be ahead until the leader's next tick.
+  if (item.asked.from > replica.high_watermark && item.asked.from <= replica.stored->next_offset) {
+    uint32_t& wait_ms = pending.request.max_wait_ms;
+    wait_ms = std::max(wait_ms, static_cast<uint32_t>(2 * config_.tick_ms));
+    if (pending.deadline <= turn_.now) set_deadline(pending);
+  }
   const bool stays_ahead =
       item.asked.from > replica.high_watermark && pending.deadline <= turn_.now;
   if (stays_ahead || item.asked.from < replicas_.log_start(replica)) {

@@ -176,6 +176,10 @@ TEST(GroupSend, AFollowerWithoutReadersLearnsOfACommitByTheNextTick) {
   EXPECT_THAT(commit(3, true), IsEmpty());
   EXPECT_THAT(commit(4, false), ElementsAre("1->2 t1 append prev=4/1 last=4 commit=4"));
   EXPECT_THAT(commit(5, true, true), ElementsAre("1->2 t1 append prev=5/1 last=5 commit=5"));
+  EXPECT_THAT(commit(6, true), IsEmpty());
+  ASSERT_TRUE(group.group.transfer_to(Uid{2}).ok());
+  EXPECT_EQ(group.take().front(), "1->2 t1 append prev=6/1 last=6 commit=6")
+      << "before the target campaigns";
 }
 
 TEST(GroupSend, StreamsUntilTheWindowIsFull) {
