@@ -50,6 +50,9 @@ class Backend {
   /// The place of the connection's listener in KafkaConfig::listeners.
   size_t listener() const { return listener_; }
   void set_listener(size_t place) { listener_ = place; }
+  /// As the connection's ApiVersions request has said.
+  bool is_java_client() const { return is_java_client_; }
+  void set_software(std::string_view name) { is_java_client_ = name == "apache-kafka-java"; }
   Security& security() const { return security_; }
   Result<void> authorize(const Access& access) const {
     return dispatcher_.authorize(principal_, access);
@@ -171,6 +174,7 @@ class Backend {
   const PeerHealth& health_;
   Principal principal_ = Principal::broker();
   size_t listener_ = 0;
+  bool is_java_client_ = false;
   std::shared_ptr<Calls> calls_ = std::make_shared<Calls>(client_);
 };
 

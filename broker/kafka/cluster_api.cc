@@ -235,6 +235,7 @@ std::vector<wire::TopicPartition> local_partitions(const Backend& backend,
 
 Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersionsRequest request) {
   kafka::ApiVersionsResponse response;
+  call.backend.set_software(request.software_name);
   response.error = check_destination(call.backend, request);
   if (response.error != ErrorCode::kNone) co_return response;
   kafka::AllRequests::for_each([&](auto type) {

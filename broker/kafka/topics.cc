@@ -156,14 +156,16 @@ std::map<int32_t, KafkaNode> all_kafka_nodes(const Backend& client,
 
 // librdkafka discards a broker that Metadata omits, and may then wait for it forever as the
 // coordinator of a group. Kafka lists a broker until its session has expired. After a clean stop,
-// clients need only the time to follow the transferred leaderships.
+// clients need only the time to follow the transferred leaderships. Java's share consumer keeps
+// fetching from a dead leader for as long as it is listed.
 std::map<int32_t, KafkaNode> recent_kafka_nodes(const Backend& client,
                                                 const wire::MetadataAnswer& metadata) {
   constexpr int64_t kListDeadBrokerMs = 30'000, kListStoppedBrokerMs = 3000;
   if (client.may_be_cut_off()) return all_kafka_nodes(client, metadata);
   return nodes_if(client, metadata, [&](BrokerId broker) {
+    const bool is_brief = client.is_java_client() || client.health().links().is_stopping(broker);
     return client.health().unreachable_ms(broker) <
-           (client.health().links().is_stopping(broker) ? kListStoppedBrokerMs : kListDeadBrokerMs);
+           (is_brief ? kListStoppedBrokerMs : kListDeadBrokerMs);
   });
 }
 

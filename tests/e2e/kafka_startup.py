@@ -34,6 +34,8 @@ def a_stopped_broker_leaves_metadata_before_a_killed_one():
         k.dev("stop", 5)
         c.wait_for("the stopped broker is gone", lambda: 5 not in listed())
         c.require(listed() == [1, 2, 3, 4], f"listed: {listed()}")
+        call(connection, "ApiVersions", 3, software_name="apache-kafka-java", software_version="4.4.0")
+        c.require(listed() == [1, 2, 3], f"listed for Java: {listed()}")
 
 
 def errors_lead_to_the_remedy():
