@@ -166,6 +166,7 @@ strandlog_library(broker
     log/remote_reader.cc
     partition/fence.cc
     partition/fetch.cc
+    partition/fetch_response.cc
     partition/list_offsets.cc
     partition/produce.cc
     partition/produce_in_sync.cc

@@ -33,7 +33,7 @@ struct KafkaCall {
   bool is_pipelined;  ///< earlier requests of the connection were in progress when it started
   /// Of the connection. An adapter sets it to make the client choose a broker again.
   bool& closes_after_response;
-  FetchSession& fetch_session;  ///< of the connection
+  KafkaFetchSession& fetch_session;  ///< of the connection
 };
 
 // The listener calls serve() for every type in kafka::AllRequests, so an API in the table without

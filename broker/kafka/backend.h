@@ -65,7 +65,7 @@ class Backend {
   }
   const PeerHealth& health() const { return health_; }
   LateRequests& late_requests() { return calls_->late_requests; }
-  FetchSession::Pool& fetch_sessions() { return calls_->fetch_sessions; }
+  KafkaFetchSession::Pool& fetch_sessions() { return calls_->fetch_sessions; }
   ShareSessions& share_sessions() { return calls_->share_sessions; }
   Metrics& metrics() { return metrics_; }
   Scheduler& scheduler() { return calls_->scheduler; }
@@ -140,7 +140,7 @@ class Backend {
     ShareSessions share_sessions;
     Scheduler scheduler;
     LateRequests late_requests;
-    FetchSession::Pool fetch_sessions;
+    KafkaFetchSession::Pool fetch_sessions;
     Time counted_turn;
     size_t immediate_calls = 0;  ///< in that turn
   };

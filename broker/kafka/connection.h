@@ -111,8 +111,9 @@ class KafkaConnection {
   uint64_t number_;
   std::function<void()> wake_;
   RefusedBatches refused_;
-  FetchSession session_{backend_.fetch_sessions(),
-                        backend_.config().kafka.max_in_flight_bytes / kBudgetPerSessionPartition};
+  KafkaFetchSession session_{
+      backend_.fetch_sessions(),
+      backend_.config().kafka.max_in_flight_bytes / kBudgetPerSessionPartition};
   bool is_held_back_ = false;
   bool closes_after_response_ = false;
   std::optional<kafka::RawRequest> next_;  ///< read, and waiting for its turn

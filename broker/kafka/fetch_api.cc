@@ -161,7 +161,7 @@ void follow_session(const KafkaCall& call, const wire::FetchAnswer& answer,
 
 }  // namespace
 
-// The connection's FetchSession has completed the request.
+// The connection's KafkaFetchSession has completed the request.
 Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest request) {
   kafka::FetchResponse response;
   request.forgotten = decltype(request.forgotten)();

@@ -10,7 +10,7 @@ int32_t next_number(int32_t number) { return number == INT32_MAX ? 1 : number + 
 
 }  // namespace
 
-kafka::ErrorCode FetchSession::expand(kafka::FetchRequest& request, int16_t version) {
+kafka::ErrorCode KafkaFetchSession::expand(kafka::FetchRequest& request, int16_t version) {
   using enum kafka::ErrorCode;
   const bool uses_ids = version >= kafka::FetchRequest::kApi.first_version_with_ids;
   if (request.session_epoch == kOpeningEpoch || request.session_epoch == kClosingEpoch) {
@@ -42,17 +42,16 @@ kafka::ErrorCode FetchSession::expand(kafka::FetchRequest& request, int16_t vers
   return kNone;
 }
 
-std::optional<FetchSession::Entries::iterator> FetchSession::find(std::string_view topic,
-                                                                  int32_t index) const {
+std::optional<KafkaFetchSession::Entries::iterator> KafkaFetchSession::find(std::string_view topic,
+                                                                            int32_t index) const {
   const auto partitions = topics_.find(topic);
   if (partitions == topics_.end()) return std::nullopt;
   const auto found = partitions->second.find(index);
   return found == partitions->second.end() ? std::nullopt : std::optional(found->second);
 }
 
-const kafka::FetchRequest::Partition* FetchSession::set_parked(const wire::TopicPartition& where,
-                                                               std::string_view topic,
-                                                               bool is_parked) {
+const kafka::FetchRequest::Partition* KafkaFetchSession::set_parked(
+    const wire::TopicPartition& where, std::string_view topic, bool is_parked) {
   const auto found = find(uses_topic_ids_ ? text_of(where.topic.bytes) : topic,
                           static_cast<int32_t>(where.partition));
   if (!found) return nullptr;
@@ -62,14 +61,14 @@ const kafka::FetchRequest::Partition* FetchSession::set_parked(const wire::Topic
   return &(*found)->asked;
 }
 
-void FetchSession::unpark_all() {
+void KafkaFetchSession::unpark_all() {
   for (Entry& entry : parked_) entry.is_parked = false;
   order_.splice(order_.begin(), parked_);
   native_id_ = 0;
 }
 
 // A parked partition cannot be changed or removed alone. That takes a seek, a pause or a rebalance.
-bool FetchSession::update(const kafka::FetchRequest& request) {
+bool KafkaFetchSession::update(const kafka::FetchRequest& request) {
   for (const auto& topic : request.topics) {
     if (topic.name.size() > kMaxSessionTopicName) return false;
     for (const auto& asked : topic.partitions) {
@@ -100,7 +99,7 @@ bool FetchSession::update(const kafka::FetchRequest& request) {
   return true;
 }
 
-void FetchSession::shrink(kafka::FetchResponse& response) {
+void KafkaFetchSession::shrink(kafka::FetchResponse& response) {
   if (topics_.empty()) close();
   response.session_id = id_;
   if (id_ == 0) return;
@@ -111,8 +110,8 @@ void FetchSession::shrink(kafka::FetchResponse& response) {
   std::erase_if(response.topics, [](const auto& topic) { return topic.partitions.empty(); });
 }
 
-bool FetchSession::is_news(std::string_view topic,
-                           const kafka::FetchResponse::Partition& answered) {
+bool KafkaFetchSession::is_news(std::string_view topic,
+                                const kafka::FetchResponse::Partition& answered) {
   const auto found = find(topic, answered.index);
   if (!found) return false;  // the topic got another name during the fetch
   const auto entry = *found;
@@ -125,7 +124,7 @@ bool FetchSession::is_news(std::string_view topic,
   return std::exchange(entry->reported, offsets) != offsets || !offsets || has_records;
 }
 
-void FetchSession::close() {
+void KafkaFetchSession::close() {
   unpark_all();
   pool_.partitions -= order_.size();
   topics_.clear();

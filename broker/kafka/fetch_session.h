@@ -1,4 +1,4 @@
-// FetchSession: the partitions that one connection's consumer fetches (KIP-227).
+// KafkaFetchSession: the partitions that one connection's consumer fetches (KIP-227).
 #pragma once
 
 #include <array>
@@ -27,7 +27,7 @@ struct WokenPartition {
 /// another connection gets FETCH_SESSION_ID_NOT_FOUND, and starts a new one.
 ///
 /// Partitions that FetchSessions has parked are left out of the requests that this class completes.
-class FetchSession {
+class KafkaFetchSession {
  public:
   /// What the sessions of a broker share.
   struct Pool {
@@ -36,10 +36,11 @@ class FetchSession {
   };
 
   /// A session that would take `pool` beyond `max_partitions` is not opened, or is closed.
-  FetchSession(Pool& pool, size_t max_partitions) : pool_(pool), max_partitions_(max_partitions) {}
-  FetchSession(const FetchSession&) = delete;
-  FetchSession& operator=(const FetchSession&) = delete;
-  ~FetchSession() { close(); }
+  KafkaFetchSession(Pool& pool, size_t max_partitions)
+      : pool_(pool), max_partitions_(max_partitions) {}
+  KafkaFetchSession(const KafkaFetchSession&) = delete;
+  KafkaFetchSession& operator=(const KafkaFetchSession&) = delete;
+  ~KafkaFetchSession() { close(); }
 
   /// Makes `request` name all partitions that are not parked. After an error the request must not
   /// be served.

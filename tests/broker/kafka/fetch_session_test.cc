@@ -1,4 +1,4 @@
-// FetchSession: what requests and responses may leave out, and the limit of all sessions.
+// KafkaFetchSession: what requests and responses may leave out, and the limit of all sessions.
 #include "broker/kafka/fetch_session.h"
 
 #include <gtest/gtest.h>
@@ -39,8 +39,8 @@ class FetchSessionTest : public testing::Test {
     return text;
   }
 
-  FetchSession::Pool pool_;
-  FetchSession session_{pool_, 4};
+  KafkaFetchSession::Pool pool_;
+  KafkaFetchSession session_{pool_, 4};
   int32_t id_ = 0;
   int64_t high_watermark_ = 0;
 };
