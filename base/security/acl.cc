@@ -56,7 +56,13 @@ std::string describe_resource(Resource resource, std::string_view name) {
 
 Result<void> Acl::check() const {
   const auto invalid = [](const char* text) { return Error{Code::kInvalidArgument, text}; };
-  if (user != kWildcard) TRY(check_user_name(user));
+  if (user != kWildcard) TRY(check_external_name(user));
+  // In the key of an ACL's row, the user ends at the first space that a host follows.
+  for (size_t space = user.find(' '); space != std::string::npos;
+       space = user.find(' ', space + 1)) {
+    if (is_canonical_address(user.substr(space + 1, user.find(' ', space + 1) - space - 1)))
+      return invalid("in an ACL's user, no IP address can follow a space");
+  }
   if (name_of(resource).empty())
     return invalid("an ACL's resource is the cluster, a topic, a group or a transactional ID");
   if (name_of(operation).empty()) return invalid("this operation is not supported in an ACL");

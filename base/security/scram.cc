@@ -159,14 +159,19 @@ Result<BearerLogin> parse_bearer(std::string_view message) {
   constexpr std::string_view kKey = "\1auth=", kScheme = "bearer ";
   const std::string_view header = message.substr(0, message.find('\1'));
   const size_t key = message.find(kKey);
-  const bool has_user = header.starts_with("n,a=") && header.ends_with(',');
-  if ((header != "n,," && !has_user) || key == std::string_view::npos || !message.ends_with("\1\1"))
+  // "y": the client could bind the channel, and believes that the server cannot.
+  if (!(header.starts_with("n,") || header.starts_with("y,")) || header.size() < 3 ||
+      !header.ends_with(','))
+    return malformed;
+  const std::string_view identity = header.substr(2, header.size() - 3);
+  if ((!identity.empty() && !identity.starts_with("a=")) || key == std::string_view::npos ||
+      !message.ends_with("\1\1"))
     return malformed;
   std::string_view value = message.substr(key + kKey.size());
   value = value.substr(0, value.find('\1'));
   if (!lowercase(value).starts_with(kScheme)) return malformed;
-  return BearerLogin{std::string(has_user ? header.substr(4, header.size() - 5) : ""),
-                     std::string(trimmed(value.substr(kScheme.size())))};
+  ASSIGN(std::string user, unescape_name(identity.substr(identity.empty() ? 0 : 2)));
+  return BearerLogin{std::move(user), std::string(trimmed(value.substr(kScheme.size())))};
 }
 
 }  // namespace strandlog::security

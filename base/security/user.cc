@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/printable.h"
+
 namespace strandlog::security {
 
 const ScramCredential* User::password(Hash hash) const {
@@ -21,6 +23,18 @@ Result<void> check_user_name(std::string_view name) {
       name.find_first_not_of(kAllowed) != std::string_view::npos) {
     return Error{Code::kInvalidArgument,
                  "a user name has 1 to 128 characters: letters, digits and . _ - @ + / : |"};
+  }
+  return check_external_name(name);
+}
+
+Result<void> check_external_name(std::string_view name) {
+  constexpr size_t kMaxBytes = 255;
+  // Whoever writes "app*" in an ACL means a pattern, and would deny nothing with it.
+  if (name.empty() || name.size() > kMaxBytes || printable(name) != name ||
+      name.find('*') != std::string_view::npos || name.starts_with(' ') || name.ends_with(' ')) {
+    return Error{Code::kInvalidArgument,
+                 "a user name has 1 to 255 bytes of printable UTF-8, without * and without a space "
+                 "at either end"};
   }
   if (name.starts_with("User:") || name.starts_with("Group:"))
     return Error{Code::kInvalidArgument, "a user name cannot begin with a principal type"};

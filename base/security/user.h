@@ -43,6 +43,9 @@ struct Quota {
 
 /// 1 to 128 bytes: letters, digits and "._-@+/:|".
 Result<void> check_user_name(std::string_view name);
+/// For a name that an identity provider may have chosen, in a token, an ACL or a quota: 1 to 255
+/// bytes of printable UTF-8. Every user name is valid.
+Result<void> check_external_name(std::string_view name);
 /// Kafka writes a user as "User:alice". Both forms give "alice".
 std::string without_principal_type(std::string_view principal);
 

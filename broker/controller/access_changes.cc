@@ -74,7 +74,7 @@ Result<void> check_access_change(const AccessTables& tables, const security::Key
   for (const security::Acl& acl : change.added_acls) TRY(acl.check());
   for (const security::Acl& acl : change.removed_acls) TRY(acl.check());
   for (const security::Quota& quota : change.quotas) {
-    if (!quota.user.empty()) TRY(security::check_user_name(quota.user));
+    if (!quota.user.empty()) TRY(security::check_external_name(quota.user));
   }
   TRY(check_table_room(
       tables.users().size(), change.users,

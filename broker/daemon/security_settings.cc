@@ -118,7 +118,7 @@ Result<void> read_security_settings(const OptionValues& values, Settings& settin
                                                      : SecurityMode::kRequired;
   settings.has_open_metrics = values.flag("http.metrics.open");
   for (const std::string& user : super_users_in(values)) {
-    if (const auto valid = security::check_user_name(user); !valid.ok())
+    if (const auto valid = security::check_external_name(user); !valid.ok())
       return located(values, "super.users", valid.error().text);
   }
   return {};

@@ -36,7 +36,8 @@ namespace asio = boost::asio;
 namespace beast = boost::beast;
 using asio::ip::tcp;
 
-constexpr uint32_t kMaxHeaderBytes = 8u << 10;
+// For tokens that list hundreds of groups. Beast throws if one header reaches 64 KiB.
+constexpr uint32_t kMaxHeaderBytes = 60u << 10;
 constexpr uint64_t kMaxBodyBytes = 1u << 20;
 constexpr std::chrono::seconds kReadTimeout{10};
 constexpr std::chrono::seconds kWriteTimeout{30};
@@ -88,7 +89,7 @@ struct Connection {
   beast::tcp_stream stream;
   std::optional<asio::ssl::stream<beast::tcp_stream&>> tls;
   Client client;
-  beast::flat_buffer input{2 * size_t{kMaxHeaderBytes}};
+  beast::flat_buffer input{kMaxHeaderBytes + 1024};  ///< so no header reaches 64 KiB
   std::optional<beast::http::request_parser<beast::http::string_body>> parser;
   beast::http::response<beast::http::span_body<const char>> response;
   std::shared_ptr<const std::string> body;
@@ -242,6 +243,8 @@ void BeastServer::on_request(const ConnectionPtr& connection, beast::error_code 
   if (error == beast::http::error::body_limit ||
       (method != Method::kPost && !message.body().empty()))
     return refuse({Code::kInvalidArgument, "only POST can have a body, of at most 1 MiB"});
+  if (error == beast::http::error::header_limit)
+    return refuse({Code::kInvalidArgument, "the headers of a request can have at most 60 KiB"});
   if (error) return refuse({Code::kInvalidArgument, "malformed request: " + error.message()});
   auto target = parse_target({message.target().data(), message.target().size()});
   if (!target.ok()) return refuse(target.error());

@@ -28,7 +28,7 @@ class Handler {
   virtual Response handle(const Request& request) = 0;
 };
 
-/// Serves GET, HEAD, POST and DELETE. A request has at most 8 KiB of headers and 1 MiB of body. A
+/// Serves GET, HEAD, POST and DELETE. A request has at most 60 KiB of headers and 1 MiB of body. A
 /// connection is closed if a request takes 10 s to arrive after the last response, or a response 30
 /// s to be read.
 class Server {

@@ -131,5 +131,18 @@ TEST(Certificates, KeepTheirHostsAndFindTheirAuthority) {
   EXPECT_FALSE(issue_client_certificate({old_one.certificate, current.key}, "alice", 1).ok());
 }
 
+TEST(Acl, AnExternalUserCannotBeConfusedWithItsHost) {
+  Acl acl;
+  acl.resource = Resource::kTopic;
+  acl.operation = Operation::kRead;
+  acl.name = acl.host = "*";
+  acl.user = "CN=billing app 2";
+  EXPECT_TRUE(acl.check().ok());
+  for (const char* user : {"app 10.0.0.1", "app ::1 x", "app *"}) {
+    acl.user = user;
+    EXPECT_FALSE(acl.check().ok()) << user;
+  }
+}
+
 }  // namespace
 }  // namespace strandlog::security

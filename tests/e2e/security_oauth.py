@@ -83,12 +83,20 @@ def keys_rotate_and_acls_apply_on_every_broker():
 
 def subjects_of_common_providers_are_users():
     with Issuer() as issuer, c.Cluster(1, issuer.settings, secure=True) as k:
-        for topic, subject in (("a", "system:serviceaccount:prod:app"), ("b", "auth0|5f7c")):
+        for topic, subject in (
+            ("a", "system:serviceaccount:prod:app"),
+            ("b", "auth0|5f7c"),
+            ("c", "o'app_example.com#EXT#@example.net"),
+            ("d", "CN=Büro 1,OU=<b>"),
+        ):
             k.on_cluster("acl", "create", "User:" + subject, "create,describe", "--topic", topic)
             with connect(k) as connection:
                 same(log_in(connection, issuer.keys[0].token(sub=subject))["error"], 0)
                 same((create(connection, topic), create(connection, "other")), (0, DENIED))
-        same(http_status(k, issuer.keys[0].token(sub="User:admin")), 401)
+        for subject in ("User:admin", "*", "admin ", "a\nb", "a\0", "x" * 256):
+            same(http_status(k, issuer.keys[0].token(sub=subject)), 401)
+        for padding, status in ((40_000, 200), (50_000, 400), (1, 200)):
+            same(http_status(k, issuer.keys[0].token(groups="g" * padding)), status)
 
 
 def a_session_ends_with_its_token_unless_it_is_renewed():

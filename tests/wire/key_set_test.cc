@@ -46,5 +46,13 @@ TEST(BearerMessage, OnlyAWholeOneHasAToken) {
     EXPECT_FALSE(security::parse_bearer(message.substr(0, size)).ok()) << size;
 }
 
+TEST(BearerMessage, TakesEscapedNamesAndClientsThatCouldBindTheChannel) {
+  const std::string rest = "\1auth=Bearer a.b.c\1\1";
+  EXPECT_EQ(security::parse_bearer("y,," + rest).value().token, "a.b.c");
+  EXPECT_EQ(security::parse_bearer("y,a=CN=3Dapp=2C1," + rest).value().user, "CN=app,1");
+  EXPECT_FALSE(security::parse_bearer("p=tls-unique,," + rest).ok());
+  EXPECT_FALSE(security::parse_bearer("n," + rest).ok());
+}
+
 }  // namespace
 }  // namespace strandlog::wire

@@ -166,7 +166,7 @@ Result<TokenClaims> check_claims(std::string_view payload, const TokenRule& rule
   if (!begin.is_null() &&
       (!begin.is_number() || milliseconds_of(begin) > now_ms + kNotBeforeSkewMs))
     return bad_token("is not valid yet");
-  if (const auto valid = security::check_user_name(checked.user); !valid.ok())
+  if (const auto valid = security::check_external_name(checked.user); !valid.ok())
     return bad_token("has no user in its claim " + rule.user_claim + ": " + valid.error().text);
   if (checked.user == security::kPlaintextUser) return bad_token("names a reserved user");
   return checked;

@@ -95,7 +95,7 @@ Result<QuotaChange> plan_quota(const Catalog& catalog,
   const Kind kind = names.contains(kUserEntity) ? Kind::kUserClient : Kind::kClient;
   security::Quota quota{names[kUserEntity]};
   wire::ChangeConfigs configs{{kind, names[kClientEntity], quota.user}};
-  if (!quota.user.empty()) TRY(security::check_user_name(quota.user));
+  if (!quota.user.empty()) TRY(security::check_external_name(quota.user));
   for (const auto& change : asked.changes) {
     const auto* key = std::ranges::find_if(
         kQuotaKeys, [&](const QuotaKey& one) { return change.key == one.name; });

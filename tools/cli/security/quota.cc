@@ -11,7 +11,7 @@ Result<std::string> quota_user(const Invocation& invocation) {
     return Error{Code::kInvalidArgument, "give either a user or --default"};
   if (invocation.positionals.empty()) return std::string();
   const std::string user = security::without_principal_type(invocation.positionals[0]);
-  TRY(security::check_user_name(user));
+  TRY(security::check_external_name(user));
   return user;
 }
 
