@@ -79,6 +79,7 @@ strandlog_library(bucket
     bucket/http_client.cc
     bucket/s3_protocol.cc
     bucket/s3_settings.cc
+    bucket/web_source.cc
     bucket/xml.cc
   DEPS strandlog_archive
   PRIVATE_DEPS strandlog_security ${CMAKE_DL_LIBS} PkgConfig::STRANDLOG_EXPAT)

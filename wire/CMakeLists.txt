@@ -58,7 +58,7 @@ if(NOT STRANDLOG_CLIENT_ONLY)
       stream/io_thread.cc stream/threaded_server.cc
     DEPS strandlog_wire strandlog_base OpenSSL::SSL
     PRIVATE_DEPS strandlog_re2)
-  strandlog_library(oauth SOURCES oauth/key_set.cc DEPS strandlog_security strandlog_base PRIVATE_DEPS
+  strandlog_library(oauth SOURCES oauth/claims.cc oauth/key_set.cc DEPS strandlog_security strandlog_base PRIVATE_DEPS
     PkgConfig::STRANDLOG_CJOSE OpenSSL::Crypto)
   strandlog_library(http_target SOURCES http/target.cc DEPS strandlog_base)
   add_subdirectory(kafka)

@@ -39,7 +39,11 @@ Result<OAuthSettings> read_oauth_settings(const OptionValues& values) {
   oauth.refresh_ms = values.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms").count();
   oauth.rule = {text_or(values, "sasl.oauthbearer.expected.issuer", ""),
                 values.list("sasl.oauthbearer.expected.audience"),
-                values.text("sasl.oauthbearer.sub.claim.name")};
+                values.text("sasl.oauthbearer.sub.claim.name"),
+                text_or(values, "sasl.oauthbearer.audience.claim.name", ""),
+                values.list("sasl.oauthbearer.required.claims"),
+                values.duration("sasl.oauthbearer.clock.skew.seconds").count()};
+  oauth.token_file = text_or(values, "sasl.oauthbearer.jwks.token.location", "");
   for (const std::string_view scheme : {"file://", "file:"}) {
     if (oauth.location.starts_with(scheme)) oauth.location.erase(0, scheme.size());
   }

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/system_env.h"
 #include "base/text_file.h"
-#include "store/bucket/http_client.h"
+#include "store/bucket/web_source.h"
 
 namespace strandlog::broker {
 namespace {
@@ -32,15 +32,10 @@ TokenKeys::~TokenKeys() {
 
 // It follows no redirect, so only the configured server decides about the keys.
 Result<std::string> TokenKeys::download() const {
-  store::HttpClient client(settings_.authorities, store::HttpClient::Trust::kOnlyAuthorities);
-  const store::HttpClient::Request request{.method = "GET",
-                                           .url = settings_.location,
-                                           .timeout_ms = kDownloadTimeoutMs,
-                                           .max_response_bytes = kMaxKeySetBytes};
-  ASSIGN(const auto response, client.send(request));
-  if (response.status != 200)
-    return Error{Code::kIo, "HTTP status " + std::to_string(response.status)};
-  return std::string(text_of(response.body));
+  store::WebSource source({.url = settings_.location,
+                           .authorities = settings_.authorities,
+                           .token_file = settings_.token_file});
+  return source.get("", kDownloadTimeoutMs, kMaxKeySetBytes);
 }
 
 Result<void> TokenKeys::load() {

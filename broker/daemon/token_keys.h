@@ -17,6 +17,7 @@ struct OAuthSettings {
   std::string location;  ///< a URL or a path; empty: tokens are not accepted
   bool is_url = false;
   std::string authorities;  ///< for the URL; empty: the system's
+  std::string token_file;   ///< for the URL; empty: it needs no credential
   int64_t refresh_ms = 0;
   wire::TokenRule rule;
 };

@@ -6,8 +6,8 @@ import json
 import threading
 import time
 
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa, utils
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa, utils
 
 NAME, AUDIENCE = "https://issuer.example", "strandlog"
 
@@ -31,14 +31,21 @@ class Key:
             self.private = rsa.generate_private_key(65537, 2048)
             public = self.private.public_key().public_numbers()
             self.jwk = {"kid": name, "kty": "RSA", "n": encoded(public.n.to_bytes(256)), "e": "AQAB"}
+        elif algorithm == "EdDSA":
+            self.private = ed25519.Ed25519PrivateKey.generate()
+            raw = serialization.Encoding.Raw, serialization.PublicFormat.Raw
+            point = encoded(self.private.public_key().public_bytes(*raw))
+            self.jwk = {"kid": name, "kty": "OKP", "crv": "Ed25519", "x": point}
         else:
             self.private = ec.generate_private_key(ec.SECP256R1())
             public = self.private.public_key().public_numbers()
             point = {"x": encoded(public.x.to_bytes(32)), "y": encoded(public.y.to_bytes(32))}
             self.jwk = {"kid": name, "kty": "EC", "crv": "P-256"} | point
 
-    def token(self, seconds=600, **changes):
-        text = signed_part(self.header, seconds, **changes)
+    def token(self, seconds=600, header=None, **changes):
+        text = signed_part(self.header | (header or {}), seconds, **changes)
+        if self.jwk["kty"] == "OKP":
+            return text + "." + encoded(self.private.sign(text.encode()))
         if self.jwk["kty"] == "RSA":
             return text + "." + encoded(self.private.sign(text.encode(), padding.PKCS1v15(), hashes.SHA256()))
         r, s = utils.decode_dss_signature(self.private.sign(text.encode(), ec.ECDSA(hashes.SHA256())))
@@ -55,6 +62,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def do_GET(self):
+        if self.headers["Authorization"] != self.server.authorization:
+            self.send_error(401)
+            return
         self.respond({"keys": [key.jwk for key in self.server.keys]})
 
     def do_POST(self):
@@ -69,6 +79,7 @@ class Issuer(http.server.ThreadingHTTPServer):
     def __init__(self, seconds=600):
         super().__init__(("127.0.0.1", 0), Handler)
         self.keys, self.seconds, self.issued, self.is_down = [Key("first")], seconds, 0, False
+        self.authorization = None  # the header that /jwks requires
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.settings = {
             "sasl.oauthbearer.jwks.endpoint.url": self.url + "/jwks",

@@ -3,10 +3,13 @@
 
 import hmac
 import json
+import pathlib
+import tempfile
 import time
 
 import cluster as c
 import confluent_kafka
+import imitated_tokens
 import kafka_table as table
 import kafka_wire as wire
 import secure
@@ -15,6 +18,7 @@ from kafka_clients import same
 from kafka_topics import create
 
 DENIED, AUTHENTICATION_FAILED = 29, 58
+LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"
 
 
 def connect(k, broker=1):
@@ -38,7 +42,13 @@ def bad_tokens_are_refused_with_their_cause():
         shared = signed_part({"alg": "HS256", "kid": "first"})
         shared += "." + encoded(hmac.digest(json.dumps(key.jwk).encode(), shared.encode(), "sha256"))
         for cause, token in (
-            ("expired on", key.token(-1)),
+            ("expired on", key.token(-31)),
+            ("not an access token", key.token(header={"typ": "application/Logout+JWT"})),
+            ("not an access token", key.token(events={LOGOUT_EVENT: {}})),
+            ("not an access token", key.token(token_use="id")),
+            ("not an access token", key.token(typ="Refresh")),
+            ("another audience", key.token(aud=None, client_id="strandlog")),
+            ("another audience", key.token(aud="other", client_id="strandlog", token_use="access")),
             ("no expiry", key.token(exp=None)),
             ("not valid yet", key.token(nbf=time.time() + 300)),
             ("not signed with RSA", signed_part({"alg": "none"}) + "."),
@@ -99,6 +109,37 @@ def subjects_of_common_providers_are_users():
             same(http_status(k, issuer.keys[0].token(groups="g" * padding)), status)
 
 
+def is_accepted(k, token):
+    with connect(k) as connection:
+        results = log_in(connection, token)["error"], http_status(k, token)
+    c.require(results in ((0, 200), (AUTHENTICATION_FAILED, 401)), f"the ports differ: {results}")
+    return results[0] == 0
+
+
+def each_recipe_accepts_its_access_token_and_no_other():
+    for name, (settings, claims, other) in imitated_tokens.PROVIDERS.items():
+        own = {"sasl.oauthbearer." + key: value for key, value in settings.items()}
+        with Issuer() as issuer, c.Cluster(1, issuer.settings | own, secure=True) as k:
+            tokens = issuer.keys[0].token(**claims), issuer.keys[0].token(**claims | other)
+            same((name, [is_accepted(k, token) for token in tokens]), (name, [True, False]))
+
+
+def keys_are_downloaded_with_a_credential_and_used_for_their_purpose():
+    with Issuer() as issuer, tempfile.NamedTemporaryFile() as file:
+        settings = issuer.settings | {"sasl.oauthbearer.jwks.token.location": file.name}
+        with c.Cluster(1, settings, secure=True) as k:
+            for secret in ("one", "two"):
+                pathlib.Path(file.name).write_text(secret + "\n")
+                issuer.authorization = "Bearer " + secret
+                edwards, wrapping = Key(secret, "EdDSA"), Key("wrapping")
+                edwards.jwk["key_ops"], wrapping.jwk["key_ops"] = ["verify"], ["wrapKey"]
+                issuer.keys = [edwards, wrapping]
+                tokens = edwards.token(header={"typ": "at+jwt"}), edwards.token(-1)
+                same([is_accepted(k, token) for token in tokens], [True, True])
+            tokens = wrapping.token(), Key("two", "EdDSA").token()
+            same([is_accepted(k, token) for token in tokens], [False, False])
+
+
 def a_session_ends_with_its_token_unless_it_is_renewed():
     with Issuer(seconds=4) as issuer, c.Cluster(1, issuer.settings, secure=True) as k:
         key = issuer.keys[0]
@@ -128,6 +169,8 @@ if __name__ == "__main__":
         bad_tokens_are_refused_with_their_cause,
         keys_rotate_and_acls_apply_on_every_broker,
         subjects_of_common_providers_are_users,
+        each_recipe_accepts_its_access_token_and_no_other,
+        keys_are_downloaded_with_a_credential_and_used_for_their_purpose,
         a_session_ends_with_its_token_unless_it_is_renewed,
     )
     c.main({case.__name__: case for case in CASES})

@@ -54,5 +54,23 @@ TEST(BearerMessage, TakesEscapedNamesAndClientsThatCouldBindTheChannel) {
   EXPECT_FALSE(security::parse_bearer("n," + rest).ok());
 }
 
+TEST(TokenClaims, ARequiredClaimIsNeitherFalseNorEmpty) {
+  const char* payload =
+      R"({"iss":"i","aud":"a","sub":"u","exp":9,"k.io":{"a":"x","b":false,"c":""}})";
+  for (const std::string name : {"a", "b", "c", "d"})
+    EXPECT_EQ(check_claims(payload, {"i", {"a"}, "sub", "", {"k.io." + name}}, 0).ok(),
+              name == "a");
+}
+
+TEST(TokenClaims, FollowTheAudienceClaimAndTheLeeway) {
+  const TokenRule rule{"i", {"a"}, "sub", "azp", {"mfa=true"}, 2000};
+  const char* payload = R"({"iss":"i","aud":"b","azp":"a","sub":"u","mfa":true,"nbf":5,"exp":9})";
+  EXPECT_FALSE(check_claims(payload, rule, 2999).ok());
+  EXPECT_EQ(check_claims(payload, rule, 3000).value().expires_ms, 9000);
+  EXPECT_EQ(check_claims(payload, rule, 10'999).value().expires_ms, 11'000);
+  EXPECT_FALSE(check_claims(payload, rule, 11'000).ok());
+  EXPECT_FALSE(check_claims(payload, {"i", {"b"}, "sub", "azp"}, 6000).ok());
+}
+
 }  // namespace
 }  // namespace strandlog::wire

@@ -2,13 +2,14 @@
 
 #include <cjose/cjose.h>
 #include <openssl/err.h>
+#include <openssl/evp.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
-#include "base/quantity_text.h"
-#include "base/security/user.h"
+#include "base/printable.h"
+#include "wire/detail/json_members.h"
 
 namespace strandlog::wire {
 namespace {
@@ -18,30 +19,10 @@ using nlohmann::json;
 constexpr size_t kMaxSigningKeys = 100;
 constexpr size_t kMaxKeysPerToken = 4;  // a stranger's token must not cost many signature checks
 constexpr size_t kMinRsaBits = 2048;
-constexpr int64_t kNotBeforeSkewMs = 30'000;
-
-Error bad_token(const std::string& why) { return {Code::kInvalidArgument, "the token " + why}; }
-
-/// Null if it is missing.
-const json& member_of(const json& object, std::string_view name) {
-  static const json kNull;
-  const auto found = object.find(name);
-  return found == object.end() ? kNull : *found;
-}
-
-/// Empty if it is missing or no string.
-std::string text_in(const json& object, const std::string& name) {
-  const json& value = member_of(object, name);
-  return value.is_string() ? value.get<std::string>() : "";
-}
-
-int64_t milliseconds_of(const json& seconds) {
-  constexpr double kYear9999 = 253'402'300'799;
-  return static_cast<int64_t>(std::clamp(seconds.get<double>(), 0.0, kYear9999) * 1000);
-}
 
 /// Empty for "none" and for HMAC, with which a public key would serve as the secret.
 std::string key_type_for(const std::string& algorithm) {
+  if (algorithm == "EdDSA" || algorithm == "Ed25519" || algorithm == "Ed448") return "OKP";
   for (const char* bits : {"256", "384", "512"}) {
     if (algorithm.size() != 5 || !algorithm.ends_with(bits)) continue;
     if (algorithm.starts_with("RS") || algorithm.starts_with("PS")) return "RSA";
@@ -65,7 +46,7 @@ bool has_jwt_form(std::string_view token) {
 }
 
 /// Null if it is unusable. cjose gets only the public members.
-std::shared_ptr<cjose_jwk_t> import_public_key(const json& key) {
+std::shared_ptr<void> import_public_key(const json& key) {
   const bool is_rsa = text_in(key, "kty") == "RSA";
   if (!is_rsa && text_in(key, "kty") != "EC") return nullptr;
   json members = {{"kty", text_in(key, "kty")}};
@@ -84,15 +65,49 @@ std::shared_ptr<cjose_jwk_t> import_public_key(const json& key) {
   return is_rsa && cjose_jwk_get_keysize(imported, nullptr) < kMinRsaBits ? nullptr : jwk;
 }
 
+/// Empty if it is not base64url.
+std::string from_base64url(std::string text) {
+  std::ranges::replace(text, '-', '+');
+  std::ranges::replace(text, '_', '/');
+  auto bytes = from_base64(text);
+  return bytes.ok() ? std::move(*bytes) : "";
+}
+
+/// Null if it is unusable. cjose has no EdDSA, so OpenSSL checks these signatures directly.
+std::shared_ptr<void> import_edwards_key(const json& key) {
+  const std::string curve = text_in(key, "crv"), point = from_base64url(text_in(key, "x"));
+  if (curve != "Ed25519" && curve != "Ed448") return nullptr;
+  EVP_PKEY* imported =
+      EVP_PKEY_new_raw_public_key(curve == "Ed448" ? EVP_PKEY_ED448 : EVP_PKEY_ED25519, nullptr,
+                                  view_of(point).data(), point.size());
+  ERR_clear_error();
+  return std::shared_ptr<EVP_PKEY>(imported, EVP_PKEY_free);
+}
+
+bool is_for_signatures(const json& key) {
+  const json& operations = member_of(key, "key_ops");
+  return (!key.contains("use") || text_in(key, "use") == "sig") &&
+         (operations.empty() || std::count(operations.begin(), operations.end(), "verify") > 0);
+}
+
 json header_of(const std::string& token) {
-  uint8_t* bytes = nullptr;
-  size_t size = 0;
-  if (!has_jwt_form(token) ||
-      !cjose_base64url_decode(token.data(), token.find('.'), &bytes, &size, nullptr))
-    return {};
-  json header = json::parse(text_of({bytes, size}), nullptr, false);
-  cjose_get_dealloc()(bytes);
-  return header;
+  if (!has_jwt_form(token)) return {};
+  return json::parse(from_base64url(token.substr(0, token.find('.'))), nullptr, false);
+}
+
+/// Nothing if this key has not signed it.
+std::optional<std::string> verified_payload(const std::string& token, EVP_PKEY* key) {
+  const size_t first = token.find('.'), last = token.rfind('.');
+  const std::string signature = from_base64url(token.substr(last + 1));
+  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(EVP_MD_CTX_new(),
+                                                                        EVP_MD_CTX_free);
+  const bool is_signed = context &&
+                         EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key) == 1 &&
+                         EVP_DigestVerify(context.get(), view_of(signature).data(),
+                                          signature.size(), view_of(token).data(), last) == 1;
+  ERR_clear_error();
+  if (!is_signed) return std::nullopt;
+  return from_base64url(token.substr(first + 1, last - first - 1));
 }
 
 /// Nothing if this key has not signed it.
@@ -117,14 +132,14 @@ Result<KeySet> KeySet::parse(std::string_view text) {
                  "expected a JSON object with a list of up to 100 \"keys\""};
   KeySet set;
   for (const json& key : keys) {
-    if (key.contains("use") && text_in(key, "use") != "sig") continue;
-    if (auto jwk = import_public_key(key))
+    if (!is_for_signatures(key)) continue;
+    if (auto jwk = text_in(key, "kty") == "OKP" ? import_edwards_key(key) : import_public_key(key))
       set.keys_.push_back(
           {text_in(key, "kid"), text_in(key, "kty"), text_in(key, "alg"), std::move(jwk)});
   }
   if (set.keys_.empty())
     return Error{Code::kNotFound,
-                 "it has no signing key of type EC, or RSA with at least 2048 bits"};
+                 "it has no signing key of type EC or OKP, or RSA with at least 2048 bits"};
   return set;
 }
 
@@ -134,42 +149,21 @@ Result<TokenClaims> KeySet::verify(const std::string& token, const TokenRule& ru
   if (!header.is_object()) return bad_token("is not a JWT");
   const std::string algorithm = text_in(header, "alg"), id = text_in(header, "kid");
   const std::string type = key_type_for(algorithm);
-  if (type.empty() || token.ends_with('.')) return bad_token("is not signed with RSA or ECDSA");
+  if (type.empty() || token.ends_with('.'))
+    return bad_token("is not signed with RSA, ECDSA or EdDSA");
   if (header.contains("crit")) return bad_token("needs an extension that the broker lacks");
+  TRY(check_token_type(text_in(header, "typ")));
   size_t tried = 0;
   for (const Key& key : keys_) {
     const bool fits = key.type == type && (id.empty() || key.id == id) &&
                       (key.algorithm.empty() || key.algorithm == algorithm);
     if (!fits || ++tried > kMaxKeysPerToken) continue;
-    if (const auto payload =
-            verified_payload(token, static_cast<const cjose_jwk_t*>(key.jwk.get())))
-      return check_claims(*payload, rule, now_ms);
+    const auto payload =
+        type == "OKP" ? verified_payload(token, static_cast<EVP_PKEY*>(key.jwk.get()))
+                      : verified_payload(token, static_cast<const cjose_jwk_t*>(key.jwk.get()));
+    if (payload) return check_claims(*payload, rule, now_ms);
   }
   return Error{Code::kNotFound, "the token is not signed with one of the issuer's keys"};
-}
-
-Result<TokenClaims> check_claims(std::string_view payload, const TokenRule& rule, int64_t now_ms) {
-  const json claims = json::parse(payload, nullptr, false);
-  if (text_in(claims, "iss") != rule.issuer) return bad_token("is from another issuer");
-  const json& audience = member_of(claims, "aud");
-  const auto is_ours = [&](const json& one) {
-    return one.is_string() && std::ranges::count(rule.audiences, one.get<std::string>()) > 0;
-  };
-  if (!(audience.is_array() ? std::any_of(audience.begin(), audience.end(), is_ours)
-                            : is_ours(audience)))
-    return bad_token("is for another audience");
-  if (!member_of(claims, "exp").is_number()) return bad_token("has no expiry");
-  TokenClaims checked{text_in(claims, rule.user_claim), milliseconds_of(member_of(claims, "exp"))};
-  if (checked.expires_ms <= now_ms)
-    return bad_token("expired on " + utc_text(checked.expires_ms / 1000));
-  const json& begin = member_of(claims, "nbf");
-  if (!begin.is_null() &&
-      (!begin.is_number() || milliseconds_of(begin) > now_ms + kNotBeforeSkewMs))
-    return bad_token("is not valid yet");
-  if (const auto valid = security::check_external_name(checked.user); !valid.ok())
-    return bad_token("has no user in its claim " + rule.user_claim + ": " + valid.error().text);
-  if (checked.user == security::kPlaintextUser) return bad_token("names a reserved user");
-  return checked;
 }
 
 }  // namespace strandlog::wire

@@ -8,24 +8,14 @@
 #include <vector>
 
 #include "base/result.h"
+#include "wire/oauth/claims.h"
 
 namespace strandlog::wire {
-
-struct TokenRule {
-  std::string issuer;
-  std::vector<std::string> audiences;  ///< a token must name one of them
-  std::string user_claim = "sub";
-};
-
-struct TokenClaims {
-  std::string user;
-  int64_t expires_ms = 0;
-};
 
 /// Immutable, so any thread may use it.
 class KeySet {
  public:
-  /// Keeps the signing keys of type RSA, from 2048 bits, and EC. kNotFound if there is none.
+  /// Keeps the signing keys of type RSA, from 2048 bits, EC and OKP. kNotFound if there is none.
   static Result<KeySet> parse(std::string_view text);
 
   /// kNotFound if no key of the set has signed the token. kInvalidArgument for any other flaw.
@@ -35,14 +25,11 @@ class KeySet {
   struct Key {
     std::string id;
     std::string type;
-    std::string algorithm;  ///< empty: any of its type
-    std::shared_ptr<void> jwk;
+    std::string algorithm;      ///< empty: any of its type
+    std::shared_ptr<void> jwk;  ///< OpenSSL's key for OKP, and otherwise cjose's
   };
 
   std::vector<Key> keys_;
 };
-
-/// Checks the JSON payload of a token whose signature is valid.
-Result<TokenClaims> check_claims(std::string_view payload, const TokenRule& rule, int64_t now_ms);
 
 }  // namespace strandlog::wire
