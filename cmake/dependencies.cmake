@@ -24,6 +24,7 @@ pkg_check_modules(STRANDLOG_PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-c
 pkg_check_modules(STRANDLOG_CJOSE REQUIRED IMPORTED_TARGET cjose)
 pkg_check_modules(STRANDLOG_CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(STRANDLOG_EXPAT REQUIRED IMPORTED_TARGET expat)
+pkg_check_modules(STRANDLOG_PROTOBUF REQUIRED IMPORTED_TARGET protobuf)
 
 # Newer versions of RE2 depend on Abseil, whose pkg-config files take over a minute to resolve.
 find_path(STRANDLOG_RE2_INCLUDE_DIR re2/re2.h REQUIRED)

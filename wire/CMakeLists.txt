@@ -61,5 +61,6 @@ if(NOT STRANDLOG_CLIENT_ONLY)
   strandlog_library(oauth SOURCES oauth/claims.cc oauth/key_set.cc DEPS strandlog_security strandlog_base PRIVATE_DEPS
     PkgConfig::STRANDLOG_CJOSE OpenSSL::Crypto)
   strandlog_library(http_target SOURCES http/target.cc DEPS strandlog_base)
+  add_subdirectory(decoding)
   add_subdirectory(kafka)
 endif()

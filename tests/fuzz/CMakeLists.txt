@@ -13,10 +13,10 @@ list(TRANSFORM queue_sources PREPEND ${PROJECT_SOURCE_DIR}/broker/queue/)
 add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
-  archive.cc queue_state.cc ${queue_sources}
+  archive.cc decoding.cc queue_state.cc ${queue_sources}
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
-    strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket fuzz_world)
+    strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf fuzz_world)
 
 strandlog_test(fuzz_replay_test
   SOURCES replay_test.cc
@@ -36,14 +36,16 @@ if(STRANDLOG_FUZZ)
   endif()
   # Coverage of our own code guides the fuzzer.
   foreach(library strandlog_base strandlog_security strandlog_wire strandlog_http_target strandlog_kafka_codec
-    strandlog_store strandlog_oauth strandlog_stream_server strandlog_archive strandlog_bucket fuzz_entries)
+    strandlog_store strandlog_oauth strandlog_stream_server strandlog_archive strandlog_bucket strandlog_decoding
+      strandlog_protobuf fuzz_entries)
     target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   # The first undefined operation ends a run, in whatever environment.
   target_compile_options(strandlog_flags INTERFACE -fno-sanitize-recover=all)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
-          segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state)
+          segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state
+      avro protobuf registry)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

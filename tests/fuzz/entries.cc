@@ -27,6 +27,9 @@ const std::vector<Target>& targets() {
                                                {"catalog_state", feed_catalog_state},
                                                {"archive", feed_archive},
                                                {"transaction_row", feed_transaction_row},
+                                               {"avro", feed_avro},
+                                               {"protobuf", feed_protobuf},
+                                               {"registry", feed_registry},
                                                {"http_target", feed_http_target},
                                                {"kafka_request", feed_kafka_request},
                                                {"segment_reference", feed_segment_reference}};

@@ -46,6 +46,9 @@ void feed_log_state(ByteView input);          // log_state.cc
 void feed_queue_state(ByteView input);        // queue_state.cc
 void feed_catalog_state(ByteView input);      // catalog_state.cc
 void feed_archive(ByteView input);            // archive.cc
+void feed_avro(ByteView input);               // decoding.cc
+void feed_protobuf(ByteView input);           // decoding.cc
+void feed_registry(ByteView input);           // decoding.cc
 void feed_options(ByteView input);            // options.cc
 void feed_text(ByteView input);               // text.cc
 

@@ -1,0 +1,92 @@
+// When a decoder asks its registry, and for what.
+#include "wire/decoding/record_decoder.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+namespace strandlog::decoding {
+namespace {
+
+struct RecordDecoderTest : testing::Test, Clock {
+  Time now() override { return time; }
+  int64_t wall_ms() override { return 0; }
+
+  void add(const std::string& path, const std::string& schema,
+           const std::vector<std::string>& subjects = {}) {
+    documents[path] = {{"schema", schema}};
+    for (const std::string& subject : subjects)
+      documents[path]["references"].push_back(
+          {{"name", subject}, {"subject", subject}, {"version", 1}});
+  }
+
+  Result<std::string> download(const std::string& path) {
+    ++requests;
+    if (is_down) return Error{Code::kUnreachable, "down"};
+    if (!documents.contains(path)) return Error{Code::kNotFound, "missing"};
+    return documents.at(path).dump();
+  }
+
+  /// Of a payload with one zero byte.
+  std::string decode(char id) {
+    const auto json = decoder.decode(std::string{0, 0, 0, 0, id, 0}).value().json;
+    return json.ok() ? *json : json.error().text;
+  }
+
+  Time time;
+  std::map<std::string, nlohmann::json> documents;
+  bool is_down = false;
+  int requests = 0;
+  RecordDecoder decoder{[this](const std::string& path) { return download(path); }, nullptr, *this};
+};
+
+TEST_F(RecordDecoderTest, DownloadsEachReferenceOfADiamondOrCycleOnce) {
+  add("/schemas/ids/1", R"(["Left","Right"])", {"l", "r"});
+  add("/subjects/l/versions/1?deleted=true",
+      R"({"type":"record","name":"Left","fields":[{"name":"b","type":"Base"}]})", {"../b"});
+  add("/subjects/r/versions/1?deleted=true", R"({"type":"record","name":"Right","fields":[]})",
+      {"../b", "r"});
+  add("/subjects/..%2Fb/versions/1?deleted=true", R"({"type":"record","name":"Base","fields":[]})");
+  EXPECT_EQ(decode(1), R"({"b":{}})");
+  EXPECT_EQ(decode(1), R"({"b":{}})");
+  EXPECT_EQ(requests, 4);
+}
+
+TEST_F(RecordDecoderTest, AsksAgainForAMissingSchemaOnlyAfterAPause) {
+  EXPECT_EQ(decode(1), "cannot get schema 1 from the registry: missing");
+  add("/schemas/ids/1", R"("int")");
+  EXPECT_NE(decode(1), "0");
+  EXPECT_FALSE(decoder.recent_failure());
+  time = time.plus_ms(RecordDecoder::kRetryMs);
+  EXPECT_EQ(decode(1), "0");
+}
+
+TEST_F(RecordDecoderTest, KeepsItsSchemasAndStopsAskingWhileTheRegistryIsDown) {
+  add("/schemas/ids/1", R"("int")");
+  EXPECT_EQ(decode(1), "0");
+  is_down = true;
+  time = time.plus_ms(RecordDecoder::kRefreshMs);
+  EXPECT_EQ(decode(1), "0");
+  EXPECT_EQ(decode(2), "cannot read the schema registry: down");
+  EXPECT_EQ(requests, 2);
+  EXPECT_TRUE(decoder.recent_failure());
+  is_down = false;
+  add("/schemas/ids/1", R"("boolean")");
+  time = time.plus_ms(RecordDecoder::kRefreshMs);
+  EXPECT_EQ(decode(1), "false");
+  EXPECT_FALSE(decoder.recent_failure());
+}
+
+TEST_F(RecordDecoderTest, DropsTheLeastRecentlyUsedSchemas) {
+  for (char id = 1; id <= 40; ++id) {
+    add("/schemas/ids/" + std::to_string(id), R"("int")" + std::string(1'000'000, ' '));
+    ASSERT_EQ(decode(id), decode(1));
+  }
+  EXPECT_EQ(requests, 40);
+  EXPECT_EQ(decode(2), "0");
+  EXPECT_EQ(requests, 41);
+}
+
+}  // namespace
+}  // namespace strandlog::decoding

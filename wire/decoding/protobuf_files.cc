@@ -1,0 +1,165 @@
+#include "wire/decoding/protobuf_files.h"
+
+#include <google/protobuf/compiler/parser.h>
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/io/tokenizer.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
+#include <algorithm>
+#include <map>
+
+#include "base/printable.h"
+
+namespace strandlog::decoding {
+namespace {
+constexpr int kMaxExtensionRanges = 16;  // libprotobuf compares each with all others
+constexpr size_t kBytesPerElement = 256;
+// libprotobuf builds the prototypes of a chain of messages by recursion.
+constexpr size_t kMaxMessages = 4000;
+constexpr size_t kMaxTokens = 300'000;
+
+/// Confluent's serializers import these types without registering them. Empty for other names.
+std::string common_type(const std::string& name) {
+  if (name == "confluent/type/decimal.proto")
+    return "package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 "
+           "scale = 3; }";
+  static const std::map<std::string, std::string> kGoogleTypes = {
+      {"date", "message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"},
+      {"timeofday",
+       "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = "
+       "4; }"},
+      {"money", "message Money { string currency_code = 1; int64 units = 2; int32 nanos = 3; }"},
+      {"latlng", "message LatLng { double latitude = 1; double longitude = 2; }"},
+      {"decimal", "message Decimal { string value = 1; }"},
+      {"fraction", "message Fraction { int64 numerator = 1; int64 denominator = 2; }"},
+      {"dayofweek",
+       "enum DayOfWeek { DAY_OF_WEEK_UNSPECIFIED = 0; MONDAY = 1; TUESDAY = 2; WEDNESDAY = 3; "
+       "THURSDAY = 4; FRIDAY = 5; SATURDAY = 6; SUNDAY = 7; }"},
+      {"interval",
+       "import 'google/protobuf/timestamp.proto'; message Interval { google.protobuf.Timestamp "
+       "start_time = 1; google.protobuf.Timestamp end_time = 2; }"},
+      {"datetime",
+       "import 'google/protobuf/duration.proto'; message TimeZone { string id = 1; string version "
+       "= 2; } message DateTime { int32 year = 1; int32 month = 2; int32 day = 3; int32 hours = 4; "
+       "int32 minutes = 5; int32 seconds = 6; int32 nanos = 7; oneof time_offset { "
+       "google.protobuf.Duration utc_offset = 8; TimeZone time_zone = 9; } }"}};
+  if (!name.starts_with("google/type/")) return {};
+  for (const auto& [file, text] : kGoogleTypes) {
+    if (name == "google/type/" + file + ".proto") return "package google.type; " + text;
+  }
+  return {};
+}
+
+const pb::FileDescriptor* well_known_file(const std::string& name) {
+  return name.starts_with("google/protobuf/")
+             ? pb::DescriptorPool::generated_pool()->FindFileByName(name)
+             : nullptr;
+}
+
+struct FirstError : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
+  void AddError(int line, int /*column*/, const std::string& message) override {
+    if (text.empty()) text = "line " + std::to_string(line + 1) + ": " + message;
+  }
+  void AddError(const std::string& /*file*/, const std::string& element, const pb::Message*,
+                ErrorLocation, const std::string& message) override {
+    if (text.empty()) text = element + ": " + message;
+  }
+  std::string text;
+};
+
+/// The parser's memory grows with the square of the nesting, and it has no limit of its own.
+Result<void> check_nesting(const std::string& text) {
+  FirstError error;
+  pb::io::ArrayInputStream stream(text.data(), static_cast<int>(text.size()));
+  pb::io::Tokenizer tokens(&stream, &error);
+  for (size_t depth = 0, count = 0; tokens.Next(); ++count) {
+    const std::string& token = tokens.current().text;
+    if (count == 0 && token == "edition")
+      return Error{Code::kUnsupported, "Protobuf editions are not supported"};
+    if (token == "{" && ++depth > kMaxDepth / 2) return too_deep();
+    if (token == "}" && depth > 0) --depth;
+    if (count > kMaxTokens) return schema_too_large();
+  }
+  return error.text.empty() ? Result<void>() : malformed(error.text);
+}
+
+Result<void> parse_file(const SchemaText& file, pb::FileDescriptorProto& parsed) {
+  if (const pb::FileDescriptor* known = well_known_file(file.name)) {
+    known->CopyTo(&parsed);
+    return {};
+  }
+  const std::string common = common_type(file.name);
+  const std::string text = common.empty() ? file.text : "syntax = 'proto3'; " + common;
+  if (const auto descriptor = from_base64(text); descriptor.ok())
+    return parsed.ParseFromString(*descriptor)
+               ? Result<void>()
+               : malformed("it is neither a .proto file nor a descriptor");
+  TRY(check_nesting(text));
+  FirstError error;
+  pb::io::ArrayInputStream stream(text.data(), static_cast<int>(text.size()));
+  pb::io::Tokenizer tokens(&stream, &error);
+  pb::compiler::Parser parser;
+  parser.RecordErrorsTo(&error);
+  return parser.Parse(&tokens, &parsed) ? Result<void>() : malformed(error.text);
+}
+
+/// Keeps the two options that decoding needs. Others may be defined in files that nobody
+/// registered.
+void reduce_options(pb::Message& options) {
+  auto* of_message = dynamic_cast<pb::MessageOptions*>(&options);
+  const bool is_map_entry = of_message != nullptr && of_message->map_entry();
+  options.Clear();
+  if (is_map_entry) of_message->set_map_entry(true);
+  if (auto* of_enum = dynamic_cast<pb::EnumOptions*>(&options)) of_enum->set_allow_alias(true);
+}
+
+}  // namespace
+
+bool ProtobufFiles::is_built_in(const std::string& name) {
+  return well_known_file(name) != nullptr || !common_type(name).empty();
+}
+
+// Drops what decoding does not need, and counts the rest. Each element will store its full name.
+Result<void> ProtobufFiles::simplify(pb::Message& element, size_t scope_bytes) {
+  if (element.GetDescriptor() == pb::DescriptorProto::descriptor() && ++messages_ > kMaxMessages)
+    return Error{Code::kTooLarge, "it has more than 4,000 messages"};
+  const pb::Reflection& reflection = *element.GetReflection();
+  std::vector<const pb::FieldDescriptor*> fields;
+  reflection.ListFields(element, &fields);  // by number, so names come before children
+  for (const pb::FieldDescriptor* field : fields) {
+    const std::string& name = field->name();
+    if (name == "name" || name == "package") {
+      scope_bytes += reflection.GetString(element, field).size();
+      if (scope_bytes > 1024) return malformed("a name has more than 1,024 bytes");
+    } else if (name == "service" || name == "source_code_info" || name == "weak_dependency" ||
+               name.starts_with("reserved_")) {
+      reflection.ClearField(&element, field);
+    } else if (name == "options") {
+      reduce_options(*reflection.MutableMessage(&element, field));
+    } else if (field->is_repeated() && field->message_type() != nullptr) {
+      const int count = reflection.FieldSize(element, field);
+      if (name == "extension_range" && count > kMaxExtensionRanges)
+        return malformed("a message has more than 16 extension ranges");
+      for (int i = 0; i < count; ++i)
+        TRY(simplify(*reflection.MutableRepeatedMessage(&element, field, i), scope_bytes));
+    }
+  }
+  memory_bytes_ += kBytesPerElement + scope_bytes;
+  return memory_bytes_ > kMaxSchemaMemory ? schema_too_large() : Result<void>();
+}
+
+Result<const pb::FileDescriptor*> ProtobufFiles::add(const SchemaText& file) {
+  if (const pb::FileDescriptor* added = pool_.FindFileByName(file.name)) return added;
+  pb::FileDescriptorProto parsed;
+  TRY(parse_file(file, parsed));
+  parsed.set_name(file.name);
+  memory_bytes_ += file.text.size();
+  TRY(simplify(parsed, 0));
+  for (const std::string& import : parsed.dependency()) TRY(add({import, ""}));
+  FirstError error;
+  const pb::FileDescriptor* built = pool_.BuildFileCollectingErrors(parsed, &error);
+  if (built == nullptr) return malformed(error.text);
+  return built;
+}
+
+}  // namespace strandlog::decoding

@@ -1,0 +1,69 @@
+// RecordDecoder: turns keys and values in Confluent's framing into JSON.
+#pragma once
+
+#include <list>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "base/env.h"
+#include "wire/decoding/registry.h"
+
+namespace strandlog::decoding {
+
+/// Of bytes that begin with a zero and a positive big-endian ID.
+std::optional<int32_t> schema_id_of(std::string_view field);
+
+struct Decoded {
+  int32_t schema_id = 0;
+  std::string schema_type;   ///< empty if the schema is unknown
+  Result<std::string> json;  ///< an error's text is short and printable
+};
+
+/// For several threads, but not for an event loop: it waits for the registry. It keeps up to 32 MiB
+/// of schemas, and uses them for as long as the registry fails.
+class RecordDecoder {
+ public:
+  static constexpr size_t kCacheBytes = 32u << 20;
+  /// An ID never changes its schema, unless the registry has started afresh.
+  static constexpr int64_t kRefreshMs = 300'000;
+  /// After a failure, the same ID or the whole registry is left alone for this long.
+  static constexpr int64_t kRetryMs = 10'000;
+
+  /// `protobuf` may be null.
+  RecordDecoder(Download download, Compiler protobuf, Clock& clock)
+      : download_(std::move(download)), protobuf_(protobuf), clock_(clock) {}
+
+  /// Nothing for a field without a schema ID.
+  std::optional<Decoded> decode(std::string_view field);
+  /// Why the last download failed, if that was in the last 25 seconds. It does not wait.
+  std::optional<Error> recent_failure();
+
+ private:
+  struct Entry {
+    int32_t id = 0;
+    std::string type;
+    Result<SchemaPtr> schema;
+    Time expires;
+
+    size_t bytes() const { return 1024 + (schema.ok() ? (*schema)->memory_bytes() : 0); }
+  };
+
+  Entry find(int32_t id);
+  Entry load(int32_t id);
+  /// The caller holds the lock.
+  void keep(const Entry& entry);
+
+  const Download download_;
+  const Compiler protobuf_;
+  Clock& clock_;
+  std::mutex mutex_;
+  std::list<Entry> entries_;  ///< the least recently used first
+  std::map<int32_t, std::list<Entry>::iterator> by_id_;
+  size_t cached_bytes_ = 0;
+  std::optional<Error> failure_;  ///< of the whole registry
+  Time failed_at_;
+};
+
+}  // namespace strandlog::decoding
