@@ -47,6 +47,7 @@ strandlog_library(tools
     cli/records/bench_latency.cc
     cli/records/bookmark.cc
     cli/records/consume.cc
+    cli/records/decode_options.cc
     cli/records/input_warnings.cc
     cli/records/line_reader.cc
     cli/records/line_shape.cc
@@ -65,6 +66,6 @@ strandlog_library(tools
     cli/security/security.cc
     cli/security/security_directory.cc
     cli/security/user.cc
-  DEPS strandlog_client_core strandlog_store strandlog_bucket strandlog_security strandlog_base)
+  DEPS strandlog_client_core strandlog_store strandlog_bucket strandlog_protobuf strandlog_security strandlog_base)
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)

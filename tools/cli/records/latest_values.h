@@ -23,17 +23,19 @@ class LatestValues {
   }
 
   /// In the order of the keys, at most `limit`. Returns how many it has written as records.
-  uint64_t print(Invocation& invocation, const RecordView& view, uint64_t limit) const {
+  uint64_t print(Invocation& invocation, RecordView& view, uint64_t limit) const {
     const bool is_table =
         !invocation.values.has("format") && invocation.format == OutputFormat::kTable;
     Table table({"KEY", "VALUE"});
     uint64_t shown = 0;
     for (const auto& [key, record] : records_) {
-      if (shown == limit || !view.matches(record)) continue;
+      if (shown == limit) break;
+      const auto decoded = view.select(invocation, record);
+      if (!decoded) continue;
       if (is_table) {
-        table.add({key.first, *record.value});
+        table.add({field_text(record.key, decoded->key), field_text(record.value, decoded->value)});
       } else {
-        view.write(invocation, record, shown == 0);
+        view.write(invocation, record, *decoded, shown == 0);
       }
       ++shown;
     }

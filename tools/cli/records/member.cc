@@ -57,12 +57,13 @@ class Member {
       }
     }
     if (uncommitted_ && !interrupted()) return *uncommitted_;
-    return interrupted() ? Exit::kInterrupted : misses_.worst();
+    return interrupted() ? Exit::kInterrupted : view_.exit_code(misses_.worst());
   }
 
   Result<void> take(const client::Polled& polled) {
     for (const auto& record : polled.records) {
-      if (view_.matches(record)) view_.write(invocation_, record, written_++ == 0);
+      if (const auto decoded = view_.select(invocation_, record))
+        view_.write(invocation_, record, *decoded, written_++ == 0);
     }
     for (const auto& event : polled.events) {
       // It joins again by itself; and what matches a pattern may go.

@@ -31,7 +31,7 @@ Result<Exit> Printing::run(const std::vector<TopicPartition>& partitions, bool g
   invocation_.out->flush();
   if (!read.ok()) return read.error();
   if (interrupted()) return Exit::kInterrupted;
-  return misses_.worst();
+  return view_.exit_code(misses_.worst());
 }
 
 Printing::~Printing() {
@@ -223,9 +223,8 @@ void Printing::take(const ConsumedRecord& record) {
     }
   }
   if (reading_.is_latest) return latest_.take(record);
-  if (!view_.matches(record)) return;
-  view_.write(invocation_, record, written_ == 0);
-  ++written_;
+  if (const auto decoded = view_.select(invocation_, record))
+    view_.write(invocation_, record, *decoded, written_++ == 0);
 }
 
 // Ends partitions whose position reached the bound; once a partition sends records beyond its

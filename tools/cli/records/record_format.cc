@@ -83,6 +83,21 @@ void append_field(std::string& out, const char* name, const char* encoding,
   }
 }
 
+/// `prefix` begins the names of the members that describe the field.
+void append_decoded(std::string& out, const char* name, const std::string& prefix,
+                    const std::optional<std::string>& bytes,
+                    const std::optional<decoding::Decoded>& decoded) {
+  if (!decoded) return append_field(out, name, (prefix + "encoding").c_str(), bytes);
+  const auto add = [&](const char* member, const std::string& json) {
+    out.append(",\"").append(prefix).append(member).append("\":").append(json);
+  };
+  const Result<std::string>& json = decoded->json;
+  out += json_quoted(name) + ":" + (json.ok() ? *json : json_quoted(base64(*bytes)));
+  add("encoding", json_quoted(json.ok() ? lowercase(decoded->schema_type) : "base64"));
+  add("schema_id", std::to_string(decoded->schema_id));
+  if (!json.ok()) add("decode_error", json_quoted(json.error().text));
+}
+
 }  // namespace
 
 Result<client::Record> record_from_json(std::string_view line) {
@@ -105,14 +120,20 @@ Result<client::Record> record_from_json(std::string_view line) {
   return record;
 }
 
-std::string record_json(const client::ConsumedRecord& record) {
+std::string field_text(const std::optional<std::string>& bytes,
+                       const std::optional<decoding::Decoded>& decoded) {
+  if (!decoded) return bytes.value_or("");
+  return decoded->json.ok() ? *decoded->json : base64(*bytes);
+}
+
+std::string record_json(const client::ConsumedRecord& record, const DecodedFields& decoded) {
   std::string out = "{\"topic\":" + json_quoted(record.where.topic);
   out += ",\"partition\":" + std::to_string(record.where.partition);
   out += ",\"offset\":" + std::to_string(record.offset);
   out += ",\"timestamp\":\"" + rfc3339(record.timestamp_ms) + "\",";
-  append_field(out, "key", "key_encoding", record.key);
+  append_decoded(out, "key", "key_", record.key, decoded.key);
   out += ",";
-  append_field(out, "value", "encoding", record.value);
+  append_decoded(out, "value", "", record.value, decoded.value);
   out += ",\"headers\":[";
   for (const auto& header : record.headers) {
     if (out.back() == '}') out += ",";
@@ -125,18 +146,23 @@ std::string record_json(const client::ConsumedRecord& record) {
   return out + "]}";
 }
 
-void write_record(Invocation& invocation, const client::ConsumedRecord& record, bool first) {
+void write_record(Invocation& invocation, const client::ConsumedRecord& record, bool first,
+                  const DecodedFields& decoded) {
   Out& out = *invocation.out;
   if (!invocation.format_given || invocation.format == OutputFormat::kTable) {
-    if (record.value) out.write(*record.value);
+    if (decoded.value) {
+      out.write(field_text(record.value, decoded.value));
+    } else if (record.value) {
+      out.write(*record.value);
+    }
     out.write("\n");
   } else if (invocation.format == OutputFormat::kNames) {
     out.write(record.where.topic + "/" + std::to_string(record.where.partition) + "/" +
               std::to_string(record.offset) + "\n");
   } else if (invocation.format == OutputFormat::kJson) {
-    out.write((first ? "[" : ",\n") + record_json(record));
+    out.write((first ? "[" : ",\n") + record_json(record, decoded));
   } else {
-    out.write(record_json(record) + "\n");
+    out.write(record_json(record, decoded) + "\n");
   }
 }
 

@@ -8,6 +8,7 @@
 #include "strandlog/consumer.h"
 #include "strandlog/producer.h"
 #include "tools/cli/frame/command.h"
+#include "wire/decoding/record_decoder.h"
 
 namespace strandlog::tools {
 
@@ -17,11 +18,21 @@ namespace strandlog::tools {
 /// Does not set the topic.
 Result<client::Record> record_from_json(std::string_view line);
 
+/// What --decode has made of the fields that have a schema ID.
+struct DecodedFields {
+  std::optional<decoding::Decoded> key = {}, value = {};
+};
+
+/// The JSON of a decoded field, base64 if decoding has failed, and otherwise its bytes.
+std::string field_text(const std::optional<std::string>& bytes,
+                       const std::optional<decoding::Decoded>& decoded);
+
 /// One line without its end; see record_from_json().
-std::string record_json(const client::ConsumedRecord& record);
+std::string record_json(const client::ConsumedRecord& record, const DecodedFields& decoded = {});
 
 /// Writes one record as -o asks for, its value alone on a line without it; `first` of this command.
-void write_record(Invocation& invocation, const client::ConsumedRecord& record, bool first);
+void write_record(Invocation& invocation, const client::ConsumedRecord& record, bool first,
+                  const DecodedFields& decoded = {});
 /// Behind the last one.
 void end_records(Invocation& invocation, bool any);
 

@@ -2,7 +2,9 @@
 #include "tools/cli/records/record_view.h"
 
 #include "base/printable.h"
+#include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
+#include "tools/cli/records/decode_options.h"
 
 namespace strandlog::tools {
 namespace {
@@ -17,7 +19,7 @@ std::string headers_text(const std::vector<client::Header>& headers) {
   return out;
 }
 
-std::string field(char letter, const client::ConsumedRecord& record) {
+std::string field(char letter, const client::ConsumedRecord& record, const DecodedFields& decoded) {
   switch (letter) {
     case 't':
       return record.where.topic;
@@ -28,9 +30,9 @@ std::string field(char letter, const client::ConsumedRecord& record) {
     case 'T':
       return rfc3339(record.timestamp_ms);
     case 'k':
-      return record.key.value_or("");
+      return field_text(record.key, decoded.key);
     case 'v':
-      return record.value.value_or("");
+      return field_text(record.value, decoded.value);
     case 'h':
       return headers_text(record.headers);
     default:
@@ -41,7 +43,7 @@ std::string field(char letter, const client::ConsumedRecord& record) {
 }  // namespace
 
 OptionTable view_options() {
-  return {
+  OptionTable table = {
       {.name = "key", .unit = "KEY", .help = "only records with this key"},
       {.name = "grep",
        .unit = "RE",
@@ -51,11 +53,14 @@ OptionTable view_options() {
        .unit = "PATTERN",
        .help = "print this for each record: %t topic, %p partition, %o offset, %T time, %k key, %v "
                "value, %h headers, %% a percent sign, \\n, \\t, \\0; no newline is added"}};
+  for (Option& option : decode_options()) table.push_back(std::move(option));
+  return table;
 }
 
 Result<RecordView> RecordView::of(const Invocation& invocation) {
   RecordView view;
   const OptionValues& values = invocation.values;
+  ASSIGN(view.decoder_, decoder_of(values));
   if (values.has("key")) view.key_ = values.text("key");
   if (values.has("grep")) {
     ASSIGN(view.expression_, Expression::compile(values.text("grep")));
@@ -68,15 +73,35 @@ Result<RecordView> RecordView::of(const Invocation& invocation) {
   return view;
 }
 
-bool RecordView::matches(const client::ConsumedRecord& record) const {
-  if (key_ && record.key != key_) return false;
-  return !expression_ || (record.value && expression_->is_in(*record.value));
+std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
+                                                const client::ConsumedRecord& record) {
+  constexpr uint64_t kMaxNotes = 10;
+  DecodedFields decoded;
+  const auto report = [&](const Error& error) {
+    if (++undecoded_ > kMaxNotes) return;
+    invocation.note(name_of(record.where) + " at " + std::to_string(record.offset) + ": " +
+                    error.text +
+                    (undecoded_ == kMaxNotes ? "; only -o jsonl shows further reasons" : ""));
+  };
+  if (decoder_ && record.key) decoded.key = decoder_->decode(*record.key);
+  if (key_ && record.key != key_) {
+    if (!decoded.key) return std::nullopt;
+    // Keys are reported only here, because a binary integer can look like a schema ID.
+    if (!decoded.key->json.ok()) report(decoded.key->json.error());
+    const std::string key = field_text(record.key, decoded.key);
+    if (key != *key_ && key != '"' + *key_ + '"') return std::nullopt;
+  }
+  if (decoder_ && record.value) decoded.value = decoder_->decode(*record.value);
+  if (decoded.value && !decoded.value->json.ok()) report(decoded.value->json.error());
+  if (expression_ && !(record.value && expression_->is_in(field_text(record.value, decoded.value))))
+    return std::nullopt;
+  return decoded;
 }
 
 void RecordView::write(Invocation& invocation, const client::ConsumedRecord& record,
-                       bool first) const {
-  if (!pattern_) return write_record(invocation, record, first);
-  invocation.out->write(formatted(*pattern_, record));
+                       const DecodedFields& decoded, bool first) const {
+  if (!pattern_) return write_record(invocation, record, first, decoded);
+  invocation.out->write(formatted(*pattern_, record, decoded));
 }
 
 Result<void> check_pattern(std::string_view pattern) {
@@ -88,11 +113,12 @@ Result<void> check_pattern(std::string_view pattern) {
   return {};
 }
 
-std::string formatted(std::string_view pattern, const client::ConsumedRecord& record) {
+std::string formatted(std::string_view pattern, const client::ConsumedRecord& record,
+                      const DecodedFields& decoded) {
   std::string out;
   for (size_t i = 0; i < pattern.size(); ++i) {
     if (pattern[i] == '%' && i + 1 < pattern.size()) {
-      out += field(pattern[++i], record);
+      out += field(pattern[++i], record, decoded);
     } else {
       out += pattern[i];
     }

@@ -23,19 +23,29 @@ class RecordView {
   /// kInvalidArgument for a bad expression or pattern, with what is wrong.
   static Result<RecordView> of(const Invocation& invocation);
 
-  bool matches(const client::ConsumedRecord& record) const;
+  /// Nothing if the filters drop the record. It notes the first values that it cannot decode.
+  std::optional<DecodedFields> select(const Invocation& invocation,
+                                      const client::ConsumedRecord& record);
+  /// The exit code of a read that would end with `read` if every value had been decoded.
+  Exit exit_code(Exit read) const {
+    return read == Exit::kDone && undecoded_ > 0 ? Exit::kPartial : read;
+  }
   /// As the pattern says; without one as write_record().
-  void write(Invocation& invocation, const client::ConsumedRecord& record, bool first) const;
+  void write(Invocation& invocation, const client::ConsumedRecord& record,
+             const DecodedFields& decoded, bool first) const;
 
  private:
   std::optional<std::string> key_;
   std::optional<Expression> expression_;
   std::optional<std::string> pattern_;
+  std::unique_ptr<decoding::RecordDecoder> decoder_;
+  uint64_t undecoded_ = 0;
 };
 
 /// `%t` topic, `%p` partition, `%o` offset, `%T` time, `%k` key, `%v` value, `%h` headers, `%%`;
 /// everything else as it is. The pattern must be one that check_pattern() takes.
-std::string formatted(std::string_view pattern, const client::ConsumedRecord& record);
+std::string formatted(std::string_view pattern, const client::ConsumedRecord& record,
+                      const DecodedFields& decoded);
 Result<void> check_pattern(std::string_view pattern);
 
 }  // namespace strandlog::tools

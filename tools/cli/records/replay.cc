@@ -125,11 +125,12 @@ class Target {
   client::Producer& producer() { return *producer_; }
   /// Nothing comes behind a record that is known to be refused: then this one was not sent.
   Result<void> give(const ConsumedRecord& record) {
-    if (!view_.matches(record)) return {};
+    const auto decoded = view_.select(invocation_, record);
+    if (!decoded) return {};
     TRY(refusals_.check());
     ++records_;
     if (!producer_) {
-      view_.write(invocation_, record, records_ == 1);
+      view_.write(invocation_, record, *decoded, records_ == 1);
       return {};
     }
     client::Record copy;
@@ -168,6 +169,7 @@ class Target {
   }
   /// Where the copies end that have arrived; complete after end().
   Offsets refused() const { return refusals_.offsets(); }
+  const RecordView& view() const { return view_; }
   uint64_t records() const { return records_; }
 
  private:
@@ -212,7 +214,7 @@ class Merge {
       reader_.pop(range);
       TRY(queue(range));
     }
-    return interrupted() ? Exit::kInterrupted : misses_.worst();
+    return interrupted() ? Exit::kInterrupted : target_.view().exit_code(misses_.worst());
   }
 
  private:
@@ -273,6 +275,9 @@ Result<Exit> replay(Invocation& invocation) {
   if (values.text("order") != "time" && values.text("speed") != "max") {
     return Error{Code::kInvalidArgument, "--speed requires --order time"};
   }
+  if (values.has("into") && values.flag("decode"))
+    return Error{Code::kInvalidArgument,
+                 "--into cannot be used with --decode: it copies records unchanged"};
   const bool is_exactly_once = values.flag("exactly-once");
   if (is_exactly_once && !(values.has("into") && values.has("name"))) {
     return Error{Code::kInvalidArgument, "--exactly-once requires --into and --name"};
