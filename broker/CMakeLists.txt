@@ -263,4 +263,4 @@ add_executable(strandlogd
   daemon/heap_trimmer.cc
   daemon/main.cc
   daemon/service_manager.cc)
-target_link_libraries(strandlogd PRIVATE strandlog_node)
+target_link_libraries(strandlogd PRIVATE strandlog_node strandlog_protobuf)

@@ -70,6 +70,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"replicas-without-room", "TROUBLESHOOTING.md#a-new-replica-does-not-fit",
      "No broker has room for a new replica"},
     {"restore-running", "BACKUPS.md", "A restore from a backup is running"},
+    {"schema-registry-failing", "HEALTH.md#the-schema-registry-cannot-be-read",
+     "Downloads of schemas have failed for 30 seconds", 1000, 30'000},
     {"security-files-refused", "HEALTH.md#a-certificate-expires",
      "The broker cannot use its changed key or certificate files"},
     {"snapshot-failing", "HEALTH.md#an-internal-log-keeps-growing",

@@ -20,6 +20,7 @@
 #include "broker/daemon/runtime_settings.h"
 #include "broker/daemon/service_manager.h"
 #include "broker/daemon/settings.h"
+#include "wire/decoding/protobuf.h"
 
 namespace strandlog::broker {
 namespace {
@@ -189,6 +190,7 @@ int main_with(const std::vector<std::string>& arguments) {
   if (!settings.ok()) return complain(settings.error(), kBadConfig);
   if (values->has("print-config")) return print_config(*values);
   apply_log_settings(*values);
+  settings->compile_protobuf = decoding::compile_protobuf;
   auto node = Node::prepare(*values, *settings);
   if (!node.ok()) return complain(node.error(), kBadConfig);
   if (values->flag("check-config")) {

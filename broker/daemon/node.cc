@@ -68,6 +68,14 @@ Result<store::S3Settings> s3_settings_of(const OptionValues& values, const Setti
       "an embedded broker uses S3 only with archive.url, archive.s3.region or archive.s3.endpoint"};
 }
 
+decoding::Download download_from(const store::WebSource::Settings& registry) {
+  // The wait occupies one of the few workers of the HTTP port.
+  constexpr long kTimeoutMs = 2500;
+  return [source = std::make_shared<store::WebSource>(registry)](const std::string& path) {
+    return source->get(path, kTimeoutMs, decoding::kMaxResponseBytes);
+  };
+}
+
 wire::TlsSource tls_of(const SecurityFiles* files) {
   if (files == nullptr) return {};
   return [files] { return files->tls(); };
@@ -86,7 +94,8 @@ class Node::Runner {
         host_(host),
         http_(
             {settings_.is_http_loopback, settings_.broker.security.mode, settings_.has_open_metrics,
-             tokens_, settings_.http_hosts, settings_.allows_anonymous_writes},
+             tokens_, settings_.http_hosts, settings_.allows_anonymous_writes,
+             settings_.schema_registry.url.empty() ? nullptr : &decoder_},
             tls_of(files_)) {}
 
   /// kCorruption or kStale if the directory cannot be trusted.
@@ -104,6 +113,9 @@ class Node::Runner {
   const SecurityFiles* files_;
   TokenKeys* tokens_;
   NodeHost& host_;
+  SystemClock registry_clock_;
+  decoding::RecordDecoder decoder_{download_from(settings_.schema_registry),
+                                   settings_.compile_protobuf, registry_clock_};
   http::Port http_;
   Events events_{SystemRandom().next()};
 };
@@ -112,6 +124,8 @@ void Node::Runner::publish_counters(Shard& shard, const store::PosixDisk& disk) 
   shard.set_counter(counter_name("log_lines_dropped_total"), dropped_log_lines());
   shard.set_counter(counter_name("idle_files_closed_total"), disk.idle_files_closed());
   shard.set_counter(counter_name("http_connections"), http_.connections());
+  if (const auto error = decoder_.recent_failure())
+    shard.conditions().raise(condition_kind("schema-registry-failing"), error->text);
   if (tokens_ == nullptr) return;
   shard.set_counter(counter_name("oauth_keys_missing"), tokens_->has_keys() ? 0 : 1);
   const auto [age_ms, failure] = tokens_->freshness();

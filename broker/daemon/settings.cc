@@ -89,7 +89,19 @@ Result<void> check_addresses(const OptionValues& values, const KafkaConfig& kafk
   return {};
 }
 
+Result<store::WebSource::Settings> read_registry_settings(const OptionValues& values) {
+  const auto text = [&](const char* name) { return values.has(name) ? values.text(name) : ""; };
+  store::WebSource::Settings registry{
+      text("schema.registry.url"), text("schema.registry.ca.location"),
+      text("schema.registry.token.location"), text("schema.registry.user.info.location")};
+  if (registry.url.empty()) return registry;
+  if (const auto valid = registry.check(); !valid.ok())
+    return located(values, "schema.registry.url", valid.error().text);
+  return registry;
+}
+
 Result<void> read_http_settings(const OptionValues& values, Settings& settings) {
+  ASSIGN(settings.schema_registry, read_registry_settings(values));
   settings.is_http_optional = values.flag("dev") && !values.has("listen.http");
   settings.is_http_loopback = true;
   settings.allows_anonymous_writes = values.flag("http.anonymous.writes");

@@ -10,6 +10,8 @@
 #include "broker/daemon/daemon_options.h"
 #include "broker/daemon/security_files.h"
 #include "broker/daemon/token_keys.h"
+#include "store/bucket/web_source.h"
+#include "wire/decoding/schema.h"
 
 namespace strandlog::broker {
 
@@ -22,6 +24,8 @@ struct Settings {
   bool has_open_metrics = false;
   std::vector<std::string> http_hosts;
   bool allows_anonymous_writes = false;
+  store::WebSource::Settings schema_registry;     ///< without a URL, nothing is decoded
+  decoding::Compiler compile_protobuf = nullptr;  ///< null inside an application
   SecurityPaths security_paths;
   OAuthSettings oauth;
   bool accepts_copied_directory = false;

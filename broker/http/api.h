@@ -5,6 +5,7 @@
 
 #include "broker/http/cluster_reader.h"
 #include "broker/http/json.h"
+#include "wire/decoding/record_decoder.h"
 
 namespace strandlog::http {
 
@@ -14,6 +15,12 @@ Result<Json> get_brokers(ClusterReader& cluster);
 Result<Json> get_events(ClusterReader& cluster);
 Result<Json> get_rebuilds(ClusterReader& cluster);
 Result<Json> get_balance(ClusterReader& cluster);
+
+// api_backups.cc
+Result<Json> get_backups(ClusterReader& cluster);
+
+// api_runbooks.cc
+Result<Json> get_runbook(const std::string& condition);
 
 // api_topics.cc
 Result<Json> get_topics(ClusterReader& cluster);
@@ -35,12 +42,14 @@ Result<Json> get_groups(ClusterReader& cluster);
 Result<Json> get_transactions(ClusterReader& cluster);
 Result<Json> get_group(ClusterReader& cluster, const std::string& name);
 
-// api_records.cc
-Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
+// api_records.cc. `decoder` is null without a schema registry.
+Result<Json> get_records(ClusterReader& cluster, decoding::RecordDecoder* decoder,
+                         const std::string& topic,
                          const std::map<std::string, std::string>& parameters);
 
 // api_search.cc
-Result<Json> post_search(ClusterReader& cluster, const std::string& name, const std::string& text);
+Result<Json> post_search(ClusterReader& cluster, decoding::RecordDecoder* decoder,
+                         const std::string& name, const std::string& text);
 
 // api_access.cc
 Result<Json> get_users(ClusterReader& cluster);

@@ -38,6 +38,17 @@ HealthFacts health_facts(ClusterReader& cluster, const Metadata& metadata) {
   return facts;
 }
 
+Json conditions_json(const HealthFacts& facts) {
+  Json list = Json::array();
+  for (const HealthFacts::Broker& broker : facts.brokers) {
+    if (!broker.status || !broker.status->ok()) continue;
+    for (const auto& [name, cause, runbook] : conditions_in(**broker.status))
+      list.push_back(
+          {{"broker", broker.id}, {"condition", name}, {"cause", cause}, {"runbook", runbook}});
+  }
+  return list;
+}
+
 struct Rebuild {
   const Metadata::Topic* topic;
   const Metadata::Partition* partition;
@@ -111,6 +122,7 @@ Result<Json> get_health(ClusterReader& cluster) {
   constexpr std::array kStates = {"healthy", "degraded", "unavailable"};
   return Json{{"state", kStates.at(static_cast<size_t>(verdict.state))},
               {"reasons", verdict.reasons},
+              {"conditions", conditions_json(facts)},
               {"cluster", metadata->cluster.text()},
               {"controller", broker_or_null(metadata->catalog_leader)},
               {"brokers", facts.brokers.size()},

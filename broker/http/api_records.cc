@@ -4,6 +4,7 @@
 #include "base/decimal.h"
 #include "broker/http/api.h"
 #include "broker/http/record_reader.h"
+#include "broker/http/shown_record.h"
 
 namespace strandlog::http {
 namespace {
@@ -19,6 +20,7 @@ struct Query {
   std::optional<uint64_t> offset, time;
   uint64_t limit = kDefaultRecords;
   size_t field_bytes = kShownFieldBytes;
+  decoding::RecordDecoder* decoder = nullptr;
 };
 
 Result<Query> parse_query(const std::map<std::string, std::string>& parameters) {
@@ -61,11 +63,16 @@ Result<Page> read_page(ClusterReader& cluster, const TopicId& topic,
                        Offset end) {
   Json records = Json::array();
   size_t bytes = 0;
+  // From the first record on, which may have waited for the registry.
+  auto deadline = Gateway::Clock::time_point::max();
   const auto has_room = [&](Offset) {
-    return records.size() < query.limit && bytes < kMaxPageBytes;
+    return records.size() < query.limit && bytes < kMaxPageBytes &&
+           Gateway::Clock::now() < deadline;
   };
   const auto on_record = [&](const RecordView& record, const char* transaction) {
-    records.push_back(record_json(record, transaction, query.field_bytes, bytes));
+    records.push_back(
+        ShownRecord(record, query.decoder).json(transaction, query.field_bytes, bytes));
+    deadline = std::min(deadline, Gateway::Clock::now() + kMaxReadTime);
   };
   RecordReader reader(cluster, topic, partition, from, {has_room, on_record, [&](Json note) {
                                                           records.push_back(std::move(note));
@@ -116,9 +123,11 @@ Result<Page> read_newest(ClusterReader& cluster, const TopicId& topic,
 
 }  // namespace
 
-Result<Json> get_records(ClusterReader& cluster, const std::string& topic,
+Result<Json> get_records(ClusterReader& cluster, decoding::RecordDecoder* decoder,
+                         const std::string& topic,
                          const std::map<std::string, std::string>& parameters) {
-  ASSIGN(const Query query, parse_query(parameters));
+  ASSIGN(Query query, parse_query(parameters));
+  query.decoder = decoder;
   ASSIGN(const Metadata metadata, cluster.topic(topic));
   const auto& partitions = metadata.topics.front().partitions;
   if (query.partition >= partitions.size())

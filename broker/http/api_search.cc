@@ -68,6 +68,31 @@ Result<PartitionDetails> describe_logs(ClusterReader& cluster, Metadata::Topic& 
   }
 }
 
+/// Moves one `bound` of each range to the first record with at least that timestamp.
+Result<void> narrow_by_time(ClusterReader& cluster, const Metadata::Topic& topic, int64_t time_ms,
+                            uint64_t SearchRange::*bound, std::vector<SearchRange>& ranges) {
+  constexpr size_t kPartitionsPerRequest = 256;
+  std::map<std::pair<BrokerId, size_t>, std::vector<SearchRange*>> batches;
+  for (SearchRange& range : ranges) {
+    if (range.from < range.to)
+      batches[{topic.partitions.at(range.partition).leader,
+               range.partition / kPartitionsPerRequest}]
+          .push_back(&range);
+  }
+  for (const auto& [key, batch] : batches) {
+    wire::OffsetsForTimesRequest request;
+    for (const SearchRange* range : batch)
+      request.items.push_back({{topic.id, range->partition}, time_ms});
+    ASSIGN(const auto found, cluster.call<wire::OffsetsForTimesAnswer>(key.first, request));
+    for (size_t i = 0; i < batch.size(); ++i) {
+      const auto& item = found.items.at(i);
+      if (item.error) return Error{item.error->code, item.error->text};
+      batch[i]->*bound = std::clamp(item.offset.value, batch[i]->from, batch[i]->to);
+    }
+  }
+  return {};
+}
+
 /// Adds `ends` and `unavailable` to the response.
 Result<std::vector<SearchRange>> first_ranges(const Body& body, ClusterReader& cluster,
                                               Metadata::Topic& topic, uint64_t window,
@@ -93,6 +118,11 @@ Result<std::vector<SearchRange>> first_ranges(const Body& body, ClusterReader& c
     }
     ends.push_back({where.partition, end});
   }
+  for (const auto& [name, bound] :
+       {std::pair("from_time", &SearchRange::from), std::pair("to_time", &SearchRange::to)}) {
+    ASSIGN(const auto time_ms, body.number(name, 0, Body::kMaxNumber));
+    if (time_ms) TRY(narrow_by_time(cluster, topic, *time_ms, bound, ranges));
+  }
   response["ends"] = std::move(ends);
   response["unavailable"] = std::move(unavailable);
   return ranges;
@@ -106,9 +136,11 @@ uint64_t offsets_of(const std::vector<SearchRange>& ranges) {
 
 }  // namespace
 
-Result<Json> post_search(ClusterReader& cluster, const std::string& name, const std::string& text) {
-  ASSIGN(const Body body, Body::parse(text, {"key", "value", "header_key", "header_value", "exact",
-                                             "partition", "limit", "since", "cursor"}));
+Result<Json> post_search(ClusterReader& cluster, decoding::RecordDecoder* decoder,
+                         const std::string& name, const std::string& text) {
+  ASSIGN(const Body body,
+         Body::parse(text, {"key", "value", "header_key", "header_value", "exact", "partition",
+                            "limit", "since", "cursor", "from_time", "to_time"}));
   ASSIGN(const RecordFilter filter, filter_in(body));
   ASSIGN(const auto given_limit, body.number("limit", 1, kMaxMatches));
   const auto limit = static_cast<size_t>(given_limit.value_or(kDefaultMatches));
@@ -123,13 +155,14 @@ Result<Json> post_search(ClusterReader& cluster, const std::string& name, const 
   ASSIGN(const auto ranges, body["cursor"].is_null()
                                 ? first_ranges(body, cluster, topic, window, response)
                                 : continued_ranges(body, topic));
-  ASSIGN(auto step, RecordSearch(cluster, topic, filter, limit).step(ranges));
+  ASSIGN(auto step, RecordSearch(cluster, decoder, topic, filter, limit).step(ranges));
   Json cursor;
   for (const SearchRange& rest : step.rest)
     cursor.push_back({rest.partition, rest.from, rest.to, rest.timestamp_ms, rest.window});
   response["searched"] = offsets_of(ranges) - offsets_of(step.rest);
   response["remaining"] = offsets_of(step.rest);
   response["unreadable"] = step.unreadable;
+  if (!step.decode_error.empty()) response["decode_error"] = step.decode_error;
   response["cursor"] = std::move(cursor);
   response["records"] = std::move(step.records);
   return response;

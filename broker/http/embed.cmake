@@ -1,13 +1,12 @@
-# cmake -DDIRECTORY=… -DOUTPUT=… -P embed.cmake: writes the definition of console_files().
-file(GLOB names RELATIVE ${DIRECTORY} ${DIRECTORY}/*)
+# cmake -DDIRECTORY=… -DNAMES=… -DFUNCTION=… -DOUTPUT=… -P embed.cmake: defines a function of console_files.h.
 set(entries "")
-foreach(name ${names})
+foreach(name ${NAMES})
   file(READ ${DIRECTORY}/${name} content)
   string(APPEND entries "      {\"${name}\", R\"embedded(${content})embedded\"},\n")
 endforeach()
 file(WRITE ${OUTPUT} "#include \"broker/http/console_files.h\"
 
-const std::map<std::string_view, std::string_view>& strandlog::http::console_files() {
+const std::map<std::string_view, std::string_view>& strandlog::http::${FUNCTION}() {
   static const std::map<std::string_view, std::string_view> kFiles = {
 ${entries}  };
   return kFiles;

@@ -2,49 +2,9 @@
 
 #include <algorithm>
 
-#include "base/printable.h"
 #include "store/transactions.h"
 
 namespace strandlog::http {
-namespace {
-
-Json field_json(const std::optional<ByteView>& field, size_t limit, size_t& bytes) {
-  constexpr size_t kOverhead = 64;
-  if (!field) return {};
-  const std::string_view whole = text_of(*field);
-  const bool is_text = is_utf8(whole);
-  std::string_view shown = whole.substr(0, limit);
-  while (is_text && !is_utf8(shown)) shown.remove_suffix(1);  // not inside a character
-  bytes += shown.size() + kOverhead;
-  return {{"data", is_text ? std::string(shown) : base64(shown)},
-          {"encoding", is_text ? "utf8" : "base64"},
-          {"bytes", whole.size()},
-          {"truncated", shown.size() < whole.size()}};
-}
-
-}  // namespace
-
-Json record_json(const RecordView& record, const char* transaction, size_t field_bytes,
-                 size_t& bytes) {
-  constexpr size_t kMaxHeaders = 64;
-  const size_t headers_end = bytes + 32 * field_bytes;
-  Json headers = Json::array();
-  std::vector<HeaderView> first;
-  const size_t header_count = decode_headers(record, kMaxHeaders, first);
-  for (const HeaderView& header : first) {
-    if (bytes >= headers_end) break;
-    headers.push_back({{"key", field_json(view_of(header.key), field_bytes, bytes)},
-                       {"value", field_json(header.value, field_bytes, bytes)}});
-  }
-  Json shown = {{"offset", record.offset.value},
-                {"timestamp_ms", record.timestamp_ms},
-                {"key", field_json(record.key, field_bytes, bytes)},
-                {"value", field_json(record.value, field_bytes, bytes)},
-                {"header_count", header_count},
-                {"headers", std::move(headers)}};
-  if (transaction != nullptr) shown["transaction"] = transaction;
-  return shown;
-}
 
 Result<void> RecordReader::fetch(uint32_t max_bytes, uint32_t wait_ms) {
   std::vector<Bytes> runs;

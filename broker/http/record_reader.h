@@ -55,11 +55,9 @@ class RecordReader {
   std::vector<uint8_t> scratch_;
 };
 
-constexpr size_t kShownFieldBytes = 16u << 10;
 constexpr size_t kMaxUnpackedBytes = 16u << 20;
 
-/// Keys and values are cut at `field_bytes`. Adds about the size of the result to `bytes`.
-Json record_json(const RecordView& record, const char* transaction, size_t field_bytes,
-                 size_t& bytes);
+/// Decoding can be slow, or wait for the registry. A read takes no further record after this long.
+constexpr std::chrono::seconds kMaxReadTime{3};
 
 }  // namespace strandlog::http

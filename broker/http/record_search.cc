@@ -18,37 +18,42 @@ constexpr size_t kMaxSearchedHeaders = 1024;
 
 }  // namespace
 
-bool RecordFilter::matches(const RecordView& record) const {
-  const auto has = [this](const std::optional<ByteView>& field, const std::string& text) {
-    if (text.empty() || !field) return text.empty();
-    return is_exact ? text_of(*field) == text
-                    : memmem(field->data(), field->size(), text.data(), text.size()) != nullptr;
-  };
-  if (!has(record.key, key) || !has(record.value, value)) return false;
+bool RecordFilter::matches(ShownRecord& shown) const {
+  if (!shown.key.matches(key, is_exact) || !shown.value.matches(value, is_exact)) return false;
   if (header_key.empty() && header_value.empty()) return true;
   std::vector<HeaderView> headers;
-  decode_headers(record, kMaxSearchedHeaders, headers);
+  decode_headers(shown.record, kMaxSearchedHeaders, headers);
   return std::ranges::any_of(headers, [&](const HeaderView& header) {
-    return has(view_of(header.key), header_key) && has(header.value, header_value);
+    return ShownField(view_of(header.key)).matches(header_key, is_exact) &&
+           ShownField(header.value).matches(header_value, is_exact);
   });
 }
 
-// A window that takes too many fetches or has too many matches is dropped, and the next is smaller.
+// A window that takes too long or has too many matches is dropped, and the next is smaller.
 Result<void> RecordSearch::read_window(Partition& partition) {
   SearchRange& range = partition.unread;
   const Offset first{range.to - std::min(range.window, range.to - range.from)}, end{range.to};
   std::deque<Match> matches;
   std::optional<int64_t> oldest_ms;
   size_t bytes = 0, unreadable = 0;
+  const auto began = Gateway::Clock::now();
+  bool is_late = false;
   const auto wants = [&](Offset next) {
-    return next < end && bytes < kMaxStepBytes && matches.size() < 2 * limit_;
+    return next < end && !is_late && bytes < kMaxStepBytes && matches.size() < 2 * limit_;
   };
   const auto on_record = [&](const RecordView& record, const char* transaction) {
     const int64_t timestamp_ms = std::clamp<int64_t>(record.timestamp_ms, 0, Body::kMaxNumber);
     if (!oldest_ms) oldest_ms = timestamp_ms;
-    if (!filter_.matches(record)) return;
+    is_late = decoder_ && Gateway::Clock::now() - began >= kMaxReadTime;
+    ShownRecord shown(record, decoder_);
+    if (!filter_.matches(shown)) {
+      for (const Error* error : {shown.key.decode_error(), shown.value.decode_error()}) {
+        if (error) step_.decode_error = error->text;
+      }
+      return;
+    }
     Match& match = matches.emplace_back(Match{record.offset, timestamp_ms, 0, {}});
-    match.record = record_json(record, transaction, kShownFieldBytes, match.bytes);
+    match.record = shown.json(transaction, kShownFieldBytes, match.bytes);
     match.record["partition"] = range.partition;
     bytes += match.bytes;
   };
@@ -71,7 +76,8 @@ Result<void> RecordSearch::read_window(Partition& partition) {
     return Error{Code::kStale,
                  "the leader does not have offset " + std::to_string(first.value) + ": retry"};
   if (fetches <= kMaxFetchesPerWindow / 4 && matches.size() <= limit_ / 2 &&
-      bytes < kMaxStepBytes / 4 && !is_too_large)
+      bytes < kMaxStepBytes / 4 && !is_too_large &&
+      (!decoder_ || Gateway::Clock::now() - began < kSearchStepTime))
     range.window = 2 * (end.value - first.value);
   range.to = first.value;
   range.timestamp_ms = oldest_ms.value_or(range.timestamp_ms);

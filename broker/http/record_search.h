@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/http/record_reader.h"
+#include "broker/http/shown_record.h"
 
 namespace strandlog::http {
 
@@ -16,7 +17,7 @@ struct RecordFilter {
   bool is_exact = false;
 
   bool is_empty() const { return (key + value + header_key + header_value).empty(); }
-  bool matches(const RecordView& record) const;
+  bool matches(ShownRecord& shown) const;
 };
 
 /// What is left to search in one partition. The client keeps it, so any broker can continue.
@@ -34,12 +35,17 @@ class RecordSearch {
   struct Step {
     Json records = Json::array();
     std::vector<SearchRange> rest = {};
-    uint64_t unreadable = 0;  ///< ranges of offsets
+    uint64_t unreadable = 0;        ///< ranges of offsets
+    std::string decode_error = {};  ///< of a record that might have matched otherwise
   };
 
-  RecordSearch(ClusterReader& cluster, const Metadata::Topic& topic, RecordFilter filter,
-               size_t limit)
-      : cluster_(cluster), topic_(topic), filter_(std::move(filter)), limit_(limit) {}
+  RecordSearch(ClusterReader& cluster, decoding::RecordDecoder* decoder,
+               const Metadata::Topic& topic, RecordFilter filter, size_t limit)
+      : cluster_(cluster),
+        decoder_(decoder),
+        topic_(topic),
+        filter_(std::move(filter)),
+        limit_(limit) {}
 
   /// Call it once.
   Result<Step> step(const std::vector<SearchRange>& ranges);
@@ -64,6 +70,7 @@ class RecordSearch {
   Result<void> read_window(Partition& partition);
 
   ClusterReader& cluster_;
+  decoding::RecordDecoder* decoder_;
   const Metadata::Topic& topic_;
   const RecordFilter filter_;
   const size_t limit_;

@@ -41,7 +41,9 @@ bool is_part(const Path& path, const char* collection, const char* part) {
 using PostHandler = Result<Json> (*)(ClusterReader&, const std::string& name,
                                      const std::string& body);
 
-/// Null if the path takes no POST with a body.
+bool is_search(const Path& path) { return is_part(path, "topics", "search"); }
+
+/// Null if a POST to the path changes nothing.
 PostHandler post_handler_of(const Path& path) {
   if (path == Path{"api", "v1", "topics"})
     return [](ClusterReader& cluster, const std::string&, const std::string& body) {
@@ -49,7 +51,6 @@ PostHandler post_handler_of(const Path& path) {
     };
   if (is_part(path, "topics", "settings")) return post_settings;
   if (is_part(path, "topics", "records")) return post_record;
-  if (is_part(path, "topics", "search")) return post_search;
   if (is_part(path, "queues", "configs")) return post_queue_configs;
   if (is_part(path, "queues", "redrive")) return post_redrive;
   if (is_part(path, "queues", "purge")) return post_purge;
@@ -72,15 +73,17 @@ Response console_file(const Path& path) {
   return make_response(200, kTypes.at(name.substr(name.rfind('.') + 1)), std::string(content));
 }
 
-Result<Json> call_endpoint(ClusterReader& cluster, const Target& target) {
+Result<Json> call_endpoint(ClusterReader& cluster, decoding::RecordDecoder* decoder,
+                           const Target& target) {
   static const std::map<std::string, Result<Json> (*)(ClusterReader&)> kCollections = {
       {"health", get_health},     {"brokers", get_brokers}, {"topics", get_topics},
       {"groups", get_groups},     {"queues", get_queues},   {"transactions", get_transactions},
       {"rebuilds", get_rebuilds}, {"balance", get_balance}, {"users", get_users},
-      {"acls", get_acls},         {"events", get_events}};
+      {"acls", get_acls},         {"events", get_events},   {"backups", get_backups}};
   const Path path(target.path.begin() + 2, target.path.end());
   const auto collection = kCollections.find(path[0]);
   if (path.size() == 1 && collection != kCollections.end()) return collection->second(cluster);
+  if (path.size() == 2 && path[0] == "runbooks") return get_runbook(path[1]);
   if (path.size() == 2 && path[0] == "topics") return get_topic(cluster, path[1]);
   if (path.size() == 2 && path[0] == "groups") return get_group(cluster, path[1]);
   if (path.size() == 2 && path[0] == "queues") return get_queue(cluster, path[1], "");
@@ -88,7 +91,8 @@ Result<Json> call_endpoint(ClusterReader& cluster, const Target& target) {
     return get_queue(cluster, path[1], path[3]);
   if (is_part(target.path, "topics", "settings")) return get_topic_settings(cluster, path[1]);
   if (is_part(target.path, "topics", "groups")) return get_groups_of_topic(cluster, path[1]);
-  if (is_part(target.path, "topics", "records")) return get_records(cluster, path[1], target.query);
+  if (is_part(target.path, "topics", "records"))
+    return get_records(cluster, decoder, path[1], target.query);
   return no_such_page();
 }
 
@@ -116,7 +120,8 @@ Queue Routes::queue_of(const Request& request) const {
 
 Response Routes::handle(const Request& request) {
   const Target& target = request.target;
-  const bool is_post = request.method == Method::kPost && post_handler_of(target.path);
+  const bool is_post =
+      request.method == Method::kPost && (post_handler_of(target.path) || is_search(target.path));
   if (request.method != Method::kGet && !is_session(target.path) && !is_post)
     return error_response(wrong_method());
   const Queue queue = queue_of(request);
@@ -180,12 +185,13 @@ bool Routes::may_write(const Caller& caller) const {
 
 Response Routes::post(const Request& request, const Caller& caller) {
   const Path& path = request.target.path;
-  const bool is_change = !is_part(path, "topics", "search");
+  const bool is_change = !is_search(path);
   if (is_change && !may_write(caller))
     return error_response({Code::kDenied, "changes need a login, or http.anonymous.writes=true"});
   if (const auto same = check_same_origin(request); !same.ok()) return error_response(same.error());
   ClusterReader cluster(gateway_, is_change ? kActionTimeout : kApiTimeout, caller.principal);
   const auto document = following_leaders(cluster, is_change, [&] {
+    if (!is_change) return post_search(cluster, policy_.decoder, path[3], request.body);
     return post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body);
   });
   if (!document.ok()) return error_response(document.error());
@@ -231,8 +237,8 @@ Response Routes::metrics() {
 
 Response Routes::api(const Target& target, const broker::Principal& principal) {
   ClusterReader cluster(gateway_, kApiTimeout, principal);
-  const auto document =
-      following_leaders(cluster, false, [&] { return call_endpoint(cluster, target); });
+  const auto document = following_leaders(
+      cluster, false, [&] { return call_endpoint(cluster, policy_.decoder, target); });
   return document.ok() ? json_response(*document) : error_response(document.error());
 }
 

@@ -10,6 +10,7 @@
 #include "broker/http/gateway.h"
 #include "broker/http/logins.h"
 #include "broker/http/server.h"
+#include "wire/decoding/record_decoder.h"
 
 namespace strandlog::http {
 
@@ -18,9 +19,10 @@ struct Policy {
   bool is_loopback = false;
   broker::SecurityMode security = broker::SecurityMode::kOff;
   bool has_open_metrics = false;
-  broker::TokenChecker* tokens = nullptr;  ///< null without OAuth
+  broker::TokenChecker* tokens = nullptr;       ///< null without OAuth
   std::vector<std::string> allowed_hosts = {};  ///< for anonymous requests; see check_host()
   bool allows_anonymous_writes = false;
+  decoding::RecordDecoder* decoder = nullptr;  ///< null without a schema registry
 };
 
 /// The probes need no login and no TLS. The console's files have no data, and need only TLS.

@@ -27,7 +27,7 @@ target_link_libraries(produce PRIVATE strandlog::client)
 
 def commit_working_tree(repository):
     """So that the test sees uncommitted changes, too."""
-    for name in ("base", "wire", "client", "cmake", "broker", "store", "raft", "tools"):
+    for name in ("base", "wire", "client", "cmake", "broker", "store", "raft", "tools", "docs"):
         shutil.copytree(os.path.join(c.ROOT, name), os.path.join(repository, name))
     shutil.copy(os.path.join(c.ROOT, "CMakeLists.txt"), repository)
     for words in (("init", "-b", "main"), ("add", "."),
