@@ -97,6 +97,9 @@ class Browser:
         script = "return [...document.querySelectorAll(arguments[0])].map(cell => cell.innerText.trim())"
         return self.run(script, f"main td:nth-child({number})")
 
+    def open_record(self, number=0):
+        self.run("document.querySelectorAll('tr[aria-expanded]')[arguments[0]].click()", number)
+
     def downloaded(self, name):
         file = self.downloads / name
         c.wait_for(f"the download of {name}", lambda: file.exists() and file.stat().st_size, quietly=True)

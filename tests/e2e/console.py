@@ -20,7 +20,9 @@ GROUP = "<b>billing</b>"
 
 def browse_records(browser, later):
     browser.click("Records")
-    browser.shows("Records of", MARKUP, picture="records")
+    browser.shows("Records of", MARKUP)
+    browser.open_record(49)
+    browser.shows("<b>h</b>: <b>v</b>", picture="records")
     c.require(
         browser.run("return document.querySelectorAll('main script, main img, main b').length") == 0,
         "a record became markup",

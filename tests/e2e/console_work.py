@@ -49,16 +49,22 @@ def one_record_among_a_million_is_found_and_tailed():
 
         browser.fill(key="order-4711", match="equals")
         browser.press("Search")
-        browser.shows("1 found. Searched 1,000,000 of 1,000,000 offsets", INDENTED, picture="search")
+        browser.shows("1 found. Searched 1,000,000 of 1,000,000 offsets", ORDER)
+        browser.open_record()
+        browser.shows(INDENTED, picture="search")
         browser.press("Live tail")
         binary = bytes(range(128, 256)) * 200
         web.produce(k, "orders", b"other\n", "-k", "order-47110")
         web.produce(k, "orders", b"paid\n", "-k", "order-4711", "-H", "source=bank")
-        browser.shows("2 found. Waiting", "paid", "source: bank", picture="tail")
+        browser.shows("2 found. Waiting", "paid")
+        browser.open_record()
+        browser.shows("source: bank", picture="tail")
         browser.require_no_complaints()
         k.dev("kill", 2)
         web.produce(k, "orders", binary + b"\n", "-k", "order-4711")
-        browser.shows("3 found", "first part of 25.0 KiB")
+        browser.shows("3 found")
+        browser.open_record()
+        browser.shows("first part of 25.0 KiB")
 
         browser.press("Stop")
         browser.press("Download")
@@ -87,7 +93,7 @@ def records_of_aborted_and_open_transactions_are_marked():
         browser.driver.get(k.http(1) + "/#/topics/t/search")
         browser.shows("3 found")
         values = browser.column(5)
-        c.require(values == ["x\npending transaction", "x", "x\naborted transaction"], values)
+        c.require(values == ["pending transaction x", "x", "aborted transaction x"], values)
 
 
 def log_in(browser, k, user):

@@ -1,7 +1,8 @@
 // The changes that the console can make. Each function returns a button.
 import {post} from "./api.js";
 import {action} from "./dialog.js";
-import {count, el, input, muted, pathOf, select, table} from "./ui.js";
+import {table} from "./table.js";
+import {count, el, input, muted, pathOf, select} from "./ui.js";
 
 const textArea = (label, name, rows) => el("label", {}, label, el("textarea", {name, rows, spellcheck: false}));
 const numberOrNone = text => text === "" ? undefined : Number(text);
@@ -106,7 +107,7 @@ export const resetOffsets = (group, topics) => action({
       ["Partition", row => `${topic}/${row.partition}`],
       ["From", row => count(row.previous), "number"],
       ["To", row => count(row.offset), "number"],
-    ], offsets, "");
+    ], offsets, "", {part: "offsets", isTemporary: true});
     return {
       effect: changes(await send(true)),
       apply: async () => ["The offsets are reset.", changes(await send(false))],

@@ -32,6 +32,12 @@ export async function logIn(user, password) {
   sessionStorage.setItem(TOKEN, (await request("POST", "session", {authorization})).token);
 }
 
+/** The provider's token is sent with every request, so the login ends when it expires. */
+export async function logInWithToken(token) {
+  await request("GET", "session", {authorization: `Bearer ${token}`});
+  sessionStorage.setItem(TOKEN, token);
+}
+
 export async function logOut() {
   await request("DELETE", "session").catch(() => {});
   sessionStorage.removeItem(TOKEN);

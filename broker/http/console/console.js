@@ -1,5 +1,7 @@
 // Chooses the page by the address's fragment, and refreshes it.
 import {get, LoginNeeded} from "./api.js";
+import {backups} from "./backups.js";
+import {runbook} from "./health.js";
 import {loginForm, showUser} from "./login.js";
 import * as pages from "./pages.js";
 import {queue, queues} from "./queues.js";
@@ -15,8 +17,18 @@ function pageFor(section, name, view) {
   if (section === "topics" && name) return view === "records" ? records : view === "search" ? search : pages.topic;
   if (section === "groups" && name) return pages.group;
   if (section === "queues") return name ? queue : queues;
+  if (section === "runbooks" && name) return runbook;
+  if (section === "backups") return backups;
   const lists = ["brokers", "topics", "groups", "transactions", "rebuilds", "events", "access"];
   return lists.includes(section) ? pages[section] : pages.overview;
+}
+
+function replaceKeepingFocus(content) {
+  const {name, type, selectionStart, selectionEnd} = document.activeElement;
+  main.replaceChildren(content);
+  const filter = type === "search" ? main.querySelector(`[name=${name}]`) : null;
+  filter?.focus({preventScroll: true});
+  filter?.setSelectionRange(selectionStart, selectionEnd);
 }
 
 let visit = new AbortController();
@@ -34,14 +46,14 @@ async function show(isNavigation) {
       item.ariaCurrent = item.hash === `#/${section}` ? "page" : null;
     }
     const page = pageFor(section, name, view);
-    if (!isNavigation && (page === records || page === search)) return;
+    // The backups page lists the archive, which providers charge for.
+    if (!isNavigation && [records, search, runbook, backups].includes(page)) return;
     const content = el("div", {}, await page(new URLSearchParams(query), name, signal));
     if (signal.aborted) return;
     errorLine.hidden = true;
     // A refresh must not take away the focus or a selection for nothing.
     const isUnchanged = content.isEqualNode(main.firstChild) || !getSelection().isCollapsed;
-    const isTyping = document.activeElement.matches("main input");
-    if (isNavigation || !(isUnchanged || isTyping)) main.replaceChildren(content);
+    if (isNavigation || !isUnchanged) replaceKeepingFocus(content);
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof LoginNeeded) {

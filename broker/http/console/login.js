@@ -1,20 +1,21 @@
 // The login form, and the user's name in the header.
-import {logIn, logOut, session} from "./api.js";
-import {card, el, muted} from "./ui.js";
+import {logIn, logInWithToken, logOut, session} from "./api.js";
+import {card, el, form, input, muted} from "./ui.js";
 
 export function loginForm() {
-  const user = el("input", {name: "user", autocomplete: "username", required: "", autofocus: ""});
-  const password = el("input", {name: "password", type: "password", autocomplete: "current-password", required: ""});
   const problem = el("p", {role: "alert"});
-  const form = el("form", {id: "login"}, el("label", {}, "User", user), el("label", {}, "Password", password),
-                  el("button", {}, "Log in"));
-  form.addEventListener("submit", event => {
-    event.preventDefault();
-    logIn(user.value, password.value).then(() => location.reload(), error => {
-      problem.textContent = `Cannot log in: ${error.message}`;
-    });
+  const finish = attempt => attempt.then(() => location.reload(), error => {
+    problem.textContent = `Cannot log in: ${error.message}`;
   });
-  return card("Log in", form, problem);
+  const byPassword = form(({user, password}) => finish(logIn(user, password)),
+    input("User", "user", {autocomplete: "username", required: "", autofocus: ""}),
+    input("Password", "password", {type: "password", autocomplete: "current-password", required: ""}),
+    el("button", {}, "Log in"));
+  byPassword.id = "login";
+  const byToken = form(({token}) => finish(logInWithToken(token.trim().replace(/^Bearer\s+/i, ""))),
+    input("Or an OAuth access token", "token", {type: "password", autocomplete: "off", required: ""}),
+    el("button", {class: "plain"}, "Use the token"));
+  return card("Log in", byPassword, byToken, problem);
 }
 
 export function showUser() {

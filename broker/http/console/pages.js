@@ -1,8 +1,9 @@
 // The pages that refresh by themselves. Each returns its elements.
 import {changeSetting, createTopic, produceRecord, resetOffsets} from "./actions.js";
 import {HISTORY_MS, get, rates, sampleBrokers} from "./api.js";
-import {addressWith, badge, bytes, card, chart, count, el, heading, input, link, muted, pathOf, table, tiles,
-        time} from "./ui.js";
+import {conditionTable} from "./health.js";
+import {table} from "./table.js";
+import {badge, bytes, card, chart, count, el, heading, link, muted, pathOf, tiles, time} from "./ui.js";
 
 const perSecond = value => `${bytes(value)}/s`;
 const partitionLink = row => link(`${row.topic}/${row.partition}`, "topics", row.topic);
@@ -33,7 +34,7 @@ function brokerTable(brokers, moreColumns = []) {
   ], brokers, "This broker knows no brokers yet.");
 }
 
-function rebuildTable(rebuilds, query) {
+function rebuildTable(rebuilds) {
   const progress = row => row.bytes_wanted === null ? null
     : el("progress", {value: row.bytes, max: Math.max(row.bytes_wanted, 1)});
   return table([
@@ -44,13 +45,15 @@ function rebuildTable(rebuilds, query) {
     ["State", row => badge(row.state)],
     ["Progress", progress],
     ["Copied", row => `${bytes(row.bytes)} of ${bytes(row.bytes_wanted)}`, "number"],
-  ], rebuilds, "No replica is being rebuilt or moved.", query);
+  ], rebuilds, "No replica is being rebuilt or moved.", {part: "rebuilds"});
 }
 
 export async function overview() {
   const health = await get("health");
-  const reasons = health.reasons.length === 0 ? null : card(null,
-    el("h2", {}, badge(health.state)), el("ul", {}, health.reasons.map(reason => el("li", {}, reason))));
+  const conditions = health.conditions ?? [];
+  const others = health.reasons.filter(reason => !conditions.some(({runbook}) => reason.endsWith(`[${runbook}]`)));
+  const reasons = health.reasons.length === 0 ? null : card(badge(health.state),
+    el("ul", {}, others.map(reason => el("li", {}, reason))), conditionTable(conditions));
   if (!health.cluster) return [reasons];
   const [brokers, {total, rebuilds}] = await Promise.all([sampleBrokers(), get("rebuilds")]);
   return [
@@ -67,7 +70,7 @@ export async function overview() {
        chart("Records", rates("produce_records_total"), rate => `${count(Math.round(rate))}/s`, "good", HISTORY_MS),
        chart("Fetched", rates("fetch_bytes_total"), perSecond, "second", HISTORY_MS)),
     card("Brokers", brokerTable(brokers)),
-    total === 0 ? null : card(link(`Rebuilds and moves (${total})`, "rebuilds"), rebuildTable(rebuilds.slice(0, 4))),
+    total === 0 ? null : card(link(`Rebuilds and moves (${total})`, "rebuilds"), rebuildTable(rebuilds)),
   ];
 }
 
@@ -85,25 +88,16 @@ function topicState(topic) {
   return badge("healthy");
 }
 
-export async function topics(query) {
+export async function topics() {
   const rows = (await get("topics")).topics.sort((a, b) => a.internal - b.internal);
-  const matches = topic => topic.topic.toLowerCase().includes((query.get("filter") ?? "").trim().toLowerCase());
-  const list = () => el("div", {}, table([
+  return [heading("Topics", createTopic()), card(null, table([
     ["Topic", topic => [link(topic.topic, "topics", topic.topic), " ", topic.internal ? badge("internal") : null]],
     ["State", topicState],
     ["Partitions", topic => count(topic.partition_count), "number"],
     ["Replication", topic => topic.replication, "number"],
     ["Records", topic => count(topic.records), "number"],
     ["Size", topic => bytes(topic.bytes), "number"],
-  ], rows.filter(matches), rows.length ? "No topic matches." : "There are no topics.", query));
-  const filter = input("Filter by name", "filter", {type: "search", value: query.get("filter") ?? ""});
-  filter.addEventListener("input", ({target}) => {
-    query.set("filter", target.value);
-    query.delete("page");
-    history.replaceState(null, "", addressWith(query));
-    filter.nextSibling.replaceWith(list());
-  });
-  return [heading("Topics", createTopic()), card(null, filter, list())];
+  ], rows, "There are no topics."))];
 }
 
 function settingTable(topic, settings) {
@@ -116,7 +110,7 @@ function settingTable(topic, settings) {
     ["Value", setting => setting.value],
     ["Set by", setting => setting.source === "default" ? muted("default") : badge(setting.source)],
     ["", setting => topic.internal ? null : changeSetting(topic.topic, setting), "number"],
-  ], settings.sort((a, b) => rank(a) - rank(b)), "");
+  ], settings.sort((a, b) => rank(a) - rank(b)), "", {part: "settings"});
 }
 
 export async function topic(query, name) {
@@ -124,7 +118,8 @@ export async function topic(query, name) {
   // The user may lack the permission for one part.
   const part = (view, show) => get(pathOf("topics", name, view)).then(show, error => muted(error.message));
   const [groups, settings] = await Promise.all([
-    part("groups", groupTable), part("settings", response => settingTable(found, response.settings))]);
+    part("groups", response => groupTable(response, {part: "groups"})),
+    part("settings", response => settingTable(found, response.settings))]);
   const replicasOn = broker => partition => partition.replicas
     .filter(replica => replica.broker === broker)
     .map(replica => badge(broker === partition.leader && replica.state === "in_sync" ? "leader" : replica.state));
@@ -151,13 +146,13 @@ export async function topic(query, name) {
       [size, partition => bytes(partition.bytes), "number"],
       ...ifTiered(["Remote size", partition => bytes(partition.remote_bytes), "number"]),
       ["", browse],
-    ], found.partitions, "", query)),
+    ], found.partitions, "", {part: "partitions"})),
     card("Consumer groups", groups),
     card("Settings", settings),
   ];
 }
 
-function groupTable(found, query) {
+function groupTable(found, options) {
   return [
     found.complete ? null : el("p", {}, badge("warn", "Some groups are missing from this list.")),
     table([
@@ -167,11 +162,11 @@ function groupTable(found, query) {
       ["Coordinator", group => group.coordinator, "number"],
       ["Members", group => count(group.member_count), "number"],
       ["Lag", group => count(group.lag), "number"],
-    ], found.groups, "There are no consumer groups.", query)];
+    ], found.groups, "There are no consumer groups.", options)];
 }
 
-export async function groups(query) {
-  return [el("h1", {}, "Consumer groups"), card(null, groupTable(await get("groups"), query))];
+export async function groups() {
+  return [el("h1", {}, "Consumer groups"), card(null, groupTable(await get("groups")))];
 }
 
 export async function group(query, name) {
@@ -187,17 +182,17 @@ export async function group(query, name) {
       ["Committed", row => count(row.committed), "number"],
       ["End", row => count(row.end), "number"],
       ["Lag", row => count(row.lag), "number"],
-    ], found.offsets, "The group has not committed any offsets.", query)),
+    ], found.offsets, "The group has not committed any offsets.", {part: "offsets"})),
     card("Members", table([
       ["Member", member => member.id],
       ["Client", member => member.client],
       ["Host", member => member.host || "-"],
       ["Topics", member => member.topics.join(", ")],
-    ], found.members, "The group has no members.")),
+    ], found.members, "The group has no members.", {part: "members"})),
   ];
 }
 
-export async function transactions(query) {
+export async function transactions() {
   const found = await get("transactions");
   return [el("h1", {}, "Transactions"), card(null,
     found.complete ? null : el("p", {}, badge("warn", "Some transactional IDs are missing from this list.")),
@@ -208,35 +203,35 @@ export async function transactions(query) {
       ["Timeout", row => `${row.timeout_ms / 1000} s`, "number"],
       ["Producer ID", row => row.producer_id, "number"],
       ["Epoch", row => row.epoch, "number"],
-    ], found.transactions, "There are no transactional IDs.", query))];
+    ], found.transactions, "There are no transactional IDs."))];
 }
 
-export async function rebuilds(query) {
+export async function rebuilds() {
   const unknown = error => ({state: "unknown", reason: error.message, moves: []});
   const [found, balance] = await Promise.all([get("rebuilds"), get("balance").catch(unknown)]);
   return [
     el("h1", {}, "Rebuilds and moves"),
-    card(found.total ? `In progress (${count(found.total)})` : "In progress", rebuildTable(found.rebuilds, query)),
+    card(found.total ? `In progress (${count(found.total)})` : "In progress", rebuildTable(found.rebuilds)),
     card("Balancer", el("p", {}, badge(balance.state), " ", balance.reason), table([
       ["Partition", partitionLink],
       ["From", move => move.from],
       ["To", move => move.to],
       ["Size", move => bytes(move.bytes), "number"],
-    ], balance.moves.filter(move => !move.running), "No moves are planned.")),
+    ], balance.moves.filter(move => !move.running), "No moves are planned.", {part: "moves"})),
   ];
 }
 
-export async function events(query) {
+export async function events() {
   const fields = event => Object.entries(event.fields).map(([key, value]) => `${key}=${value}`).join(" ");
   return [el("h1", {}, "Events"), card(null, table([
     ["Time (UTC)", event => time(event.time_ms)],
     ["Broker", event => event.broker],
     ["Event", event => badge(event.level, event.name)],
     ["Details", event => [event.text, el("div", {class: "muted"}, fields(event))]],
-  ], (await get("events")).events, "There are no events.", query))];
+  ], (await get("events")).events, "There are no events."))];
 }
 
-export async function access(query) {
+export async function access() {
   const [{users}, {acls}] = await Promise.all([get("users"), get("acls")]);
   return [
     el("h1", {}, "Users and ACLs"),
@@ -245,7 +240,7 @@ export async function access(query) {
       ["Password", user => user.mechanisms.join(", ") || "-"],
       ["Certificate", user => user.certificate ? "yes" : "-"],
       ["Keys", user => user.key_count, "number"],
-    ], users, "There are no users.", query)),
+    ], users, "There are no users.", {part: "users"})),
     card("ACLs", table([
       ["User", acl => acl.user],
       ["Permission", acl => badge(acl.permission)],
@@ -254,6 +249,6 @@ export async function access(query) {
       ["Name", acl => acl.name],
       ["Pattern", acl => acl.pattern],
       ["Host", acl => acl.host],
-    ], acls, "There are no ACLs.", query)),
+    ], acls, "There are no ACLs.", {part: "acls"})),
   ];
 }

@@ -1,7 +1,8 @@
 // The pages and actions of queues.
 import {get, post} from "./api.js";
 import {action} from "./dialog.js";
-import {addressWith, badge, card, count, el, heading, input, link, muted, pathOf, table, tiles, time} from "./ui.js";
+import {table} from "./table.js";
+import {addressWith, badge, card, count, el, heading, input, link, muted, pathOf, tiles, time} from "./ui.js";
 
 const STATES = ["waiting", "in_flight", "delayed", "dying", "dead"];
 const PAUSED = "share.paused";
@@ -11,7 +12,7 @@ function age(ms) {
   return ms ? `${Math.round(ms / size)} ${unit}` : "-";
 }
 
-export async function queues(query) {
+export async function queues() {
   const found = await get("queues");
   return [el("h1", {}, "Queues"), card(null,
     found.complete ? null : el("p", {}, badge("warn", "Some queues or partitions are missing from this list.")),
@@ -25,7 +26,7 @@ export async function queues(query) {
       ["Dead", row => count(row.dead) + (row.dying ? ` (+${count(row.dying)} unwritten)` : ""), "number"],
       ["Revivable", row => count(row.revivable), "number"],
       ["Oldest", row => age(row.oldest_ms), "number"],
-    ], found.queues, "There are no queues.", query))];
+    ], found.queues, "There are no queues."))];
 }
 
 /** An action without fields of its own. */
@@ -59,7 +60,7 @@ async function redrive(name, body) {
 const purge = (name, dead) =>
   post(pathOf("queues", name, "purge"), {dead}).then(({purged}) => `Jobs purged: ${count(purged)}.`);
 
-function jobTable(name, jobs, query) {
+function jobTable(name, jobs) {
   const label = job => `${job.topic}/${job.partition}@${job.offset}${job.last_offset > job.offset ? `-${job.last_offset}` : ""}`;
   const holder = job => job.member ? job.client + (job.host ? ` at ${job.host}` : "") : job.state === "in_flight" ? muted("gone") : "-";
   const redriveJob = job => {
@@ -75,7 +76,7 @@ function jobTable(name, jobs, query) {
     ["Until", job => job.until_ms ? time(job.until_ms) : "-"],
     ["Holder", holder],
     ["", job => job.state === "dead" ? redriveJob(job) : ""],
-  ], jobs, "There are no such jobs.", query);
+  ], jobs, "There are no such jobs.");
 }
 
 export async function queue(query, name) {
@@ -97,11 +98,11 @@ export async function queue(query, name) {
     tiles([["Workers", count(found.member_count)], ["Waiting", count(found.waiting)], ["In flight", count(found.in_flight)],
            ["Delayed", count(found.delayed)], ["Revivable", count(found.revivable)]]),
     card("Jobs", el("p", {class: "tools"}, ["", ...STATES].map(filter), muted("The first 100 rows of each partition")),
-         jobTable(name, found.jobs, query)),
+         jobTable(name, found.jobs)),
     card("Configs", table([
       ["Config", ([config]) => config],
       ["Value", ([, value]) => value],
       ["", ([config, value]) => configAction(name, "Change", "small", config, value)],
-    ], Object.entries(found.configs), "The queue has Kafka's defaults."), el("p", {}, configAction(name, "Set a config", "small"))),
+    ], Object.entries(found.configs), "The queue has Kafka's defaults.", {part: "configs"}), el("p", {}, configAction(name, "Set a config", "small"))),
   ];
 }

@@ -1,48 +1,11 @@
-// How records are shown and downloaded.
+// One row for each record, which opens to the full width.
 import {get} from "./api.js";
+import {bytesOf, summaryOf, viewsOf} from "./field_views.js";
+import {tableRow} from "./table.js";
 import {badge, button, bytes, el, muted, pathOf, time} from "./ui.js";
 
-const MAX_FIELD_BYTES = 16 << 20;
-const MAX_INDENT = 16;
-
-/** Changes only white space: parsing would round large numbers and drop repeated keys. */
-function indentJson(text) {
-  try {
-    if (typeof JSON.parse(text) !== "object") return text;
-  } catch {
-    return text;
-  }
-  let depth = 0;
-  const newLine = () => `\n${"  ".repeat(Math.min(depth, MAX_INDENT))}`;
-  return text.replace(/"(?:[^"\\]|\\[^])*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
-    switch (token) {
-      case "{": case "[": ++depth; return token + newLine();
-      case "}": case "]": --depth; return newLine() + token;
-      case ",": return token + newLine();
-      case ":": return ": ";
-      default: return token.trim();
-    }
-  });
-}
-
-function field(value, format = text => text) {
-  if (value === null) return muted("null");
-  return [
-    el("div", {class: "data"}, format(value.data)),
-    value.encoding === "utf8" ? null : badge(value.encoding),
-    value.truncated ? badge("warn", `first part of ${bytes(value.bytes)}`) : null,
-  ];
-}
-
-function headers(record) {
-  const more = record.header_count - record.headers.length;
-  return [
-    record.headers.map(({key, value}) =>
-      el("div", {class: "data"}, `${key.data}: ${value?.data ?? "null"}`,
-         value?.encoding === "base64" ? " (base64)" : null, value?.truncated ? "…" : null)),
-    more > 0 ? muted(`and ${more} more`) : null,
-  ];
-}
+const MAX_SAVED_BYTES = 16 << 20;
+const MAX_SHOWN_BYTES = 1 << 20;
 
 export function download(name, parts) {
   const href = URL.createObjectURL(new Blob(parts, {type: "application/octet-stream"}));
@@ -50,29 +13,106 @@ export function download(name, parts) {
   URL.revokeObjectURL(href);
 }
 
-async function downloadValue(topic, {partition, offset}) {
-  const query = new URLSearchParams({partition, offset, limit: 1, field_bytes: MAX_FIELD_BYTES});
+async function readField(topic, {partition, offset}, name, field_bytes) {
+  const query = new URLSearchParams({partition, offset, limit: 1, field_bytes});
   const [record] = (await get(`${pathOf("topics", topic, "records")}?${query}`)).records;
   if (record?.offset !== offset) throw new Error("the record is no longer in the log");
-  if (record.error || record.value.truncated) throw new Error(record.error ?? "the value is too large");
-  const {data, encoding} = record.value;
-  download(`${topic}-${partition}-${offset}.bin`,
-           [encoding === "utf8" ? data : Uint8Array.from(atob(data), letter => letter.charCodeAt(0))]);
+  if (record.error) throw new Error(record.error);
+  return record[name];
 }
 
-/** For records that have a `partition`. */
-export function recordColumns(topic) {
-  const unlessGap = cell => record => record.error || record.marker ? null : cell(record);
-  const save = record => record.value && button("Save value", ({target}) => downloadValue(topic, record)
-    .catch(error => target.parentNode.replaceChildren(target, badge("error"), error.message)), "small");
-  return [
-    ["Offset", record => record.offset, "number"],
-    ["Timestamp (UTC)", unlessGap(record => time(record.timestamp_ms))],
-    ["Key", unlessGap(record => field(record.key))],
-    ["Value", record => record.error ? [badge("error", "unreadable"), record.error]
-      : record.marker ? badge("internal", `${record.marker} marker`)
-      : [field(record.value, indentJson), record.transaction && badge("warn", `${record.transaction} transaction`)]],
-    ["Headers", unlessGap(headers)],
-    ["", unlessGap(save)],
-  ];
+async function saveField(topic, record, name) {
+  const field = await readField(topic, record, name, MAX_SAVED_BYTES);
+  if (field.truncated) throw new Error(`the ${name} is too large`);
+  download(`${topic}-${record.partition}-${record.offset}${name === "key" ? "-key" : ""}.bin`, [bytesOf(field)]);
+}
+
+function summary(field) {
+  if (field === null) return muted("null");
+  if (field.bytes === 0) return muted("empty");
+  const {line, label} = summaryOf(field);
+  return [label && badge(field.decoded ? "decoded" : label, label), label && " ", line];
+}
+
+function schemaNote({schema_id, schema_type, decoded, decode_error}) {
+  if (decoded) return badge("decoded", `${schema_type.toLowerCase()} schema ${schema_id}`);
+  if (decode_error) return [badge("warn", "not decoded"), decode_error];
+  return schema_id && muted(`It may have schema ${schema_id}. Set schema.registry.url to decode it.`);
+}
+
+/** `name` is "key" or "value". */
+function fieldPanel(topic, record, name) {
+  let field = record[name];
+  if (field === null) return el("h3", {}, name, " ", muted("null"));
+  const panel = el("div", {class: name}), problem = el("p", {role: "alert"});
+  const action = (text, run) => button(text, () => run().catch(error => { problem.textContent = error.message; }), "small");
+
+  function show(chosen) {
+    const views = viewsOf(field);
+    const view = views[chosen] ? chosen : summaryOf(field).view;
+    const isDecoded = view === "JSON" && field.decoded;
+    const isCut = isDecoded ? field.decoded_truncated : field.truncated;
+    const tab = one => Object.assign(button(one, () => show(one), "small"), {disabled: !views[one], ariaPressed: one === view});
+    const showMore = async () => {
+      field = await readField(topic, record, name, MAX_SHOWN_BYTES);
+      show(view);
+    };
+    const text = views[view]();
+    panel.replaceChildren(
+      el("div", {class: "spread"},
+         el("span", {}, el("h3", {}, name), " ", muted(bytes(field.bytes)), " ", schemaNote(field)),
+         el("span", {class: "tools"},
+            isCut ? badge("warn", isDecoded ? "first part" : `first part of ${bytes(field.bytes)}`) : null,
+            isCut && field === record[name] ? action("Show more", showMore) : null,
+            el("span", {class: "tabs"}, Object.keys(views).map(tab)),
+            navigator.clipboard && action("Copy", () => navigator.clipboard.writeText(text)),
+            action(`Save ${name}`, () => saveField(topic, record, name)))),
+      el("pre", {class: "data"}, text), problem);
+  }
+
+  show();
+  return panel;
+}
+
+function headerPanel({headers, header_count}) {
+  if (header_count === 0) return null;
+  const more = header_count - headers.length;
+  return el("div", {}, el("h3", {}, "headers"), el("div", {class: "data"},
+    headers.map(({key, value}) => el("div", {}, summary(key), ": ", summary(value), value?.truncated ? "…" : null)),
+    more > 0 ? muted(`and ${more} more`) : null));
+}
+
+const isGap = record => record.error || record.marker;
+const unlessGap = cell => record => isGap(record) ? null : cell(record);
+
+function valueCell({error, marker, transaction, value}) {
+  if (error) return [badge("error", "unreadable"), error];
+  if (marker) return badge("internal", `${marker} marker`);
+  return [transaction && badge("warn", `${transaction} transaction`), " ",
+          value?.decode_error && badge("warn", "not decoded"), summary(value)];
+}
+
+export const RECORD_COLUMNS = [
+  ["Offset", record => record.offset, "number"],
+  ["Timestamp (UTC)", unlessGap(record => time(record.timestamp_ms))],
+  ["Key", unlessGap(record => summary(record.key)), "line key"],
+  ["Value", valueCell, "line value"],
+  ["Headers", unlessGap(record => record.header_count || null), "number"],
+  ["Size", unlessGap(record => bytes(record.value?.bytes)), "number"],
+];
+
+/** A tbody for a record that has a `partition`. */
+export function recordRows(topic, columns, record) {
+  const row = tableRow(columns, record), body = el("tbody", {class: isGap(record) ? "gap" : "record"}, row);
+  if (isGap(record)) return body;
+  const toggle = () => {
+    row.ariaExpanded = !row.nextSibling;
+    if (row.nextSibling) return row.nextSibling.remove();
+    body.append(el("tr", {}, el("td", {class: "details", colspan: columns.length},
+      fieldPanel(topic, record, "key"), fieldPanel(topic, record, "value"), headerPanel(record))));
+  };
+  Object.assign(row, {tabIndex: 0, ariaExpanded: false});
+  row.addEventListener("click", ({target}) => !target.closest("a") && getSelection().isCollapsed && toggle());
+  row.addEventListener("keydown", ({target, key}) => target === row && key === "Enter" && toggle());
+  return body;
 }

@@ -1,27 +1,21 @@
 // The records of one partition, from an offset or a time.
 import {get} from "./api.js";
-import {recordColumns} from "./record_view.js";
-import {badge, card, count, el, link, muted, navigate, pathOf, table} from "./ui.js";
+import {RECORD_COLUMNS, recordRows} from "./record_view.js";
+import {table} from "./table.js";
+import {badge, card, count, el, form, heading, input, link, millisecondsOf, muted, navigate, pathOf,
+        timeInput} from "./ui.js";
 
 const PAGE_RECORDS = 50;
 
 function seekForm(query, addressOf) {
-  const input = (name, attributes) => el("input", {name, ...attributes});
-  const date = new Date(Number(query.get("time") ?? NaN));
-  const partition = input("partition", {type: "number", min: 0, required: "", value: query.get("partition") ?? 0});
-  const offset = input("offset", {type: "number", min: 0, placeholder: "newest", value: query.get("offset") ?? ""});
-  const at = input("time", {type: "datetime-local", step: "any",
-                            value: isNaN(date) ? "" : date.toISOString().slice(0, -1)});
-  offset.addEventListener("input", () => { at.value = ""; });
-  at.addEventListener("input", () => { offset.value = ""; });
-  const form = el("form", {}, el("label", {}, "Partition", partition), el("label", {}, "From offset", offset),
-                  el("label", {}, "Or from time (UTC)", at), el("button", {}, "Show"));
-  form.addEventListener("submit", event => {
-    event.preventDefault();
-    const seek = at.value ? {time: Date.parse(`${at.value}Z`)} : offset.value ? {offset: offset.value} : {};
-    navigate(addressOf({partition: partition.value, ...seek}));
-  });
-  return form;
+  const offset = input("From offset", "offset", {type: "number", min: 0, placeholder: "newest", value: query.get("offset") ?? ""});
+  const at = timeInput("Or from time", "time", query.get("time"));
+  offset.control.addEventListener("input", () => { at.control.value = ""; });
+  at.control.addEventListener("input", () => { offset.control.value = ""; });
+  const seek = values => values.time ? {time: millisecondsOf(values.time)} : values.offset ? {offset: values.offset} : {};
+  return form(values => navigate(addressOf({partition: values.partition, ...seek(values)})),
+    input("Partition", "partition", {type: "number", min: 0, required: "", value: query.get("partition") ?? 0}),
+    offset, at, el("button", {}, "Show"));
 }
 
 function recordTable(page, addressOf) {
@@ -33,8 +27,9 @@ function recordTable(page, addressOf) {
        from("Older", Math.max(first - PAGE_RECORDS, page.start), first > page.start),
        muted(`The log starts at ${count(page.start)} and ends before ${count(page.end)}`),
        from("Newer", page.next, page.next < page.end)),
-    table(recordColumns(page.topic), page.records.map(record => ({...record, partition: page.partition})),
-          "There are no records at this position."),
+    table(RECORD_COLUMNS, page.records.map(record => ({...record, partition: page.partition})),
+          "There are no records at this position.",
+          {isTemporary: true, body: (columns, shown) => shown.map(record => recordRows(page.topic, columns, record))}),
   ];
 }
 
@@ -43,6 +38,6 @@ export async function records(query, topic) {
   const addressOf = parameters => `#/${path}?${new URLSearchParams(parameters)}`;
   const content = await get(`${path}?${query}`).then(
     page => recordTable(page, addressOf), error => [badge("error"), error.message]);
-  return [el("h1", {}, "Records of ", link(topic, "topics", topic)),
+  return [heading(["Records of ", link(topic, "topics", topic)], link("Search all partitions", "topics", topic, "search")),
           card(null, seekForm(query, addressOf)), card(null, content)];
 }

@@ -1,9 +1,10 @@
 // The records of all partitions, newest first, with a search and a live tail.
 import {produceRecord} from "./actions.js";
 import {get, post} from "./api.js";
-import {download, recordColumns} from "./record_view.js";
-import {addressWith, button, card, count, el, form, heading, input, link, muted, navigate, pathOf, pause, select,
-        tableHead, tableRow} from "./ui.js";
+import {download, RECORD_COLUMNS, recordRows} from "./record_view.js";
+import {tableHead} from "./table.js";
+import {addressWith, button, card, count, el, form, heading, input, link, millisecondsOf, muted, navigate, pathOf,
+        pause, select, timeInput} from "./ui.js";
 
 const TAIL_INTERVAL_MS = 1000;
 const DEFAULT_LIMIT = 50;
@@ -13,16 +14,16 @@ const TEXTS = {key: "Key", value: "Value", header_key: "Header name", header_val
 
 /** The matches between two points of a topic. A search extends them backward, and the tail forward. */
 class Matches {
-  #path; #filter; #limit; #columns;
+  #path; #filter; #limit; #rowsOf;
   #topicId;
   #records = [];
   #ends;    // where the tail continues
   #cursor;  // where the search continues: undefined before it begins, and null after its end
-  #searched = 0; #remaining = 0; #unreadable = 0; #unavailable = [];
+  #searched = 0; #remaining = 0; #unreadable = 0; #unavailable = []; #decodeError;
   #hasDropped = false;
   #run = null;  // the search or the tail: only one runs at a time
 
-  #rows = el("tbody");
+  #table = el("table");
   #status = muted("");
   #problem = el("p", {role: "alert"});
   #progress = el("progress");
@@ -34,12 +35,14 @@ class Matches {
     [this.#path, this.#filter, this.#limit] = [pathOf("topics", topic, "search"), filter, limit];
     const inPartition = ({partition, offset}) =>
       el("a", {href: `#/${pathOf("topics", topic, "records")}?partition=${partition}&offset=${offset}`}, partition);
-    this.#columns = [["Partition", inPartition, "number"], ...recordColumns(topic)];
+    const columns = [["Partition", inPartition, "number"], ...RECORD_COLUMNS];
+    this.#rowsOf = records => records.map(record => recordRows(topic, columns, record));
+    this.#table.append(tableHead(columns));
     const save = () => download(`${topic}.jsonl`, this.#records.map(record => `${JSON.stringify(record)}\n`));
     this.element = card(null,
       el("div", {class: "spread"}, this.#status,
          el("span", {class: "tools"}, this.#stop, this.#more, this.#tail, button("Download", save, "plain"))),
-      this.#progress, this.#problem, el("table", {}, tableHead(this.#columns), this.#rows));
+      this.#progress, this.#problem, this.#table);
   }
 
   search() {
@@ -52,7 +55,7 @@ class Matches {
         this.#searched += step.searched;
         this.#remaining = step.remaining;
         this.#records.push(...step.records);
-        this.#rows.append(...step.records.map(record => tableRow(this.#columns, record)));
+        this.#table.append(...this.#rowsOf(step.records));
         this.#update();
       }
     });
@@ -81,9 +84,11 @@ class Matches {
     if ((this.#topicId ??= step.id) !== step.id) throw new Error("the topic was deleted and created again: search again");
     this.#unreadable += step.unreadable;
     this.#unavailable = step.unavailable ?? this.#unavailable;
+    this.#decodeError ??= step.decode_error;
     this.#problem.textContent = [
       this.#unavailable.length && `Partitions without a leader were not read: ${this.#unavailable.join(", ")}.`,
       this.#unreadable && `${count(this.#unreadable)} ranges could not be read through this broker.`,
+      this.#decodeError && `Some records were searched only as bytes: ${this.#decodeError}.`,
     ].filter(Boolean).join(" ");
     return step;
   }
@@ -105,11 +110,11 @@ class Matches {
     }
     this.#ends = ends;
     this.#records.unshift(...records);
-    this.#rows.prepend(...records.map(record => tableRow(this.#columns, record)));
+    this.#table.tHead.after(...this.#rowsOf(records));
     // If more arrived than one round takes, the earlier rows go, so that the table has no hidden gap.
     const kept = step.cursor ? records.length : MAX_ROWS;
     this.#hasDropped ||= step.cursor !== null || this.#records.length > kept;
-    for (; this.#records.length > kept; this.#records.pop()) this.#rows.lastChild.remove();
+    for (; this.#records.length > kept; this.#records.pop()) this.#table.lastChild.remove();
     this.#update();
   }
 
@@ -132,20 +137,24 @@ export async function search(query, topic, signal) {
   const given = name => query.get(name) ?? "";
   const filter = Object.fromEntries(Object.keys(TEXTS).map(name => [name, given(name)]));
   filter.exact = given("match") === "equals";
-  if (given("partition")) filter.partition = Number(given("partition"));
+  for (const name of ["partition", "from_time", "to_time"].filter(given)) filter[name] = Number(given(name));
   const limit = Number(given("limit")) || DEFAULT_LIMIT;
   signal.throwIfAborted();
   const matches = new Matches(topic, filter, limit);
   signal.addEventListener("abort", () => matches.stop());
   matches.search();
+  const submit = values => navigate(addressWith(query,
+    {...values, from_time: millisecondsOf(values.from_time), to_time: millisecondsOf(values.to_time)}));
   return [
-    heading(["Records of ", link(topic, "topics", topic)], produceRecord(topic)),
-    card(null, form(values => navigate(addressWith(query, values)),
+    heading(["Records of ", link(topic, "topics", topic)], link("Read from an offset or a time", "topics", topic, "records"),
+            produceRecord(topic)),
+    card(null, form(submit,
       Object.entries(TEXTS).map(([name, label]) => input(label, name, {size: 14, value: given(name)})),
       select("Match", "match", [["contains"], ["equals"]], given("match")),
       input("Partition", "partition",
             {type: "number", min: 0, max: partition_count - 1, placeholder: "all", value: given("partition")}),
       input("Limit", "limit", {type: "number", min: 1, max: MAX_LIMIT, value: limit}),
+      timeInput("From", "from_time", given("from_time")), timeInput("Before", "to_time", given("to_time")),
       el("button", {}, "Search"))),
     matches.element,
   ];

@@ -29,6 +29,14 @@ export function button(text, onClick, kind = "") {
 
 export const input = (label, name, attributes = {}) => el("label", {}, label, el("input", {name, ...attributes}));
 
+/** Its value is in UTC. `milliseconds` is a parameter of the address, or null. */
+export function timeInput(label, name, milliseconds) {
+  const date = new Date(Number(milliseconds || NaN));
+  return input(`${label} (UTC)`, name,
+               {type: "datetime-local", step: "any", value: isNaN(date) ? "" : date.toISOString().slice(0, -1)});
+}
+export const millisecondsOf = timeValue => timeValue && Date.parse(`${timeValue}Z`);
+
 /** `options` are [value, text]. */
 export const select = (label, name, options, chosen) => el("label", {}, label, el("select", {name},
   options.map(([value, text = value]) => el("option", value === chosen ? {value, selected: ""} : {value}, text))));
@@ -46,7 +54,7 @@ export function form(onSubmit, ...children) {
 
 /** The address of this page with some parameters changed. */
 export const addressWith = (query, changes) =>
-  `${location.hash.split("?")[0]}?${new URLSearchParams({...Object.fromEntries(query), ...changes})}`;
+  `${location.hash.split("?")[0] || "#/"}?${new URLSearchParams({...Object.fromEntries(query), ...changes})}`;
 
 /** Loads the page again if it is shown already. */
 export function navigate(address) {
@@ -57,8 +65,8 @@ export function navigate(address) {
 export const pause = milliseconds => new Promise(resolve => setTimeout(resolve, milliseconds));
 
 const TONES = {
-  good: ["healthy", "alive", "in_sync", "stable", "balanced", "allow"],
-  accent: ["leader", "controller", "copying", "balancing", "learner"],
+  good: ["healthy", "alive", "in_sync", "stable", "balanced", "allow", "done"],
+  accent: ["leader", "controller", "copying", "balancing", "learner", "running", "decoded"],
   warn: ["degraded", "behind", "rebalancing", "queued", "waiting", "paused", "draining", "leaving",
          "starting", "rebuilding", "warn"],
   bad: ["unavailable", "unreachable", "offline", "lost", "faulty", "no_leader", "error", "deny"],
@@ -82,28 +90,6 @@ export function time(milliseconds) {
   const date = new Date(milliseconds);
   const text = isNaN(date) ? String(milliseconds) : date.toISOString().replace("T", " ");
   return el("span", {class: "nowrap"}, text);
-}
-
-const PAGE_ROWS = 200;
-
-export const tableRow = (columns, row) =>
-  el("tr", {}, columns.map(([, cell, kind = ""]) => el("td", {class: kind}, cell(row))));
-export const tableHead = columns =>
-  el("thead", {}, el("tr", {}, columns.map(([title, , kind = ""]) => el("th", {class: kind}, title))));
-
-/** `columns` are [title, cell(row), class]. With `query`, links lead through pages of rows. */
-export function table(columns, rows, empty, query) {
-  if (rows.length === 0) return muted(empty);
-  const pages = query ? Math.ceil(rows.length / PAGE_ROWS) : 1;
-  const page = Math.min(Math.max(Math.floor(query?.get("page")) || 1, 1), pages);
-  const shown = query ? rows.slice((page - 1) * PAGE_ROWS, page * PAGE_ROWS) : rows;
-  const turn = (text, to) => to < 1 || to > pages ? muted(text)
-    : el("a", {href: addressWith(query, {page: to})}, text);
-  return [
-    el("table", {}, tableHead(columns), el("tbody", {}, shown.map(row => tableRow(columns, row)))),
-    pages > 1 ? el("p", {class: "spread"}, turn("Previous", page - 1), `Page ${page} of ${pages}`,
-                   turn("Next", page + 1)) : null,
-  ];
 }
 
 /** `points` are [time in ms, value], oldest first. The chart ends at the newest. */
