@@ -296,6 +296,13 @@ class Cluster:
         states = self.states(topic, broker)
         return bool(states) and all(s == "in_sync" for s in states.values())
 
+    def has_whole_log(self, topic, *brokers):
+        """Their replicas have flushed all that any replica has. One that is in sync may lag by 30 s."""
+        partitions = self.partitions(topic)
+        return bool(partitions) and all(
+            r["state"] == "in_sync" and r["match"] == max(other["match"] for other in p["replicas"])
+            for p in partitions for r in p["replicas"] if r["broker"] in brokers)
+
     def verified(self, broker, topic, code=0):
         """`log verify` of a stopped broker: its report, and the records it holds of the topic."""
         report_ = json.loads(self.run("log", "verify", self.data(broker), "-o", "json",

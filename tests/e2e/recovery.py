@@ -78,7 +78,7 @@ def full_journal_is_recovered():
         k.run("dev", "up", "-n", "3", "--dir", k.dir)
         c.wait_for("all partitions led, from the start on", lambda: k.all_led("t"), limit=3,
                    began=began)
-        c.wait_for("every replica in sync", lambda: all(k.in_sync("t", b) for b in (1, 2, 3)))
+        c.wait_for("every replica in sync", lambda: k.has_whole_log("t", 1, 2, 3))
         ends = sum(p["end"] for p in k.partitions("t"))
         c.require(ends >= acked > 0, f"{ends} records after the kill, {acked} were committed")
         k.dev("stop", "all")
@@ -131,7 +131,7 @@ def record_that_all_lost_holds_up_no_repair():
             with open(k.path("line"), "wb") as out:
                 out.write(line + b"\n")
             k.produced(k.start_produce("t", k.path("line"), "-z", "none"))
-        c.wait_for("in sync", lambda: all(k.in_sync("t", broker) for broker in (1, 2, 3)))
+        c.wait_for("in sync", lambda: k.has_whole_log("t", 1, 2, 3))
         k.dev("kill", "all")
         for broker in (1, 2, 3):
             flip_where(os.path.join(k.data(broker), "journal"), marker)
@@ -165,7 +165,7 @@ def damaged_entry_is_mended():
         source = k.path("lines")
         count = flow.lines_of_a_kibibyte(source, 3)
         k.produced(k.start_produce("t", source, "-z", "none"))
-        c.wait_for("every replica in sync", lambda: k.in_sync("t", 3))
+        c.wait_for("every replica in sync", lambda: k.has_whole_log("t", 3))
         before = k.uids("t")
         k.dev("kill", 3)
         damaged = flip_where(os.path.join(k.data(3), "journal"), marker)
@@ -221,7 +221,7 @@ def rounds_lost_in_each_journal_come_from_the_others():
                 out.write(marker + b"\n")
             k.produced(k.start_produce("t", k.path("marked"), "-z", "none"))
             k.produced(k.start_produce("t", source, "-z", "none"))
-        c.wait_for("every replica in sync", lambda: k.in_sync("t", 3))
+        c.wait_for("every replica in sync", lambda: k.has_whole_log("t", 1, 2, 3))
         before = k.uids("t")
         k.dev("kill", "all")
         for broker, marker in markers.items():
@@ -329,7 +329,7 @@ def two_of_three_disks_are_gone():
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
         source = k.corpus(4)
         sent = [k.produced(k.start_produce("t", source))]
-        c.wait_for("in sync", lambda: all(k.in_sync("t", b) for b in (1, 2, 3)))
+        c.wait_for("in sync", lambda: k.has_whole_log("t", 1, 2, 3))
         k.dev("kill", 1, 2, 3)
         k.dev("wipe", 1, 3)
         # It returns once all are ready, which takes a majority.

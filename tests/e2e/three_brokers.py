@@ -57,7 +57,7 @@ def all_killed_at_once(k, source, summary):
     c.wait_for("all partitions led, from the start of all on", lambda: k.all_led("t"), limit=3,
                began=began)
     c.check_same_lines(k, source, "t", 6, summary["possible_duplicates"])
-    c.wait_for("every replica in sync", lambda: all(k.in_sync("t", b) for b in (1, 2, 3)))
+    c.wait_for("every replica in sync", lambda: k.has_whole_log("t", 1, 2, 3))
     k.dev("stop", "all")
     copies = []
     for broker in (1, 2, 3):
