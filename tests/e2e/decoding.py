@@ -99,7 +99,8 @@ def only_the_registry_is_contacted_and_its_failure_shows_in_health():
 
             same(c.wait_for("the condition", conditions, deadline=90), ["schema-registry-failing"])
             registry.moved_to = None
-            c.wait_for("its end", lambda: not conditions())
+            c.wait_for("its end", lambda: all("decoded" in one for one in values_of(k, "t")))
+            c.wait_for("health", lambda: not conditions())
             same(([one["decoded"] for one in values_of(k, "t")], other.requests), ([CITY] * 3, 0))
 
 
@@ -127,6 +128,9 @@ def beyond_the_limits(registry):
     wide = registry.add(f"message M {{{fields}}}", "PROTOBUF") + b"\0"
     yield wide + b"\n\0" * 400_000, "64 MiB"
     yield wide + b"\x0b" * 900_000, "too deeply"
+    optional = fields.replace("repeated", "optional")
+    absent = registry.add(f"message A {{ map<int32, M> m = 1; }} message M {{{optional}}}", "PROTOBUF")
+    yield absent + b"\0" + b"\n\0" * 400_000, "1,000,000 items"
     yield registry.add(f"package {'p' * 500_000}; message M {{{fields}}}", "PROTOBUF"), "1,024 bytes"
 
 

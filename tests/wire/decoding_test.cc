@@ -95,7 +95,7 @@ TEST(Decoding, LogicalTypesHaveTheirUsualTextWhileInRange) {
   EXPECT_EQ(shown(compile_avro, R"({"type":"int","logicalType":"date"})", zigzag(INT32_MAX)),
             "2147483647");
   EXPECT_EQ(shown(compile_avro, R"({"type":"long","logicalType":"date"})", zigzag(1)), "1");
-  EXPECT_EQ(shown(compile_avro, R"({"type":"bytes","logicalType":"big-decimal"})", "\6\2\x0f\2"),
+  EXPECT_EQ(shown(compile_avro, R"({"type":"bytes","logicalType":"big-decimal"})", "\2\x0f\2"),
             R"("1.5")");
 }
 
@@ -125,6 +125,25 @@ TEST(Decoding, ProtobufNeedsNoRegisteredFileForCommonTypesAndOptions) {
   EXPECT_THAT(shown(compile_protobuf, text, "\2\2"), HasSubstr("index 1 is out of range"));
   EXPECT_THAT(shown(compile_protobuf, "message A { optional B b = 1; }", ""),
               HasSubstr("\"B\" is not defined"));
+}
+
+TEST(Decoding, EveryCommonProtoFileCompiles) {
+  std::string text =
+      "import 'confluent/types/decimal.proto'; import 'confluent/type/variant.proto';";
+  for (const char* name : {"calendar_period", "color", "date", "datetime", "dayofweek", "decimal",
+                           "expr", "fraction", "interval", "latlng", "money", "month",
+                           "phone_number", "postal_address", "quaternion", "timeofday"})
+    text += "import 'google/type/"s + name + ".proto';";
+  text += "message M { optional google.type.Month m = 1; optional confluent.type.Decimal d = 2; }";
+  EXPECT_EQ(shown(compile_protobuf, text, "\0\x08\5\x12\0"s), R"({"m":"MAY","d":"0"})");
+}
+
+TEST(Decoding, AnIndexAfterAMapMeansTheMessageThatFits) {
+  const char* text = R"(syntax = "proto3"; message O {
+      map<int32, int32> m = 1; message A { int32 a = 1; } message B { string b = 1; } })";
+  EXPECT_EQ(shown(compile_protobuf, text, "\4\0\2\x08\7"s), R"({"a":7})");
+  EXPECT_EQ(shown(compile_protobuf, text, "\4\0\2\n\1x"s), R"({"b":"x"})");
+  EXPECT_EQ(shown(compile_protobuf, text, "\4\0\4\n\1x"s), R"({"b":"x"})");
 }
 
 }  // namespace

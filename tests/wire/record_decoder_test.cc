@@ -88,5 +88,13 @@ TEST_F(RecordDecoderTest, DropsTheLeastRecentlyUsedSchemas) {
   EXPECT_EQ(requests, 41);
 }
 
+TEST_F(RecordDecoderTest, DoesNotRequestASchemaForEachLargeInteger) {
+  for (char byte = 1; byte < 100; ++byte)
+    EXPECT_FALSE(decoder.decode(std::string{0, byte, 1, 2, 3, 4, 5, 6}).value().json.ok());
+  add("/schemas/ids/1", R"("int")");
+  EXPECT_EQ(decode(1), "0");
+  EXPECT_EQ(requests, 2);
+}
+
 }  // namespace
 }  // namespace strandlog::decoding

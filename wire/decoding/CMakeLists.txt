@@ -11,6 +11,6 @@ strandlog_library(decoding
 
 # Apart, so that the broker's shared library does not load libprotobuf into an application.
 strandlog_library(protobuf
-  SOURCES protobuf.cc protobuf_files.cc protobuf_json.cc protobuf_parser.cc
+  SOURCES common_proto_files.cc protobuf.cc protobuf_files.cc protobuf_json.cc protobuf_parser.cc
   DEPS strandlog_decoding
   PRIVATE_DEPS PkgConfig::STRANDLOG_PROTOBUF)

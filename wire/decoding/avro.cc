@@ -38,9 +38,9 @@ class AvroDecoder {
   AvroDecoder(const AvroTypes& types, std::string_view payload) : types_(types), in_(payload) {}
 
   Result<std::string> run() && {
-    // Confluent's serializers write plain bytes without their length.
+    // Confluent's serializers write top-level bytes without their length.
     const AvroType& root = types_.all[types_.root];
-    const bool is_raw = root.kind == Kind::kBytes && root.logical == Logical::kNone;
+    const bool is_raw = root.kind == Kind::kBytes;
     TRY(is_raw ? write_bytes(root, in_.take(in_.rest().size())) : read(types_.root));
     if (!in_.rest().empty()) return malformed("bytes are left after its end");
     return std::move(out_).finish();

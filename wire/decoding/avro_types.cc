@@ -27,6 +27,13 @@ std::optional<Kind> kind_named(std::string_view name) {
   return found == kKinds.end() ? std::nullopt : std::optional(found->second);
 }
 
+bool is_named(Kind kind) {
+  return kind == Kind::kFixed || kind == Kind::kEnum || kind == Kind::kRecord;
+}
+bool is_primitive(Kind kind) {
+  return !is_named(kind) && kind != Kind::kArray && kind != Kind::kMap && kind != Kind::kUnion;
+}
+
 void read_logical_type(const json& schema, AvroType& type) {
   constexpr int64_t kMillis = 1000, kMicros = 1'000'000, kNanos = 1'000'000'000;
   static const std::map<std::pair<std::string, Kind>, std::pair<Logical, int64_t>> kTypes = {
@@ -69,7 +76,7 @@ class AvroParser {
     if (!name.is_array() && !name.is_string()) return malformed("a type is missing");
     const std::optional<Kind> kind =
         name.is_array() ? Kind::kUnion : kind_named(name.get<std::string>());
-    if (!kind || (schema.is_string() && *kind > Kind::kString))
+    if (!kind || (schema.is_string() && !is_primitive(*kind)))
       return find(name.get<std::string>(), space);
     const size_t index = types_.all.size();
     AvroType& type = types_.all.emplace_back();
@@ -77,7 +84,7 @@ class AvroParser {
     type.kind = *kind;
     read_logical_type(schema, type);
     std::string inner_space = space;
-    if (kind == Kind::kFixed || kind == Kind::kEnum || kind == Kind::kRecord) {
+    if (is_named(*kind)) {
       ASSIGN(inner_space, define(schema, space, index));
     }
     ASSIGN(const auto children, read_members(schema, type));

@@ -34,39 +34,45 @@ class ProtobufSchema : public Schema {
 
   Result<std::string> decode(std::string_view payload) const override {
     return guarded([&]() -> Result<std::string> {
-      PayloadReader in(payload);
-      ASSIGN(const pb::Descriptor* type, read_indexes(in));
       ProtobufParser parser(factory_);
-      ASSIGN(const auto message, parser.parse(*type, in.rest()));
-      return message_json(*message, parser);
+      auto message = parse(payload, is_descriptor_, parser);
+      if (!fits(message)) {
+        if (auto other = parse(payload, !is_descriptor_, parser); fits(other))
+          message = std::move(other);
+      }
+      if (!message.ok()) return message.error();
+      return message_json(**message, parser);
     });
   }
 
   size_t memory_bytes() const override { return files_.memory_bytes(); }
 
  private:
-  /// The indexes lead from the file through nested messages. None stands for the first message.
-  Result<const pb::Descriptor*> read_indexes(PayloadReader& in) const {
-    if (root_->message_type_count() == 0) return malformed("the schema has no message");
-    ASSIGN(const size_t count, in.index(kMaxDepth, "the number of message indexes"));
-    const pb::Descriptor* type = root_->message_type(0);
-    for (size_t i = 0; i < count; ++i) {
-      const int choices = i == 0 ? root_->message_type_count() : type->nested_type_count();
-      ASSIGN(const size_t index, in.index(static_cast<size_t>(choices), "the message index"));
-      type = i == 0 ? root_->message_type(static_cast<int>(index))
-                    : nested(*type, static_cast<int>(index));
-    }
-    return type;
+  using Parsed = Result<std::unique_ptr<pb::Message>>;
+
+  static bool fits(const Parsed& message) {
+    return message.ok() && (*message)->GetReflection()->GetUnknownFields(**message).empty();
   }
 
-  /// A descriptor has a hidden message for each map. Java's serializer registers text, and does not
-  /// count those.
-  const pb::Descriptor* nested(const pb::Descriptor& outer, int index) const {
-    for (int i = 0, declared = 0; i < outer.nested_type_count() && !is_descriptor_; ++i) {
-      if (!outer.nested_type(i)->options().map_entry() && declared++ == index)
-        return outer.nested_type(i);
+  /// The indexes lead from the file through nested messages. None stands for the first message.
+  /// Each map<> has a hidden nested message, which only some serializers count.
+  Parsed parse(std::string_view payload, bool counts_maps, ProtobufParser& parser) const {
+    if (root_->message_type_count() == 0) return malformed("the schema has no message");
+    PayloadReader in(payload);
+    ASSIGN(const size_t count, in.index(kMaxDepth, "the number of message indexes"));
+    const pb::Descriptor* type = root_->message_type(0);
+    for (size_t level = 0; level < count; ++level) {
+      std::vector<const pb::Descriptor*> choices;
+      for (int i = 0; i < (level == 0 ? root_->message_type_count() : type->nested_type_count());
+           ++i) {
+        const pb::Descriptor* choice = level == 0 ? root_->message_type(i) : type->nested_type(i);
+        if (counts_maps || !choice->options().map_entry()) choices.push_back(choice);
+      }
+      ASSIGN(const size_t index, in.index(choices.size(), "the message index"));
+      type = choices[index];
     }
-    return outer.nested_type(index);
+    if (type->options().map_entry()) return malformed("its message index names a map");
+    return parser.parse(*type, in.rest());
   }
 
   ProtobufFiles files_;

@@ -6,9 +6,9 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
-#include <map>
 
 #include "base/printable.h"
+#include "wire/decoding/common_proto_files.h"
 
 namespace strandlog::decoding {
 namespace {
@@ -17,38 +17,6 @@ constexpr size_t kBytesPerElement = 256;
 // libprotobuf builds the prototypes of a chain of messages by recursion.
 constexpr size_t kMaxMessages = 4000;
 constexpr size_t kMaxTokens = 300'000;
-
-/// Confluent's serializers import these types without registering them. Empty for other names.
-std::string common_type(const std::string& name) {
-  if (name == "confluent/type/decimal.proto")
-    return "package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 "
-           "scale = 3; }";
-  static const std::map<std::string, std::string> kGoogleTypes = {
-      {"date", "message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"},
-      {"timeofday",
-       "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = "
-       "4; }"},
-      {"money", "message Money { string currency_code = 1; int64 units = 2; int32 nanos = 3; }"},
-      {"latlng", "message LatLng { double latitude = 1; double longitude = 2; }"},
-      {"decimal", "message Decimal { string value = 1; }"},
-      {"fraction", "message Fraction { int64 numerator = 1; int64 denominator = 2; }"},
-      {"dayofweek",
-       "enum DayOfWeek { DAY_OF_WEEK_UNSPECIFIED = 0; MONDAY = 1; TUESDAY = 2; WEDNESDAY = 3; "
-       "THURSDAY = 4; FRIDAY = 5; SATURDAY = 6; SUNDAY = 7; }"},
-      {"interval",
-       "import 'google/protobuf/timestamp.proto'; message Interval { google.protobuf.Timestamp "
-       "start_time = 1; google.protobuf.Timestamp end_time = 2; }"},
-      {"datetime",
-       "import 'google/protobuf/duration.proto'; message TimeZone { string id = 1; string version "
-       "= 2; } message DateTime { int32 year = 1; int32 month = 2; int32 day = 3; int32 hours = 4; "
-       "int32 minutes = 5; int32 seconds = 6; int32 nanos = 7; oneof time_offset { "
-       "google.protobuf.Duration utc_offset = 8; TimeZone time_zone = 9; } }"}};
-  if (!name.starts_with("google/type/")) return {};
-  for (const auto& [file, text] : kGoogleTypes) {
-    if (name == "google/type/" + file + ".proto") return "package google.type; " + text;
-  }
-  return {};
-}
 
 const pb::FileDescriptor* well_known_file(const std::string& name) {
   return name.starts_with("google/protobuf/")
@@ -88,7 +56,7 @@ Result<void> parse_file(const SchemaText& file, pb::FileDescriptorProto& parsed)
     known->CopyTo(&parsed);
     return {};
   }
-  const std::string common = common_type(file.name);
+  const std::string common = common_proto_file(file.name);
   const std::string text = common.empty() ? file.text : "syntax = 'proto3'; " + common;
   if (const auto descriptor = from_base64(text); descriptor.ok())
     return parsed.ParseFromString(*descriptor)
@@ -103,7 +71,7 @@ Result<void> parse_file(const SchemaText& file, pb::FileDescriptorProto& parsed)
   return parser.Parse(&tokens, &parsed) ? Result<void>() : malformed(error.text);
 }
 
-/// Keeps the two options that decoding needs. Others may be defined in files that nobody
+/// Keeps map_entry, and allows aliases in enums. Others may be defined in files that nobody
 /// registered.
 void reduce_options(pb::Message& options) {
   auto* of_message = dynamic_cast<pb::MessageOptions*>(&options);
@@ -116,7 +84,7 @@ void reduce_options(pb::Message& options) {
 }  // namespace
 
 bool ProtobufFiles::is_built_in(const std::string& name) {
-  return well_known_file(name) != nullptr || !common_type(name).empty();
+  return well_known_file(name) != nullptr || !common_proto_file(name).empty();
 }
 
 // Drops what decoding does not need, and counts the rest. Each element will store its full name.

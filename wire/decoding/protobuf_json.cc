@@ -119,6 +119,9 @@ class MessagePrinter {
 
  private:
   Result<void> print_members(const pb::Message& message) {
+    // A field that is not shown takes time too.
+    visited_fields_ += static_cast<size_t>(message.GetDescriptor()->field_count());
+    if (visited_fields_ > 4 * kMaxItems) return too_many_items();
     for (const Field* field : shown_fields(message)) {
       out_.key(field->is_extension() ? '[' + field->full_name() + ']' : field->name());
       TRY(print_field(message, field));
@@ -198,6 +201,7 @@ class MessagePrinter {
 
   ProtobufParser& parser_;
   JsonWriter& out_;
+  size_t visited_fields_ = 0;
 };
 
 }  // namespace

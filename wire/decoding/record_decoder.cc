@@ -10,6 +10,8 @@ namespace strandlog::decoding {
 namespace {
 constexpr size_t kPrefixBytes = 5;
 constexpr int64_t kMaxDownloadMs = 15'000;  // of a schema with its references
+// Random 64-bit integers look like such IDs, and would cause a request for each record.
+constexpr int32_t kFirstUnlikelyId = 1'000'000;
 constexpr int64_t kRecentMs = 25'000;
 
 Error with_context(const std::string& context, const Error& error) {
@@ -33,7 +35,7 @@ std::optional<int32_t> schema_id_of(std::string_view field) {
 std::optional<Decoded> RecordDecoder::decode(std::string_view field) {
   const std::optional<int32_t> id = schema_id_of(field);
   if (!id) return std::nullopt;
-  const Entry entry = find(*id);
+  const Entry entry = find_or_load(*id);
   if (!entry.schema.ok()) return Decoded{*id, entry.type, entry.schema.error()};
   auto text = (*entry.schema)->decode(field.substr(kPrefixBytes));
   if (!text.ok())
@@ -41,16 +43,28 @@ std::optional<Decoded> RecordDecoder::decode(std::string_view field) {
   return Decoded{*id, entry.type, std::move(text)};
 }
 
-RecordDecoder::Entry RecordDecoder::find(int32_t id) {
+Result<void> RecordDecoder::may_download(int32_t id) {
+  const Time now = clock_.now();
+  if (failure_ && failure_->code == Code::kUnreachable && now < failed_at_.plus_ms(kPauseMs))
+    return *failure_;
+  if (id >= kFirstUnlikelyId && now < unlikely_ids_wait_until_)
+    return Error{Code::kNotFound,
+                 "schema " + std::to_string(id) +
+                     " was not requested: the registry has just lacked a similar ID"};
+  return {};
+}
+
+RecordDecoder::Entry RecordDecoder::find_or_load(int32_t id) {
   std::unique_lock lock(mutex_);
-  const bool is_paused = failure_ && clock_.now() < failed_at_.plus_ms(kRetryMs);
+
   std::optional<Entry> known;
   if (const auto found = by_id_.find(id); found != by_id_.end()) {
     entries_.splice(entries_.end(), entries_, found->second);
-    if (is_paused || clock_.now() < found->second->expires) return *found->second;
+    if (clock_.now() < found->second->expires) return *found->second;
     known = *found->second;
   }
-  if (is_paused) return {id, "", *failure_, {}};
+  if (const auto allowed = may_download(id); !allowed.ok())
+    return known.value_or(Entry{id, "", allowed.error(), {}});
   lock.unlock();
   Entry entry = load(id);
   lock.lock();
@@ -60,6 +74,8 @@ RecordDecoder::Entry RecordDecoder::find(int32_t id) {
     failed_at_ = clock_.now();
     if (known && known->schema.ok()) entry = *known;
   }
+  if (id >= kFirstUnlikelyId && !entry.schema.ok() && entry.schema.error().code == Code::kNotFound)
+    unlikely_ids_wait_until_ = clock_.now().plus_ms(kPauseMs);
   entry.expires = clock_.now().plus_ms(entry.schema.ok() ? kRefreshMs : kRetryMs);
   keep(entry);
   return entry;

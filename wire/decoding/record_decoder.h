@@ -28,8 +28,11 @@ class RecordDecoder {
   static constexpr size_t kCacheBytes = 32u << 20;
   /// An ID never changes its schema, unless the registry has started afresh.
   static constexpr int64_t kRefreshMs = 300'000;
-  /// After a failure, the same ID or the whole registry is left alone for this long.
+  /// An ID that has failed is not requested again for this long.
   static constexpr int64_t kRetryMs = 10'000;
+  /// The same for all IDs after a request without a response. It is shorter, so that one ID that
+  /// always fails leaves time for the others.
+  static constexpr int64_t kPauseMs = 5000;
 
   /// `protobuf` may be null.
   RecordDecoder(Download download, Compiler protobuf, Clock& clock)
@@ -50,9 +53,10 @@ class RecordDecoder {
     size_t bytes() const { return 1024 + (schema.ok() ? (*schema)->memory_bytes() : 0); }
   };
 
-  Entry find(int32_t id);
+  Entry find_or_load(int32_t id);
   Entry load(int32_t id);
-  /// The caller holds the lock.
+  // The caller holds the lock.
+  Result<void> may_download(int32_t id);
   void keep(const Entry& entry);
 
   const Download download_;
@@ -64,6 +68,7 @@ class RecordDecoder {
   size_t cached_bytes_ = 0;
   std::optional<Error> failure_;  ///< of the whole registry
   Time failed_at_;
+  Time unlikely_ids_wait_until_;
 };
 
 }  // namespace strandlog::decoding
