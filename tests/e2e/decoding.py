@@ -78,6 +78,12 @@ def each_command_decodes():
         (record,) = k.json("cat", "t", "--latest", "--key", "a", "--grep", '"Köln"}$', *registry.flags)
         same((record["key"], record["value"], record["encoding"]), ("a", json.loads(CITY), "avro"))
         same(k.on_cluster("cat", "t", "-f", "%k", *registry.flags).stdout, b'"a""p""j"')
+        for words in (("consume", "t", "-g", "h", "--follow=false"), ("replay", "t", "--name", "r")):
+            registry.authorization = "changed"
+            stopped = k.on_cluster(*words, *registry.flags, code=None)
+            same((stopped.returncode > 0, stopped.stdout), (True, b""))
+            registry.authorization = None
+            same(k.on_cluster(*words, *registry.flags).stdout.decode(), f"{CITY}\n" * 3)
         k.on_cluster("replay", "t", "--into", "mixed", *registry.flags, code=2)
         k.on_cluster("cat", "t", "--decode", code=2)
         with_password = registry.url.replace("//", "//app:secret@")

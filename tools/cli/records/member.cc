@@ -62,8 +62,8 @@ class Member {
 
   Result<void> take(const client::Polled& polled) {
     for (const auto& record : polled.records) {
-      if (const auto decoded = view_.select(invocation_, record))
-        view_.write(invocation_, record, *decoded, written_++ == 0);
+      ASSIGN(const auto decoded, view_.select_or_stop(invocation_, record));
+      if (decoded) view_.write(invocation_, record, *decoded, written_++ == 0);
     }
     for (const auto& event : polled.events) {
       // It joins again by itself; and what matches a pattern may go.

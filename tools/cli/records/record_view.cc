@@ -73,6 +73,24 @@ Result<RecordView> RecordView::of(const Invocation& invocation) {
   return view;
 }
 
+std::optional<decoding::Decoded> RecordView::decode(const std::optional<std::string>& field) {
+  if (!decoder_ || !field) return std::nullopt;
+  auto decoded = decoder_->decode(*field);
+  if (decoded && !decoded->json.ok()) {
+    const auto& [code, text] = decoded->json.error();
+    if (code == Code::kUnreachable || code == Code::kIo || code == Code::kDenied)
+      registry_failure_ = Error{code == Code::kDenied ? code : Code::kUnreachable, text};
+  }
+  return decoded;
+}
+
+Result<std::optional<DecodedFields>> RecordView::select_or_stop(
+    const Invocation& invocation, const client::ConsumedRecord& record) {
+  auto selected = select(invocation, record);
+  if (registry_failure_) return *registry_failure_;
+  return selected;
+}
+
 std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
                                                 const client::ConsumedRecord& record) {
   constexpr uint64_t kMaxNotes = 10;
@@ -83,7 +101,7 @@ std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
                     error.text +
                     (undecoded_ == kMaxNotes ? "; only -o jsonl shows further reasons" : ""));
   };
-  if (decoder_ && record.key) decoded.key = decoder_->decode(*record.key);
+  decoded.key = decode(record.key);
   if (key_ && record.key != key_) {
     if (!decoded.key) return std::nullopt;
     // Keys are reported only here, because a binary integer can look like a schema ID.
@@ -91,7 +109,7 @@ std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
     const std::string key = field_text(record.key, decoded.key);
     if (key != *key_ && key != '"' + *key_ + '"') return std::nullopt;
   }
-  if (decoder_ && record.value) decoded.value = decoder_->decode(*record.value);
+  decoded.value = decode(record.value);
   if (decoded.value && !decoded.value->json.ok()) report(decoded.value->json.error());
   if (expression_ && !(record.value && expression_->is_in(field_text(record.value, decoded.value))))
     return std::nullopt;

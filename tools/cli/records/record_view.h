@@ -26,6 +26,10 @@ class RecordView {
   /// Nothing if the filters drop the record. It notes the first values that it cannot decode.
   std::optional<DecodedFields> select(const Invocation& invocation,
                                       const client::ConsumedRecord& record);
+  /// For a reader that saves its position. It fails if the registry keeps the record from being
+  /// decoded now.
+  Result<std::optional<DecodedFields>> select_or_stop(const Invocation& invocation,
+                                                      const client::ConsumedRecord& record);
   /// The exit code of a read that would end with `read` if every value had been decoded.
   Exit exit_code(Exit read) const {
     return read == Exit::kDone && undecoded_ > 0 ? Exit::kPartial : read;
@@ -35,11 +39,14 @@ class RecordView {
              const DecodedFields& decoded, bool first) const;
 
  private:
+  std::optional<decoding::Decoded> decode(const std::optional<std::string>& field);
+
   std::optional<std::string> key_;
   std::optional<Expression> expression_;
   std::optional<std::string> pattern_;
   std::unique_ptr<decoding::RecordDecoder> decoder_;
   uint64_t undecoded_ = 0;
+  std::optional<Error> registry_failure_;
 };
 
 /// `%t` topic, `%p` partition, `%o` offset, `%T` time, `%k` key, `%v` value, `%h` headers, `%%`;

@@ -125,7 +125,8 @@ class Target {
   client::Producer& producer() { return *producer_; }
   /// Nothing comes behind a record that is known to be refused: then this one was not sent.
   Result<void> give(const ConsumedRecord& record) {
-    const auto decoded = view_.select(invocation_, record);
+    ASSIGN(const auto decoded, saves_position_ ? view_.select_or_stop(invocation_, record)
+                                               : view_.select(invocation_, record));
     if (!decoded) return {};
     TRY(refusals_.check());
     ++records_;
@@ -175,6 +176,7 @@ class Target {
  private:
   Invocation& invocation_;
   RecordView view_;
+  const bool saves_position_ = invocation_.values.has("name");
   Refusals refusals_;
   std::string topic_;
   bool keeps_partitions_ = false;
