@@ -59,6 +59,8 @@ constexpr uint32_t kLevelLargeGroups = 14;
 constexpr uint32_t kLevelSafeQueues = 15;
 /// Archives with an identity and with packs, and restore points of format 2.
 constexpr uint32_t kLevelArchiveIdentity = 16;
+/// ACLs and quotas for any printable name. Older controllers refuse to remove those.
+constexpr uint32_t kLevelExternalNames = 16;
 constexpr uint32_t kSupportedFeatureLevel = 16;
 
 /// The only version at the first level. It reports neither its version nor its level.

@@ -3,6 +3,7 @@
 
 #include "base/security/key_file.h"
 #include "broker/catalog/access_tables.h"
+#include "broker/catalog/catalog.h"
 
 namespace strandlog::broker {
 
@@ -13,5 +14,8 @@ constexpr size_t kMaxAcls = 20'000;
 /// repeat a request.
 Result<void> check_access_change(const AccessTables& tables, const security::KeyFile& keys,
                                  const wire::ChangeAccess& change);
+
+/// For the user of a new ACL or quota.
+Result<void> check_level_for_user(const Catalog& catalog, const std::string& user);
 
 }  // namespace strandlog::broker

@@ -249,6 +249,8 @@ OperatorRequests::Planned OperatorRequests::plan_for(
     const wire::AlterAccessRequest& request) const {
   TRY(require_feature_level(catalog_, kLevelSecurity, "changing users, ACLs or quotas"));
   TRY(check_access_change(catalog_.access(), *config_.security.keys, request.change));
+  for (const auto& acl : request.change.added_acls) TRY(check_level_for_user(catalog_, acl.user));
+  for (const auto& quota : request.change.quotas) TRY(check_level_for_user(catalog_, quota.user));
   if (request.change == wire::ChangeAccess{}) return {std::nullopt};
   return {request.change};
 }

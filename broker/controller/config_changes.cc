@@ -7,6 +7,7 @@
 #include "broker/common/broker_settings.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/topic_config_table.h"
+#include "broker/controller/access_changes.h"
 
 namespace strandlog::broker {
 namespace {
@@ -23,7 +24,8 @@ Result<void> check_entity(const Catalog& catalog, const wire::ChangeConfigs& cha
     return Error{Code::kInvalidArgument, "a group or client ID must have 1 to 255 bytes"};
   if (!user.empty() && kind != EntityKind::kUserClient)
     return Error{Code::kInvalidArgument, "only the quota of a client ID can name a user"};
-  if (!user.empty()) return security::check_external_name(user);
+  if (!user.empty()) TRY(security::check_external_name(user));
+  TRY(check_level_for_user(catalog, user));
   if (kind != EntityKind::kBroker || name.empty() || change.set.empty()) return {};
   const bool exists = std::ranges::any_of(catalog.brokers(), [&](const auto& broker) {
     return DynamicConfigs::of_broker(broker.first) == change.entity;

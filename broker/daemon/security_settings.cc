@@ -124,6 +124,10 @@ Result<void> read_security_settings(const OptionValues& values, Settings& settin
   for (const std::string& user : super_users_in(values)) {
     if (const auto valid = security::check_external_name(user); !valid.ok())
       return located(values, "super.users", valid.error().text);
+    // "CN=ops,OU=eng" must not give all rights to two other names.
+    if (values.list("super.users").size() > 1 && !security::check_user_name(user).ok())
+      return located(values, "super.users",
+                     "separate such names with semicolons; a name with a comma can only have ACLs");
   }
   return {};
 }

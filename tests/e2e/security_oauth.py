@@ -4,6 +4,7 @@
 import hmac
 import json
 import pathlib
+import subprocess
 import tempfile
 import time
 
@@ -109,6 +110,17 @@ def subjects_of_common_providers_are_users():
             same(http_status(k, issuer.keys[0].token(groups="g" * padding)), status)
 
 
+def names_that_could_be_misread_are_refused():
+    with c.Cluster(1, {"feature.level.max": "13"}, secure=True) as k:
+        k.on_cluster("acl", "create", "one,two", "read", "--topic", "t", "--deny", code=2)
+        early = k.on_cluster("acl", "create", "o'app", "read", "--topic", "t", code=None)
+        c.require(b"feature level 16" in early.stderr, early.stderr)
+        daemon = [f"{c.BIN}/strandlogd", "--config", f"{k.dir}/broker-1.conf", "--print-config=effective"]
+        for names, is_valid in (("a,b", True), ("o'app;CN=b", True), ("User:CN=ops,OU=eng", False)):
+            done = subprocess.run([*daemon, f"--super.users={names}"], capture_output=True, check=False)
+            c.require((done.returncode == 0) == is_valid, f"{names}: {done.stderr}")
+
+
 def is_accepted(k, token):
     with connect(k) as connection:
         results = log_in(connection, token)["error"], http_status(k, token)
@@ -169,6 +181,7 @@ if __name__ == "__main__":
         bad_tokens_are_refused_with_their_cause,
         keys_rotate_and_acls_apply_on_every_broker,
         subjects_of_common_providers_are_users,
+        names_that_could_be_misread_are_refused,
         each_recipe_accepts_its_access_token_and_no_other,
         keys_are_downloaded_with_a_credential_and_used_for_their_purpose,
         a_session_ends_with_its_token_unless_it_is_renewed,

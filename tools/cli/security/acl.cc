@@ -44,13 +44,18 @@ Result<std::vector<client::Acl>> requested_acls(const Invocation& invocation) {
   if (resources.empty() || operations.empty())
     return Error{Code::kInvalidArgument,
                  "give an operation, and --topic, --group, --transactional-id or --cluster"};
+  const std::string& user = invocation.positionals[0];
+  if (user.find_first_of(", ;") != std::string::npos && !user.starts_with("User:"))
+    return Error{
+        Code::kInvalidArgument,
+        "an ACL names one user; write User:NAME if the name has a comma, a semicolon or a space"};
   std::vector<client::Acl> acls;
   for (const std::string& text : operations) {
     ASSIGN(const auto operation, operation_named(text));
     for (const auto& [kind, name] : resources) {
-      acls.push_back({security::without_principal_type(invocation.positionals[0]), kind, name,
-                      operation, values.flag("prefix") && kind != AclResource::kCluster,
-                      values.flag("deny"), values.text("host")});
+      acls.push_back({security::without_principal_type(user), kind, name, operation,
+                      values.flag("prefix") && kind != AclResource::kCluster, values.flag("deny"),
+                      values.text("host")});
     }
   }
   return acls;
