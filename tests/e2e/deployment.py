@@ -278,6 +278,10 @@ def helm_values_are_checked_and_flattened():
     c.require(wanted <= lines and "memory.budget = 1GiB" not in lines, lines)
     for values, cause in (("security.secretname=keys", "secretname"), ("settings.a=1\nb", "pattern")):
         c.require(cause in refusal(values), values)
+    mount = "extraVolumeMounts[0].name=x,extraVolumeMounts[0].mountPath=/x"
+    pod = template_of(render(f"extraVolumes[0].name=x,extraVolumes[0].secret.secretName=s,{mount}"))["spec"]
+    c.require({"name": "x", "secret": {"secretName": "s"}} in pod["volumes"], pod)
+    c.require({"name": "x", "mountPath": "/x"} in pod["containers"][0]["volumeMounts"], pod)
     older = "external.enabled=true,external.allowPlaintext=true,external.host=b{id},external.port=null"
     c.require("port=9094" in str(render(older)["StatefulSet"]), "values of an older chart lose a default")
     c.require(

@@ -89,6 +89,10 @@ serviceAccount:
 # More variables for the brokers, each with name, and value or valueFrom.
 extraEnv: []
 
+# More volumes for the brokers, such as a Secret with a schema registry's password.
+extraVolumes: []
+extraVolumeMounts: []
+
 # The pod label that holds broker.rack, such as topology.kubernetes.io/zone if your cluster copies
 # it from nodes to pods. Empty: no racks.
 rackLabel: ""

@@ -131,6 +131,9 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/strandlog, readOnly: true}
             - {name: data, mountPath: /var/lib/strandlog}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
             {{- if .Values.security.secretName }}
             - {name: keys, mountPath: /etc/strandlog-keys, readOnly: true}
             - {name: own-keys, mountPath: /run/strandlog}
@@ -152,6 +155,9 @@ spec:
         - name: config
           configMap:
             name: {{ include "strandlog.name" . }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         {{- with .Values.security.secretName }}
         # It does not list the files, so that adding brokers does not restart the others.
         - name: keys
