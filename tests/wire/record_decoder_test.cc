@@ -90,10 +90,15 @@ TEST_F(RecordDecoderTest, DropsTheLeastRecentlyUsedSchemas) {
 
 TEST_F(RecordDecoderTest, DoesNotRequestASchemaForEachLargeInteger) {
   for (char byte = 1; byte < 100; ++byte)
-    EXPECT_FALSE(decoder.decode(std::string{0, byte, 1, 2, 3, 4, 5, 6}).value().json.ok());
+    EXPECT_FALSE(decoder.decode(std::string{0, 0, 0, 1, byte, 4, 5, 6}).value().json.ok());
   add("/schemas/ids/1", R"("int")");
   EXPECT_EQ(decode(1), "0");
-  EXPECT_EQ(requests, 2);
+  EXPECT_EQ(requests, 5);
+  time = time.plus_ms(RecordDecoder::kPauseMs);
+  for (char id = 2; id < 20; ++id) {
+    add("/schemas/ids/" + std::to_string(id), R"("string")");
+    EXPECT_TRUE(decoder.decode(std::string{0, 0, 0, 0, id, 4, 'a', 'b'}).value().json.ok());
+  }
 }
 
 }  // namespace

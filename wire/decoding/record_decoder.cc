@@ -10,8 +10,8 @@ namespace strandlog::decoding {
 namespace {
 constexpr size_t kPrefixBytes = 5;
 constexpr int64_t kMaxDownloadMs = 15'000;  // of a schema with its references
-// Random 64-bit integers look like such IDs, and would cause a request for each record.
-constexpr int32_t kFirstUnlikelyId = 1'000'000;
+// Most 64-bit integers look like a schema ID, and could cause a request for each record.
+constexpr int kGuessesPerPause = 4;
 constexpr int64_t kRecentMs = 25'000;
 
 Error with_context(const std::string& context, const Error& error) {
@@ -35,26 +35,33 @@ std::optional<int32_t> schema_id_of(std::string_view field) {
 std::optional<Decoded> RecordDecoder::decode(std::string_view field) {
   const std::optional<int32_t> id = schema_id_of(field);
   if (!id) return std::nullopt;
-  const Entry entry = find_or_load(*id);
+  const bool may_be_integer = field.size() == sizeof(int64_t);
+  const Entry entry = find_or_load(*id, may_be_integer);
   if (!entry.schema.ok()) return Decoded{*id, entry.type, entry.schema.error()};
   auto text = (*entry.schema)->decode(field.substr(kPrefixBytes));
   if (!text.ok())
     text = with_context("cannot decode it with schema " + std::to_string(*id), text.error());
+  if (text.ok() && may_be_integer && entry.is_new) {
+    const std::lock_guard lock(mutex_);
+    guesses_ = 0;
+  }
   return Decoded{*id, entry.type, std::move(text)};
 }
 
-Result<void> RecordDecoder::may_download(int32_t id) {
+Result<void> RecordDecoder::may_download(bool may_be_integer) {
   const Time now = clock_.now();
   if (failure_ && failure_->code == Code::kUnreachable && now < failed_at_.plus_ms(kPauseMs))
     return *failure_;
-  if (id >= kFirstUnlikelyId && now < unlikely_ids_wait_until_)
-    return Error{Code::kNotFound,
-                 "schema " + std::to_string(id) +
-                     " was not requested: the registry has just lacked a similar ID"};
+  if (!may_be_integer) return {};
+  if (now >= guessed_at_.plus_ms(kPauseMs)) guesses_ = 0;
+  if (guesses_ == kGuessesPerPause)
+    return Error{Code::kNotFound, "it is probably an integer, so no schema was requested"};
+  ++guesses_;
+  guessed_at_ = now;
   return {};
 }
 
-RecordDecoder::Entry RecordDecoder::find_or_load(int32_t id) {
+RecordDecoder::Entry RecordDecoder::find_or_load(int32_t id, bool may_be_integer) {
   std::unique_lock lock(mutex_);
 
   std::optional<Entry> known;
@@ -63,21 +70,24 @@ RecordDecoder::Entry RecordDecoder::find_or_load(int32_t id) {
     if (clock_.now() < found->second->expires) return *found->second;
     known = *found->second;
   }
-  if (const auto allowed = may_download(id); !allowed.ok())
+  if (const auto allowed = may_download(may_be_integer); !allowed.ok())
     return known.value_or(Entry{id, "", allowed.error(), {}});
   lock.unlock();
   Entry entry = load(id);
   lock.lock();
   failure_.reset();
-  if (is_registry_failure(entry.schema)) {
+  has_downloaded_ |= entry.schema.ok();
+  const bool denies_all =
+      !has_downloaded_ && !may_be_integer && entry.schema.error().code == Code::kDenied;
+  if (is_registry_failure(entry.schema) || denies_all) {
     failure_ = entry.schema.error();
     failed_at_ = clock_.now();
     if (known && known->schema.ok()) entry = *known;
   }
-  if (id >= kFirstUnlikelyId && !entry.schema.ok() && entry.schema.error().code == Code::kNotFound)
-    unlikely_ids_wait_until_ = clock_.now().plus_ms(kPauseMs);
+
   entry.expires = clock_.now().plus_ms(entry.schema.ok() ? kRefreshMs : kRetryMs);
   keep(entry);
+  entry.is_new = true;
   return entry;
 }
 

@@ -49,14 +49,15 @@ class RecordDecoder {
     std::string type;
     Result<SchemaPtr> schema;
     Time expires;
+    bool is_new = false;  ///< this copy is not from the cache
 
     size_t bytes() const { return 1024 + (schema.ok() ? (*schema)->memory_bytes() : 0); }
   };
 
-  Entry find_or_load(int32_t id);
+  Entry find_or_load(int32_t id, bool may_be_integer);
   Entry load(int32_t id);
   // The caller holds the lock.
-  Result<void> may_download(int32_t id);
+  Result<void> may_download(bool may_be_integer);
   void keep(const Entry& entry);
 
   const Download download_;
@@ -68,7 +69,9 @@ class RecordDecoder {
   size_t cached_bytes_ = 0;
   std::optional<Error> failure_;  ///< of the whole registry
   Time failed_at_;
-  Time unlikely_ids_wait_until_;
+  bool has_downloaded_ = false;
+  int guesses_ = 0;  ///< downloads for possible integers, since one of those was decoded
+  Time guessed_at_;
 };
 
 }  // namespace strandlog::decoding

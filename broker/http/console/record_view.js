@@ -34,8 +34,13 @@ function summary(field) {
   return [label && badge(field.decoded ? "decoded" : label, label), label && " ", line];
 }
 
-function schemaNote({schema_id, schema_type, decoded, decode_error}) {
+/** Most 64-bit integers look as if they had a schema ID. */
+const mayBeInteger = field => field.bytes === 8;
+
+function schemaNote(field) {
+  const {schema_id, schema_type, decoded, decode_error} = field;
   if (decoded) return badge("decoded", `${schema_type.toLowerCase()} schema ${schema_id}`);
+  if (mayBeInteger(field)) return decode_error && muted(`Probably an integer (${decode_error})`);
   if (decode_error) return [badge("warn", "not decoded"), decode_error];
   return schema_id && muted(`It may have schema ${schema_id}. Set schema.registry.url to decode it.`);
 }
@@ -89,7 +94,7 @@ function valueCell({error, marker, transaction, value}) {
   if (error) return [badge("error", "unreadable"), error];
   if (marker) return badge("internal", `${marker} marker`);
   return [transaction && badge("warn", `${transaction} transaction`), " ",
-          value?.decode_error && badge("warn", "not decoded"), summary(value)];
+          value?.decode_error && !mayBeInteger(value) ? badge("warn", "not decoded") : null, summary(value)];
 }
 
 export const RECORD_COLUMNS = [

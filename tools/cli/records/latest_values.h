@@ -27,6 +27,7 @@ class LatestValues {
     const bool is_table =
         !invocation.values.has("format") && invocation.format == OutputFormat::kTable;
     Table table({"KEY", "VALUE"});
+    view.use_keys();
     uint64_t shown = 0;
     for (const auto& [key, record] : records_) {
       if (shown == limit) break;

@@ -5,6 +5,7 @@
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/records/decode_options.h"
+#include "wire/decoding/json_text.h"
 
 namespace strandlog::tools {
 namespace {
@@ -61,6 +62,8 @@ Result<RecordView> RecordView::of(const Invocation& invocation) {
   RecordView view;
   const OptionValues& values = invocation.values;
   ASSIGN(view.decoder_, decoder_of(values));
+  view.uses_keys_ = values.has("key") || invocation.format_given ||
+                    (values.has("format") && values.text("format").find("%k") != std::string::npos);
   if (values.has("key")) view.key_ = values.text("key");
   if (values.has("grep")) {
     ASSIGN(view.expression_, Expression::compile(values.text("grep")));
@@ -78,7 +81,8 @@ std::optional<decoding::Decoded> RecordView::decode(const std::optional<std::str
   auto decoded = decoder_->decode(*field);
   if (decoded && !decoded->json.ok()) {
     const auto& [code, text] = decoded->json.error();
-    if (code == Code::kUnreachable || code == Code::kIo || code == Code::kDenied)
+    if (code == Code::kUnreachable || code == Code::kIo ||
+        (code == Code::kDenied && field->size() != sizeof(int64_t)))
       registry_failure_ = Error{code == Code::kDenied ? code : Code::kUnreachable, text};
   }
   return decoded;
@@ -101,7 +105,7 @@ std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
                     error.text +
                     (undecoded_ == kMaxNotes ? "; only -o jsonl shows further reasons" : ""));
   };
-  decoded.key = decode(record.key);
+  if (uses_keys_) decoded.key = decode(record.key);
   if (key_ && record.key != key_) {
     if (!decoded.key) return std::nullopt;
     // Keys are reported only here, because a binary integer can look like a schema ID.
@@ -111,7 +115,11 @@ std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
   }
   decoded.value = decode(record.value);
   if (decoded.value && !decoded.value->json.ok()) report(decoded.value->json.error());
-  if (expression_ && !(record.value && expression_->is_in(field_text(record.value, decoded.value))))
+  if (!expression_) return decoded;
+  if (!record.value) return std::nullopt;
+  const std::string value = field_text(record.value, decoded.value);
+  if (!expression_->is_in(value) &&
+      !(decoder_ && expression_->is_in(decoding::without_escapes(value))))
     return std::nullopt;
   return decoded;
 }

@@ -30,6 +30,8 @@ class RecordView {
   /// decoded now.
   Result<std::optional<DecodedFields>> select_or_stop(const Invocation& invocation,
                                                       const client::ConsumedRecord& record);
+  /// Otherwise select() decodes a key only if the options print or match it.
+  void use_keys() { uses_keys_ = true; }
   /// The exit code of a read that would end with `read` if every value had been decoded.
   Exit exit_code(Exit read) const {
     return read == Exit::kDone && undecoded_ > 0 ? Exit::kPartial : read;
@@ -45,6 +47,7 @@ class RecordView {
   std::optional<Expression> expression_;
   std::optional<std::string> pattern_;
   std::unique_ptr<decoding::RecordDecoder> decoder_;
+  bool uses_keys_ = false;
   uint64_t undecoded_ = 0;
   std::optional<Error> registry_failure_;
 };
