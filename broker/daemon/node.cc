@@ -70,9 +70,9 @@ Result<store::S3Settings> s3_settings_of(const OptionValues& values, const Setti
 
 decoding::Download download_from(const store::WebSource::Settings& registry) {
   // The wait occupies one of the few workers of the HTTP port.
-  constexpr long kTimeoutMs = 2500;
+  constexpr long kTimeoutMs = 5000;
   return [source = std::make_shared<store::WebSource>(registry)](const std::string& path) {
-    return source->get(path, kTimeoutMs, decoding::kMaxResponseBytes);
+    return source->get(path, kTimeoutMs, decoding::kMaxResponseBytes, decoding::kMissingMark);
   };
 }
 

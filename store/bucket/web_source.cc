@@ -38,7 +38,8 @@ Result<void> WebSource::Settings::check() const {
   return {};
 }
 
-Result<std::string> WebSource::get(const std::string& path, long timeout_ms, size_t max_bytes) {
+Result<std::string> WebSource::get(const std::string& path, long timeout_ms, size_t max_bytes,
+                                   std::string_view missing_mark) {
   const auto headers = credential_headers(settings_);
   if (!headers.ok()) return Error{Code::kIo, headers.error().text};
   std::string url = settings_.url;
@@ -49,6 +50,8 @@ Result<std::string> WebSource::get(const std::string& path, long timeout_ms, siz
                                             .timeout_ms = timeout_ms,
                                             .max_response_bytes = max_bytes}));
   if (response.status == 200) return std::string(response.body.text());
+  if (response.status == 404 && response.body.text().find(missing_mark) == std::string_view::npos)
+    return Error{Code::kIo, "HTTP status 404: check the URL"};
   const Code code = response.status == 404   ? Code::kNotFound
                     : response.status == 403 ? Code::kDenied
                                              : Code::kIo;

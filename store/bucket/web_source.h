@@ -24,9 +24,10 @@ class WebSource {
 
   explicit WebSource(Settings settings) : settings_(std::move(settings)) {}
 
-  /// `path` is empty, or begins with a slash. kNotFound for status 404, kDenied for 403, and kIo
-  /// for others but 200. No error has a secret.
-  Result<std::string> get(const std::string& path, long timeout_ms, size_t max_bytes);
+  /// `path` is empty, or begins with a slash. kNotFound for status 404 with `missing_mark` in its
+  /// body, kDenied for 403, and kIo for others but 200. No error has a secret.
+  Result<std::string> get(const std::string& path, long timeout_ms, size_t max_bytes,
+                          std::string_view missing_mark = {});
 
  private:
   const Settings settings_;

@@ -79,10 +79,10 @@ def each_command_decodes():
         same((record["key"], record["value"], record["encoding"]), ("a", json.loads(CITY), "avro"))
         same(k.on_cluster("cat", "t", "-f", "%k", *registry.flags).stdout, b'"a""p""j"')
         for words in (("consume", "t", "-g", "h", "--follow=false"), ("replay", "t", "--name", "r")):
-            registry.authorization = "changed"
+            registry.proxy_errors = [404] * 100
             stopped = k.on_cluster(*words, *registry.flags, code=None)
             same((stopped.returncode > 0, stopped.stdout), (True, b""))
-            registry.authorization = None
+            registry.proxy_errors = [503]
             same(k.on_cluster(*words, *registry.flags).stdout.decode(), f"{CITY}\n" * 3)
         k.on_cluster("replay", "t", "--into", "mixed", *registry.flags, code=2)
         k.on_cluster("cat", "t", "--decode", code=2)

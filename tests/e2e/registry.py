@@ -46,6 +46,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.server.requests += 1
+        if self.server.proxy_errors:
+            self.send_error(self.server.proxy_errors.pop())
+            return
         self.respond(self.server.documents.get(tuple(self.segments())))
 
     def do_POST(self):
@@ -62,6 +65,7 @@ class Registry(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.documents, self.requests, self.authorization, self.moved_to = {}, 0, None, None
+        self.proxy_errors = []  # the statuses of the next downloads
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.settings = {"schema.registry.url": self.url}
         self.flags = ("--decode", "--schema-registry", self.url)

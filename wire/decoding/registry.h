@@ -11,6 +11,9 @@ namespace strandlog::decoding {
 /// A schema in a JSON string can take twice its size.
 constexpr size_t kMaxResponseBytes = 4u << 20;
 
+/// A registry's own 404 has an error code such as 40403. Any other means that the URL is wrong.
+constexpr std::string_view kMissingMark = "4040";
+
 /// Returns the body at a path below the registry's URL. kNotFound or kDenied if only this path
 /// fails.
 using Download = std::function<Result<std::string>(const std::string& path)>;

@@ -1,10 +1,41 @@
 #include "tools/cli/records/decode_options.h"
 
+#include <thread>
+
 #include "base/system_env.h"
 #include "store/bucket/web_source.h"
+#include "tools/cli/frame/interrupt.h"
 #include "wire/decoding/protobuf.h"
 
 namespace strandlog::tools {
+
+namespace {
+
+/// A printed record cannot be decoded later, so the first failure of an outage is retried for 5 s.
+class PatientDownload {
+ public:
+  explicit PatientDownload(const store::WebSource::Settings& registry)
+      : source_(std::make_shared<store::WebSource>(registry)) {}
+
+  Result<std::string> operator()(const std::string& path) {
+    constexpr long kTimeoutMs = 10'000;
+    const Time deadline = SystemClock().now().plus_ms(is_failing_ ? 0 : 5000);
+    while (true) {
+      auto body =
+          source_->get(path, kTimeoutMs, decoding::kMaxResponseBytes, decoding::kMissingMark);
+      is_failing_ =
+          !body.ok() && (body.error().code == Code::kIo || body.error().code == Code::kUnreachable);
+      if (!is_failing_ || interrupted() || SystemClock().now() >= deadline) return body;
+      std::this_thread::sleep_for(std::chrono::milliseconds(500));
+    }
+  }
+
+ private:
+  std::shared_ptr<store::WebSource> source_;
+  bool is_failing_ = false;
+};
+
+}  // namespace
 
 OptionTable decode_options() {
   return {
@@ -32,7 +63,6 @@ OptionTable decode_options() {
 }
 
 Result<std::unique_ptr<decoding::RecordDecoder>> decoder_of(const OptionValues& values) {
-  constexpr long kTimeoutMs = 10'000;
   const bool has_registry = values.has("schema-registry");
   if (!values.flag("decode")) {
     if (has_registry && values.origin("schema-registry") == Origin::kFlag)
@@ -47,12 +77,9 @@ Result<std::unique_ptr<decoding::RecordDecoder>> decoder_of(const OptionValues& 
                                             text("schema-registry-user-info")};
   if (const auto valid = registry.check(); !valid.ok())
     return Error{Code::kInvalidArgument, "--schema-registry: " + valid.error().text};
-  const auto download =
-      [source = std::make_shared<store::WebSource>(registry)](const std::string& path) {
-        return source->get(path, kTimeoutMs, decoding::kMaxResponseBytes);
-      };
   static SystemClock clock;
-  return std::make_unique<decoding::RecordDecoder>(download, decoding::compile_protobuf, clock);
+  return std::make_unique<decoding::RecordDecoder>(PatientDownload(registry),
+                                                   decoding::compile_protobuf, clock);
 }
 
 }  // namespace strandlog::tools
