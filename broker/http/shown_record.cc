@@ -35,6 +35,15 @@ bool text_matches(std::string_view field, const std::string& text, bool is_exact
                         has(decoding::without_escapes(field)));
 }
 
+/// The console shows a space after each name, which most JSON lacks.
+std::string compact_form(std::string_view text) {
+  std::string compact;
+  for (const char one : text) {
+    if (one != ' ' || !compact.ends_with("\":")) compact += one;
+  }
+  return compact;
+}
+
 /// As Kafka's IntegerSerializer and LongSerializer write it.
 bool is_integer(ByteView bytes, const std::string& digits) {
   if ((bytes.size() != 4 && bytes.size() != 8) || is_text(text_of(bytes))) return false;
@@ -52,10 +61,15 @@ const std::string* ShownField::decoded_json() {
 
 bool ShownField::matches(const std::string& text, bool is_exact) {
   if (text.empty() || !bytes_) return text.empty();
-  if (text_matches(text_of(*bytes_), text, is_exact) || is_integer(*bytes_, text)) return true;
+  const bool has_spaces = !is_exact && text.find("\": ") != std::string::npos;
+  const auto is_in = [&](std::string_view field) {
+    return text_matches(field, text, is_exact) ||
+           (has_spaces && text_matches(field, compact_form(text), false));
+  };
+  if (is_in(text_of(*bytes_)) || is_integer(*bytes_, text)) return true;
   const std::string* decoded = decoded_json();
-  return decoded && (text_matches(*decoded, text, is_exact) ||
-                     (is_exact && text_matches(*decoded, '"' + text + '"', true)));
+  return decoded &&
+         (is_in(*decoded) || (is_exact && text_matches(*decoded, '"' + text + '"', true)));
 }
 
 Json ShownField::json(size_t limit, size_t& bytes) {

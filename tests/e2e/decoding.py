@@ -51,6 +51,7 @@ def the_api_decodes_and_searches_each_format():
         decoded = [(one["schema_type"], one["decoded"]) for one in values_of(k, "t")]
         same(decoded, [("AVRO", CITY), ("PROTOBUF", CITY), ("JSON", CITY)])
         same((found(k, value='"city":"Köln"'), found(k, key="p", exact=True)), ([2, 1, 0], [1]))
+        same(found(k, value='"city": "Köln"'), [2, 1, 0])
         same(registry.requests, 5)
         cut = web.api(k, 1, "topics/t/records?field_bytes=11")["records"][0]["value"]
         same((cut["decoded"], cut["decoded_truncated"]), ('{"city":"K', True))
