@@ -62,13 +62,15 @@ const purge = (name, dead) =>
 
 function jobTable(name, jobs) {
   const label = job => `${job.topic}/${job.partition}@${job.offset}${job.last_offset > job.offset ? `-${job.last_offset}` : ""}`;
+  const recordLink = job => el("a",
+    {href: `#/${pathOf("topics", job.topic, "records")}?partition=${job.partition}&offset=${job.offset}`}, label(job));
   const holder = job => job.member ? job.client + (job.host ? ` at ${job.host}` : "") : job.state === "in_flight" ? muted("gone") : "-";
   const redriveJob = job => {
     const {topic, partition, offset, last_offset} = job;
     return confirmed("Redrive", "small", `Run ${label(job)} again.`, () => redrive(name, {topic, partition, offset, last_offset}));
   };
   return table([
-    ["Jobs", label],
+    ["Jobs", recordLink],
     ["Count", job => count(job.count), "number"],
     ["State", job => badge(job.state)],
     ["Deliveries", job => count(job.deliveries), "number"],
