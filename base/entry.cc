@@ -1,11 +1,13 @@
 // The 64-byte entry header: bytes, checks and the chain.
 #include "base/entry.h"
 
+#include <algorithm>
 #include <bit>
 #include <string>
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "base/record_batch.h"
 
 namespace strandlog {
 namespace {
@@ -178,6 +180,14 @@ Result<void> check_kind_is_known(const EntryHeader& header) {
   if ((header.flags & EntryHeader::kSkippable) != 0) return {};
   return Error{Code::kUnsupported,
                "unknown entry kind " + std::to_string(static_cast<int>(header.kind))};
+}
+
+uint32_t records_in(const EntryHeader& header, ByteView body) {
+  if (header.kind == EntryKind::kMarker || header.kind == EntryKind::kLossMarker) return 0;
+  if (header.kind != EntryKind::kData) return header.record_count;
+  const auto batch = decode_batch_header(body);
+  return batch.ok() ? std::min(header.record_count, static_cast<uint32_t>(batch->record_count))
+                    : header.record_count;
 }
 
 }  // namespace strandlog

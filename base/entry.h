@@ -23,7 +23,7 @@ enum class EntryKind : uint8_t {
   kCatalog = 6,         ///< body: one catalog command (wire/schema/catalog.capnp); group 0 only
   kGroups = 7,          ///< body: one command of groups (wire/schema/groups.capnp); __groups only
   kCompacted = 8,       ///< body: one batch of records that survived compaction; takes no offsets
-  kMarker = 9,          ///< body: one control batch that ends a transaction; takes one offset
+  kMarker = 9,          ///< body: one control batch; ends a transaction, or takes a gap's offsets
   kQueueSnapshot = 10,  ///< body: the delivery state of all queues; takes no offsets
   kQueueChanges = 11,   ///< body: changes of that state; takes no offsets
 };
@@ -62,8 +62,7 @@ struct EntryHeader {
   uint64_t chain = 0;          ///< see chain_after()
 
   Offset next_offset() const { return base_offset.plus(record_count); }
-  /// Markers take offsets that never held a record.
-  bool has_records() const { return kind != EntryKind::kMarker && kind != EntryKind::kLossMarker; }
+
   bool operator==(const EntryHeader&) const = default;
 };
 
@@ -79,6 +78,13 @@ enum class EntryContent : uint8_t {
   kUnknown,         ///< it takes offsets, and this build cannot read it
 };
 EntryContent classify(const EntryHeader& header, ByteView body);
+
+/// The records at an entry's offsets. Markers have none, and a batch that a link has copied from a
+/// compacted log can have fewer than it takes offsets.
+uint32_t records_in(const EntryHeader& header, ByteView body);
+inline bool is_thinned(const EntryHeader& header, ByteView body) {
+  return header.kind == EntryKind::kData && records_in(header, body) < header.record_count;
+}
 
 constexpr size_t kEntryHeaderBytes = 64;
 

@@ -61,7 +61,9 @@ constexpr uint32_t kLevelSafeQueues = 15;
 constexpr uint32_t kLevelArchiveIdentity = 16;
 /// ACLs and quotas for any printable name. Older controllers refuse to remove those.
 constexpr uint32_t kLevelExternalNames = 16;
-constexpr uint32_t kSupportedFeatureLevel = 16;
+/// Links: their rows and topic configs, gap markers, thinned batches and copied group offsets.
+constexpr uint32_t kLevelLinks = 17;
+constexpr uint32_t kSupportedFeatureLevel = 17;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -25,6 +25,7 @@ constexpr size_t kMarkerValueBytes = 14;
 constexpr size_t kMarkerKeyAt = kBatchHeaderBytes + 5;
 constexpr size_t kMarkerValueAt = kMarkerKeyAt + kMarkerKeyBytes + 1;
 constexpr size_t kMarkerBytes = kMarkerValueAt + kMarkerValueBytes + 1;
+constexpr size_t kMaxGapMarkerBytes = kMarkerBytes + 4;  // with the longest offset delta
 constexpr size_t kTypeInKey = 3;
 constexpr size_t kSerialInValue = 6;
 
@@ -45,12 +46,13 @@ void get_transactions(FieldReader& reader, const Add& add) {
 
 }  // namespace
 
-std::vector<uint8_t> Marker::encode(int64_t timestamp_ms) const {
+std::vector<uint8_t> Marker::encode(int64_t timestamp_ms, int32_t offsets) const {
   std::array<uint8_t, kMarkerKeyBytes> key{};
   key[kTypeInKey] = commits ? 1 : 0;
   std::array<uint8_t, kMarkerValueBytes> value{};
   store_be<uint64_t>(value.data() + kSerialInValue, serial);
   BatchBuilder builder;
+  builder.skip(offsets - 1);
   CHECK(builder.add({.timestamp_ms = timestamp_ms, .key = key, .value = value}).ok());
   constexpr uint16_t kAttributes = BatchHeader::kTransactional | BatchHeader::kControl;
   return builder.build(Codec::kNone, {producer, epoch, -1, kAttributes}).value();
@@ -58,7 +60,9 @@ std::vector<uint8_t> Marker::encode(int64_t timestamp_ms) const {
 
 std::optional<Marker> Marker::decode(ByteView body) {
   const auto header = decode_batch_header(body);
-  if (!header.ok() || body.size() != kMarkerBytes) return std::nullopt;
+  if (!header.ok() || body.size() < kMarkerBytes || body.size() > kMaxGapMarkerBytes)
+    return std::nullopt;
+  body = body.last(kMarkerBytes);
   return Marker{header->producer_id, header->producer_epoch,
                 load_be<uint64_t>(body.data() + kMarkerValueAt + kSerialInValue),
                 body[kMarkerKeyAt + kTypeInKey] == 1};

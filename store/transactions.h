@@ -15,6 +15,10 @@ class FieldWriter;
 
 /// The body of an entry of kind kMarker: a Kafka control batch.
 struct Marker {
+  /// No producer has this ID. Its markers take the offsets at which a link's source has no
+  /// committed record.
+  static constexpr int64_t kGapProducer = INT64_MAX;
+
   int64_t producer = -1;
   int16_t epoch = 0;
   /// The coordinator's number for the transaction. It rises with each one of a producer.
@@ -22,7 +26,8 @@ struct Marker {
   bool commits = false;
   bool operator==(const Marker&) const = default;
 
-  std::vector<uint8_t> encode(int64_t timestamp_ms) const;
+  /// Its control record has the last of the offsets.
+  std::vector<uint8_t> encode(int64_t timestamp_ms, int32_t offsets = 1) const;
   static std::optional<Marker> decode(ByteView body);
 };
 

@@ -107,6 +107,7 @@ struct FetchRequest {
   /// The broker may keep partitions without news in a session; see FetchSessions.
   bool may_park = false;
   uint64_t session = 0;  ///< of the last response; its parked partitions are part of this request
+  bool reads_thinned = false;  ///< the client takes batches with fewer records than offsets
   bool operator==(const FetchRequest&) const = default;
 };
 

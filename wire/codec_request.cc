@@ -76,6 +76,7 @@ struct PutRequest {
     put_all(request.items, builder.initItems(count_of(request.items)));
     builder.setOfCopy(request.of_copy);
     builder.setReadsCompacted(request.reads_compacted);
+    builder.setReadsThinned(request.reads_thinned);
     builder.setReadsCommitted(request.reads_committed);
     builder.setReadsLarge(request.reads_large);
     builder.setMayPark(request.may_park);
@@ -262,7 +263,8 @@ static FetchRequest get(schema::FetchRequest::Reader reader, Reading& reading) {
           reader.getOfCopy(),         reading.text(reader.getRack()).substr(0, kMaxRackBytes),
           reader.getReadsCompacted(), reader.getReadsCommitted(),
           reader.getReadsLarge(),     false,
-          reader.getMayPark(),        reader.getSession()};
+          reader.getMayPark(),        reader.getSession(),
+          reader.getReadsThinned()};
 }
 
 static ReplicaAssignments get_assignments(capnp::List<schema::ReplicaAssignment>::Reader list,

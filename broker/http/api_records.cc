@@ -82,6 +82,39 @@ Result<Page> read_page(ClusterReader& cluster, const TopicId& topic,
   return Page{std::move(records), reader.next()};
 }
 
+struct Rows {
+  std::vector<Offset> offsets;
+  Offset next;
+};
+
+/// Of the records and notes in [from, end), as far as a few fetches reach.
+Result<Rows> list_rows(ClusterReader& cluster, const TopicId& topic,
+                       const Metadata::Partition& partition, Offset from, Offset end) {
+  std::vector<Offset> offsets;
+  Offset next;
+  const auto wants = [&](Offset offset) { return (next = offset) < end; };
+  const auto add = [&](const auto&...) { offsets.push_back(next); };
+  RecordReader reader(cluster, topic, partition, from, {wants, add, add});
+  for (int i = 0; i < kMaxFetches && reader.next() < end; ++i) TRY(reader.fetch(kFetchBytes));
+  return Rows{std::move(offsets), reader.next()};
+}
+
+/// Where the last `rows` before `end` begin. The leader cannot count the holes of a copied log.
+Result<Offset> reach_back(ClusterReader& cluster, const TopicId& topic,
+                          const Metadata::Partition& partition, uint64_t rows, Offset start,
+                          Offset end) {
+  constexpr uint64_t kGrowth = 8;
+  Offset from = end;
+  for (uint64_t back = kGrowth * rows; from > start && back <= UINT32_MAX; back *= kGrowth) {
+    const Offset earlier{end.value - std::min(back, end.value - start.value)};
+    ASSIGN(const Rows found, list_rows(cluster, topic, partition, earlier, end));
+    if (found.next < end) break;
+    if (found.offsets.size() >= rows) return found.offsets[found.offsets.size() - rows];
+    from = earlier;
+  }
+  return from;
+}
+
 /// Where the page of the newest records begins.
 Result<Offset> find_newest(ClusterReader& cluster, const TopicId& topic,
                            const Metadata::Partition& partition, uint32_t limit, Offset end) {
@@ -93,16 +126,11 @@ Result<Offset> find_newest(ClusterReader& cluster, const TopicId& topic,
   if (back <= limit || tail->records <= limit) return from;
 
   // It begins with a whole compacted entry, whose first records are too old.
-  std::vector<Offset> offsets;
-  Offset next;
-  const auto wants = [&](Offset offset) { return (next = offset) < end; };
-  const auto add = [&](const auto&...) { offsets.push_back(next); };
-  RecordReader reader(cluster, topic, partition, from, {wants, add, add});
-  for (int i = 0; i < kMaxFetches && reader.next() < end; ++i) TRY(reader.fetch(kFetchBytes));
+  ASSIGN(const Rows found, list_rows(cluster, topic, partition, from, end));
   // The leader's count includes the records of that entry that lie below the log start.
-  const uint64_t total = reader.next() >= end ? offsets.size() : tail->records;
+  const uint64_t total = found.next >= end ? found.offsets.size() : tail->records;
   const uint64_t older = total - std::min<uint64_t>(total, limit);
-  return older < offsets.size() ? offsets[older] : reader.next();
+  return older < found.offsets.size() ? found.offsets[older] : found.next;
 }
 
 /// A page that its size cuts short would lack the newest records, so it is read again with fewer.
@@ -115,6 +143,10 @@ Result<Page> read_newest(ClusterReader& cluster, const TopicId& topic,
            find_newest(cluster, topic, partition, static_cast<uint32_t>(query.limit), end));
     ASSIGN(Page page,
            read_page(cluster, topic, partition, query, std::min(std::max(from, start), end), end));
+    if (page.next >= end && page.records.size() < query.limit && from > start) {
+      ASSIGN(const Offset earlier, reach_back(cluster, topic, partition, query.limit, start, end));
+      ASSIGN(page, read_page(cluster, topic, partition, query, std::min(earlier, from), end));
+    }
     const uint64_t shown = page.records.size();
     if (page.next >= end || shown == 0 || shown >= query.limit) return page;
     query.limit = round < kGentleRounds ? shown : (shown + 1) / 2;

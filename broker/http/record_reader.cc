@@ -9,7 +9,7 @@ namespace strandlog::http {
 Result<void> RecordReader::fetch(uint32_t max_bytes, uint32_t wait_ms) {
   std::vector<Bytes> runs;
   wire::FetchRequest request{0, 1, max_bytes, {{{topic_, partition_.partition}, next_, max_bytes}}};
-  request.reads_compacted = request.reads_large = true;
+  request.reads_compacted = request.reads_thinned = request.reads_large = true;
   request.reads_committed = is_stable_;
   request.max_wait_ms = wait_ms;
   const auto fetched = cluster_.call<wire::FetchAnswer>(partition_.leader, request, &runs);
@@ -77,6 +77,8 @@ void RecordReader::visit_entry(const EntryView& entry) {
   if (content != EntryContent::kTransactionMarker)
     return skip_to(end, "error", "these records were lost in a forced recovery");
   const auto marker = store::Marker::decode(entry.body);
+  if (marker && marker->producer == store::Marker::kGapProducer)
+    return skip_to(end, "marker", "gap");
   skip_to(end, "marker", marker && marker->commits ? "commit" : "abort");
 }
 

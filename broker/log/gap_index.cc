@@ -23,7 +23,11 @@ std::optional<Offset> GapIndex::next_probe(Offset floor, Offset from, Offset end
 
 void GapIndex::add(const EntryView& entry) {
   const EntryContent content = classify(entry.header, entry.body);
-  if (content != EntryContent::kLostOffsets && content != EntryContent::kSkippedOffsets) return;
+  const bool is_long_marker =
+      content == EntryContent::kTransactionMarker && entry.header.record_count > kLossMarkerOffsets;
+  if (!is_long_marker && content != EntryContent::kLostOffsets &&
+      content != EntryContent::kSkippedOffsets)
+    return;
   Gap gap{entry.header.base_offset, content == EntryContent::kLostOffsets};
   if (offsets_outside(gap.begin, entry.header.next_offset()) == 0) return;
   // A restore's jump can have thousands of seals.

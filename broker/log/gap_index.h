@@ -14,7 +14,7 @@ namespace strandlog::broker {
 /// are committed, so what the index has learned stays true.
 ///
 /// A restore also marks each batch that was corrupt before its upload as lost. Those short ranges
-/// are not searched, and may count as the records that they were.
+/// are not searched, and may count as the records that they were. Nor are a link's short gaps.
 class GapIndex {
  public:
   struct Gap {

@@ -109,6 +109,10 @@ class PartitionLog {
   /// count as one. In the compacted prefix, it gives whole parts, and counts all their records.
   std::optional<Tail> find_before(const Replica& replica, Offset end, uint64_t records,
                                   Time deadline);
+  /// Whether local offsets outside the gaps can lack a record, so that only a read counts exactly.
+  bool may_have_holes(const Replica& replica) const;
+  /// The records of an entry that it has read, from an offset on.
+  uint64_t count_in(const EntryView& entry, Offset from) const;
   /// The compacted part that `from` divides, if only a read can tell how many records follow in it.
   static const store::CompactedPrefix::Part* divided_part(const Replica& replica, Offset from);
 

@@ -1,4 +1,5 @@
 // The gaps and counts of PartitionLog.
+#include "base/record_batch.h"
 #include "broker/log/partition_log.h"
 #include "broker/replication/entry_runs.h"
 
@@ -146,6 +147,32 @@ const store::CompactedPrefix::Part* PartitionLog::divided_part(const Replica& re
   const store::CompactedPrefix::Part& part = prefix->parts[number];
   const Offset begin = prefix->begin_of(number);
   return from > begin && part.records > 0 && begin.plus(part.records) < part.end ? &part : nullptr;
+}
+
+bool PartitionLog::may_have_holes(const Replica& replica) const {
+  const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
+  return !replica.stored->producers.transactions().empty() ||
+         (topic != nullptr && is_compacted(topic->settings));
+}
+
+uint64_t PartitionLog::count_in(const EntryView& entry, Offset from) const {
+  const EntryHeader& header = entry.header;
+  const uint64_t at_most = std::min<uint64_t>(
+      records_in(header, entry.body), wire::offsets_between(from, {}, header.next_offset()));
+  if (header.kind != EntryKind::kCompacted &&
+      (from <= header.base_offset || !is_thinned(header, entry.body)))
+    return at_most;
+  uint64_t records = 0;
+  std::vector<uint8_t> scratch;
+  const auto visited =
+      visit_records(entry.body, std::max<uint64_t>(config_.max_unpacked_bytes, entry.body.size()),
+                    scratch, [&](const RecordView& record) {
+                      records += record.offset >= from ? 1 : 0;
+                      return true;
+                    });
+  if (visited.ok()) return records;
+  const auto batch = decode_batch_header(entry.body);
+  return batch.ok() ? static_cast<uint32_t>(batch->record_count) : at_most;
 }
 
 }  // namespace strandlog::broker

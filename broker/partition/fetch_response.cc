@@ -2,11 +2,22 @@
 #include <algorithm>
 
 #include "broker/partition/fetch.h"
+#include "broker/replication/entry_runs.h"
 
 namespace strandlog::broker {
 namespace {
 constexpr uint64_t kMaxAnswerBytes = 15u << 20;
 constexpr size_t kMaxJoinedBytes = 1u << 20;  // so that a joined piece fits into a frame
+
+bool has_thinned_batch(const std::vector<Bytes>& entries, const GroupId& group) {
+  bool has_one = false;
+  for_each_entry(entries, group, [&](const EntryView& entry) {
+    has_one = is_thinned(entry.header, entry.body);
+    return !has_one;
+  });
+  return has_one;
+}
+
 }  // namespace
 
 // A message carries a bounded number of frames; joined small ones leave room for every item.
@@ -63,6 +74,14 @@ wire::FetchAnswer::Item Fetch::describe(const wire::FetchRequest& request, const
       std::ranges::any_of(item.found.entries, is_large)) {
     out.error = {
         Code::kUnsupported, "this client cannot read a batch above 12 MiB: upgrade it", {}, {}};
+  }
+  if (!out.error && replica && !request.is_for_kafka && !request.reads_thinned &&
+      has_thinned_batch(item.found.entries, replica->spec.group)) {
+    out.error = {Code::kUnsupported,
+                 "this client cannot read batches that were copied from a compacted topic: upgrade "
+                 "it, or run `strandlog topic compact`",
+                 {},
+                 {}};
   }
   return out;
 }

@@ -101,8 +101,8 @@ bool RecordCounts::advance(Count& count, const Replica& replica) {
       count.add({end, *records});
       return true;
     }
-    needs_read = records ? *records < limit.value - indexed->first.value
-                         : !replica.stored->producers.transactions().empty();
+    needs_read =
+        records ? *records < limit.value - indexed->first.value : log_.may_have_holes(replica);
   }
 
   count.scan = {group, part ? part->index : Index{}, at};
@@ -154,7 +154,7 @@ RecordCounts::Range RecordCounts::count_entries(const Scan& scan, const Partitio
   for_each_entry(run.entries, group, [&](const EntryView& entry) {
     index_.add(group, entry);
     const Offset end = std::max(range.end, entry.header.next_offset());
-    if (entry.header.has_records()) range.records += end.value - range.end.value;
+    range.records += log_.count_in(entry, range.end);
     range.end = end;
     return end < limit;
   });
@@ -163,14 +163,9 @@ RecordCounts::Range RecordCounts::count_entries(const Scan& scan, const Partitio
 
 RecordCounts::Range RecordCounts::count_part(const Scan& scan, const PartitionLog::Run& run) const {
   Range range{run.end};
-  std::vector<uint8_t> scratch;
-  const auto add = [&](const RecordView& record) {
-    if (record.offset >= std::get<Offset>(scan)) ++range.records;
-    return true;
-  };
+
   for_each_entry(run.entries, std::get<GroupId>(scan), [&](const EntryView& entry) {
-    const uint64_t limit = std::max<uint64_t>(config_.max_unpacked_bytes, entry.body.size());
-    if (!visit_records(entry.body, limit, scratch, add).ok()) range = {};
+    range.records += log_.count_in(entry, std::get<Offset>(scan));
     return true;
   });
   return range;

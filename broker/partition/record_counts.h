@@ -19,14 +19,9 @@ namespace strandlog::broker {
 /// the reading. Sixteen requests run at a time, with one read per turn each, and 1000 wait.
 class RecordCounts {
  public:
-  RecordCounts(const BrokerConfig& config, const Turn& turn, const Replicas& replicas,
-               const PartitionLocator& locator, PartitionLog& log, TimeIndex& index)
-      : config_(config),
-        turn_(turn),
-        replicas_(replicas),
-        locator_(locator),
-        log_(log),
-        index_(index) {}
+  RecordCounts(const Turn& turn, const Replicas& replicas, const PartitionLocator& locator,
+               PartitionLog& log, TimeIndex& index)
+      : turn_(turn), replicas_(replicas), locator_(locator), log_(log), index_(index) {}
 
   void handle(const ReplyTo& to, const wire::CountRecordsRequest& request, uint32_t deadline_ms);
   void on_read(const store::ReadDone& event);
@@ -61,7 +56,6 @@ class RecordCounts {
   Range count_entries(const Scan& scan, const PartitionLog::Run& run);
   Range count_part(const Scan& scan, const PartitionLog::Run& run) const;
 
-  const BrokerConfig& config_;
   const Turn& turn_;
   const Replicas& replicas_;
   const PartitionLocator& locator_;

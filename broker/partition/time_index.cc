@@ -85,7 +85,7 @@ void TimeIndex::add(const GroupId& group, Log& log, const EntryView& entry) {
   Stretch& stretch = at->second;
   stretch.end = entry.header.next_offset();
   stretch.bytes += entry.whole.size();
-  if (stretch.records && entry.header.has_records()) *stretch.records += entry.header.record_count;
+  if (stretch.records) *stretch.records += records_in(entry.header, entry.body);
   // A lookup finds only records, so a marker's timestamp must not be the highest.
   if (const auto batch = decode_batch_header(entry.body);
       batch.ok() && entry.header.kind == EntryKind::kData) {

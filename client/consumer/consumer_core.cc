@@ -205,7 +205,7 @@ void ConsumerCore::fetch(Time now, const std::string& address,
   request.min_bytes = config_.fetch_min_bytes;
   request.max_bytes = static_cast<uint32_t>(share);
   request.of_copy = !config_.copy_at.empty();
-  request.reads_compacted = true;
+  request.reads_compacted = request.reads_thinned = true;
   request.reads_large = true;
   request.reads_committed = config_.isolation_level == IsolationLevel::kReadCommitted;
   if (now >= leaders_only_until_) request.rack = config_.client_rack;

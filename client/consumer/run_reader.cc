@@ -11,6 +11,12 @@ namespace {
 
 int64_t signed_offset(Offset offset) { return static_cast<int64_t>(offset.value); }
 
+std::pair<int64_t, int64_t> offsets_of(const BatchHeader& batch) {
+  return {
+      signed_offset(batch.base_offset),
+      signed_offset(batch.base_offset.plus(static_cast<uint64_t>(batch.last_offset_delta) + 1))};
+}
+
 /// The offsets [begin, end) that an entry covers. A compacted entry has them in its batch.
 std::pair<int64_t, int64_t> offsets_of(const EntryHeader& header, ByteView body,
                                        bool is_compacted) {
@@ -20,9 +26,7 @@ std::pair<int64_t, int64_t> offsets_of(const EntryHeader& header, ByteView body,
   if (header.kind != EntryKind::kCompacted || !batch.ok() || batch->last_offset_delta < 0 ||
       batch->base_offset > header.base_offset)
     return {0, 0};
-  return {
-      signed_offset(batch->base_offset),
-      signed_offset(batch->base_offset.plus(static_cast<uint64_t>(batch->last_offset_delta) + 1))};
+  return offsets_of(*batch);
 }
 
 std::string text(std::optional<ByteView> bytes) { return std::string(text_of(*bytes)); }
@@ -142,8 +146,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
     if (!entry.ok()) return gap(position, end, public_error(entry.error()), position, out);
   }
   if (!records.ok()) return gap(position, end, public_error(records.error()), position, out);
-  if (!run_.is_compacted &&
-      (records->size() != header->record_count || records->front().offset != header->base_offset)) {
+  const std::pair batch_offsets = offsets_of(decode_batch_header(body).value());
+  if (batch_offsets != std::pair(begin, end)) {
     return gap(position, end,
                public_error(strandlog::Code::kCorruptBatch,
                             "a batch has " + std::to_string(records->size()) +

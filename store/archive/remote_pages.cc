@@ -91,8 +91,8 @@ Result<RemoteNode> describe_object(const LogObject& object, ByteView content, co
   for (const auto& [header, body, whole] : entries_in(content, group)) {
     if (header.next_offset() <= node.end.offset) continue;
     if (header.base_offset > node.end.offset || header.base_offset >= end) break;
-    if (header.has_records())
-      node.end.records += header.next_offset().value - node.end.offset.value;
+    node.end.records += std::min<uint64_t>(records_in(header, body),
+                                           header.next_offset().value - node.end.offset.value);
     node.end.offset = header.next_offset();
     node.end.bytes += whole.size();
     node.appended_ms = header.append_time_ms;

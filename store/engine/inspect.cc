@@ -147,7 +147,7 @@ void Inspector::count(const EntryView& entry, bool in_segment, InspectedReplica&
   bool data = h.kind == EntryKind::kData;
   out.batches += data ? 1 : 0;
   out.control_entries += data ? 0 : 1;
-  if (data) out.records += h.record_count;
+  if (data) out.records += records_in(h, entry.body);
   out.bytes += entry.whole.size();
   if (visit_) visit_({out.spec, entry, in_segment, table_.logs.at(out.spec.uid).state()});
 }

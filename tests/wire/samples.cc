@@ -229,7 +229,8 @@ std::vector<Request> sample_requests() {
       DeleteGroupRequest{},
       DeleteGroupRequest{"g"},
       ProduceRequest{2, {{where(0), 1, 0}}, "t", kBig},
-      FetchRequest{.items = {}, .reads_compacted = true, .reads_committed = true},
+      FetchRequest{
+          .items = {}, .reads_compacted = true, .reads_committed = true, .reads_thinned = true},
       CompactRequest{{{where(0), {kBig}}}},
       TransactionRequest{},
       TransactionRequest{
