@@ -71,19 +71,14 @@ class BackupService final : public Backups {
     run_parts();
     context_.scheduler.run(context_.turn.now);
     run_parts();
-    respond(requests_);
-    respond(step_requests_);
-    respond(local_requests_);
+    Serving::respond(requests_);
+    Serving::respond(step_requests_);
+    Serving::respond(local_requests_);
   }
 
   Time next_deadline() const override { return context_.scheduler.next_deadline(); }
 
  private:
-  struct Serving {
-    ReplyTo to;
-    Async<wire::AnswerBody> task;
-  };
-
   void run_parts() {
     if (std::exchange(seen_point_, context_.row().point) != context_.row().point)
       context_.point_seen_at = context_.turn.now;
@@ -96,18 +91,6 @@ class BackupService final : public Backups {
     repair_.run();
   }
 
-  static void respond(std::list<Serving>& all) {
-    for (Serving& one : all) {
-      if (!one.task.is_done()) continue;
-      if (auto answer = one.task.take(); answer.ok()) {
-        one.to.answer(std::move(*answer));
-      } else {
-        one.to.fail(answer.error().code, answer.error().text);
-      }
-    }
-    all.remove_if([](const Serving& one) { return one.task.is_done(); });
-  }
-
   void drop_deposed_controller() {
     if (!controller_ || context_.led(catalog_uid_, catalog_term_)) return;
     for (const Serving& one : requests_)
@@ -118,11 +101,8 @@ class BackupService final : public Backups {
 
   void follow_leadership() {
     drop_deposed_controller();
-    const CatalogPartition* own = context_.catalog.partition(kCatalogPartition);
-    const Replica* replica = own && !controller_ ? context_.replicas.find(own->group) : nullptr;
-    if (!replica || !replica->leads() || !replica->group->committed_in_term() ||
-        context_.catalog.applied() < replica->commit)
-      return;
+    const Replica* replica = controller_ ? nullptr : context_.led_catalog();
+    if (replica == nullptr) return;
     catalog_uid_ = replica->spec.uid;
     catalog_term_ = replica->group->term();
     controller_.emplace(context_);

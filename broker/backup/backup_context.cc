@@ -22,12 +22,6 @@ const char* counter_of(store::ObjectRequest::Kind kind) {
 
 }  // namespace
 
-Replica* BackupContext::led(Uid uid, Term term) const {
-  Replica* replica = replicas.find(uid);
-  const bool leads = replica && replica->leads() && replica->group->term() == term;
-  return leads && !replica->stored->fault ? replica : nullptr;
-}
-
 store::Archive BackupContext::archive() const {
   return {config.archive.url, config.archive.url.empty() ? "" : row().id};
 }
@@ -39,19 +33,6 @@ void BackupContext::hold_log(const Replica& replica, int64_t ms) {
 
 void BackupContext::release_log(const Replica& replica) {
   replicas.trim_gate().release(replica.spec.uid, kBackupHold);
-}
-
-Async<> BackupContext::until(std::function<bool()> condition, Time deadline) {
-  Scheduler::Until wait(scheduler, [&] { return turn.now >= deadline || condition(); });
-  co_await wait;
-  if (!condition()) co_return Error{Code::kTimeout, "a step took too long"};
-  co_return {};
-}
-
-Async<> BackupContext::pause(int64_t ms) {
-  Scheduler::Pending<bool> timer(scheduler, Time{turn.now.plus_ms(ms).us + 1});
-  co_await timer;
-  co_return {};
 }
 
 Async<store::ObjectResponse> BackupContext::send(store::ObjectRequest request) {
@@ -153,16 +134,6 @@ Async<store::ReadResult> BackupContext::read(store::ReadRequest request) {
   }
   if (result.pieces.empty()) co_return Error{Code::kBusy, "the log cannot be read now"};
   co_return result;
-}
-
-Async<wire::AnswerBody> BackupContext::call(wire::RequestBody body, BrokerId broker) {
-  Scheduler::Pending<InternalClient::Response> pending(
-      scheduler, turn.now.plus_ms(2 * int64_t{InternalClient::Call{}.deadline_ms}));
-  client.send({broker, std::move(body)}, pending.resolver());
-  auto response = co_await pending;
-  if (!response) co_return Error{Code::kTimeout, "a step took too long"};
-  if (const auto& error = response->error) co_return Error{error->code, error->text};
-  co_return std::move(response->answer);
 }
 
 Async<std::vector<wire::BackupItem>> BackupContext::ask_leaders(wire::BackupStepRequest request) {

@@ -6,23 +6,19 @@
 
 #include "broker/backup/archive_identity.h"
 #include "broker/catalog/backup_rows.h"
-#include "broker/common/async.h"
-#include "broker/common/scheduler.h"
-#include "broker/view/shard_context.h"
+#include "broker/view/task_context.h"
 #include "store/archive/restore_point.h"
 
 namespace strandlog::broker {
 
 /// A coroutine that uses a Replica belongs to one of its terms as leader. Its owner destroys it
 /// when led() fails, before the scheduler runs.
-struct BackupContext : ShardContext {
+struct BackupContext : TaskContext {
   using Page = std::function<void(const std::vector<std::string>&)>;
 
   BackupContext(const ShardContext& context, store::ObjectStore* seam)
-      : ShardContext(context), objects(seam) {}
+      : TaskContext(context), objects(seam) {}
 
-  /// Null unless the replica leads in this term.
-  Replica* led(Uid uid, Term term) const;
   /// Its ID is empty while there is none.
   store::Archive archive() const;
   /// It changes with the catalog.
@@ -32,10 +28,6 @@ struct BackupContext : ShardContext {
   void hold_log(const Replica& replica, int64_t ms);
   void release_log(const Replica& replica);
 
-  /// kTimeout. Deadlines are noticed within a tick.
-  Async<> until(std::function<bool()> condition, Time deadline = Time{INT64_MAX});
-  /// Always until a later turn.
-  Async<> pause(int64_t ms);
   /// An upload's body counts in `uploading_bytes` until it ends, even if its coroutine is
   /// destroyed.
   Async<store::ObjectResponse> send(store::ObjectRequest request);
@@ -53,13 +45,11 @@ struct BackupContext : ShardContext {
   Async<TimedPoint> load_newest(store::Archive from, std::optional<uint64_t> number);
   /// Brings at least one entry.
   Async<store::ReadResult> read(store::ReadRequest request);
-  /// By default to this broker. So a deposed controller changes nothing in the catalog.
-  Async<wire::AnswerBody> call(wire::RequestBody body, BrokerId broker = {});
+
   /// Sends each item to its leader, and returns them in their order. Each has its own error.
   Async<std::vector<wire::BackupItem>> ask_leaders(wire::BackupStepRequest request);
 
   store::ObjectStore* objects;
-  Scheduler scheduler;
   uint64_t requests = 0, uploading_bytes = 0;
   std::map<uint64_t, std::function<void(Result<store::ReadResult>)>> reads;
   uint64_t last_ticket = kBackupTickets;

@@ -73,13 +73,6 @@ Async<> LogReplay::scan(Index first, Index last, Visit visit) {
       });
 }
 
-Result<void> LogReplay::room_for(uint64_t bytes) const {
-  TRY(context_.store.room_for(bytes));
-  TRY(context_.health.majority_has_room(replica_, bytes));
-  if (context_.store.full()) return Error{Code::kBusy, {}};
-  return context_.replicas.room_for_more(replica_);
-}
-
 Async<> LogReplay::await_room(uint64_t bytes) {
   AWAIT_TRY(context_.until([&] {
     const Result<void> room = room_for(bytes);

@@ -29,7 +29,7 @@ class LogReplay {
   /// Visits the entries of the chosen objects, each when the log has room for it.
   Async<> scan(Choose choose, Visit visit);
   Async<> scan(Index first, Index last, Visit visit);
-  Result<void> room_for(uint64_t bytes) const;
+  Result<void> room_for(uint64_t bytes) const { return context_.room_to_append(replica_, bytes); }
   /// kDiskFull.
   Async<> await_room(uint64_t bytes);
   Result<EntryHeader> append(EntryKind kind, uint32_t offsets, ByteView body, int64_t time_ms = 0);

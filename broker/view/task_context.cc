@@ -1,0 +1,66 @@
+#include "broker/view/task_context.h"
+
+namespace strandlog::broker {
+
+Replica* TaskContext::led(Uid uid, Term term) const {
+  Replica* replica = replicas.find(uid);
+  const bool leads = replica && replica->leads() && replica->group->term() == term;
+  return leads && !replica->stored->fault ? replica : nullptr;
+}
+
+Async<> TaskContext::until(std::function<bool()> condition, Time deadline) {
+  Scheduler::Until wait(scheduler, [&] { return turn.now >= deadline || condition(); });
+  co_await wait;
+  if (!condition()) co_return Error{Code::kTimeout, "a step took too long"};
+  co_return {};
+}
+
+Async<> TaskContext::pause(int64_t ms) {
+  Scheduler::Pending<bool> timer(scheduler, Time{turn.now.plus_ms(ms).us + 1});
+  co_await timer;
+  co_return {};
+}
+
+const Replica* TaskContext::led_catalog() const {
+  const CatalogPartition* own = catalog.partition(kCatalogPartition);
+  const Replica* replica = own ? replicas.find(own->group) : nullptr;
+  const bool is_ready = replica && replica->leads() && replica->group->committed_in_term() &&
+                        catalog.applied() >= replica->commit;
+  return is_ready ? replica : nullptr;
+}
+
+Result<void> TaskContext::room_to_append(const Replica& leader, uint64_t bytes) const {
+  TRY(store.room_for(bytes));
+  TRY(health.majority_has_room(leader, bytes));
+  if (store.full()) return Error{Code::kBusy, {}};
+  return replicas.room_for_more(leader);
+}
+
+Async<InternalClient::Response> TaskContext::exchange(InternalClient::Call request) {
+  Scheduler::Pending<InternalClient::Response> pending(
+      scheduler, turn.now.plus_ms(2 * int64_t{request.deadline_ms}));
+  client.send(std::move(request), pending.resolver());
+  auto response = co_await pending;
+  if (!response) co_return Error{Code::kTimeout, "a step took too long"};
+  if (const auto& error = response->error) co_return Error{error->code, error->text};
+  co_return std::move(*response);
+}
+
+Async<wire::AnswerBody> TaskContext::call(wire::RequestBody body, BrokerId broker) {
+  AWAIT_ASSIGN(InternalClient::Response response, exchange({broker, std::move(body)}));
+  co_return std::move(response.answer);
+}
+
+void Serving::respond(std::list<Serving>& all) {
+  for (Serving& one : all) {
+    if (!one.task.is_done()) continue;
+    if (auto answer = one.task.take(); answer.ok()) {
+      one.to.answer(std::move(*answer));
+    } else {
+      one.to.fail(answer.error().code, answer.error().text);
+    }
+  }
+  all.remove_if([](const Serving& one) { return one.task.is_done(); });
+}
+
+}  // namespace strandlog::broker
