@@ -43,7 +43,7 @@ class RecordCountsTest : public BrokerOne {
     EXPECT_EQ(count(kept, {}), records_.size());
   }
   uint64_t count(TimeIndex& index, Offset from) {
-    RecordCounts counts(config_, turn_, replicas_, locator_, partition_log_, index);
+    RecordCounts counts(turn_, replicas_, locator_, partition_log_, index);
     counts.handle(client(1), {{{partition(0), from}}}, 1000);
     for (int i = 0; i < 1000 && responder_.answers.empty(); ++i) {
       counts.run();
