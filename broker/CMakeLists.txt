@@ -52,6 +52,7 @@ strandlog_library(broker
     catalog/catalog_tables.cc
     catalog/dynamic_configs.cc
     catalog/feature_level.cc
+    catalog/link_rows.cc
     catalog/queue_registry.cc
     catalog/state_tables.cc
     cluster/catalog_follower.cc

@@ -198,7 +198,7 @@ void put(const ConfigEntity& entity, schema::ConfigEntity::Builder builder) {
 
 ConfigEntity get(schema::ConfigEntity::Reader reader, Reading& reading) {
   using Kind = ConfigEntity::Kind;
-  return {reading.choice(reader.getKind(), Kind::kBroker, Kind::kBackup, "entity kind"),
+  return {reading.choice(reader.getKind(), Kind::kBroker, Kind::kLink, "entity kind"),
           reading.text(reader.getName()), reading.text(reader.getUser())};
 }
 

@@ -124,7 +124,8 @@ struct ConfigEntity {
     kUserClient = 3,
     kEndedSessions = 4,  ///< of a user, from feature level 10; only brokers can change it
     kQueue = 5,          ///< the topics of a queue, from feature level 11; the same
-    kBackup = 6          ///< the state of backups and restores, from feature level 12; the same
+    kBackup = 6,         ///< the state of backups and restores, from feature level 12; the same
+    kLink = 7            ///< the state of a link, from feature level 17; the same
   };
   Kind kind = Kind::kBroker;
   std::string name = {};  ///< a broker's ID, a group, a client ID, or the user of kEndedSessions

@@ -46,6 +46,9 @@ struct OwnedPartition {
 };
 
 struct CommittedOffset {
+  /// As `leader_epoch`, from feature level 17: a link has copied the offset. Clients see -1.
+  static constexpr int32_t kCopied = -2;
+
   TopicPartition where;
   Offset offset;  ///< of the next record to read
   std::string metadata = {};

@@ -29,6 +29,7 @@ ConfigType kafka_type_of(TopicConfig::Type type) {
     case TopicConfig::Type::kReplicas:
       return ConfigType::kList;
     case TopicConfig::Type::kChoice:
+    case TopicConfig::Type::kText:
       break;
   }
   return ConfigType::kString;
@@ -92,6 +93,7 @@ std::string usual_spelling(TopicConfig::Type type, const std::string& value) {
     case TopicConfig::Type::kReplicas:
       return list_spelling(text);
     case TopicConfig::Type::kChoice:
+    case TopicConfig::Type::kText:
       break;
   }
   return text;

@@ -1,5 +1,6 @@
 #include "broker/backup/catalog_point.h"
 
+#include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "wire/codec.h"
 
@@ -54,6 +55,8 @@ std::vector<store::TopicPoint> topic_points_of(const Catalog& catalog, const Bro
       if (catalog.is_deleted(id) || is_being_restored(topic)) state = State::kHidden;
       points.push_back({id, topic.name, state, topic.partitions.front().copies, topic.settings,
                         retention_configs(topic, catalog, config)});
+      std::erase_if(points.back().settings,
+                    [](const auto& one) { return is_link_config(one.first); });
       const RestoredTopic restored = RestoredTopic::of(catalog, id);
       points.back().min_offset = restored.min_offset;
       points.back().expiry_paused_until_ms = restored.expiry_paused_until_ms;
@@ -86,7 +89,8 @@ store::RestorePoint point_of(const Catalog& catalog) {
   };
   for (const auto& [entity, values] : catalog.configs().rows()) {
     const bool is_one_brokers = entity.kind == Kind::kBroker && !entity.name.empty();
-    if (entity.kind != Kind::kBackup && !is_one_brokers) add(wire::ChangeConfigs{entity, values});
+    if (entity.kind != Kind::kBackup && entity.kind != Kind::kLink && !is_one_brokers)
+      add(wire::ChangeConfigs{entity, values});
   }
   for (wire::ChangeAccess& change : access_changes_of(catalog.access()))
     add(wire::AlterAccessRequest{std::move(change)});

@@ -69,6 +69,25 @@ class RowDecoder {
     return row;  // a running restore must go on keeping clients out
   }
 
+  LinkRow link(const std::string& name) {
+    LinkRow row{name,
+                text("id"),
+                static_cast<LinkRow::State>(number<uint8_t>("state")),
+                number<int64_t>("since.ms"),
+                text("source"),
+                text("cluster"),
+                text("topics"),
+                text("excluded"),
+                number("acls") != 0,
+                number<uint32_t>("replication"),
+                number<int64_t>("unseen.ms"),
+                number("max.lag"),
+                text("missing")};
+    if (row.state > LinkRow::State::kFailedOver) malformed_key_ = "state";
+    if (malformed_key_) row.state = LinkRow::State::kCopying;  // its topics must stay read-only
+    return row;
+  }
+
   StateTables::RestoredRow restored() {
     StateTables::RestoredRow row;
     for (const auto& [key, value] : row_) {
@@ -141,6 +160,9 @@ void StateTables::decode(const wire::ConfigEntity& entity, const SettingMap& row
   if (entity.kind == wire::ConfigEntity::Kind::kQueue) {
     subscriptions.erase(name);
     if (!row.empty()) subscriptions[name] = decoder.subscriptions();
+  } else if (entity.kind == wire::ConfigEntity::Kind::kLink) {
+    links.erase(name);
+    if (!row.empty() && name.find('/') == std::string::npos) links[name] = decoder.link(name);
   } else if (entity.kind != wire::ConfigEntity::Kind::kBackup) {
     return;
   } else if (name == "archive") {

@@ -1,4 +1,5 @@
-// StateTables: the catalog's state of backups and queues, decoded from rows of DynamicConfigs.
+// StateTables: the catalog's state of backups, links and queues, decoded from rows of
+// DynamicConfigs.
 #pragma once
 
 #include <array>
@@ -66,6 +67,29 @@ struct RestoredTopic {
   wire::ChangeConfigs change(const Catalog& catalog, const TopicId& topic) const;
 };
 
+struct LinkRow {
+  enum class State { kCopying = 0, kPromoted = 1, kFailedOver = 2 };
+
+  std::string name;
+  std::string id;  ///< its topics have it as their link.id
+  State state = State::kCopying;
+  int64_t since_ms = 0;  ///< in that state
+  std::string source = {};
+  std::string cluster = {};                ///< the source's ID
+  std::string topics = {}, excluded = {};  ///< glob patterns, separated by commas
+  bool copies_acls = false;
+  uint32_t replication = 0;
+  // After a failover:
+  int64_t unseen_ms =
+      0;                 ///< for how long the source may have taken records that the link never saw
+  uint64_t max_lag = 0;  ///< the most offsets that it saw in one partition and did not copy
+  std::string missing = {};  ///< lines for people
+
+  bool operator==(const LinkRow&) const = default;
+  bool is_copying() const { return state == State::kCopying; }
+  wire::ChangeConfigs change() const;
+};
+
 /// A queue's use of one topic.
 struct QueueSubscription {
   Index id;  ///< of the catalog command that added it
@@ -95,6 +119,7 @@ struct StateTables {
   uint64_t producer_range = 0;
   std::array<RestoredRow, kRestoredRows> restored;
   std::map<std::string, std::map<TopicId, QueueSubscription>> subscriptions;  ///< by queue
+  std::map<std::string, LinkRow> links;                                       ///< by name
   std::map<wire::ConfigEntity, Error> errors;
 };
 

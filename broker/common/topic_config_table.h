@@ -12,7 +12,7 @@
 namespace strandlog::broker {
 
 struct TopicConfig {
-  enum class Type { kInt, kLong, kRatio, kBoolean, kChoice, kPolicies, kReplicas };
+  enum class Type { kInt, kLong, kRatio, kBoolean, kChoice, kPolicies, kReplicas, kText };
 
   std::string_view name;
   Type type = Type::kLong;
@@ -35,7 +35,7 @@ using enum TopicConfig::Type;
 
 /// The topic configs of Kafka 4.4 with its ranges, in the order of their names.
 inline constexpr TopicConfig kRows[] = {
-    // Not Kafka's, like deletion.protection and restore.id.
+    // Not Kafka's, like deletion.protection, link.* and restore.id.
     {.name = "archive.enable", .type = kBoolean, .values = "true or false", .level = kLevelBackups},
     {.name = "cleanup.policy",
      .type = kPolicies,
@@ -112,6 +112,10 @@ inline constexpr TopicConfig kRows[] = {
     {.name = "leader.replication.throttled.replicas",
      .type = kReplicas,
      .values = "*, or a list of PARTITION:BROKER"},
+    {.name = "link.id", .level = kLevelLinks},
+    {.name = "link.source.topic.id", .type = kText, .values = "text", .level = kLevelLinks},
+    {.name = "link.stopped", .type = kText, .values = "text", .level = kLevelLinks},
+    {.name = "link.unverified", .type = kBoolean, .values = "true or false", .level = kLevelLinks},
     {.name = "local.retention.bytes",
      .min = -2,
      .fallback = "-2",

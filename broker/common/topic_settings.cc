@@ -85,6 +85,8 @@ bool is_valid(const TopicConfig& config, const std::string& value) {
       return is_cleanup_policy(value);
     case TopicConfig::Type::kReplicas:
       return is_replica_list(value);
+    case TopicConfig::Type::kText:
+      return true;
   }
   return false;
 }

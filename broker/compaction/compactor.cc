@@ -4,6 +4,7 @@
 
 #include "base/mark.h"
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
@@ -31,7 +32,7 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
                                                      : replica->deleted_below;
   const bool is_paused = is_expiry_paused(context_.catalog, topic->id, context_.turn.wall_ms);
   if (is_paused) rule.policy.delete_retention_ms = INT64_MAX;
-  if (!rule.policy.deletes) return rule;
+  if (!rule.policy.deletes || is_linked(*topic)) return rule;
   rule.retention_ms = retention_of(settings, kRetentionMs).value_or(config.retention_ms);
   if (is_paused) rule.retention_ms = -1;
   rule.ages_below = context_.replicas.trim_gate().ages_below(replica->spec.uid);

@@ -5,6 +5,7 @@
 
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_settings.h"
 #include "broker/controller/deleted_topics.h"
@@ -42,11 +43,30 @@ Result<void> check_deletable(const BrokerConfig& config, const CatalogTopic& top
                    "\" is protected from deletion: set deletion.protection=false first"};
 }
 
-Result<void> check_restore_id(const Principal& principal, const SettingMap& set,
-                              const std::vector<std::string>& unset = {}) {
-  const bool changes_it = set.contains(kRestoreId) || std::ranges::count(unset, kRestoreId) > 0;
-  if (!changes_it || principal.kind == Principal::Kind::kBroker) return {};
-  return Error{Code::kInvalidArgument, "only a restore can change restore.id"};
+Result<void> check_reserved_configs(const Principal& principal, const SettingMap& set,
+                                    const std::vector<std::string>& unset = {}) {
+  if (principal.kind == Principal::Kind::kBroker) return {};
+  if (set.contains(kRestoreId) || std::ranges::count(unset, kRestoreId) > 0)
+    return Error{Code::kInvalidArgument, "only a restore can change restore.id"};
+  if (std::ranges::any_of(set, is_link_config, &SettingMap::value_type::first) ||
+      std::ranges::any_of(unset, is_link_config))
+    return Error{Code::kInvalidArgument,
+                 "only a link can change the configs that begin with link."};
+  return {};
+}
+
+// The link would undo the change, or could no longer follow its source.
+Result<void> check_change_of_copy(const Catalog& catalog, const Principal& principal,
+                                  const wire::AlterTopicRequest& request) {
+  const CatalogTopic* topic = catalog.topic_named(request.name);
+  if (topic == nullptr || principal.kind == Principal::Kind::kBroker) return {};
+  const bool follows =
+      request.partitions > topic->partitions.size() ||
+      std::ranges::any_of(request.unset, follows_source) ||
+      std::ranges::any_of(request.set, follows_source, &SettingMap::value_type::first);
+  const Result<void> own = check_not_linked(catalog, *topic);
+  if (!follows || own.ok()) return {};
+  return Error{Code::kConflict, own.error().text};
 }
 
 // An older broker would ignore these settings while it leads.
@@ -79,7 +99,7 @@ void TopicRequests::handle(const ReplyTo& to, const wire::CreateTopicRequest& re
                            uint32_t deadline_ms) {
   if (request.name == wire::kGroupsTopic) return create_groups_topic(to, deadline_ms);
   for (auto check : {check_topic_name(request.name), check_topic_settings(request.settings),
-                     check_restore_id(to.principal, request.settings),
+                     check_reserved_configs(to.principal, request.settings),
                      check_to_keep(catalog_, request.assignments, request.partitions)}) {
     if (!check.ok()) {
       to.fail(check.error().code, check.error().text);
@@ -115,7 +135,8 @@ void TopicRequests::create_groups_topic(const ReplyTo& to, uint32_t deadline_ms)
 void TopicRequests::handle(const ReplyTo& to, const wire::AlterTopicRequest& request,
                            uint32_t deadline_ms) {
   auto fits = check_before_it_waits(request, config_.max_partitions);
-  if (fits.ok()) fits = check_restore_id(to.principal, request.set, request.unset);
+  if (fits.ok()) fits = check_reserved_configs(to.principal, request.set, request.unset);
+  if (fits.ok()) fits = check_change_of_copy(catalog_, to.principal, request);
   if (fits.ok()) fits = check_to_keep(catalog_, request.assignments, request.partitions);
   if (!fits.ok()) return to.fail(fits.error().code, fits.error().text);
   // What is known here under this name may be gone, and another topic have it.

@@ -86,6 +86,8 @@ Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfi
   TRY(check_decodes(change));
   if (change.entity.kind == EntityKind::kBackup)
     return require_feature_level(catalog, kLevelBackups, "a backup");
+  if (change.entity.kind == EntityKind::kLink)
+    return require_feature_level(catalog, kLevelLinks, "a link");
   const auto is_long = [](const std::string& name) { return name.size() > kMaxEntityName; };
   if (change.set.size() + change.unset.size() > kMaxChangedConfigs ||
       std::ranges::any_of(change.unset, is_long) ||

@@ -114,7 +114,8 @@ std::string offset_key(const std::string& group, const wire::TopicPartition& whe
 }
 
 Bytes encode_offset(const wire::CommittedOffset& offset) {
-  const bool has_epoch = offset.leader_epoch >= 0;
+  const bool has_epoch =
+      offset.leader_epoch >= 0 || offset.leader_epoch == wire::CommittedOffset::kCopied;
   std::vector<uint8_t> value(kOffsetValueBytes + (has_epoch ? sizeof(int32_t) : 0));
   store_le(value.data(), offset.offset.value);
   store_le(value.data() + 8, static_cast<uint64_t>(std::max<int64_t>(offset.time_ms, 0)) |

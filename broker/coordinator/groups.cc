@@ -154,6 +154,9 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
     return to.fail(Code::kNotFound, "\"" + request.commit.group + "\" is a queue, not a group");
   wire::groups::Commit commit = request.commit;
   for (wire::CommittedOffset& item : commit.items) {
+    if (item.leader_epoch == wire::CommittedOffset::kCopied &&
+        to.principal.kind == Principal::Kind::kBroker)
+      continue;
     if (item.leader_epoch < 0 || catalog_.feature_level() < kLevelKafkaDefaults)
       item.leader_epoch = -1;
   }

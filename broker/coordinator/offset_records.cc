@@ -75,7 +75,7 @@ std::vector<uint8_t> offset_records(const Catalog& catalog, const EntryHeader& h
         .key = view_of(key)};
     std::string value;
     if (one && !record.is_tombstone) {
-      value = encode_fields(kOffsetValueVersion, one->offset.value, one->leader_epoch,
+      value = encode_fields(kOffsetValueVersion, one->offset.value, std::max(one->leader_epoch, -1),
                             one->metadata, view.timestamp_ms);
       view.value = view_of(value);
     }

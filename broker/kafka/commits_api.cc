@@ -30,8 +30,8 @@ std::vector<kafka::OffsetFetchResponse::Topic> committed_offsets(
     for (const wire::CommittedOffset& one : group.state->offsets) {
       const auto index = static_cast<int32_t>(one.where.partition);
       if (const CatalogTopic* topic = catalog.topic(one.where.topic))
-        stored[translate_topic_name(topic->name)][index] = {index, kafka_offset(one.offset),
-                                                            one.leader_epoch, one.metadata};
+        stored[translate_topic_name(topic->name)][index] = {
+            index, kafka_offset(one.offset), std::max(one.leader_epoch, -1), one.metadata};
     }
     for (const wire::TopicPartition& where : group.state->unstable) {
       const auto index = static_cast<int32_t>(where.partition);

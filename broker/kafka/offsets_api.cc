@@ -1,4 +1,5 @@
 // ListOffsets, OffsetForLeaderEpoch and DeleteRecords: the ends of partitions.
+#include "broker/catalog/link_rows.h"
 #include "broker/common/topic_settings.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
@@ -132,7 +133,8 @@ Task<kafka::DeleteRecordsResponse> serve(const KafkaCall& call,
     if (groups && targets[i].where.topic == groups->id) {
       targets[i].answered->error = ErrorCode::kInvalidTopic;
     } else if (const CatalogTopic* topic = call.backend.catalog().topic(targets[i].where.topic);
-               topic && !cleanup_policy_of(call.backend.settings_of(*topic)).deletes) {
+               topic && (is_linked(*topic) ||
+                         !cleanup_policy_of(call.backend.settings_of(*topic)).deletes)) {
       targets[i].answered->error = ErrorCode::kPolicyViolation;
     } else if (before > ends[i].end) {
       targets[i].answered->error = ErrorCode::kOffsetOutOfRange;

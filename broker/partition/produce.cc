@@ -6,6 +6,7 @@
 #include "base/endian.h"
 #include "base/mutant.h"
 #include "base/record_batch.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/common/counters.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
@@ -159,6 +160,7 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
                  .compares_crcs = !item.may_encode_again,
                  .accepts_append_time_mark = !item.may_encode_again};
   if (const CatalogTopic* topic = catalog_.topic(replica.spec.topic)) {
+    TRY(check_not_linked(catalog_, *topic));
     const SettingMap settings = catalog_.settings_of(*topic, config_.id);
     rule.max_bytes = max_message_bytes_of(settings).value_or(config_.max_message_bytes);
     rule.records = record_rule_of(settings, turn_.wall_ms, item.may_encode_again);

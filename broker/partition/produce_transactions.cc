@@ -1,4 +1,5 @@
 // Produce: which transactional batches a partition accepts, and the markers that end them.
+#include "broker/catalog/link_rows.h"
 #include "broker/partition/produce.h"
 
 namespace strandlog::broker {
@@ -89,6 +90,10 @@ Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersR
     // A repeated marker would end the producer's next transaction.
     return ended->marker_index;
   }
+  // The partition has refused the transaction's records, and the next offset is the source's.
+  if (const CatalogTopic* topic = catalog_.stored_topic(replica.spec.topic);
+      topic && is_linked(*topic) && !transactions.open().contains(request.producer))
+    return replica.commit;
   const std::vector<uint8_t> body = marker.encode(turn_.wall_ms);
   // Readers wait for the marker, so it may use the disk's reserve.
   TRY(store_.room_to_follow(kEntryHeaderBytes + body.size()));

@@ -10,6 +10,7 @@
 #include "base/mark.h"
 #include "base/mutant.h"
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/common/counters.h"
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_settings.h"
@@ -97,6 +98,10 @@ std::optional<uint64_t> Retention::longest_in_budget() {
     }
     if (is_tiered_log(replica)) {
       tiered += bytes;
+      continue;
+    }
+    if (topic && is_linked(*topic)) {  // its link pauses instead
+      coming += bytes;
       continue;
     }
     if (is_compacted_topic(replica)) {
@@ -265,7 +270,8 @@ void Retention::enforce(const Replica& known) {
   rule.held_from = replicas_.trim_gate().held_from(known.spec.uid, TrimReason::kRetention);
   if (is_compacted_topic(replica)) {
     rule.bytes = -1;  // compaction applies it, because the log also holds replaced records
-  } else if (!is_tiered_log(replica)) {  // TierStep applies the budget, after the upload
+  } else if (!is_tiered_log(replica) && !is_linked(*catalog_.topic(known.spec.topic))) {
+    // TierStep applies the budget after the upload, and a link pauses for it.
     rule.most = longest_for_voters(replica, health_);
   }
   rule.before = replica.stored->start.remote ? replicas_.log_start(replica) : replica.deleted_below;
@@ -321,7 +327,7 @@ RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
 }
 
 RetentionRule retention_rule_of(const SettingMap& settings, const BrokerConfig& config) {
-  if (!cleanup_policy_of(settings).deletes) return {};
+  if (!cleanup_policy_of(settings).deletes || settings.contains(kLinkId)) return {};
   RetentionRule rule{config.retention_ms, config.retention_bytes};
   rule.ms = retention_of(settings, kRetentionMs).value_or(rule.ms);
   rule.bytes = retention_of(settings, kRetentionBytes).value_or(rule.bytes);
@@ -378,6 +384,8 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
             {},
             {}};
   }
+  if (const auto own = check_not_linked(catalog_, *catalog_.topic(asked.where.topic)); !own.ok())
+    return {asked.where, wire::WireError{own.error().code, own.error().text, {}, {}}, {}, {}};
   if (const CatalogTopic* topic = catalog_.topic(asked.where.topic);
       topic && !cleanup_policy_of(catalog_.settings_of(*topic, config_.id)).deletes) {
     return {

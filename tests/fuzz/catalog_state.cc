@@ -8,7 +8,7 @@ void feed_catalog_state(ByteView input) {
   using Kind = wire::ConfigEntity::Kind;
   const std::string text(text_of(input));
   const size_t equals = text.find('=');
-  for (const Kind kind : {Kind::kBackup, Kind::kQueue}) {
+  for (const Kind kind : {Kind::kBackup, Kind::kQueue, Kind::kLink}) {
     for (const char* name : {"archive", "restore", "producers", "topics-0"}) {
       broker::StateTables tables;
       tables.decode({kind, name}, {{text.substr(0, equals), text.substr(equals + 1)}});
