@@ -63,4 +63,6 @@ if(NOT STRANDLOG_CLIENT_ONLY)
   strandlog_library(http_target SOURCES http/target.cc DEPS strandlog_base)
   add_subdirectory(decoding)
   add_subdirectory(kafka)
+  strandlog_library(source SOURCES source/connection.cc source/profile.cc source/tls_client.cc source/tls_socket.cc
+    DEPS strandlog_stream_server strandlog_kafka_codec strandlog_security strandlog_base)
 endif()

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/decimal.h"
 #include "base/option_types.h"
 #include "base/printable.h"
 
@@ -172,6 +173,38 @@ Result<BearerLogin> parse_bearer(std::string_view message) {
   if (!lowercase(value).starts_with(kScheme)) return malformed;
   ASSIGN(std::string user, unescape_name(identity.substr(identity.empty() ? 0 : 2)));
   return BearerLogin{std::move(user), std::string(trimmed(value.substr(kScheme.size())))};
+}
+
+ScramClient::ScramClient(Hash hash, std::string_view user, std::string nonce)
+    : hash_(hash), nonce_(std::move(nonce)), transcript_("n=") {
+  for (const char byte : user)
+    transcript_ += byte == ',' ? "=2C" : byte == '=' ? "=3D" : std::string(1, byte);
+  transcript_ += ",r=" + nonce_;
+}
+
+Result<std::string> ScramClient::prove(std::string_view server_first, std::string_view password) {
+  const auto parts = split_at(server_first, ',');
+  if (parts.size() < 3 || !parts[0].starts_with("r=" + nonce_) || !parts[1].starts_with("s=") ||
+      !parts[2].starts_with("i="))
+    return malformed_sasl("expected our nonce, a salt and an iteration count");
+  const auto salt = from_base64(parts[1].substr(2));
+  const uint32_t iterations = parse_decimal<uint32_t>(parts[2].substr(2)).value_or(0);
+  if (!salt.ok() || iterations < kMinIterations || iterations > kMaxIterations)
+    return malformed_sasl("expected a salt, and 4096 to 16384 iterations");
+  const std::string salted = pbkdf2(hash_, password, *salt, iterations);
+  const std::string message = "c=" + base64("n,,") + "," + std::string(parts[0]);
+  const std::string signed_text = transcript_ + "," + std::string(server_first) + "," + message;
+  std::string proof = hmac(hash_, salted, "Client Key");
+  const std::string signature = hmac(hash_, digest(hash_, proof), signed_text);
+  for (size_t i = 0; i < proof.size(); ++i) proof[i] = static_cast<char>(proof[i] ^ signature[i]);
+  expected_ = "v=" + base64(hmac(hash_, hmac(hash_, salted, "Server Key"), signed_text));
+  return message + ",p=" + base64(proof);
+}
+
+Result<void> ScramClient::finish(std::string_view server_final) const {
+  if (!expected_.empty() && equal_secrets(split_at(server_final, ',').front(), expected_))
+    return {};
+  return Error{Code::kDenied, "the server has not proved that it knows the credential"};
 }
 
 }  // namespace strandlog::security

@@ -58,6 +58,22 @@ struct BearerLogin {
 /// The first message of OAUTHBEARER (RFC 7628). Extensions are ignored.
 Result<BearerLogin> parse_bearer(std::string_view message);
 
+/// The client's side of one exchange.
+class ScramClient {
+ public:
+  /// `nonce` is printable and has no comma.
+  ScramClient(Hash hash, std::string_view user, std::string nonce);
+  std::string first() const { return "n,," + transcript_; }
+  /// The client's final message. Takes milliseconds.
+  Result<std::string> prove(std::string_view server_first, std::string_view password);
+  /// kDenied unless the server has proved that it knows the credential.
+  Result<void> finish(std::string_view server_final) const;
+
+ private:
+  Hash hash_;
+  std::string nonce_, transcript_, expected_;
+};
+
 /// The server's side of one exchange. No step is expensive.
 class ScramServer {
  public:

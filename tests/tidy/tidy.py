@@ -60,11 +60,12 @@ INNER_ARROWS = {
     "broker/coordinator": ["broker/view"],
     "broker/backup": ["broker/coordinator", "broker/partition", "broker/queue", "broker/space"],
     "broker/tiering": ["broker/backup"],
+    "broker/link": ["broker/backup"],
     "broker/balance": [],
     "broker/controller": ["broker/cluster", "broker/balance"],
     "broker/security": ["broker/catalog"],
     "broker/api": ["broker/partition", "broker/repair", "broker/coordinator", "broker/controller",
-                   "broker/security", "broker/compaction", "broker/tiering"],
+                   "broker/security", "broker/compaction", "broker/tiering", "broker/link"],
     "broker/kafka": ["broker/api"],
     "broker/kafka/admin": ["broker/kafka"],
     "broker/kafka/share": ["broker/kafka"],
@@ -100,7 +101,8 @@ INNER_ARROWS = {
     "tools/cli/security": ["tools/cli/frame"],
     "tools/cli/dev": ["tools/cli/security", "tools/cli/backup"],
     "tools/cli/queue": ["tools/cli/frame"],
-    "tools/cli": ["tools/cli/records", "tools/cli/queue", "tools/cli/admin", "tools/cli/dev"],
+    "tools/cli/link": ["tools/cli/frame"],
+    "tools/cli": ["tools/cli/records", "tools/cli/queue", "tools/cli/admin", "tools/cli/dev", "tools/cli/link"],
     "tools/sim": ["tools/cli/frame"],
 }
 
@@ -109,8 +111,8 @@ LIBRARIES = [
     ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_*"]),
     ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h",
                                                  "wire/security/codec.*", "wire/transaction/codec.*",
-                                                 "wire/queue/codec.*", "wire/backup/codec.*"]),
-    ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc", "wire/oauth/*.cc"]),
+                                                 "wire/queue/codec.*", "wire/backup/codec.*", "wire/link/codec.*"]),
+    ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc", "wire/source/tls_*.cc", "wire/oauth/*.cc"]),
     ("cjose", r"cjose/.*", ["wire/oauth/key_set.cc"]),
     ("libcurl", r"curl/.*", ["store/bucket/curl_library.h"]),
     ("libprotobuf", r"google/protobuf/.*", ["wire/decoding/protobuf_*", "wire/decoding/protobuf.cc"]),
@@ -169,11 +171,11 @@ MAY_BE_REAL = (
     r"base/(system_env|mailbox|background_thread|log|log_writer)\..*|"
     r"store/(bucket/\w+|disk/posix_disk|disk/open_files|directory/lost_stores)\..*|wire/zmq_\w+\..*|"
     r"client/runtime/thread_runtime\.cc|tests/sim/program\.h|broker/daemon/(main|lost_space)\..*|"
-    r"broker/daemon/(security_files|token_keys|job_threads)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
+    r"broker/daemon/(security_files|token_keys|job_threads|source_threads)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime)_test\.cc|"
     r"broker/daemon/heap_trimmer\..*|tests/broker/daemon/heap_trimmer_test\.cc|"
     r"broker/embedded/broker_thread\..*|tests/library/.*|"
-    r"wire/stream/io_thread\..*|tests/wire/stream_server_test\.cc|"
+    r"wire/stream/io_thread\..*|wire/source/connection\..*|tests/wire/stream_server_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )
 # Defining a fake clock's now() is not reading a real one.

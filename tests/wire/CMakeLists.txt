@@ -13,7 +13,8 @@ strandlog_test(wire_test
     protocol_test.cc
     key_set_test.cc
     principal_rules_test.cc
-  DEPS strandlog_wire strandlog_http_target strandlog_oauth strandlog_stream_server wire_samples)
+    source_profile_test.cc
+  DEPS strandlog_wire strandlog_http_target strandlog_oauth strandlog_source wire_samples)
 target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Real sockets and real time, on loopback only.
