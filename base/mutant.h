@@ -83,6 +83,11 @@ enum class Mutant {
   kQueueCountsDeliveries,
   kArchiveTrustsAnyLocation,
   kExpiryIgnoresPacks,
+  kLinkDropsGaps,
+  kLinkCopiesAborted,
+  kLinkTrustsItsEnd,
+  kFailoverReusesOffsets,
+  kPromotionIgnoresLag,
 };
 
 #ifdef STRANDLOG_MUTANTS

@@ -47,12 +47,6 @@ int64_t load_i64(const uint8_t* p) { return static_cast<int64_t>(load_be<uint64_
 void store_i32(uint8_t* p, int32_t v) { store_be<uint32_t>(p, static_cast<uint32_t>(v)); }
 void store_i64(uint8_t* p, int64_t v) { store_be<uint64_t>(p, static_cast<uint64_t>(v)); }
 
-Result<void> check_crc(const BatchHeader& header, ByteView batch) {
-  uint32_t actual = crc32c(batch.subspan(kBatchCrcBegin));
-  if (actual == header.crc) return {};
-  return corrupt("CRC " + std::to_string(header.crc) + ", computed " + std::to_string(actual));
-}
-
 // ------------------------------------------------------------------------------------- varints
 
 // Zigzag: small magnitudes of either sign become small unsigned numbers, seven bits to a byte.
@@ -225,7 +219,7 @@ Result<int64_t> walk_records(const BatchHeader& header, ByteView unpacked,
 // The records of a stored batch, in `batch` itself or in `scratch`.
 Result<ByteView> unpack_records(const BatchHeader& header, ByteView batch,
                                 size_t max_unpacked_bytes, std::vector<uint8_t>& scratch) {
-  TRY(check_crc(header, batch));
+  TRY(check_batch_crc(header, batch));
   if ((header.attributes & BatchHeader::kControl) != 0) return unsupported("control bit is set");
   ASSIGN(Codec codec, header.codec());
   ByteView packed = batch.subspan(kBatchHeaderBytes);
@@ -295,10 +289,16 @@ Result<BatchHeader> decode_batch_header(ByteView batch) {
   return h;
 }
 
+Result<void> check_batch_crc(const BatchHeader& header, ByteView batch) {
+  uint32_t actual = crc32c(batch.subspan(kBatchCrcBegin));
+  if (actual == header.crc) return {};
+  return corrupt("CRC " + std::to_string(header.crc) + ", computed " + std::to_string(actual));
+}
+
 Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes) {
   if (batch.size() > max_bytes) return too_large(batch.size(), max_bytes);
   ASSIGN(BatchHeader h, decode_batch_header(batch));
-  TRY(check_crc(h, batch));  // first: what a damaged header says means nothing
+  TRY(check_batch_crc(h, batch));  // first: what a damaged header says means nothing
   ASSIGN(Codec codec, h.codec());
   if ((h.attributes & BatchHeader::kControl) != 0) return unsupported("control bit is set");
   const bool is_numbered = h.producer_id >= 0 && h.producer_epoch >= 0 && h.base_sequence >= 0;
@@ -501,6 +501,16 @@ std::vector<uint8_t> restamped(ByteView batch, const ProducerStamp& producer) {
   store_be<uint64_t>(out.data() + kAtProducerId, static_cast<uint64_t>(producer.id));
   store_be<uint16_t>(out.data() + kAtProducerEpoch, static_cast<uint16_t>(producer.epoch));
   store_be<uint32_t>(out.data() + kAtBaseSequence, static_cast<uint32_t>(producer.base_sequence));
+  store_be<uint32_t>(out.data() + kAtCrc, crc32c(ByteView(out).subspan(kBatchCrcBegin)));
+  return out;
+}
+
+std::vector<uint8_t> without_producer(ByteView batch) {
+  std::vector<uint8_t> out(batch.begin(), batch.end());
+  const auto attributes = load_be<uint16_t>(out.data() + kAtAttributes);
+  store_be(out.data() + kAtAttributes,
+           static_cast<uint16_t>(attributes & ~BatchHeader::kTransactional));
+  std::fill(out.begin() + kAtProducerId, out.begin() + kAtRecordCount, 0xff);
   store_be<uint32_t>(out.data() + kAtCrc, crc32c(ByteView(out).subspan(kBatchCrcBegin)));
   return out;
 }

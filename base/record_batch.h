@@ -127,6 +127,11 @@ struct ProducerStamp {
 /// The same batch of another producer, or at another place of its sequence. Needs a whole header.
 std::vector<uint8_t> restamped(ByteView batch, const ProducerStamp& producer);
 
+/// The same batch without a producer, and outside any transaction. Needs a whole header.
+std::vector<uint8_t> without_producer(ByteView batch);
+/// kCorruptBatch unless the CRC of a whole batch is the one in its header.
+Result<void> check_batch_crc(const BatchHeader& header, ByteView batch);
+
 /// The same batch with another highest timestamp. With `is_append_time`, readers take it for the
 /// timestamp of every record. Needs a whole header.
 std::vector<uint8_t> with_max_timestamp(ByteView batch, int64_t timestamp_ms, bool is_append_time);

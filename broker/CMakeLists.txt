@@ -159,6 +159,9 @@ strandlog_library(broker
     kafka/topic_ids.cc
     kafka/topics.cc
     kafka/transactions_api.cc
+    link/copied_entries.cc
+    link/fetched_batch.cc
+    link/log_comparison.cc
     log/fetch_sessions.cc
     log/gap_index.cc
     log/partition_log.cc

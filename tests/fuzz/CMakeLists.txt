@@ -10,13 +10,15 @@ target_link_libraries(fuzz_world PUBLIC strandlog_flags fake_disk strandlog_stor
 
 set(queue_sources dead_jobs.cc delivery_state.cc not_before.cc parked_spans.cc queue_update.cc)
 list(TRANSFORM queue_sources PREPEND ${PROJECT_SOURCE_DIR}/broker/queue/)
+set(link_sources copied_entries.cc fetched_batch.cc log_comparison.cc)
+list(TRANSFORM link_sources PREPEND ${PROJECT_SOURCE_DIR}/broker/link/)
 add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
-  archive.cc decoding.cc queue_state.cc ${queue_sources}
+  archive.cc decoding.cc queue_state.cc ${queue_sources} source.cc ${link_sources}
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
-    strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf fuzz_world)
+    strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf strandlog_source fuzz_world)
 
 strandlog_test(fuzz_replay_test
   SOURCES replay_test.cc
@@ -37,7 +39,7 @@ if(STRANDLOG_FUZZ)
   # Coverage of our own code guides the fuzzer.
   foreach(library strandlog_base strandlog_security strandlog_wire strandlog_http_target strandlog_kafka_codec
     strandlog_store strandlog_oauth strandlog_stream_server strandlog_archive strandlog_bucket strandlog_decoding
-      strandlog_protobuf fuzz_entries)
+      strandlog_protobuf strandlog_source fuzz_entries)
     target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
   # The first undefined operation ends a run, in whatever environment.
@@ -45,7 +47,7 @@ if(STRANDLOG_FUZZ)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
           segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state
-      avro protobuf registry)
+      avro protobuf registry source_response source_profile)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

@@ -32,6 +32,8 @@ const std::vector<Target>& targets() {
                                                {"registry", feed_registry},
                                                {"http_target", feed_http_target},
                                                {"kafka_request", feed_kafka_request},
+                                               {"source_response", feed_source_response},
+                                               {"source_profile", feed_source_profile},
                                                {"segment_reference", feed_segment_reference}};
   return kTargets;
 }

@@ -49,6 +49,8 @@ void feed_archive(ByteView input);            // archive.cc
 void feed_avro(ByteView input);               // decoding.cc
 void feed_protobuf(ByteView input);           // decoding.cc
 void feed_registry(ByteView input);           // decoding.cc
+void feed_source_response(ByteView input);    // source.cc
+void feed_source_profile(ByteView input);     // source.cc
 void feed_options(ByteView input);            // options.cc
 void feed_text(ByteView input);               // text.cc
 

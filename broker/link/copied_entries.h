@@ -1,0 +1,30 @@
+// The entries that continue a log with a source's batches, at the same offsets. Pure.
+#pragma once
+
+#include "base/entry.h"
+#include "broker/link/fetched_batch.h"
+
+namespace strandlog::broker {
+
+struct CopiedEntry {
+  EntryKind kind = EntryKind::kData;
+  uint32_t offsets = 0;
+  std::vector<uint8_t> body;
+  int64_t timestamp_ms = 0;  ///< the highest of its records; negative if they have none
+};
+
+struct CopiedEntries {
+  explicit CopiedEntries(Offset log_end) : end(log_end) {}
+
+  /// They must end after `end`, and ascend.
+  Result<void> add(const std::vector<FetchedBatch>& batches);
+  /// `timestamp_ms` is that of the hidden batch at the gap's end, for OffsetContent.
+  void add_gap(Offset to, int64_t timestamp_ms = -1);
+  void add_loss(Offset to);
+
+  std::vector<CopiedEntry> entries;
+  Offset end;
+  bool has_holes = false;  ///< the source has removed records among them
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,146 @@
+#include "broker/link/fetched_batch.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/endian.h"
+#include "base/entry.h"
+#include "base/mutant.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kFetchedLengthAt = 8, kFetchedLengthEnd = 12, kFetchedMagicAt = 16;
+constexpr size_t kMaxUnpackedSourceBytes = size_t{2} * kMaxBatchBytes;
+
+/// The key of a control record is a version and a type, after the record's length, attributes,
+/// timestamp, offset and the key's length.
+bool is_abort_marker(ByteView batch) {
+  constexpr int kFieldsBeforeKey = 5;
+  size_t at = kBatchHeaderBytes;
+  for (int fields = 0; fields < kFieldsBeforeKey && at < batch.size(); ++at)
+    fields += batch[at] < 0x80 ? 1 : 0;
+  return at + 2 * sizeof(uint16_t) <= batch.size() &&
+         load_be<uint16_t>(&batch[at + sizeof(uint16_t)]) == 0;
+}
+
+/// Follows the aborted transactions through the batches of one response.
+class AbortFilter {
+ public:
+  explicit AbortFilter(const std::vector<kafka::FetchResponse::Aborted>& aborted) {
+    for (const auto& one : aborted) coming_.emplace(one.first_offset, one.producer_id);
+  }
+
+  FetchedBatch::Content content_of(const FetchedBatch& batch) {
+    using enum FetchedBatch::Content;
+    const BatchHeader& header = batch.header;
+    while (!coming_.empty() && coming_.begin()->first < static_cast<int64_t>(batch.end().value))
+      open_.insert(coming_.extract(coming_.begin()).value().second);
+    if (header.record_count == 0) return kEmpty;
+    if ((header.attributes & BatchHeader::kControl) != 0) {
+      if (is_abort_marker(batch.bytes)) open_.erase(header.producer_id);
+      return kHidden;
+    }
+    const bool is_aborted = (header.attributes & BatchHeader::kTransactional) != 0 &&
+                            open_.contains(header.producer_id);
+    return is_aborted && !is_mutant(Mutant::kLinkCopiesAborted) ? kHidden : kRecords;
+  }
+
+ private:
+  std::set<std::pair<int64_t, int64_t>> coming_;  ///< first offsets, with their producers
+  std::set<int64_t> open_;
+};
+
+Result<BatchHeader> check_fetched(ByteView batch, Offset previous_end) {
+  if (batch.size() > kFetchedMagicAt && batch[kFetchedMagicAt] < BatchHeader::kMagic)
+    return Error{Code::kUnsupported, "the records have message format " +
+                                         std::to_string(batch[kFetchedMagicAt]) +
+                                         ", from before Kafka 0.11"};
+  if (batch.size() > kMaxBatchBytes) return Error{Code::kTooLarge, "a batch is larger than 65 MiB"};
+  ASSIGN(const BatchHeader header, decode_batch_header(batch));
+  TRY(check_batch_crc(header, batch));
+  TRY(header.codec());
+  if (header.base_offset >= kMaxSourceOffset)
+    return Error{Code::kUnsupported, "an offset is above 2^48"};
+  if (header.base_offset < previous_end || header.last_offset_delta < 0 ||
+      header.record_count < 0 || header.record_count - 1 > header.last_offset_delta)
+    return Error{Code::kCorruptBatch,
+                 "a batch's offsets are out of order, or fewer than its records"};
+  return header;
+}
+
+}  // namespace
+
+Result<void> FetchedBatch::visit(const std::function<void(const RecordView&)>& on_record) const {
+  if (content != Content::kRecords) return {};
+  std::vector<uint8_t> scratch;
+  return visit_records(bytes, kMaxUnpackedSourceBytes, scratch, [&](const RecordView& record) {
+    on_record(record);
+    return true;
+  });
+}
+
+Result<std::vector<FetchedBatch>> fetched_batches(const kafka::FetchResponse::Partition& fetched,
+                                                  Offset from) {
+  std::vector<FetchedBatch> batches;
+  AbortFilter filter(fetched.aborted);
+  Offset end;
+  for (const Bytes& piece : fetched.records.pieces) {
+    for (size_t at = 0; piece.size() - at >= kFetchedLengthEnd;) {
+      const size_t size =
+          kFetchedLengthEnd + load_be<uint32_t>(piece.data() + at + kFetchedLengthAt);
+      if (size > piece.size() - at) return batches;  // Kafka cuts a response at its limit
+      Bytes bytes = piece.slice(std::exchange(at, at + size), size);
+      const auto header = check_fetched(bytes, end);
+      if (!header.ok() && batches.empty()) return header.error();
+      if (!header.ok()) return batches;
+      FetchedBatch batch{*header, std::move(bytes)};
+      batch.content = filter.content_of(batch);
+      end = batch.end();
+      if (end > from) batches.push_back(std::move(batch));
+    }
+  }
+  return batches;
+}
+
+bool has_whole_batch(const kafka::Records& records) {
+  const ByteView first = records.pieces.empty() ? ByteView() : records.pieces.front().view();
+  return first.size() >= kFetchedLengthEnd &&
+         first.size() - kFetchedLengthEnd >= load_be<uint32_t>(&first[kFetchedLengthAt]);
+}
+
+uint64_t record_digest(const RecordView& record) {
+  constexpr uint64_t kOddFactor = 0x9e3779b97f4a7c15;
+  auto digest = static_cast<uint64_t>(record.timestamp_ms);
+  for (const auto& field : {record.key, record.value, std::optional(record.encoded_headers)})
+    digest = digest * kOddFactor + (field ? std::hash<std::string_view>()(text_of(*field)) : 0);
+  return digest;
+}
+
+Result<OffsetContent> OffsetContent::at(Offset offset, const FetchedBatch& batch) {
+  OffsetContent found;
+  if (batch.begin() > offset) return found;
+  if (batch.content != FetchedBatch::Content::kRecords &&
+      batch.end() > batch.begin().plus(kLossMarkerOffsets)) {
+    found.kind = Kind::kSkipped;
+  } else if (batch.content == FetchedBatch::Content::kHidden &&
+             batch.header.max_timestamp_ms >= 0) {
+    found.kind = Kind::kHidden;
+    if (batch.end() == offset.plus(1)) found.digest = batch.header.max_timestamp_ms;
+  }
+  TRY(batch.visit([&](const RecordView& record) {
+    if (record.offset == offset) found = {Kind::kRecord, record_digest(record)};
+  }));
+  return found;
+}
+
+OffsetContent::Match OffsetContent::match(const OffsetContent& at_source, bool is_compacted) const {
+  if (kind < Kind::kHidden || at_source.kind == Kind::kUnknown ||
+      (at_source.kind == Kind::kSkipped && is_compacted))
+    return Match::kUnknown;
+  if (kind != at_source.kind) return Match::kDifferent;
+  if (!digest || !at_source.digest) return Match::kUnknown;
+  return digest == at_source.digest ? Match::kEqual : Match::kDifferent;
+}
+
+}  // namespace strandlog::broker
