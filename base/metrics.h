@@ -85,6 +85,13 @@ struct QueueCounts {
   }
 };
 
+struct LinkCounts {
+  uint64_t partitions = 0;
+  uint64_t failing = 0;
+  uint64_t lag = 0;
+  uint64_t lag_ms = 0;  ///< the highest
+};
+
 /// Names are the contract with `strandlog status`; adding one is cheap, renaming one is not.
 struct Metrics {
   std::map<std::string, uint64_t> counters;
@@ -93,6 +100,7 @@ struct Metrics {
   std::map<std::pair<std::string_view, std::string_view>, RequestMetrics> requests;
   /// By queue, in the partitions that this broker leads.
   std::map<std::string, QueueCounts> queues;
+  std::map<std::string, LinkCounts> links;  ///< likewise
 };
 
 }  // namespace strandlog

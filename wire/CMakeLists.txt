@@ -35,6 +35,7 @@ strandlog_library(wire
     packing/group_slices.cc
     packing/packed_frames.cc
     backup/codec.cc
+    link/codec.cc
     queue/codec.cc
     security/codec.cc
     security/greeting_probe.cc

@@ -535,6 +535,14 @@ const std::vector<BrokerSetting>& broker_settings() {
            "log.cleaner.io.max.bytes.per.second", "128MiB", 0, int64_t{1} << 40,
            "maximum rate at which compaction reads and writes on this broker; 0: no limit"),
        reloadable<&BrokerConfig::cleaner, &CleanerConfig::bytes_per_second>()},
+      {text_option(
+           "link.sources.dir", "DIR",
+           "a directory with one NAME.properties for each cluster that links may copy from"),
+       kReadByCode},
+      {bytes_option(
+           "link.max.bytes.per.second", "100MiB", 0, int64_t{1} << 40,
+           "maximum rate at which this broker reads from the sources of links; 0: no limit"),
+       reloadable<&BrokerConfig::links, &LinkConfig::bytes_per_second>()},
       {{.name = "transaction.max.timeout.ms",
         .type = OptionType::kDuration,
         .unit = "ms",

@@ -60,6 +60,11 @@ struct ArchiveConfig {
   uint64_t cache_bytes = 128u << 20;  ///< for reads of tiered partitions
 };
 
+struct LinkConfig {
+  uint64_t bytes_per_second = 100u << 20;  ///< 0: no limit
+  uint64_t memory_bytes = 32u << 20;       ///< for the responses of all sources
+};
+
 struct GroupLimits {
   uint64_t max_members = 5000;
   uint64_t max_topics = 30'000;             ///< of one member
@@ -142,6 +147,7 @@ struct BrokerConfig {
   ArchiveConfig archive;
   TransactionConfig transactions;
   GroupLimits groups;
+  LinkConfig links;
   SecurityConfig security;
   bool deletes_topics = true;
   std::string rack;      ///< empty: none

@@ -24,6 +24,8 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Bytes of records that this broker has sent to consumers."},
     {"fetch_parked_partitions", "fetch_parked_partitions",
      "Partitions that consumers' sessions watch for records without naming them in each fetch."},
+    {"link_bytes_total", "link_bytes_total",
+     "Bytes of record batches that links have appended on this broker."},
     {"pending_fetches", "pending_fetches", "Fetch requests that wait for records."},
     {"fetch_held_bytes", "fetch_held_bytes",
      "Bytes held for fetch responses that wait for a disk read."},

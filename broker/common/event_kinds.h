@@ -152,6 +152,11 @@ constexpr EventKind kBackupFailed{"backup-failed", LogLevel::kError,
 constexpr EventKind kBackupRestored{"backup-restored", LogLevel::kInfo,
                                     "finished a restore from a backup"};
 
+// ---- links
+constexpr EventKind kLinkChanged{"link-changed", LogLevel::kInfo, "a link has changed its state"};
+constexpr EventKind kLinkOffsetsMissed{"link-offsets-missed", LogLevel::kWarn,
+                                       "a link has passed offsets that its source no longer has"};
+
 // ---- queues
 constexpr EventKind kQueueRecordsDropped{"queue-records-dropped", LogLevel::kWarn,
                                          "records are gone that a queue had not finished"};

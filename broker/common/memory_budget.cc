@@ -31,6 +31,7 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
   lower(config.cleaner.memory_bytes, 3);
   lower(config.archive.memory_bytes, 2);
   lower(config.archive.cache_bytes, 3);
+  lower(config.links.memory_bytes, 1);
   lower(config.rebuild_window_bytes, 1);
   // The receiver must flush before the sender's window is full.
   store.settled_bytes = std::min(store.settled_bytes, config.rebuild_window_bytes / 2);

@@ -87,7 +87,7 @@ std::vector<Bytes> encode_response(const typename Request::Response& response, i
   return std::move(writer).finish();
 }
 
-/// For clients in tests. kWrongIdentity if the correlation ID is another one.
+/// kWrongIdentity if the correlation ID is another one.
 template <class Request>
 Result<typename Request::Response> decode_response(const Bytes& frame, int16_t version,
                                                    int32_t correlation_id) {

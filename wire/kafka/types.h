@@ -79,6 +79,8 @@ enum class ErrorCode : int16_t {
   kFetchSessionIdNotFound = 70,
   kInvalidFetchSessionEpoch = 71,
   kTopicDeletionDisabled = 73,
+  kFencedLeaderEpoch = 74,
+  kUnknownLeaderEpoch = 75,
   kMemberIdRequired = 79,
   kPreferredLeaderNotAvailable = 80,
   kGroupMaxSizeReached = 81,

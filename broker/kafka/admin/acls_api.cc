@@ -1,24 +1,12 @@
 // DescribeAcls, CreateAcls and DeleteAcls.
-#include "broker/common/kafka_names.h"
+#include "broker/common/kafka_acls.h"
 #include "broker/kafka/admin/access_errors.h"
 #include "broker/kafka/apis.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr int8_t kAnyValue = 1;  // in every field of a filter
-constexpr int8_t kMatchPattern = 2, kLiteralPattern = 3, kPrefixedPattern = 4;
-constexpr int8_t kDenyPermission = 2, kAllowPermission = 3;
-constexpr std::string_view kUserType = "User:";
-
 using KafkaAcl = kafka::DeleteAclsResponse::Acl;
-
-/// In both directions.
-std::string translate_resource_name(const security::Acl& acl) {
-  return acl.resource == security::Resource::kTopic && !acl.is_prefix
-             ? translate_topic_name(acl.name)
-             : acl.name;
-}
 
 KafkaAcl kafka_acl(const security::Acl& acl) {
   return {.resource_type = static_cast<int8_t>(acl.resource),
@@ -28,24 +16,6 @@ KafkaAcl kafka_acl(const security::Acl& acl) {
           .host = acl.host,
           .operation = static_cast<int8_t>(acl.operation),
           .permission = acl.is_deny ? kDenyPermission : kAllowPermission};
-}
-
-Result<security::Acl> native_acl(const kafka::CreateAclsRequest::Creation& asked) {
-  if (!asked.principal.starts_with(kUserType))
-    return Error{Code::kInvalidArgument, "a principal has the form User:NAME"};
-  if ((asked.pattern_type != kLiteralPattern && asked.pattern_type != kPrefixedPattern) ||
-      (asked.permission != kAllowPermission && asked.permission != kDenyPermission))
-    return Error{Code::kInvalidArgument, "an ACL is literal or prefixed, and allows or denies"};
-  security::Acl acl{asked.principal.substr(kUserType.size()),
-                    static_cast<security::Resource>(asked.resource_type),
-                    asked.pattern_type == kPrefixedPattern,
-                    asked.resource_name,
-                    static_cast<security::Operation>(asked.operation),
-                    asked.host,
-                    asked.permission == kDenyPermission};
-  acl.name = translate_resource_name(acl);
-  TRY(acl.check());
-  return acl;
 }
 
 template <class Filter>

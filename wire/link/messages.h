@@ -1,0 +1,106 @@
+// Requests about links, and their responses. From feature level 17.
+#pragma once
+
+#include "wire/common_messages.h"
+
+namespace strandlog::wire {
+
+/// For the controller. Each action can be repeated.
+struct LinkRequest {
+  enum class Action : uint8_t {
+    kDescribe = 0,
+    kCreate = 1,
+    kReverse = 2,
+    kVerify = 3,
+    kPromote = 4,
+    kFailOver = 5,
+    kDelete = 6
+  };
+  Action action = Action::kDescribe;
+  std::string name = {};  ///< empty with kDescribe: all links, without their topics
+  bool dry_run = false;
+  std::string source = {};               ///< empty: the link's name
+  std::vector<std::string> topics = {};  ///< glob patterns; none: all
+  std::vector<std::string> excluded = {};
+  bool copies_acls = false;
+  uint32_t replication = 0;      ///< 0: the cluster's default
+  uint64_t verification = 0;     ///< 0: kVerify begins one, and kPromote needs none
+  uint32_t quiet_ms = 0;         ///< for which the source must not have changed
+  bool ignores_members = false;  ///< of the source's groups
+  bool operator==(const LinkRequest&) const = default;
+};
+
+struct LinkedTopic {
+  std::string name = {};
+  uint32_t partitions = 0;
+  int64_t lag = -1;  ///< offsets; -1: unknown
+  uint64_t lag_ms = 0;
+  uint64_t bytes = 0;  ///< of one replica; in a plan, at the source
+  bool operator==(const LinkedTopic&) const = default;
+};
+
+struct LinkVerification {
+  uint64_t id = 0;
+  bool is_complete = false;
+  uint64_t partitions = 0;  ///< that are compared
+  uint64_t records = 0;
+  std::vector<std::string> differences = {};
+  bool operator==(const LinkVerification&) const = default;
+};
+
+struct LinkStatus {
+  std::string name = {};
+  std::string source = {};
+  std::string state = {};
+  LinkedTopic total = {};
+  std::vector<LinkedTopic> topics = {};
+  uint64_t groups = 0;
+  std::vector<std::string> notes = {};  ///< what is not carried over
+  std::vector<std::string> problems = {};
+  std::vector<std::string> waits = {};  ///< why it cannot be promoted yet
+  LinkVerification verification = {};
+  bool operator==(const LinkStatus&) const = default;
+};
+
+struct LinkAnswer {
+  std::vector<LinkStatus> links = {};
+  bool operator==(const LinkAnswer&) const = default;
+};
+
+/// From the controller to the leader of the partitions.
+struct LinkStepRequest {
+  enum class Step : uint8_t { kReport = 0, kVerify = 1, kReach = 2, kCompareEnds = 3 };
+  Step step = Step::kReport;
+  uint64_t catalog_index = 0;  ///< the leader's catalog must have come this far
+  std::vector<TopicPartition> partitions = {};
+  uint64_t verification = 0;
+  std::string source = {};   ///< for kReach and kCompareEnds
+  std::string cluster = {};  ///< the ID that the source must have
+  bool operator==(const LinkStepRequest&) const = default;
+};
+
+struct CopyReport {
+  TopicPartition where = {};
+  int64_t end = -1;         ///< the high watermark; -1: it has no leader
+  bool is_settled = false;  ///< nothing uncommitted follows
+  uint64_t bytes = 0;
+  uint64_t expiring = 0;    ///< offsets that local retention would delete
+  int64_t source_end = -1;  ///< as last seen; -1: never
+  uint64_t lag_ms = 0;
+  int64_t complete_ms = -1;  ///< it has all that the source had at this time
+  bool is_checked = false;   ///< its end matches the source
+  bool has_diverged = false;
+  bool may_lack_tombstones = false;
+  std::string problem = {};
+  int64_t verified_end = -1;  ///< -1: the first pass has not ended
+  uint64_t verified_records = 0;
+  std::string difference = {};
+  bool operator==(const CopyReport&) const = default;
+};
+
+struct LinkStepAnswer {
+  std::vector<CopyReport> reports = {};
+  bool operator==(const LinkStepAnswer&) const = default;
+};
+
+}  // namespace strandlog::wire
