@@ -1,0 +1,177 @@
+#include "broker/link/link_context.h"
+
+#include "base/printable.h"
+#include "broker/replication/entry_runs.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kMaxLinkLines = 100, kMaxLinkLineBytes = 1000;
+constexpr size_t kReportsPerStep = 1000, kKeysPerChange = 500;
+constexpr uint32_t kLinkStepMs = 2000, kSourceStepMs = 30'000, kOwnReadWaitMs = 1000;
+constexpr uint64_t kMinLinkFetchBytes = 64u << 10, kMaxLinkFetchBytes = 4u << 20;
+
+TokenBucket::Rate link_rate(const LinkConfig& config) {
+  const auto per_second = static_cast<double>(config.bytes_per_second);
+  return {per_second, per_second / 4};
+}
+
+kafka::FetchResponse::Partition as_fetched(const wire::FetchAnswer::Item& item,
+                                           const std::vector<Bytes>& runs, const GroupId& group) {
+  kafka::FetchResponse::Partition fetched;
+  for (const wire::TransactionRange& range : item.aborted)
+    fetched.aborted.push_back({range.producer, static_cast<int64_t>(range.first.value)});
+  for (const Bytes& run : runs) {
+    for_each_entry({run}, group, [&](const EntryView& entry) {
+      const EntryHeader& header = entry.header;
+      if (classify(header, entry.body) == EntryContent::kNothing) return true;
+      fetched.records.pieces.push_back(
+          header.kind == EntryKind::kLossMarker
+              ? Bytes::take(
+                    empty_batch(header.base_offset, static_cast<int32_t>(header.record_count)))
+              : Bytes(run.owner(), entry.body));
+      return true;
+    });
+  }
+  return fetched;
+}
+
+}  // namespace
+
+void add_link_line(std::vector<std::string>& lines, const std::string& line) {
+  if (lines.size() >= kMaxLinkLines) return;
+  std::string shown = printable(line.substr(0, kMaxLinkLineBytes));
+  if (std::ranges::count(lines, shown) > 0) return;
+  lines.push_back(lines.size() + 1 < kMaxLinkLines ? std::move(shown) : "and more");
+}
+
+Async<> LinkContext::confirm_catalog() {
+  const auto controller = locator.broker_leading(kCatalogPartition);
+  if (!controller) co_return Error{Code::kNoLeader, "this cluster has no controller"};
+  // It changes nothing, and is answered only with quorum confirmation.
+  AWAIT_ASSIGN(const auto done, ask<wire::DoneAnswer>(wire::SetLogStartRequest{}, *controller));
+  AWAIT_TRY(until([&] { return catalog.applied().value >= done.catalog_index; },
+                  turn.now.plus_ms(kLinkStepMs)));
+  co_return {};
+}
+
+Async<> LinkContext::change_row(wire::ChangeConfigs change) {
+  while (!change.set.empty() || !change.unset.empty()) {
+    wire::ChangeConfigs part{change.entity};
+    while (!change.set.empty() && part.set.size() < kKeysPerChange)
+      part.set.insert(change.set.extract(change.set.begin()));
+    for (; !change.unset.empty() && part.unset.size() < kKeysPerChange; change.unset.pop_back())
+      part.unset.push_back(change.unset.back());
+    AWAIT_TRY(call(std::move(part)));
+  }
+  co_return {};
+}
+
+Task<std::vector<wire::CopyReport>> LinkContext::ask_leaders(wire::LinkStepRequest request) {
+  request.catalog_index = catalog.applied().value;
+  std::vector<wire::CopyReport> reports;
+  std::map<BrokerId, std::vector<size_t>> by_leader;
+  for (const wire::TopicPartition& where : request.partitions) {
+    if (const auto leader = locator.broker_leading(where))
+      by_leader[*leader].push_back(reports.size());
+    reports.push_back({.where = where, .problem = "it has no leader here"});
+  }
+  std::list<std::pair<std::span<const size_t>, Async<InternalClient::Response>>> calls;
+  for (const auto& [leader, places] : by_leader) {
+    for (size_t first = 0; first < places.size(); first += kReportsPerStep) {
+      const auto some =
+          std::span(places).subspan(first, std::min(kReportsPerStep, places.size() - first));
+      request.partitions.clear();
+      for (const size_t place : some) request.partitions.push_back(reports[place].where);
+      calls.emplace_back(some, exchange({leader, request, Principal::broker(),
+                                         request.source.empty() ? kLinkStepMs : kSourceStepMs}));
+    }
+  }
+  for (auto& one : calls) {
+    auto response = co_await one.second;
+    auto* answer = response.ok() ? std::get_if<wire::LinkStepAnswer>(&response->answer) : nullptr;
+    for (size_t i = 0; i < one.first.size(); ++i) {
+      if (answer && i < answer->reports.size())
+        reports[one.first[i]] = std::move(answer->reports[i]);
+      if (!response.ok()) reports[one.first[i]].problem = response.error().text;
+    }
+  }
+  co_return reports;
+}
+
+Async<BrokerId> LinkContext::find_coordinator(std::string group) {
+  if (!catalog.topic_named(wire::kGroupsTopic)) {
+    auto creating = call(wire::CreateTopicRequest{wire::kGroupsTopic, 1, 0, {}});
+    const auto created = co_await creating;
+    if (!created.ok() && created.error().code != Code::kConflict) co_return created.error();
+    AWAIT_TRY(until([&] { return locator.coordinator_of(group).has_value(); },
+                    turn.now.plus_ms(kLinkStepMs)));
+  }
+  if (const auto coordinator = locator.coordinator_of(group)) co_return *coordinator;
+  co_return Error{Code::kNoLeader, "it has no coordinator here"};
+}
+
+Async<LinkContext::OwnRead> LinkContext::read_own(wire::TopicPartition where, Offset from,
+                                                  uint32_t max_bytes) {
+  wire::FetchRequest request{kOwnReadWaitMs, 1, max_bytes, {}};
+  request.items.push_back({where, from, max_bytes});
+  request.reads_compacted = request.reads_committed = request.reads_large = request.reads_thinned =
+      true;
+  AWAIT_ASSIGN(const auto response, exchange({{}, std::move(request)}));
+  const auto& item = std::get<wire::FetchAnswer>(response.answer).items.at(0);
+  if (item.error) co_return Error{item.error->code, item.error->text};
+  const CatalogPartition* partition = catalog.partition(where);
+  if (partition == nullptr) co_return Error{Code::kNotFound, "the topic was deleted"};
+  CO_ASSIGN(auto batches,
+            fetched_batches(as_fetched(item, response.records, partition->group), from));
+  if (batches.empty() && from < item.high_watermark)
+    co_return Error{Code::kBusy, "its records here cannot be read now"};
+  co_return OwnRead{std::move(batches), item.stable_end};
+}
+
+Async<OffsetContent> LinkContext::own_content(wire::TopicPartition where, Offset offset) {
+  auto reading = read_own(where, offset, 1);
+  const auto read = co_await reading;
+  if (!read.ok() && (read.error().code == Code::kExpired || read.error().code == Code::kLost))
+    co_return OffsetContent{};
+  if (!read.ok()) co_return read.error();
+  if (read->batches.empty()) co_return Error{Code::kBusy, "its last records are not committed"};
+  co_return OffsetContent::at(offset, read->batches.front());
+}
+
+bool LinkContext::compacts(const TopicId& topic) const {
+  const CatalogTopic* found = catalog.topic(topic);
+  return found != nullptr && is_compacted(found->settings);
+}
+
+Async<> LinkContext::throttle() {
+  constexpr int64_t kRereadLimitMs = 1000;
+  while (config.links.bytes_per_second > 0) {
+    const int64_t ms = fetched.wait_ms(turn.now, link_rate(config.links));
+    if (ms == 0) break;
+    AWAIT_TRY(pause(std::min(ms, kRereadLimitMs)));
+  }
+  co_return {};
+}
+
+void LinkContext::count_fetched(uint64_t bytes) {
+  if (config.links.bytes_per_second > 0)
+    fetched.take(turn.now, link_rate(config.links), static_cast<double>(bytes));
+}
+
+// Each fetcher has its response, and the entries that it has made of it.
+uint32_t LinkContext::fetch_bytes() const {
+  const LinkConfig& limits = config.links;
+  const uint64_t all = std::min(limits.memory_bytes / 2,
+                                limits.bytes_per_second > 0 ? limits.bytes_per_second : UINT64_MAX);
+  return static_cast<uint32_t>(
+      std::clamp<uint64_t>(all / (fetchers + 1), kMinLinkFetchBytes, kMaxLinkFetchBytes));
+}
+
+Async<> LinkLock::acquire(LinkContext& context) {
+  AWAIT_TRY(context.until([this] { return !is_held_; }, context.turn.now.plus_ms(kSourceStepMs)));
+  is_held_ = is_own_ = true;
+  co_return {};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,80 @@
+// LinkContext: what the coroutines of links use.
+#pragma once
+
+#include "broker/catalog/link_rows.h"
+#include "broker/common/token_bucket.h"
+#include "broker/link/fetched_batch.h"
+#include "broker/link/source_network.h"
+#include "broker/view/task_context.h"
+
+namespace strandlog::broker {
+
+/// Elections and restarts on either side take less.
+constexpr int64_t kLinkAlarmMs = 15'000;
+
+/// Adds a line for people, unless it is there. A list has at most 100, of 1000 bytes each.
+void add_link_line(std::vector<std::string>& lines, const std::string& line);
+
+/// The catalog and the replicas can change during every wait, so no coroutine keeps a pointer to
+/// them.
+struct LinkContext : TaskContext {
+  struct OwnRead {
+    std::vector<FetchedBatch> batches;
+    Offset stable_end;
+  };
+
+  LinkContext(const ShardContext& context, SourceNetwork* seam)
+      : TaskContext(context), sources(seam) {}
+
+  /// Like call(), for a response of this type.
+  template <class Answer>
+  Async<Answer> ask(wire::RequestBody body, BrokerId broker = {}) {
+    AWAIT_ASSIGN(wire::AnswerBody answer, call(std::move(body), broker));
+    if (auto* typed = std::get_if<Answer>(&answer)) co_return std::move(*typed);
+    co_return Error{Code::kInternal, "a response does not fit its request"};
+  }
+  /// Waits until this broker's catalog has all that was committed before the call.
+  Async<> confirm_catalog();
+  /// A change of any size, in several commands.
+  Async<> change_row(wire::ChangeConfigs change);
+  /// One report for each partition, in their order. One without a leader has a problem.
+  Task<std::vector<wire::CopyReport>> ask_leaders(wire::LinkStepRequest request);
+  /// Creates __groups if needed.
+  Async<BrokerId> find_coordinator(std::string group);
+
+  /// Committed batches of a partition that this broker leads. None only at its end.
+  Async<OwnRead> read_own(wire::TopicPartition where, Offset from, uint32_t max_bytes);
+  Async<OffsetContent> own_content(wire::TopicPartition where, Offset offset);
+  bool compacts(const TopicId& topic) const;
+
+  /// Waits until link.max.bytes.per.second allows another fetch.
+  Async<> throttle();
+  void count_fetched(uint64_t bytes);
+  /// One fetch's share of the memory and of the rate.
+  uint32_t fetch_bytes() const;
+
+  SourceNetwork* sources;
+  uint32_t last_correlation_id = 0;
+  size_t fetchers = 0;
+  TokenBucket fetched;
+};
+
+/// Keeps other coroutines out while it lives.
+class LinkLock {
+ public:
+  explicit LinkLock(bool& is_held) : is_held_(is_held) {}
+  ~LinkLock() {
+    if (is_own_) is_held_ = false;
+  }
+  LinkLock(const LinkLock&) = delete;
+  LinkLock& operator=(const LinkLock&) = delete;
+
+  /// kTimeout after 30 s.
+  Async<> acquire(LinkContext& context);
+
+ private:
+  bool& is_held_;
+  bool is_own_ = false;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,107 @@
+// SourceClient: the Kafka requests of a link. None of them changes the source.
+#pragma once
+
+#include "broker/link/link_context.h"
+#include "wire/kafka/codec.h"
+
+namespace strandlog::broker {
+
+struct SourcePartition {
+  std::string topic;
+  int32_t index = 0;
+  auto operator<=>(const SourcePartition&) const = default;  // NOLINT(modernize-use-nullptr)
+  std::string text() const { return topic + "/" + std::to_string(index); }
+};
+/// The topic must exist.
+SourcePartition source_partition(const Catalog& catalog, const wire::TopicPartition& where);
+
+/// kStale if the partition's leader may have changed. kDenied, kNotFound, kOutOfRange or kIo.
+Result<void> check_source(kafka::ErrorCode code);
+
+/// A source's metadata.
+struct SourceView {
+  struct Leader {
+    std::string address;  ///< empty: there is none
+    int32_t epoch = -1;
+    TopicId topic;
+  };
+  struct Topic {
+    TopicId id;  ///< nil before Kafka 2.8
+    kafka::ErrorCode error = kafka::ErrorCode::kNone;
+    bool is_internal = false;
+    std::vector<Leader> partitions;
+  };
+
+  static SourceView of(const kafka::MetadataResponse& metadata);
+  Result<Leader> leader_of(const SourcePartition& partition) const;
+  /// kWrongIdentity if the source no longer has the topic that this is a copy of.
+  Result<void> check_original(const CatalogTopic& copy) const;
+
+  std::string cluster;
+  std::vector<std::string> brokers;
+  std::map<std::string, Topic> topics;
+};
+using SharedView = std::shared_ptr<const SourceView>;
+
+class SourceClient {
+ public:
+  static constexpr int64_t kLatest = -1, kEarliest = -2;
+  /// It lacks the partitions that have failed.
+  struct Offsets {
+    std::map<SourcePartition, Offset> found;
+    std::optional<Error> error;  ///< of one of those
+  };
+  struct Wanted {
+    SourcePartition partition;
+    SourceView::Leader leader;
+    Offset from;
+  };
+  struct Fetched {
+    std::vector<kafka::FetchResponse::Partition> partitions;  ///< in the order of the request
+    uint64_t connection = 0;
+    uint64_t bytes = 0;
+  };
+
+  /// `cluster` is the ID that the source must have; empty: any. Fetches use the `lane`.
+  SourceClient(LinkContext& context, std::string source, std::string cluster, std::string lane = {})
+      : context_(context),
+        source_(std::move(source)),
+        cluster_(std::move(cluster)),
+        lane_(std::move(lane)) {}
+
+  /// In the highest common version from `lowest` to `highest`.
+  template <class Request>
+  Async<typename Request::Response> call(std::string address, Request request, int16_t lowest = 0,
+                                         int16_t highest = INT16_MAX) {
+    AWAIT_ASSIGN(const int16_t version, negotiate(address, Request::kApi, lowest, highest));
+    const int32_t id = next_id();
+    AWAIT_ASSIGN(const auto response,
+                 send({source_, address}, kafka::encode_request(request, version, id, kClientId)));
+    co_return kafka::decode_response<Request>(response.frame, version, id);
+  }
+  /// The broker that has responded to the last describe().
+  const std::string& any_broker() const { return any_broker_; }
+
+  /// Without `topics`, all of them. kWrongIdentity for another cluster.
+  Async<SharedView> describe(std::optional<std::set<std::string>> topics);
+  Task<Offsets> list_offsets(SharedView view, std::vector<SourcePartition> partitions,
+                             int64_t which);
+  /// Committed records, from one leader.
+  Async<Fetched> fetch(std::vector<Wanted> wanted, uint32_t max_bytes, int32_t max_wait_ms);
+
+ private:
+  static constexpr const char* kClientId = "strandlog-link";
+
+  int32_t next_id() { return static_cast<int32_t>(++context_.last_correlation_id & INT32_MAX); }
+  Async<int16_t> negotiate(std::string address, kafka::Api api, int16_t lowest, int16_t highest);
+  Async<SourceNetwork::Response> send(SourceNetwork::Route route, std::vector<Bytes> request);
+
+  LinkContext& context_;
+  const std::string source_, cluster_, lane_;
+  std::map<std::string, std::vector<kafka::ApiVersionsResponse::Range>> versions_;  ///< by address
+  std::vector<std::string> brokers_;
+  std::string any_broker_;
+  size_t turn_ = 0;
+};
+
+}  // namespace strandlog::broker
