@@ -1,0 +1,132 @@
+#include "broker/link/link_verifier.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kVerificationLeaseMs = 60'000;
+constexpr int32_t kVerifyWaitMs = 1000;
+constexpr size_t kVerifiedBytesPerTurn = 1u << 20;
+constexpr size_t kBytesPerUnmatchedKey = 128;  // for both sides
+
+}  // namespace
+
+void LinkVerifier::want(PartitionCopy& copy, uint64_t id) {
+  if (id > copy.verification.id) copy.verification = {id};
+  copy.verification.wanted_until = context_.turn.now.plus_ms(kVerificationLeaseMs);
+  if (!running_ || running_->is_done()) running_.emplace(run());
+}
+
+bool LinkVerifier::is_due(const PartitionCopy& copy) const {
+  const PartitionCopy::Verification& state = copy.verification;
+  const Replica* leader = copy.replica();
+  return leader && context_.turn.now < state.wanted_until && state.difference.empty() &&
+         !copy.source_leader().address.empty() &&
+         (!state.has_passed || state.position < leader->high_watermark);
+}
+
+Async<> LinkVerifier::run() {
+  AWAIT_TRY(context_.pause(0));
+  const PartitionCopies copies = copies_;
+  for (const auto& one : copies) {
+    if (!is_due(*one.second)) continue;
+    auto verifying = verify(*one.second);
+    const auto verified = co_await verifying;
+    one.second->verification.error = verified.ok() ? "" : verified.error().text;
+  }
+  co_return {};
+}
+
+Async<> LinkVerifier::verify(PartitionCopy& copy) {
+  PartitionCopy::Verification& state = copy.verification;
+  const uint64_t records_before = state.records;
+  const Offset end = copy.replica()->high_watermark;
+  // The log start follows the source's, so a read below that one succeeds in a later pass.
+  const Offset from = std::max(state.position, context_.replicas.log_start(*copy.replica()));
+  LogComparison comparison(from, end, context_.compacts(copy.where().topic),
+                           context_.config.links.memory_bytes / kBytesPerUnmatchedKey);
+  state.has_begun = true;
+  for (size_t unpacked = 0; !comparison.is_done();) {
+    if (const auto side = comparison.needs()) {
+      AWAIT_TRY(read(copy, comparison, *side, end));
+    } else if (unpacked >= kVerifiedBytesPerTurn) {
+      AWAIT_TRY(context_.pause(0));
+      unpacked = 0;
+    }
+    if (!state.has_begun || !copy.replica() || context_.turn.now >= state.wanted_until)
+      co_return {};
+    CO_ASSIGN(const size_t bytes, comparison.step());
+    unpacked += bytes;
+    state.position = comparison.settled_end();
+    state.records = records_before + comparison.settled_records();
+  }
+  state.has_passed = true;
+  state.difference = comparison.difference();
+  if (state.difference.empty()) copy.may_lack_tombstones = false;
+  co_return {};
+}
+
+Async<> LinkVerifier::read(const PartitionCopy& copy, LogComparison& comparison,
+                           LogComparison::Side side, Offset end) {
+  const Offset from = comparison.position(side);
+  if (side == LogComparison::kCopy) {
+    AWAIT_ASSIGN(const auto own, context_.read_own(copy.where(), from, context_.fetch_bytes()));
+    comparison.add(side, own.batches, own.stable_end);
+    co_return {};
+  }
+  AWAIT_TRY(context_.throttle());
+  const SourceClient::Wanted wanted{copy.name(), copy.source_leader(), from};
+  AWAIT_ASSIGN(const auto fetched,
+               client_.fetch(std::vector(1, wanted), context_.fetch_bytes(), kVerifyWaitMs));
+  const kafka::FetchResponse::Partition& one = fetched.partitions.front();
+  CO_TRY(check_source(one.error));
+  if (one.last_stable_offset < 0) co_return {};
+  const Offset stable_end{static_cast<uint64_t>(one.last_stable_offset)};
+  CO_ASSIGN(const auto batches, fetched_batches(one, from));
+  if (batches.empty() && from < std::max(end, stable_end))
+    co_return Error{Code::kBusy,
+                    "the source returns nothing at offset " + std::to_string(from.value)};
+  comparison.add(side, batches, stable_end);
+  co_return {};
+}
+
+Async<> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
+                         wire::TopicPartition where) {
+  const Replica* leader = context.locator.leading(where).replica;
+  if (!leader || !leader->group->committed_in_term())
+    co_return Error{Code::kNoLeader, "its leader here is changing"};
+  const Offset end = leader->stored->next_offset;
+  if (leader->stable().end != end)
+    co_return Error{Code::kBusy, "it is being written here, or has an open transaction"};
+  const bool is_empty = context.replicas.log_start(*leader) >= end;
+  SourceClient::Wanted wanted{source_partition(context.catalog, where), {}, {}};
+  CO_ASSIGN(wanted.leader, view->leader_of(wanted.partition));
+  const Error longer{Code::kConflict, "it has records that the source lacks"};
+  auto listing = client.list_offsets(view, std::vector(1, wanted.partition), SourceClient::kLatest);
+  const auto ends = co_await listing;
+  if (ends.error) co_return *ends.error;
+  if (const Offset theirs = ends.found.at(wanted.partition); theirs < end)
+    co_return Error{longer.code, longer.text + ", from offset " + std::to_string(theirs.value)};
+  if (is_empty) co_return {};
+  wanted.from = end.previous();
+  AWAIT_ASSIGN(const OffsetContent ours, context.own_content(where, wanted.from));
+  AWAIT_ASSIGN(const auto fetched, client.fetch(std::vector(1, wanted), 1, kVerifyWaitMs));
+  OffsetContent theirs;
+  if (const auto& one = fetched.partitions.front();
+      one.error != kafka::ErrorCode::kOffsetOutOfRange) {
+    CO_TRY(check_source(one.error));
+    CO_ASSIGN(const auto batches, fetched_batches(one, wanted.from));
+    if (batches.empty()) co_return Error{Code::kBusy, "the source has returned no record"};
+    CO_ASSIGN(theirs, OffsetContent::at(wanted.from, batches.front()));
+    if (theirs.kind == OffsetContent::Kind::kSkipped)
+      co_return Error{longer.code, longer.text + ", from offset " +
+                                       std::to_string(batches.front().begin().value)};
+  }
+  const OffsetContent::Match match = ours.match(theirs, false);
+  if (match == OffsetContent::Match::kEqual) co_return {};
+  co_return match == OffsetContent::Match::kDifferent
+      ? longer
+      : Error{Code::kConflict,
+              "its last record was deleted on one side, so the logs cannot be compared"};
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,306 @@
+#include "broker/link/partition_copy.h"
+
+#include "base/mutant.h"
+#include "broker/common/counters.h"
+#include "broker/common/event_kinds.h"
+#include "broker/common/tier_settings.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kRetryCopyMs = 200, kRetryStoppedCopyMs = 2000, kAwaitRoomMs = 1000;
+constexpr int64_t kStalledCopyMs = 900'000;  // Kafka's default for the longest transaction
+constexpr size_t kMaxSeenEnds = 8;
+
+/// Whether the fault will last until an operator acts.
+bool stops_copy(Code code) {
+  return code == Code::kWrongIdentity || code == Code::kUnsupported || code == Code::kTooLarge ||
+         code == Code::kCorruptBatch;
+}
+
+Error source_truncated() {
+  return {
+      Code::kWrongIdentity,
+      "the source's log was truncated below this offset: delete the topic here to copy it again"};
+}
+
+// Kafka's retention counts from the records' timestamps, and Strandlog's from their append. Only
+// Strandlog's cluster IDs have this length.
+bool ages_by_timestamp(const LinkRow& link, const CatalogTopic& topic) {
+  return link.cluster.size() != 2 * sizeof(ClusterId) && cleanup_policy_of(topic.settings).deletes;
+}
+
+}  // namespace
+
+PartitionCopy::PartitionCopy(LinkContext& context, const LinkRow& link, const Replica& leader)
+    : context_(context),
+      link_(link),
+      where_{leader.spec.topic, leader.spec.partition},
+      name_(source_partition(context.catalog, where_)),
+      uid_(leader.spec.uid),
+      term_(leader.group->term()),
+      progressed_at_(context.turn.now),
+      caught_up_at_(context.turn.now),
+      complete_ms_(context.catalog.topic(where_.topic)->created_ms) {}
+
+Replica* PartitionCopy::replica() const {
+  const LinkRow* link = find_link(context_.catalog, link_.name);
+  const bool is_wanted = link && link->id == link_.id && link->is_copying() &&
+                         is_linked_by(context_.catalog.topic(where_.topic), link_);
+  return is_wanted ? context_.led(uid_, term_) : nullptr;
+}
+
+void PartitionCopy::locate(const Result<SharedView>& view) {
+  const auto find = [&]() -> Result<SourceView::Leader> {
+    if (!view.ok()) return view.error();
+    TRY((*view)->check_original(*context_.catalog.topic(where_.topic)));
+    return (*view)->leader_of(name_);
+  };
+  if (replica() == nullptr) return;
+  const auto leader = find();
+  source_leader_ = leader.ok() ? *leader : SourceView::Leader{};
+  if (!leader.ok()) fail(leader.error());
+}
+
+void PartitionCopy::fail(const Error& why) {
+  const Time now = context_.turn.now;
+  if (has_diverged_) return;
+  if (!std::exchange(error_, why)) failing_since_ = now;
+  retry_at_ =
+      now.plus_ms(now < failing_since_.plus_ms(kLinkAlarmMs) ? kRetryCopyMs : kRetryStoppedCopyMs);
+  checked_.reset();
+}
+
+bool PartitionCopy::is_checked(const Replica& leader) const {
+  return checked_ && checked_->epoch == source_leader_.epoch &&
+         checked_->end == leader.stored->next_offset;
+}
+
+bool PartitionCopy::needs_preparing() const {
+  const Replica* leader = replica();
+  return leader && context_.turn.now >= retry_at_ && !is_checked(*leader) &&
+         leader->high_watermark == leader->stored->next_offset &&
+         !(last_ && last_->first == leader->high_watermark);
+}
+
+Async<> PartitionCopy::prepare() {
+  if (!needs_preparing()) co_return {};
+  const Offset end = replica()->high_watermark;
+  OffsetContent content;
+  if (end > Offset{} && !is_mutant(Mutant::kLinkTrustsItsEnd)) {
+    AWAIT_ASSIGN(content, context_.own_content(where_, end.previous()));
+  }
+  last_ = {end, content};
+  co_return {};
+}
+
+// Retention would otherwise make room for the copy, at the cost of records.
+Result<void> PartitionCopy::check_room(const Replica& leader) const {
+  for (const raft::Member& voter : leader.group->membership().voters) {
+    if (context_.health.is_reachable(voter.broker) && context_.health.is_crowded(voter.broker) &&
+        !is_tiered(context_.catalog.topic(where_.topic)->settings))
+      return Error{Code::kDiskFull, "the copy is paused: the disk of " + name_of(voter.broker) +
+                                        " is full, or at 90% of disk.budget"};
+  }
+  return {};
+}
+
+std::optional<SourceClient::Wanted> PartitionCopy::next_fetch() {
+  const Replica* leader = replica();
+  if (!leader || has_diverged_ || context_.turn.now < retry_at_ ||
+      !context_.replicas.room_for_more(*leader).ok() ||
+      context_.catalog.topic(where_.topic)->settings.contains(kLinkStopped))
+    return std::nullopt;
+  const Offset end = leader->stored->next_offset;
+  if (const auto room = check_room(*leader);
+      !room.ok() && source_end_ > static_cast<int64_t>(end.value)) {
+    fail(room.error());
+    return std::nullopt;
+  }
+  if (is_checked(*leader)) return {{name_, source_leader_, end}};
+  checked_.reset();
+  if (!last_ || last_->first != end) return std::nullopt;
+  return {{name_, source_leader_, last_->second.digest ? end.previous() : end}};
+}
+
+Result<void> PartitionCopy::check_end(const FetchedBatch& first) {
+  ASSIGN(const auto theirs, OffsetContent::at(last_->first.previous(), first));
+  const OffsetContent::Match match = last_->second.match(theirs, context_.compacts(where_.topic));
+  if (match == OffsetContent::Match::kEqual && first.end() == last_->first)
+    complete_ms_ = std::max(complete_ms_, std::min(first.header.max_timestamp_ms,
+                                                   replica()->stored->last_append_time_ms));
+  if (match != OffsetContent::Match::kDifferent) return {};
+  fail({Code::kWrongIdentity,
+        "the source was truncated, and has another record before this offset: delete the topic "
+        "here to copy it again"});
+  has_diverged_ = true;
+  return *error_;
+}
+
+Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Partition fetched,
+                            uint64_t connection) {
+  CO_TRY(check_source(fetched.error));
+  if (replica() == nullptr || fetched.high_watermark < 0) co_return {};
+  const Check check{connection, asked.leader.epoch, replica()->stored->next_offset};
+  const bool is_first = !checked_ && last_ && last_->first == check.end &&
+                        asked.from == (last_->second.digest ? check.end.previous() : check.end);
+  if (!is_first && (checked_ != check || asked.from != check.end)) {
+    checked_.reset();
+    co_return {};
+  }
+  note_source_end(fetched.high_watermark);
+  // A new leader of the source can report too low an end for a moment.
+  if (fetched.high_watermark < static_cast<int64_t>(check.end.value)) co_return source_truncated();
+  CO_ASSIGN(std::vector<FetchedBatch> batches, fetched_batches(fetched, asked.from));
+  if (asked.from < check.end) {
+    if (batches.empty()) co_return {};
+    CO_TRY(check_end(batches.front()));
+    if (batches.front().end() == check.end) batches.erase(batches.begin());
+  }
+  checked_ = check;
+  if (!batches.empty()) {
+    CO_TRY(check_room(*replica()));
+    CopiedEntries copied(check.end);
+    CO_TRY(copied.add(batches));
+    if (copied.has_holes) note_holes(batches, check.end);
+    AWAIT_TRY(append(check.end, std::move(copied)));
+  }
+  error_.reset();
+  if (const Replica* leader = replica()) note_committed(*leader);
+  co_return {};
+}
+
+Async<> PartitionCopy::take_start(Offset asked, Offset start) {
+  if (replica() == nullptr) co_return {};
+  if (start <= asked) co_return source_truncated();
+  const Offset end = replica()->stored->next_offset;
+  checked_.reset();
+  last_ = {end, OffsetContent{}};  // nothing is left to compare with
+  if (start <= end) co_return {};
+  CopiedEntries copied(end);
+  if (end == Offset{} && source_end_ < 0) {
+    copied.add_gap(start);
+  } else {
+    copied.add_loss(start);
+    context_.reporter.tell_of(uid_, events::kLinkOffsetsMissed,
+                              {kv("link", link_.name), kv("from", end), kv("to", start)});
+    context_.reporter.conditions().raise(condition_kind("link-records-missed"),
+                                         "could not copy offsets " + std::to_string(end.value) +
+                                             " to " + std::to_string(start.value - 1) + " of " +
+                                             name_.text() + ": the source of link " + link_.name +
+                                             " had deleted them");
+  }
+  AWAIT_TRY(append(end, std::move(copied)));
+  co_return {};
+}
+
+// What it cannot append soon is fetched again, so one partition holds the others back only briefly.
+Async<> PartitionCopy::append(Offset at, CopiedEntries copied) {
+  const bool keeps_times = ages_by_timestamp(link_, *context_.catalog.topic(where_.topic));
+  uint64_t& total = context_.metrics.counters[counter_name("link_bytes_total")];
+  Replica* leader = replica();
+  for (const CopiedEntry& entry : copied.entries) {
+    const uint64_t bytes = kEntryHeaderBytes + entry.body.size();
+    if (!context_.room_to_append(*leader, bytes).ok()) {
+      auto waiting = context_.until(
+          [&] { return !replica() || context_.room_to_append(*replica(), bytes).ok(); },
+          context_.turn.now.plus_ms(kAwaitRoomMs));
+      (void)co_await waiting;
+      leader = replica();
+      if (leader == nullptr) co_return {};
+      const Result<void> room = context_.room_to_append(*leader, bytes);
+      if (!room.ok()) co_return room.error().code == Code::kBusy ? Result<void>() : room;
+    }
+    if (leader->stored->next_offset != at || context_.turn.clock.is_worth_waiting_for())
+      co_return {};
+    const int64_t now_ms = context_.turn.wall_ms;
+    CO_ASSIGN(const EntryHeader header,
+              context_.replicas.propose(*leader, entry.kind, entry.offsets, entry.body,
+                                        keeps_times && entry.timestamp_ms >= 0
+                                            ? std::min(entry.timestamp_ms, now_ms)
+                                            : now_ms));
+    at = header.next_offset();
+    if (checked_) checked_->end = at;
+    progressed_at_ = context_.turn.now;
+    total += bytes;
+  }
+  co_return {};
+}
+
+// A tombstone that was written after `complete_ms_` stays at the source for delete.retention.ms.
+void PartitionCopy::note_holes(const std::vector<FetchedBatch>& batches, Offset from) {
+  const CleanupPolicy policy = cleanup_policy_of(context_.catalog.topic(where_.topic)->settings);
+  if (policy.compacts && from > Offset{} &&
+      context_.turn.wall_ms - complete_ms_ >= policy.delete_retention_ms) {
+    may_lack_tombstones = true;
+    verification = {verification.id, verification.wanted_until};
+  }
+  // This is how a Strandlog source shows the offsets that it has lost or skipped.
+  const auto empty =
+      std::ranges::find(batches, FetchedBatch::Content::kEmpty, &FetchedBatch::content);
+  if (!policy.compacts && empty != batches.end())
+    context_.reporter.tell_of(
+        uid_, events::kLinkOffsetsMissed,
+        {kv("link", link_.name), kv("from", empty->begin()), kv("to", empty->end())});
+}
+
+void PartitionCopy::note_source_end(int64_t high_watermark) {
+  source_end_ = std::min(high_watermark, static_cast<int64_t>(kMaxSourceOffset.value));
+  if (seen_ends_.size() == kMaxSeenEnds) seen_ends_.pop_back();
+  seen_ends_.emplace_back(Offset{static_cast<uint64_t>(source_end_)}, context_.turn.now);
+}
+
+void PartitionCopy::note_committed(const Replica& leader) {
+  for (; !seen_ends_.empty() && seen_ends_.front().first <= leader.high_watermark;
+       seen_ends_.pop_front()) {
+    caught_up_at_ = seen_ends_.front().second;
+    progressed_at_ = std::max(progressed_at_, caught_up_at_);
+    complete_ms_ = context_.turn.wall_ms - (context_.turn.now.us - caught_up_at_.us) / 1000;
+  }
+}
+
+std::string PartitionCopy::problem() const {
+  const SettingMap& settings = context_.catalog.topic(where_.topic)->settings;
+  if (const auto stopped = settings.find(kLinkStopped); stopped != settings.end() && !has_diverged_)
+    return "the topic has stopped, because of " + stopped->second;
+  if (error_) return error_->text;
+  if (context_.turn.now < progressed_at_.plus_ms(kStalledCopyMs)) return {};
+  return "nothing was copied for 15 minutes: a transaction may be open at the source";
+}
+
+void PartitionCopy::tick() {
+  const Replica* leader = replica();
+  if (leader == nullptr) return;
+  if (is_checked(*leader)) note_committed(*leader);
+  Conditions& conditions = context_.reporter.conditions();
+  const SettingMap& settings = context_.catalog.topic(where_.topic)->settings;
+  if (may_lack_tombstones || settings.contains(kLinkUnverified))
+    conditions.raise(condition_kind("link-needs-verification"),
+                     "may have missed tombstones of " + name_.text() +
+                         ": run `strandlog link verify " + link_.name + "`");
+  const std::string why = problem();
+  const bool is_final = has_diverged_ || settings.contains(kLinkStopped);
+  if (why.empty() ||
+      (error_ && !is_final && context_.turn.now < failing_since_.plus_ms(kLinkAlarmMs)))
+    return;
+  const bool is_stopped = is_final || (error_ && stops_copy(error_->code));
+  conditions.raise(is_stopped ? condition_kind("link-stopped") : condition_kind("link-failing"),
+                   "cannot copy " + name_.text() + " at offset " +
+                       std::to_string(leader->stored->next_offset.value) + " for link " +
+                       link_.name + ": " + why);
+}
+
+void PartitionCopy::add_to(wire::CopyReport& report) const {
+  constexpr size_t kMaxProblemBytes = 600;
+  const Replica* leader = replica();
+  if (leader == nullptr) return;
+  report.source_end = source_end_;
+  report.lag_ms = static_cast<uint64_t>(context_.turn.now.us - caught_up_at_.us) / 1000;
+  report.complete_ms = complete_ms_;
+  report.is_checked = is_checked(*leader);
+  report.has_diverged = has_diverged_;
+  report.may_lack_tombstones = may_lack_tombstones;
+  report.problem = problem().substr(0, kMaxProblemBytes);
+}
+
+}  // namespace strandlog::broker
