@@ -1,0 +1,13 @@
+// Copies a source's ACLs, and lists what else about its users stays behind.
+#pragma once
+
+#include "broker/link/sync_round.h"
+
+namespace strandlog::broker {
+
+/// It removes only ACLs that the link has created. It adds none if a denial cannot be copied.
+Async<> follow_acls(SyncRound& round);
+/// As far as the source lets the link's user see them.
+Async<> note_users_and_quotas(SyncRound& round);
+
+}  // namespace strandlog::broker

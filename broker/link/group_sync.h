@@ -1,0 +1,46 @@
+// GroupSync: copies the positions of a source's consumer groups and queues.
+#pragma once
+
+#include "broker/link/sync_round.h"
+
+namespace strandlog::broker {
+
+/// No position passes the end of the copy. It never replaces an offset that a consumer has
+/// committed here since the link began, and changes no group or queue that has members here.
+class GroupSync {
+ public:
+  struct Position {
+    Offset offset;
+    std::string metadata = {};
+  };
+  using Positions = std::map<SourcePartition, Position>;
+
+  /// Sets the round's `positions` and `active_groups`.
+  Async<> follow(SyncRound& round);
+  /// While the source is down, keeps the copied offsets from expiring.
+  Async<> renew(SyncRound& round);
+
+ private:
+  struct Copied {
+    uint64_t digest = 0;
+    Time renew_at;
+    std::string note;
+  };
+
+  Async<> follow_broker(SyncRound& round, std::string address);
+  Async<> follow_group(SyncRound& round, std::string address,
+                       kafka::ListGroupsResponse::Group group);
+
+  std::map<std::string, Copied> copied_;
+  Time renew_at_;
+};
+
+// ---- queue_sync.cc
+/// The offsets below which a share group has finished all records.
+Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
+                                              std::string name);
+/// Creates the queue with its configs, and starts it at those offsets. Returns a note.
+Async<std::string> copy_queue(SyncRound& round, std::string name,
+                              std::vector<wire::CommittedOffset> starts);
+
+}  // namespace strandlog::broker

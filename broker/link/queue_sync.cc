@@ -1,0 +1,99 @@
+// The part of GroupSync for share groups, which are queues here.
+
+#include "broker/common/dynamic_config_table.h"
+#include "broker/common/queue_settings.h"
+#include "broker/link/group_sync.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int8_t kSourceGroupResource = 32, kSetOnGroup = 8;
+
+/// Those that differ here.
+Async<SettingMap> changed_queue_configs(SyncRound& round, std::string name) {
+  kafka::DescribeConfigsRequest request;
+  request.resources.push_back({kSourceGroupResource, name});
+  AWAIT_ASSIGN(const auto response,
+               round.client.call(round.client.any_broker(), std::move(request)));
+  constexpr auto kKind = wire::ConfigEntity::Kind::kGroup;
+  const SettingMap present = round.context.catalog.configs().of({kKind, name});
+  SettingMap changed;
+  for (const auto& resource : response.resources) {
+    CO_TRY(check_source(resource.error));
+    for (const auto& one : resource.configs) {
+      const DynamicConfig* row = find_dynamic_config(kKind, one.name);
+      if (one.source != kSetOnGroup || !one.value ||
+          (present.contains(one.name) && present.at(one.name) == *one.value))
+        continue;
+      if (row != nullptr && check_dynamic_value(*row, *one.value).ok()) {
+        changed[one.name] = *one.value;
+      } else {
+        round.note("not copied: " + one.name + "=" + *one.value + " of queue " + name);
+      }
+    }
+  }
+  co_return changed;
+}
+
+Async<> reset_queue(LinkContext& context, wire::QueueOffsetsRequest request,
+                    std::vector<wire::CommittedOffset> starts) {
+  std::map<BrokerId, std::vector<wire::QueueOffsetsRequest>> requests;
+  for (const wire::CommittedOffset& one : starts) {
+    auto& own = requests[context.locator.broker_leading(one.where).value_or(BrokerId{})];
+    if (own.empty() || own.back().items.size() == wire::kMaxQueueItems) own.push_back(request);
+    own.back().items.push_back({one.where, one.offset});
+  }
+  for (const auto& of_leader : requests) {
+    for (const wire::QueueOffsetsRequest& one : of_leader.second) {
+      AWAIT_ASSIGN(const auto answer, context.ask<wire::QueueOffsetsAnswer>(one, of_leader.first));
+      for (const auto& item : answer.items) {
+        if (item.error) co_return Error{item.error->code, item.error->text};
+      }
+    }
+  }
+  co_return {};
+}
+
+}  // namespace
+
+Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
+                                              std::string name) {
+  kafka::DescribeShareGroupOffsetsRequest request;
+  request.groups.push_back({name});
+  AWAIT_ASSIGN(const auto response, round.client.call(address, std::move(request)));
+  GroupSync::Positions positions;
+  for (const auto& group : response.groups) {
+    CO_TRY(check_source(group.error));
+    for (const auto& topic : group.topics) {
+      if (!round.topics.contains(topic.name)) continue;
+      for (const auto& one : topic.partitions) {
+        CO_TRY(check_source(one.error));
+        if (one.start >= 0)
+          positions[{topic.name, one.index}] = {{static_cast<uint64_t>(one.start)}};
+      }
+    }
+  }
+  co_return positions;
+}
+
+Async<std::string> copy_queue(SyncRound& round, std::string name,
+                              std::vector<wire::CommittedOffset> starts) {
+  LinkContext& context = round.context;
+  wire::AlterQueueRequest adding{name, wire::AlterQueueRequest::Action::kAddTopics};
+  for (const wire::CommittedOffset& one : starts) {
+    const std::string& topic = context.catalog.topic(one.where.topic)->name;
+    if (adding.topics.empty() || adding.topics.back() != topic) adding.topics.push_back(topic);
+  }
+  AWAIT_ASSIGN(adding.configs, changed_queue_configs(round, name));
+  AWAIT_ASSIGN(const BrokerId coordinator, context.find_coordinator(name));
+  auto calling = context.ask<wire::DoneAnswer>(std::move(adding), coordinator);
+  const auto added = co_await calling;
+  if (!added.ok() && added.error().code == Code::kConflict)
+    co_return "queue " + name + " is not copied: " + added.error().text;
+  if (!added.ok()) co_return added.error();
+  if (round.is_current())
+    AWAIT_TRY(reset_queue(context, {name, {}, true, added->catalog_index}, std::move(starts)));
+  co_return std::string();
+}
+
+}  // namespace strandlog::broker
