@@ -1,0 +1,242 @@
+#include "broker/link/link_controller.h"
+
+#include "broker/catalog/feature_level.h"
+#include "broker/common/event_kinds.h"
+#include "broker/link/link_plan.h"
+#include "broker/link/topic_release.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kReleaseCheckMs = 250;
+
+std::optional<LinkRow> stored_link(const Catalog& catalog, const std::string& name) {
+  const LinkRow* link = find_link(catalog, name);
+  return link ? std::optional(*link) : std::nullopt;
+}
+
+Error link_has_ended(const LinkRow& link) {
+  return {Code::kConflict,
+          "link " + link.name +
+              (link.state == LinkRow::State::kPromoted ? " was promoted" : " has failed over")};
+}
+
+Async<> clear_link_row(LinkContext& context, wire::ConfigEntity entity) {
+  if (!context.catalog.configs().of(entity).empty())
+    AWAIT_TRY(context.call(wire::ChangeConfigs{entity, {}, {}, true}));
+  co_return {};
+}
+
+}  // namespace
+
+void LinkController::tick() {
+  follow_rows();
+  for (const auto& [name, sync] : syncs_) sync->tick();
+  if (releasing_ && releasing_->is_done()) {
+    if (!releasing_->take().ok()) released_catalog_ = {};
+    releasing_.reset();
+  }
+  if (releasing_ || released_catalog_ == context_.catalog.applied() ||
+      context_.turn.now < next_release_)
+    return;
+  released_catalog_ = context_.catalog.applied();
+  next_release_ = context_.turn.now.plus_ms(kReleaseCheckMs);
+  releasing_.emplace(release_linked_topics(context_));
+}
+
+void LinkController::follow_rows() {
+  const Catalog& catalog = context_.catalog;
+  if (std::exchange(followed_catalog_, catalog.applied()) == catalog.applied()) return;
+  std::erase_if(syncs_, [&](const auto& one) {
+    return stored_link(catalog, one.first) != one.second->link();
+  });
+  for (const auto& [name, link] : links_of(catalog)) {
+    if (!syncs_.contains(name)) syncs_[name] = std::make_shared<LinkSync>(context_, link);
+  }
+}
+
+std::shared_ptr<LinkSync> LinkController::sync_of(const LinkRow& link) {
+  follow_rows();
+  const auto found = syncs_.find(link.name);
+  return found != syncs_.end() && found->second->link() == link ? found->second : nullptr;
+}
+
+Async<wire::AnswerBody> LinkController::serve(wire::LinkRequest request) {
+  wire::LinkAnswer answer;
+  if (request.action == wire::LinkRequest::Action::kDescribe && request.name.empty()) {
+    std::list<Async<wire::LinkStatus>> tasks;
+    for (const auto& [name, link] : links_of(context_.catalog)) tasks.push_back(describe(link));
+    for (auto& task : tasks) {
+      CO_ASSIGN(answer.links.emplace_back(), co_await task);
+      answer.links.back().topics.clear();
+    }
+    co_return wire::AnswerBody(std::move(answer));
+  }
+  CO_TRY(require_feature_level(context_.catalog, kLevelLinks, "a link"));
+  AWAIT_TRY(context_.confirm_catalog());
+  AWAIT_ASSIGN(answer.links.emplace_back(), act(std::move(request)));
+  co_return wire::AnswerBody(std::move(answer));
+}
+
+Async<wire::LinkStatus> LinkController::act(wire::LinkRequest request) {
+  using enum wire::LinkRequest::Action;
+  const auto action = request.action;
+  const auto link = stored_link(context_.catalog, request.name);
+  if (!link && action != kCreate && action != kReverse)
+    co_return Error{Code::kNotFound, "there is no such link: see `strandlog link status`"};
+  std::optional<Async<wire::LinkStatus>> acting;
+  switch (action) {
+    case kDescribe:
+      acting.emplace(describe(*link));
+      break;
+    case kCreate:
+    case kReverse:
+      acting.emplace(create(request));
+      break;
+    case kVerify:
+      acting.emplace(verify(*link, request.verification));
+      break;
+    case kPromote:
+      acting.emplace(promote(*link, request));
+      break;
+    case kFailOver:
+      acting.emplace(fail_over(*link, request.dry_run));
+      break;
+    case kDelete:
+      acting.emplace(request.dry_run ? describe(*link) : remove(*link));
+      break;
+  }
+  AWAIT_ASSIGN(wire::LinkStatus status, std::move(*acting));
+  co_return status;
+}
+
+Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow link) {
+  LinkLock lock(is_storing_);
+  AWAIT_TRY(lock.acquire(context_));
+  // An earlier change may have timed out, and still be on its way.
+  AWAIT_TRY(context_.call(wire::ChangeConfigs{link_entity(link.name)}));
+  if (stored_link(context_.catalog, link.name) != expected)
+    co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
+  if (link.id.empty()) {
+    link.id = std::to_string(context_.random.next() >> 1);
+    link.since_ms = context_.turn.wall_ms;
+  }
+  AWAIT_TRY(context_.call(link.change()));
+  context_.reporter.tell(
+      events::kLinkChanged,
+      {kv("link", link.name), kv("state", summarize_link(context_.catalog, link, {}).state)});
+  co_return link;
+}
+
+Async<wire::LinkStatus> LinkController::describe(LinkRow link, uint64_t verification) {
+  using enum wire::LinkStepRequest::Step;
+  const std::shared_ptr<LinkSync> sync = sync_of(link);
+  const bool had_topics = sync && sync->has_topics();
+  auto asking = context_.ask_leaders({verification == 0 ? kReport : kVerify, 0,
+                                      linked_partitions(context_.catalog, link), verification});
+  const CopyReports reports = co_await asking;
+  wire::LinkStatus status = summarize_link(context_.catalog, link, reports);
+  if (sync) sync->add_to(status);
+  if (link.is_copying() && !had_topics) status.total.lag = -1;
+  status.verification.id = verification;
+  status.verification.is_complete =
+      verification != 0 && had_topics && status.verification.partitions == status.total.partitions;
+  co_return status;
+}
+
+// The source's errors become problems of the plan. The client would retry them as this cluster's.
+Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
+  const bool reverses = request.action == wire::LinkRequest::Action::kReverse;
+  const auto existing = stored_link(context_.catalog, request.name);
+  CO_ASSIGN(LinkRow link, requested_link(context_, request));
+  if (link == existing && (!link.is_copying() || (!reverses && !request.dry_run))) {
+    AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
+    co_return status;
+  }
+  SourceClient client(context_, link.source, link.cluster);
+  auto describing = client.describe(std::nullopt);
+  const auto view = co_await describing;
+  if (!view.ok()) {
+    wire::LinkStatus failed{link.name, link.source, "planned"};
+    add_link_line(failed.problems, name_of(context_.config.id) + ": " + view.error().text);
+    co_return failed;
+  }
+  link.cluster = (*view)->cluster;
+  SyncRound round{context_, client, link, true, true, *view};
+  AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, reverses));
+  if (request.dry_run || !plan.problems.empty()) co_return plan;
+  AWAIT_ASSIGN(link, store(existing, link));
+  for (const std::string& name : round.adopted)
+    AWAIT_TRY(context_.call(
+        wire::AlterTopicRequest{name, link_configs(link, round.view->topics.at(name)), {}}));
+  plan.state = "copying";
+  co_return plan;
+}
+
+Async<wire::LinkStatus> LinkController::verify(LinkRow link, uint64_t verification) {
+  if (!link.is_copying()) co_return link_has_ended(link);
+  if (verification == 0)
+    verification = std::max(last_verification_ + 1, static_cast<uint64_t>(context_.turn.wall_ms));
+  last_verification_ = std::max(last_verification_, verification);
+  AWAIT_ASSIGN(wire::LinkStatus status, describe(link, verification));
+  if (!status.verification.is_complete || !status.verification.differences.empty())
+    co_return status;
+  for (const wire::LinkedTopic& one : status.topics) {
+    const CatalogTopic* topic = context_.catalog.topic_named(one.name);
+    if (topic && topic->settings.contains(kLinkUnverified))
+      AWAIT_TRY(context_.call(
+          wire::AlterTopicRequest{one.name, {}, std::vector<std::string>(1, kLinkUnverified)}));
+  }
+  co_return status;
+}
+
+Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest request) {
+  if (link.state == LinkRow::State::kFailedOver) co_return link_has_ended(link);
+  if (!link.is_copying()) {
+    AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
+    co_return status;
+  }
+  const std::shared_ptr<LinkSync> sync = sync_of(link);
+  AWAIT_ASSIGN(LinkSync::Readiness ready, sync->prepare_promotion(request));
+  if (request.dry_run || !ready.status.waits.empty()) co_return ready.status;
+  AWAIT_TRY(context_.change_row({link_ends_entity(link.name), std::move(ready.ends)}));
+  LinkRow promoted = link;
+  promoted.state = LinkRow::State::kPromoted;
+  promoted.since_ms = context_.turn.wall_ms;
+  AWAIT_TRY(store(link, promoted));
+  ready.status.state = "promoting";
+  co_return ready.status;
+}
+
+Async<wire::LinkStatus> LinkController::fail_over(LinkRow link, bool dry_run) {
+  if (link.state == LinkRow::State::kPromoted) co_return link_has_ended(link);
+  if (link.is_copying()) {
+    auto asking = context_.ask_leaders({.partitions = linked_partitions(context_.catalog, link)});
+    const CopyReports reports = co_await asking;
+    const LinkRow ended = failed_over(context_.catalog, link, reports, context_.turn.wall_ms);
+    if (dry_run) {
+      link.missing = ended.missing;
+      co_return summarize_link(context_.catalog, link, reports);
+    }
+    AWAIT_ASSIGN(link, store(link, ended));
+  }
+  AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
+  co_return status;
+}
+
+Async<wire::LinkStatus> LinkController::remove(LinkRow link) {
+  LinkLock lock(is_storing_);
+  AWAIT_TRY(lock.acquire(context_));
+  if (stored_link(context_.catalog, link.name) != link)
+    co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
+  if (!linked_partitions(context_.catalog, link).empty())
+    co_return Error{Code::kConflict, "link " + link.name +
+                                         " has read-only topics: end it with `strandlog link "
+                                         "promote` or `strandlog link failover` first"};
+  AWAIT_TRY(clear_link_row(context_, link_acls_entity(link.name)));
+  AWAIT_TRY(clear_link_row(context_, link_ends_entity(link.name)));
+  AWAIT_TRY(clear_link_row(context_, link_entity(link.name)));
+  co_return summarize_link(context_.catalog, link, {});
+}
+
+}  // namespace strandlog::broker

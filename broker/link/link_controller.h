@@ -1,0 +1,41 @@
+// LinkController: serves the requests about links, for one term as the controller.
+#pragma once
+
+#include "broker/link/link_sync.h"
+
+namespace strandlog::broker {
+
+class LinkController {
+ public:
+  explicit LinkController(LinkContext& context) : context_(context) {}
+
+  void tick();
+  Async<wire::AnswerBody> serve(wire::LinkRequest request);
+
+ private:
+  Async<wire::LinkStatus> act(wire::LinkRequest request);
+  /// With a `verification`, the leaders begin or continue it.
+  Async<wire::LinkStatus> describe(LinkRow link, uint64_t verification = 0);
+  Async<wire::LinkStatus> create(wire::LinkRequest request);
+  Async<wire::LinkStatus> verify(LinkRow link, uint64_t verification);
+  Async<wire::LinkStatus> promote(LinkRow link, wire::LinkRequest request);
+  Async<wire::LinkStatus> fail_over(LinkRow link, bool dry_run);
+  Async<wire::LinkStatus> remove(LinkRow link);
+
+  /// kStale unless the row is still `expected`. A row without an ID gets one.
+  Async<LinkRow> store(std::optional<LinkRow> expected, LinkRow link);
+  /// Gives each row its LinkSync. A request may keep one whose row has changed.
+  void follow_rows();
+  /// Null if the row has changed.
+  std::shared_ptr<LinkSync> sync_of(const LinkRow& link);
+
+  LinkContext& context_;
+  bool is_storing_ = false;
+  uint64_t last_verification_ = 0;
+  std::map<std::string, std::shared_ptr<LinkSync>> syncs_;
+  Index followed_catalog_, released_catalog_;
+  Time next_release_;
+  std::optional<Async<>> releasing_;
+};
+
+}  // namespace strandlog::broker

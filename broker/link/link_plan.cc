@@ -1,0 +1,248 @@
+#include "broker/link/link_plan.h"
+
+#include "base/option_types.h"
+#include "base/quantity_text.h"
+#include "broker/link/acl_sync.h"
+#include "broker/link/group_sync.h"
+#include "broker/link/link_status.h"
+#include "broker/link/topic_sync.h"
+#include "broker/space/room.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kMaxLinks = 20, kMaxLinkName = 64, kMaxPatternBytes = 16u << 10;
+constexpr uint32_t kReachSourceMs = 20'000;
+
+Result<void> check_link_name(const std::string& name) {
+  if (name.size() <= kMaxLinkName && !name.starts_with('.') && check_topic_name(name).ok())
+    return {};
+  return Error{Code::kInvalidArgument,
+               "the name of a link or source has 1 to 64 letters, digits, '.', '_' or '-'; a "
+               "source is a file NAME.properties in the brokers' link.sources.dir"};
+}
+
+Result<std::string> joined_patterns(const std::vector<std::string>& patterns,
+                                    std::string fallback) {
+  if (patterns.empty()) return fallback;
+  std::string joined;
+  for (const std::string& pattern : patterns) {
+    const auto is_plain = [](unsigned char byte) {
+      return std::isalnum(byte) != 0 ||
+             std::string_view("._-*?[]!").find(static_cast<char>(byte)) != std::string_view::npos;
+    };
+    joined += (joined.empty() ? "" : ",") + pattern;
+    if (pattern.empty() || pattern.size() > kMaxTopicName || joined.size() > kMaxPatternBytes ||
+        !std::ranges::all_of(pattern, is_plain))
+      return Error{
+          Code::kInvalidArgument,
+          "topics are names or glob patterns such as orders-*, of at most 16 KiB together"};
+  }
+  return joined;
+}
+
+Async<> reach_from_all_brokers(SyncRound& round) {
+  const wire::LinkStepRequest request{.step = wire::LinkStepRequest::Step::kReach,
+                                      .source = round.link.source,
+                                      .cluster = round.view->cluster};
+  std::map<BrokerId, Async<InternalClient::Response>> calls;
+  for (const auto& [id, broker] : round.context.catalog.brokers()) {
+    if (round.context.health.is_reachable(id))
+      calls.emplace(id, round.context.exchange({id, request, Principal::broker(), kReachSourceMs}));
+  }
+  for (auto& one : calls) {
+    const auto reached = co_await one.second;
+    round.check(name_of(one.first), reached);
+  }
+  co_return {};
+}
+
+Async<> find_adoptable(SyncRound& round) {
+  const Catalog& catalog = round.context.catalog;
+  wire::LinkStepRequest request{.step = wire::LinkStepRequest::Step::kCompareEnds,
+                                .source = round.link.source,
+                                .cluster = round.view->cluster};
+  for (const auto& [name, topic] : round.view->topics) {
+    const CatalogTopic* own = catalog.topic_named(name);
+    if (own == nullptr || is_linked(*own) || is_internal_topic(name) ||
+        !link_selects(round.link, name, topic))
+      continue;
+    round.adopted.insert(name);
+    for (uint32_t i = 0; i < own->partitions.size(); ++i)
+      request.partitions.push_back({own->id, i});
+  }
+  AWAIT_ASSIGN(const auto configs,
+               describe_source_topics(round.client, {round.adopted.begin(), round.adopted.end()}));
+  for (const auto& [name, topic] : configs) {
+    if (is_copy_at_source(topic))
+      co_return Error{Code::kConflict,
+                      "topic " + name + " is still a read-only copy there: promote its link first"};
+  }
+  auto asking = round.context.ask_leaders(std::move(request));
+  const CopyReports reports = co_await asking;
+  for (const wire::CopyReport& one : reports) {
+    if (!one.is_checked)
+      add_link_line(round.problems,
+                    name_of(catalog, one.where) + ": " + one.problem +
+                        (one.has_diverged ? "; save what you need with `strandlog consume`, and "
+                                            "delete the topic here to copy it again"
+                                          : ""));
+  }
+  if (!round.adopted.empty())
+    round.note("this makes " + counted(round.adopted.size(), "existing topic") +
+               " read-only, and replaces the groups' offsets in them");
+  co_return {};
+}
+
+/// It finds a missing right to read, and an old format in the first batch from each broker.
+Async<> try_fetches(SyncRound& round, std::map<SourcePartition, Offset> starts) {
+  std::map<std::string, std::vector<SourceClient::Wanted>> by_leader;
+  for (const auto& [partition, start] : starts) {
+    CO_ASSIGN(const auto leader, round.view->leader_of(partition));
+    by_leader[leader.address].push_back({partition, leader, start});
+  }
+  for (const auto& one : by_leader) {
+    AWAIT_ASSIGN(const auto fetched, round.client.fetch(one.second, 1, 0));
+    for (size_t i = 0; i < one.second.size(); ++i) {
+      const std::string what = "topic " + one.second[i].partition.topic;
+      if (fetched.partitions[i].error == kafka::ErrorCode::kTopicAuthorizationFailed)
+        round.check(what, check_source(fetched.partitions[i].error));
+      round.check(what, fetched_batches(fetched.partitions[i], {}));
+    }
+  }
+  co_return {};
+}
+
+/// It lacks those that the source does not show.
+Task<std::map<SourcePartition, int64_t>> sizes_at_source(SyncRound& round) {
+  std::map<SourcePartition, int64_t> sizes;
+  for (const std::string& address : round.view->brokers) {
+    auto calling = round.client.call(address, kafka::DescribeLogDirsRequest{});
+    const auto described = co_await calling;
+    for (size_t i = 0; described.ok() && i < described->directories.size(); ++i) {
+      for (const auto& topic : described->directories[i].topics) {
+        for (const auto& one : topic.partitions) {
+          int64_t& size = sizes[{topic.name, one.index}];
+          size = std::max(size, one.size);
+        }
+      }
+    }
+  }
+  co_return sizes;
+}
+
+void note_lack_of_room(SyncRound& round, const wire::LinkStatus& plan) {
+  const LinkContext& context = round.context;
+  const uint64_t copies = round.link.replication > 0
+                              ? round.link.replication
+                              : std::min<size_t>(3, context.catalog.brokers().size());
+  uint64_t needed = 0, room = 0;
+  for (const wire::LinkedTopic& topic : plan.topics)
+    needed += context.catalog.topic_named(topic.name) ? 0 : topic.bytes * copies;
+  for (const auto& [id, broker] : context.catalog.brokers()) {
+    const wire::SpaceReport* space = context.health.space(id);
+    if (space == nullptr) return;
+    room += capacity_of(*space) - std::min(capacity_of(*space), space->used);
+  }
+  if (needed > room)
+    round.note("the copy needs about " + human_bytes(needed) + ", and the brokers have " +
+               human_bytes(room) + ": it will pause until you add space or tier its topics");
+}
+
+Async<> measure_source(SyncRound& round, wire::LinkStatus& plan) {
+  const std::vector<SourcePartition> partitions = partitions_at_source(*round.view, round.topics);
+  auto listing_starts = round.client.list_offsets(round.view, partitions, SourceClient::kEarliest);
+  auto listing_ends = round.client.list_offsets(round.view, partitions, SourceClient::kLatest);
+  auto sizing = sizes_at_source(round);
+  auto starts = co_await listing_starts;
+  auto ends = co_await listing_ends;
+  auto sizes = co_await sizing;
+  AWAIT_TRY(try_fetches(round, starts.found));
+  for (const SourcePartition& one : partitions) {
+    if (one.index == 0) plan.topics.push_back({.name = one.topic, .lag = 0});
+    const wire::CopyReport report{
+        .end = static_cast<int64_t>(starts.found[one].value),
+        .bytes = static_cast<uint64_t>(sizes[one]),
+        .source_end = ends.found.contains(one) ? static_cast<int64_t>(ends.found[one].value) : -1};
+    add_report(report, plan.topics.back());
+    add_report(report, plan.total);
+  }
+  note_lack_of_room(round, plan);
+  co_return {};
+}
+
+void note_unmatched_patterns(SyncRound& round) {
+  for (const std::string& pattern : split_list(round.link.topics)) {
+    const LinkRow only{.name = {}, .id = {}, .topics = pattern};
+    if (!round.view->topics.contains(pattern) &&
+        std::ranges::none_of(round.view->topics, [&](const auto& one) {
+          return link_selects(only, one.first, one.second);
+        }))
+      round.note("no topic that the source's user may see matches " + pattern);
+  }
+}
+
+}  // namespace
+
+Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkRequest& request) {
+  TRY(check_link_name(request.name));
+  if (!request.source.empty()) TRY(check_link_name(request.source));
+  const Catalog& catalog = context.catalog;
+  const LinkRow* existing = find_link(catalog, request.name);
+  if (existing == nullptr && links_of(catalog).size() >= kMaxLinks)
+    return Error{Code::kConflict, "a cluster can have at most 20 links: delete one"};
+  if (request.replication > catalog.brokers().size())
+    return Error{Code::kInvalidArgument, "the cluster has fewer brokers than that many replicas"};
+  LinkRow link =
+      existing ? *existing : LinkRow{.name = request.name, .id = {}, .source = request.name};
+  if (!request.source.empty()) link.source = request.source;
+  ASSIGN(link.topics, joined_patterns(request.topics, link.topics));
+  ASSIGN(link.excluded, joined_patterns(request.excluded, link.excluded));
+  link.copies_acls |= request.copies_acls;
+  if (request.replication > 0) link.replication = request.replication;
+  if (existing && !existing->is_copying() &&
+      request.action == wire::LinkRequest::Action::kReverse &&
+      linked_partitions(catalog, link).empty())
+    return LinkRow{link.name,
+                   {},
+                   LinkRow::State::kCopying,
+                   0,
+                   link.source,
+                   {},
+                   link.topics,
+                   link.excluded,
+                   link.copies_acls,
+                   link.replication};
+  if (existing && (link.source != existing->source || (!link.is_copying() && link != *existing)))
+    return Error{Code::kConflict, "link " + link.name +
+                                      (link.is_copying() ? " has another source" : " has ended") +
+                                      ": choose another name, with --source " + link.source};
+  return link;
+}
+
+Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
+  if (round.view->cluster == round.context.broker_state.cluster.text())
+    co_return Error{Code::kConflict, "source " + round.link.source + " is this cluster itself"};
+  wire::LinkStatus plan{round.link.name, round.link.source, "planned", {.lag = 0}};
+  TopicSync topics;
+  GroupSync groups;
+  AWAIT_TRY(reach_from_all_brokers(round));
+  if (round.problems.empty()) {
+    const std::string source = "source " + round.link.source;
+    if (reverses) AWAIT_TRY(round.attempt(source, find_adoptable(round)));
+    AWAIT_TRY(note_users_and_quotas(round));
+    note_unmatched_patterns(round);
+    AWAIT_TRY(round.attempt(source, topics.follow_topics(round)));
+    AWAIT_TRY(round.attempt(source, measure_source(round, plan)));
+    if (round.link.copies_acls) AWAIT_TRY(round.attempt("ACLs", follow_acls(round)));
+  }
+  // The link tries the groups again, and cannot be promoted while one fails.
+  plan.problems = std::exchange(round.problems, {});
+  if (!round.topics.empty()) AWAIT_TRY(groups.follow(round));
+  for (const std::string& line : round.problems) round.note(line);
+  plan.groups = round.positions.size();
+  plan.notes = round.notes;
+  co_return plan;
+}
+
+}  // namespace strandlog::broker

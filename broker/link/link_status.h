@@ -1,0 +1,18 @@
+// What the leaders' reports say about a link as a whole. No I/O.
+#pragma once
+
+#include "broker/link/link_context.h"
+
+namespace strandlog::broker {
+
+using CopyReports = std::vector<wire::CopyReport>;
+
+void add_report(const wire::CopyReport& report, wire::LinkedTopic& sum);
+/// Its state, topics, lag, problems and verification. It ignores the reports of deleted topics.
+wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
+                                const CopyReports& reports);
+/// The link's row after a failover, with what may be missing.
+LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& reports,
+                    int64_t now_ms);
+
+}  // namespace strandlog::broker

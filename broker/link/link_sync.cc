@@ -1,0 +1,173 @@
+#include "broker/link/link_sync.h"
+
+#include "base/decimal.h"
+#include "base/mutant.h"
+#include "base/quantity_text.h"
+#include "broker/link/acl_sync.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kLinkRoundMs = 5000, kEarlyLinkRoundMs = 1000;
+constexpr int64_t kWatchLateWritesMs = 7 * int64_t{86'400'000};
+
+}  // namespace
+
+void LinkSync::tick() {
+  const Time now = context_.turn.now;
+  Conditions& conditions = context_.reporter.conditions();
+  // A partition's own report says more, and a condition has only one cause.
+  const auto own = context_.metrics.links.find(link_.name);
+  const bool has_own_failure = own != context_.metrics.links.end() && own->second.failing > 0;
+  if (!link_.is_copying() && !problems_.empty()) {
+    conditions.raise(condition_kind("link-source-written"),
+                     "has promoted link " + link_.name + ", but " + problems_.front());
+  } else if (failing_since_ && now >= failing_since_->plus_ms(kLinkAlarmMs) && !has_own_failure) {
+    conditions.raise(condition_kind("link-failing"),
+                     "cannot follow the source of link " + link_.name + ": " + problems_.front());
+  }
+  if (now < next_round_ || (routine_ && !routine_->is_done())) return;
+  const int64_t age_ms = context_.turn.wall_ms - link_.since_ms;
+  next_round_ = now.plus_ms(age_ms < kLinkRoundMs ? kEarlyLinkRoundMs : kLinkRoundMs);
+  if (link_.is_copying()) routine_.emplace(run_routine());
+  if (link_.state == LinkRow::State::kPromoted && age_ms < kWatchLateWritesMs)
+    routine_.emplace(watch_late_writes());
+}
+
+void LinkSync::add_to(wire::LinkStatus& status) const {
+  status.groups = positions_.size();
+
+  for (const std::string& line : notes_) add_link_line(status.notes, line);
+  for (const std::string& line : problems_) add_link_line(status.problems, line);
+}
+
+Async<> LinkSync::run_routine() {
+  SyncRound round{context_, client_, link_};
+  AWAIT_TRY(run(round, 0));
+  co_return {};
+}
+
+Async<> LinkSync::run(SyncRound& round, uint64_t verification) {
+  LinkLock lock(is_locked_);
+  AWAIT_TRY(lock.acquire(context_));
+  AWAIT_TRY(round.attempt("source " + link_.source, follow(round, verification)));
+  if (!round.view) AWAIT_TRY(round.attempt("groups", groups_.renew(round)));
+  if (round.view) note_changes(round);
+  notes_ = round.notes;
+  problems_ = round.problems;
+  failing_since_ =
+      problems_.empty() ? std::nullopt : std::optional(failing_since_.value_or(context_.turn.now));
+  co_return {};
+}
+
+// The source's ends come last, so that a promotion sees every write during the round.
+Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
+  AWAIT_ASSIGN(round.view, client_.describe(std::nullopt));
+  if (link_.copies_acls) AWAIT_TRY(round.attempt("ACLs", follow_acls(round)));
+  AWAIT_TRY(topics_.follow_topics(round));
+  has_topics_ = true;
+  AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification)));
+  AWAIT_TRY(groups_.follow(round));
+  auto listing = client_.list_offsets(round.view, partitions_at_source(*round.view, round.topics),
+                                      SourceClient::kLatest);
+  auto ends = co_await listing;
+  round.source_ends = std::move(ends.found);
+  co_return ends.error ? Result<void>(*ends.error) : Result<void>();
+}
+
+void LinkSync::note_changes(const SyncRound& round) {
+  if (round.source_ends == source_ends_ && round.positions == positions_) return;
+  changed_at_ = context_.turn.now;
+  for (const auto& [group, digest] : round.positions) {
+    if (positions_.contains(group) && positions_.at(group) != digest)
+      change_ = "group " + group + " has just committed at the source: stop its consumers";
+  }
+  for (const auto& [partition, end] : round.source_ends) {
+    if (source_ends_.contains(partition) && source_ends_.at(partition) != end)
+      change_ = "topic " + partition.topic + " was just written at the source: stop its producers";
+  }
+  source_ends_ = round.source_ends;
+  positions_ = round.positions;
+}
+
+void LinkSync::check_partition(const SyncRound& round, const wire::CopyReport& report,
+                               bool needs_verification, wire::LinkStatus& status) const {
+  const SourcePartition name = source_partition(context_.catalog, report.where);
+  const auto end = round.source_ends.find(name);
+  const bool has_all =
+      end != round.source_ends.end() && static_cast<int64_t>(end->second.value) == report.end;
+  if ((!has_all || !report.is_checked || !report.is_settled) &&
+      !is_mutant(Mutant::kPromotionIgnoresLag)) {
+    add_link_line(status.waits, "topic " + name.topic +
+                                    " is behind the source, or has an open transaction there");
+  } else if (needs_verification &&
+             (report.verified_end != report.end || !report.difference.empty())) {
+    add_link_line(status.waits, "topic " + name.topic + " is not verified to its end");
+  }
+  if (report.expiring > 0)
+    add_link_line(status.notes, "after the promotion, retention deletes the oldest " +
+                                    counted(report.expiring, "offset") + " of " + name.text());
+}
+
+Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request) {
+  SyncRound round{context_, client_, link_, false, true};
+  AWAIT_TRY(run(round, request.verification));
+  Readiness ready{summarize_link(context_.catalog, link_, round.reports), {}};
+  wire::LinkStatus& status = ready.status;
+  add_to(status);
+  for (const std::string& problem : status.problems) add_link_line(status.waits, problem);
+  if (context_.turn.now < changed_at_.plus_ms(request.quiet_ms))
+    add_link_line(status.waits, change_);
+  for (const std::string& group : round.active_groups) {
+    if (!request.ignores_members)
+      add_link_line(status.waits, "group " + group + " has members at the source: stop them");
+  }
+  std::map<TopicId, uint64_t> sums;
+  for (const wire::CopyReport& report : round.reports) {
+    if (context_.catalog.topic(report.where.topic) == nullptr) continue;
+    check_partition(round, report, request.verification != 0, status);
+    sums[report.where.topic] += static_cast<uint64_t>(report.end);
+  }
+  if (status.waits.empty() &&
+      (status.total.partitions != round.source_ends.size() ||
+       status.total.partitions != linked_partitions(context_.catalog, link_).size()))
+    add_link_line(status.waits, "the link's partitions have just changed");
+  for (const auto& [topic, sum] : sums) ready.ends[topic.text()] = std::to_string(sum);
+  co_return ready;
+}
+
+// A source that has been shut down is no fault. After a reversal, it grows as a copy.
+Async<> LinkSync::watch_late_writes() {
+  AWAIT_ASSIGN(const SharedView view, client_.describe(std::nullopt));
+  const SettingMap promoted = context_.catalog.configs().of(link_ends_entity(link_.name));
+  std::set<std::string> names;
+  std::map<std::string, int64_t> late;
+  for (const auto& [id, topic] : context_.catalog.topics()) {
+    const auto sum = promoted.find(id.text());
+    if (sum == promoted.end()) continue;
+    names.insert(topic.name);
+    late[topic.name] = -parse_decimal<int64_t>(sum->second).value_or(INT64_MAX);
+  }
+  auto listing =
+      client_.list_offsets(view, partitions_at_source(*view, names), SourceClient::kLatest);
+  const auto ends = co_await listing;
+  std::set<std::string> written;
+  for (const auto& [partition, end] : ends.found) {
+    if (names.contains(partition.topic) &&
+        (late[partition.topic] += static_cast<int64_t>(end.value)) > 0)
+      written.insert(partition.topic);
+  }
+  AWAIT_ASSIGN(const auto configs,
+               describe_source_topics(client_, {written.begin(), written.end()}));
+  if (!ends.error || !written.empty()) problems_.clear();
+  for (const auto& [name, topic] : configs) {
+    if (!is_copy_at_source(topic))
+      add_link_line(problems_,
+                    "topic " + name + " has grown by " +
+                        counted(static_cast<size_t>(late[name]), "offset") +
+                        " at the source since the promotion: a producer still writes there");
+  }
+  co_return {};
+}
+
+}  // namespace strandlog::broker

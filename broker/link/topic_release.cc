@@ -1,0 +1,80 @@
+#include "broker/link/topic_release.h"
+
+#include "base/mutant.h"
+#include "broker/backup/catalog_point.h"
+#include "broker/common/task_group.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kReleasesAtOnce = 32;
+
+// A leader reports only once it knows that the link has ended, so these ends are final.
+Async<std::vector<Offset>> final_ends(LinkContext& context, TopicId id) {
+  wire::LinkStepRequest request;
+  for (uint32_t i = 0; i < context.catalog.topic(id)->partitions.size(); ++i)
+    request.partitions.push_back({id, i});
+  auto asking = context.ask_leaders(std::move(request));
+  const auto reports = co_await asking;
+  std::vector<Offset> ends;
+  for (const wire::CopyReport& one : reports) {
+    if (!one.is_settled)
+      co_return Error{Code::kBusy,
+                      name_of(context.catalog, one.where) + " has no leader, or no majority"};
+    ends.push_back({static_cast<uint64_t>(one.end)});
+  }
+  co_return ends;
+}
+
+Async<> prepare_jump(LinkContext& context, TopicId id, LinkRow link, std::vector<Offset> ends) {
+  RestoredTopic restored = RestoredTopic::of(context.catalog, id);
+  store::TopicPoint known;
+  known.min_offset = std::max(restored.min_offset, std::ranges::max(ends).plus(link.max_lag));
+  restored.min_offset = min_offset_after(known, link.unseen_ms);
+  const std::vector<wire::ChangeConfigs> changes = plan_restored_ends(id, ends);
+  for (const wire::ChangeConfigs& change : changes) AWAIT_TRY(context.call(change));
+  AWAIT_TRY(context.call(restored.change(context.catalog, id)));
+  co_return {};
+}
+
+Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
+  if (context.catalog.topic(id) == nullptr) co_return {};
+  const bool is_complete =
+      link.state == LinkRow::State::kPromoted &&
+      context.catalog.configs().of(link_ends_entity(link.name)).contains(id.text());
+  AWAIT_ASSIGN(std::vector<Offset> ends, final_ends(context, id));
+  if (!is_complete && !is_mutant(Mutant::kFailoverReusesOffsets))
+    AWAIT_TRY(prepare_jump(context, id, link, std::move(ends)));
+  const CatalogTopic* topic = context.catalog.topic(id);
+  if (topic == nullptr) co_return {};
+  wire::AlterTopicRequest request{topic->name, {}, {}};
+  for (const auto& [name, value] : topic->settings) {
+    if (is_link_config(name)) request.unset.push_back(name);
+  }
+  AWAIT_TRY(context.call(std::move(request)));
+  co_return {};
+}
+
+}  // namespace
+
+// A topic has no link if it was undeleted after the link's deletion.
+Async<> release_linked_topics(LinkContext& context) {
+  CO_TRY(context.catalog.configs().tables().check(wire::ConfigEntity::Kind::kLink));
+  TaskGroup<> releases(kReleasesAtOnce);
+  std::map<std::string, LinkRow> ended;
+  for (const auto& one : context.catalog.topics()) {
+    if (!is_linked(one.second)) continue;
+    const LinkRow* link = link_of(context.catalog, one.second);
+    if (link != nullptr && link->is_copying()) continue;
+    const LinkRow& row = link ? ended.try_emplace(link->id, *link).first->second : ended[""];
+    releases.add([&context, id = one.first, &row] { return release_topic(context, id, row); });
+  }
+  Result<void> result;
+  while (!releases.empty()) {
+    auto releasing = releases.next();
+    if (const auto released = co_await releasing; !released.ok()) result = released;
+  }
+  co_return result;
+}
+
+}  // namespace strandlog::broker
