@@ -17,6 +17,7 @@ strandlog_library(broker
     api/scan_queue.cc
     api/transaction_gate.cc
     api/backups.cc
+    api/links.cc
     backup/adoption.cc
     backup/archive_audit.cc
     backup/archive_claim.cc
@@ -159,9 +160,24 @@ strandlog_library(broker
     kafka/topic_ids.cc
     kafka/topics.cc
     kafka/transactions_api.cc
+    link/acl_sync.cc
     link/copied_entries.cc
     link/fetched_batch.cc
+    link/group_sync.cc
+    link/led_links.cc
+    link/link_context.cc
+    link/link_controller.cc
+    link/link_fetcher.cc
+    link/link_plan.cc
+    link/link_status.cc
+    link/link_sync.cc
+    link/link_verifier.cc
     link/log_comparison.cc
+    link/partition_copy.cc
+    link/queue_sync.cc
+    link/source_client.cc
+    link/topic_release.cc
+    link/topic_sync.cc
     log/fetch_sessions.cc
     log/gap_index.cc
     log/partition_log.cc
@@ -254,8 +270,9 @@ strandlog_library(node
     daemon/security_files.cc
     daemon/security_settings.cc
     daemon/settings.cc
+    daemon/source_threads.cc
     daemon/token_keys.cc
-  DEPS strandlog_http strandlog_broker strandlog_bucket strandlog_oauth strandlog_stream_server)
+  DEPS strandlog_http strandlog_broker strandlog_bucket strandlog_oauth strandlog_source strandlog_stream_server)
 
 if(NOT STRANDLOG_ONLY OR "client" IN_LIST STRANDLOG_ONLY)
   add_subdirectory(embedded)

@@ -23,7 +23,8 @@ constexpr size_t kMostFaultyTold = 1000;
 
 Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random,
              store::Store& store, store::StateStore& state, Transport& transport, Events& told,
-             KafkaPort kafka_port, Worker* worker, JobPool* pool, store::ObjectStore* objects)
+             KafkaPort kafka_port, Worker* worker, JobPool* pool, store::ObjectStore* objects,
+             SourceNetwork* sources)
     : config_(config),
       self_(std::move(self)),
       clock_(clock),
@@ -35,7 +36,7 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
       cluster_(std::make_unique<ClusterServices>(context_)),
       partitions_(std::make_unique<PartitionServices>(context_, space_, worker, pool, objects)),
       repair_(std::make_unique<RepairServices>(context_)),
-      coordinators_(std::make_unique<Coordinators>(context_, *partitions_, objects)),
+      coordinators_(std::make_unique<Coordinators>(context_, *partitions_, objects, sources)),
       listeners_(std::make_unique<Listeners>(context_, Listeners::Ports{transport, kafka_port},
                                              security_, events_, *cluster_, *partitions_,
                                              *coordinators_, *repair_)),
@@ -44,6 +45,7 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
                 repair_.get(),
                 coordinators_.get(),
                 coordinators_->backups.get(),
+                coordinators_->links.get(),
                 listeners_.get()} {}
 
 Shard::~Shard() = default;
@@ -52,7 +54,8 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
                                            Clock& clock, Random& random, store::Store& store,
                                            store::StateStore& state_store, Transport& transport,
                                            Events& told, KafkaPort kafka_port, Worker* worker,
-                                           JobPool* pool, store::ObjectStore* objects) {
+                                           JobPool* pool, store::ObjectStore* objects,
+                                           SourceNetwork* sources) {
   Self self{{config.id, store_id, config.advertise, config.advertise_peer},
             store.boot_epoch(),
             store.boot_id(),
@@ -66,7 +69,7 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
     if (!listener.name.empty()) self.software.kafka_listeners[listener.name] = listener.advertise;
   }
   std::unique_ptr<Shard> shard(new Shard(config, self, clock, random, store, state_store, transport,
-                                         told, kafka_port, worker, pool, objects));
+                                         told, kafka_port, worker, pool, objects, sources));
   shard->turn_.now = clock.now();
   shard->turn_.wall_ms = clock.wall_ms();
   shard->next_tick_ = shard->turn_.now;

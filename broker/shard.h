@@ -23,6 +23,7 @@ namespace strandlog::broker {
 class ClusterServices;
 class Inspector;
 class JobPool;
+class SourceNetwork;
 class Worker;
 struct Coordinators;
 struct Listeners;
@@ -39,7 +40,8 @@ class Shard {
                                              store::StateStore& state_store, Transport& transport,
                                              Events& told, KafkaPort kafka_port = {},
                                              Worker* worker = nullptr, JobPool* pool = nullptr,
-                                             store::ObjectStore* objects = nullptr);
+                                             store::ObjectStore* objects = nullptr,
+                                             SourceNetwork* sources = nullptr);
   ~Shard();
 
   /// One turn.
@@ -85,7 +87,7 @@ class Shard {
  private:
   Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random, store::Store& store,
         store::StateStore& state, Transport& transport, Events& told, KafkaPort kafka_port,
-        Worker* worker, JobPool* pool, store::ObjectStore* objects);
+        Worker* worker, JobPool* pool, store::ObjectStore* objects, SourceNetwork* sources);
 
   // ---- the turn, in order
   void receive();

@@ -3,6 +3,7 @@ strandlog_library(client_core
     admin.cc
     admin/admin_access.cc
     admin/admin_backups.cc
+    admin/admin_links.cc
     admin/admin_balance.cc
     admin/admin_core.cc
     admin/admin_groups.cc

@@ -192,6 +192,44 @@ Result<void> Admin::pause_balancing(bool is_paused) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).pause_balancing(is_paused);
 }
 
+using LinkAction = wire::LinkRequest::Action;
+
+Result<LinkDescription> Admin::create_link(const LinkSpec& spec, bool dry_run) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .link({spec.reverses ? LinkAction::kReverse : LinkAction::kCreate, spec.name, dry_run,
+             spec.source, spec.topics, spec.excluded, spec.copies_acls, spec.replication});
+}
+Result<std::vector<LinkDescription>> Admin::list_links() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).links({});
+}
+Result<LinkDescription> Admin::describe_link(const std::string& name) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).link({.name = name});
+}
+Result<LinkDescription> Admin::verify_link(const std::string& name, uint64_t verification) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .link({.action = LinkAction::kVerify, .name = name, .verification = verification});
+}
+Result<LinkDescription> Admin::promote_link(const std::string& name, const PromotionSpec& spec,
+                                            bool dry_run) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .link({.action = LinkAction::kPromote,
+             .name = name,
+             .dry_run = dry_run,
+             .verification = spec.verification,
+             .quiet_ms =
+                 static_cast<uint32_t>(std::clamp<int64_t>(spec.quiet.count(), 0, UINT32_MAX)),
+             .ignores_members = spec.ignores_members});
+}
+Result<LinkDescription> Admin::fail_over_link(const std::string& name, bool dry_run) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .link({LinkAction::kFailOver, name, dry_run});
+}
+Result<void> Admin::delete_link(const std::string& name) {
+  const auto done =
+      AdminCore(impl_->runtime, timeouts(impl_->config)).link({LinkAction::kDelete, name});
+  return done.ok() ? Result<void>() : done.error();
+}
+
 using BackupAction = wire::BackupRequest::Action;
 
 Result<BackupDescription> Admin::describe_backups(bool lists_points) {

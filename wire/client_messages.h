@@ -19,6 +19,7 @@
 #include "wire/common_messages.h"
 #include "wire/detail/large_variant.h"
 #include "wire/group_messages.h"
+#include "wire/link/messages.h"
 #include "wire/queue/messages.h"
 #include "wire/security/messages.h"
 
@@ -312,7 +313,7 @@ using RequestVariant = std::variant<
     DescribeAccessRequest, CompactRequest, TransactionRequest, WriteMarkersRequest,
     DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest,
     QueueFetchRequest, QueueOffsetsRequest, QueueHeartbeatRequest, AlterQueueRequest,
-    DescribeQueuesRequest, BackupRequest, BackupStepRequest>;
+    DescribeQueuesRequest, BackupRequest, BackupStepRequest, LinkRequest, LinkStepRequest>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {
@@ -645,7 +646,7 @@ using AnswerVariant =
                  CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer,
                  BalanceAnswer, DescribeAccessAnswer, TransactionAnswer, DescribeTransactionsAnswer,
                  CountRecordsAnswer, QueueFetchAnswer, QueueOffsetsAnswer, QueueHeartbeatAnswer,
-                 DescribeQueuesAnswer, BackupAnswer, BackupStepAnswer>;
+                 DescribeQueuesAnswer, BackupAnswer, BackupStepAnswer, LinkAnswer, LinkStepAnswer>;
 using AnswerBody = LargeVariant<AnswerVariant>;
 
 struct Answer {

@@ -2,6 +2,7 @@
 #include "wire/backup/codec.h"
 #include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
+#include "wire/link/codec.h"
 #include "wire/queue/codec.h"
 #include "wire/schema/client.capnp.h"
 #include "wire/security/codec.h"
@@ -296,6 +297,8 @@ struct PutAnswer {
   void operator()(const DescribeQueuesAnswer& answer) { put(answer, body.initDescribeQueues()); }
   void operator()(const BackupAnswer& answer) { put(answer, body.initBackup()); }
   void operator()(const BackupStepAnswer& answer) { put(answer, body.initBackupStep()); }
+  void operator()(const LinkAnswer& answer) { put(answer, body.initLink()); }
+  void operator()(const LinkStepAnswer& answer) { put(answer, body.initLinkStep()); }
   void operator()(const CountRecordsAnswer& answer) {
     put_all(answer.items, body.initCountRecords(count_of(answer.items)));
   }
@@ -590,6 +593,10 @@ static AnswerBody get_body(schema::Answer::Body::Reader body, Reading& reading) 
       return get(body.getBackup(), reading);
     case Which::BACKUP_STEP:
       return get(body.getBackupStep(), reading);
+    case Which::LINK:
+      return get(body.getLink(), reading);
+    case Which::LINK_STEP:
+      return get(body.getLinkStep(), reading);
     case Which::COUNT_RECORDS:
       return CountRecordsAnswer{reading.all(body.getCountRecords())};
     case Which::PRODUCER_ID:

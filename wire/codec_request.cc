@@ -2,6 +2,7 @@
 #include "wire/backup/codec.h"
 #include "wire/codec_balance.h"
 #include "wire/codec_groups.h"
+#include "wire/link/codec.h"
 #include "wire/queue/codec.h"
 #include "wire/schema/client.capnp.h"
 #include "wire/security/codec.h"
@@ -138,6 +139,8 @@ struct PutRequest {
   void operator()(const DescribeQueuesRequest& request) { put(request, body.initDescribeQueues()); }
   void operator()(const BackupRequest& request) { put(request, body.initBackup()); }
   void operator()(const BackupStepRequest& request) { put(request, body.initBackupStep()); }
+  void operator()(const LinkRequest& request) { put(request, body.initLink()); }
+  void operator()(const LinkStepRequest& request) { put(request, body.initLinkStep()); }
   void operator()(const CountRecordsRequest& request) {
     put_all(request.items, body.initCountRecords(count_of(request.items)));
   }
@@ -372,6 +375,10 @@ static RequestBody get_body(schema::Request::Body::Reader body, Reading& reading
       return get(body.getBackup(), reading);
     case Which::BACKUP_STEP:
       return get(body.getBackupStep(), reading);
+    case Which::LINK:
+      return get(body.getLink(), reading);
+    case Which::LINK_STEP:
+      return get(body.getLinkStep(), reading);
     case Which::COUNT_RECORDS:
       return CountRecordsRequest{reading.all(body.getCountRecords())};
     case Which::SET_LOG_START:

@@ -191,6 +191,15 @@ class AccessRules {
     return Error{Code::kDenied, "only the controller can send the steps of a backup"};
   }
 
+  // ---- links. Even a plan uses the source's credentials.
+  Result<void> check(const wire::LinkRequest& request) {
+    const bool only_reads = request.action == wire::LinkRequest::Action::kDescribe;
+    return on_cluster(only_reads ? Operation::kDescribe : Operation::kAlter);
+  }
+  Result<void> check(const wire::LinkStepRequest&) {
+    return Error{Code::kDenied, "only the controller can send the steps of a link"};
+  }
+
   // ---- users, ACLs and quotas
   Result<void> check(const wire::AlterAccessRequest& request) {
     const wire::ChangeAccess& change = request.change;

@@ -138,6 +138,11 @@ struct ChangeTexts {
     return {request.topic.empty() ? "restore the cluster"
                                   : "restore topic " + request.topic + " as " + request.new_name};
   }
+  Texts operator()(const wire::LinkRequest& request) const {
+    constexpr std::array kVerbs = {"", "create", "reverse", "", "promote", "fail over", "delete"};
+    const std::string verb = kVerbs.at(static_cast<size_t>(request.action));
+    return verb.empty() || request.dry_run ? Texts() : Texts{verb + " link " + request.name};
+  }
   Texts operator()(const wire::BalanceRequest& request) const {
     using Action = wire::BalanceRequest::Action;
     if (request.action == Action::kDescribe) return {};
@@ -145,7 +150,7 @@ struct ChangeTexts {
   }
   Texts operator()(const wire::ChangeConfigs& request) const {
     constexpr std::array kKinds = {"broker ",      "group ", "client ID ", "client ID ",
-                                   "sessions of ", "queue ", "backup "};
+                                   "sessions of ", "queue ", "backup ",    "link "};
     const auto named = [](const std::string& name) { return name.empty() ? "<default>" : name; };
     const auto& [kind, entity, user] = request.entity;
     std::string text = request.replaces_all ? "replace the configs of " : "alter the configs of ";

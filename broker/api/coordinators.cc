@@ -5,7 +5,7 @@
 namespace strandlog::broker {
 
 Coordinators::Coordinators(const ShardContext& context, PartitionServices& partitions,
-                           store::ObjectStore* objects)
+                           store::ObjectStore* objects, SourceNetwork* sources)
     : logs(context),
       sweeper(context, logs),
       groups(context.config, context.turn, context.random, context.replicas, context.catalog, logs,
@@ -15,7 +15,8 @@ Coordinators::Coordinators(const ShardContext& context, PartitionServices& parti
       transaction_gate(context.config, context.turn, context.catalog, context.locator,
                        partitions.appends, partitions.produce, groups, context.client),
       queues(context, logs),
-      backups(Backups::create(context, objects, partitions.log, logs, transactions)) {}
+      backups(Backups::create(context, objects, partitions.log, logs, transactions)),
+      links(Links::create(context, sources)) {}
 
 void Coordinators::on_read(const store::ReadDone& event) {
   if (ticket_owner(event.ticket) == kGroupTickets) logs.on_read(event);

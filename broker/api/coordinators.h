@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/api/backups.h"
+#include "broker/api/links.h"
 #include "broker/api/transaction_gate.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/offset_sweeper.h"
@@ -16,7 +17,7 @@ struct PartitionServices;
 /// Per thread.
 struct Coordinators : Service {
   Coordinators(const ShardContext& context, PartitionServices& partitions,
-               store::ObjectStore* objects);
+               store::ObjectStore* objects, SourceNetwork* sources);
 
   void on_read(const store::ReadDone& event) override;
   void tick() override;
@@ -33,6 +34,8 @@ struct Coordinators : Service {
   QueueCoordinator queues;
   /// A Service of its own, which needs the coordinators for its restore points.
   std::unique_ptr<Backups> backups;
+  /// Likewise, for the offsets that it copies.
+  std::unique_ptr<Links> links;
 };
 
 }  // namespace strandlog::broker

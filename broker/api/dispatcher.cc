@@ -24,7 +24,7 @@ bool waits_for_restore(const wire::RequestBody& body) {
   using Waiting =
       std::tuple<wire::CreateTopicRequest, wire::GroupHeartbeatRequest, wire::CommitOffsetsRequest,
                  wire::DescribeGroupsRequest, wire::QueueHeartbeatRequest, wire::AlterQueueRequest,
-                 wire::ProducerIdRequest, wire::TransactionRequest>;
+                 wire::ProducerIdRequest, wire::TransactionRequest, wire::LinkRequest>;
   return is_one_of(static_cast<const Waiting*>(nullptr));
 }
 
@@ -357,7 +357,7 @@ void Dispatcher::route(const Call& call, const wire::ChangeConfigs& request) {
   if (request.entity.kind >= wire::ConfigEntity::Kind::kEndedSessions &&
       call.to.principal.kind != Principal::Kind::kBroker)
     return call.to.fail(Code::kDenied,
-                        "only brokers can change sessions, queues or backups this way");
+                        "only brokers can change sessions, queues, backups or links this way");
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
@@ -415,6 +415,14 @@ void Dispatcher::route(const Call& call, wire::BackupRequest& request) {
 
 void Dispatcher::route(const Call& call, wire::BackupStepRequest& request) {
   coordinators_.backups->handle(call.to, std::move(request));
+}
+
+void Dispatcher::route(const Call& call, wire::LinkRequest& request) {
+  coordinators_.links->handle(call.to, std::move(request));
+}
+
+void Dispatcher::route(const Call& call, wire::LinkStepRequest& request) {
+  coordinators_.links->handle(call.to, std::move(request));
 }
 
 }  // namespace strandlog::broker

@@ -109,6 +109,8 @@ class Dispatcher {
   void route(const Call& call, const wire::DescribeQueuesRequest& request);
   void route(const Call& call, wire::BackupRequest& request);
   void route(const Call& call, wire::BackupStepRequest& request);
+  void route(const Call& call, wire::LinkRequest& request);
+  void route(const Call& call, wire::LinkStepRequest& request);
 
   const Self& self_;
   const Turn& turn_;

@@ -160,6 +160,13 @@ constexpr RequestTraits traits_of(const wire::BackupStepRequest*) {
   return {"BackupStep", Needs::kCluster, Audit::kNone,
           "only the controller can send the steps of a backup"};
 }
+constexpr RequestTraits traits_of(const wire::LinkRequest*) {
+  return {"Link", Needs::kCluster, Audit::kChanges, kAnyClient};
+}
+constexpr RequestTraits traits_of(const wire::LinkStepRequest*) {
+  return {"LinkStep", Needs::kCluster, Audit::kNone,
+          "only the controller can send the steps of a link"};
+}
 
 }  // namespace request_table
 

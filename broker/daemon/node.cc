@@ -9,6 +9,7 @@
 #include "broker/daemon/directory_labels.h"
 #include "broker/daemon/lost_space.h"
 #include "broker/daemon/ports.h"
+#include "broker/daemon/source_threads.h"
 #include "broker/http/port.h"
 #include "store/directory/data_directory.h"
 #include "store/disk/posix_disk.h"
@@ -210,9 +211,11 @@ Result<void> Node::Runner::open_and_serve() {
   }
   config.is_unverified_copy = directory.is_copy() && !settings_.accepts_copied_directory;
   BucketThreads objects(s3_settings_of(values_, settings_), [&ports] { ports.wake(); });
-  ASSIGN(auto shard,
-         Shard::open(config, store_id, clock, random, *opened, *state, ports.transport(), events_,
-                     ports.kafka_port(tokens_), &ports.worker(), ports.job_pool(), &objects));
+  SourceThreads sources(values_.has("link.sources.dir") ? values_.text("link.sources.dir") : "",
+                        [&ports] { ports.wake(); });
+  ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, *state,
+                                 ports.transport(), events_, ports.kafka_port(tokens_),
+                                 &ports.worker(), ports.job_pool(), &objects, &sources));
   ports.attach(*shard);
   const ClusterId& marked = directory.identity().cluster;
   if (!marked.is_nil() && shard->cluster() != marked) {

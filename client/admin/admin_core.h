@@ -44,6 +44,8 @@ class AdminCore {
   Result<BalanceDescription> describe_balance();
   Result<void> pause_balancing(bool is_paused);
   Result<BackupDescription> backup(wire::BackupRequest request);
+  Result<std::vector<LinkDescription>> links(wire::LinkRequest request);
+  Result<LinkDescription> link(wire::LinkRequest request);
   Result<std::vector<ArchiveCheck>> check_archive();
   Result<ArchiveRecovery> recover_from_archive(const std::string& topic, int32_t partition,
                                                bool dry_run);

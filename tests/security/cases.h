@@ -235,6 +235,20 @@ class Cases {
             reaching(wire::BackupRequest{kRestore}, cluster(kAlter), Code::kConflict),
             {{kCancelRestore}, {cluster(kAlter)}}};
   }
+  List<wire::LinkRequest> of(Type<wire::LinkRequest>) const {
+    using enum wire::LinkRequest::Action;
+    List<wire::LinkRequest> cases = {{{}, {cluster(security::Operation::kDescribe)}}};
+    for (const auto action : {kVerify, kPromote, kFailOver, kDelete})
+      cases.push_back(
+          reaching(wire::LinkRequest{action, "none"}, cluster(kAlter), Code::kNotFound));
+    for (const auto action : {kCreate, kReverse})
+      cases.push_back(reaching(wire::LinkRequest{action, "../none", true}, cluster(kAlter),
+                               Code::kInvalidArgument));
+    return cases;
+  }
+  List<wire::LinkStepRequest> of(Type<wire::LinkStepRequest>) const {
+    return {reaching(wire::LinkStepRequest{}, cluster(kAll), Code::kDenied)};
+  }
   List<wire::BackupStepRequest> of(Type<wire::BackupStepRequest>) const {
     return {reaching(wire::BackupStepRequest{}, cluster(kAll), Code::kDenied)};
   }

@@ -273,8 +273,10 @@ std::vector<Request> sample_requests() {
       DescribeQueuesRequest{1, "q"},
       BackupRequest{BackupRequest::Action::kRecover, 1, "s3://b", "a", 2, "t", "u", true, true,
                     true},
-      BackupStepRequest{
-          BackupStepRequest::Step::kRestore, kBig, "s3://b", 3, {{where(1), "d", 4}}}};
+      BackupStepRequest{BackupStepRequest::Step::kRestore, kBig, "s3://b", 3, {{where(1), "d", 4}}},
+      LinkRequest{
+          LinkRequest::Action::kDelete, "n", true, "s", {"a*"}, {"b"}, true, 3, kBig, 5, true},
+      LinkStepRequest{LinkStepRequest::Step::kCompareEnds, kBig, {where(1)}, 2, "s", "c"}};
   std::vector<Request> out = {Request{}};
   for (RequestBody& body : bodies) out.push_back(request(std::move(body)));
   return out;
@@ -350,10 +352,24 @@ std::vector<Answer> sample_answers() {
                    {{"n", "p", true}},
                    {{1}, {2}, true}},
       BackupStepAnswer{{{where(1), "d", 4, not_leader()}}},
+      LinkAnswer{{{"n",
+                   "s",
+                   "copying",
+                   {"", 1, 2, 3, 4},
+                   {{"t", 5, 6, 7, 8}},
+                   9,
+                   {"n"},
+                   {"p"},
+                   {"w"},
+                   {1, true, 2, 3, {"d"}}}}},
+      LinkStepAnswer{{{where(1), 1, true, 2, 3, 4, 5, 6, true, true, true, "p", 7, 8, "d"}}},
       CountRecordsAnswer{{{{}, std::nullopt, Offset{kBig}, 7, 9}, {}}},
       OffsetsForTimesAnswer{{{{}, std::nullopt, Offset{kBig}, 0}, {}}},
-      DescribeAccessAnswer{
-          {sample_user()}, {{"admin"}}, {sample_acl()}, {{"", 1, 2, 3}}, sample_user().keys},
+      DescribeAccessAnswer{{sample_user()},
+                           {{"admin"}},
+                           {sample_acl()},
+                           {{"", 1, 2, 3}},
+                           sample_user().keys},
       BalanceAnswer{"waiting",
                     "why",
                     {{{1}, "east", 2, 3, kBig}},

@@ -9,6 +9,7 @@
 #include "strandlog/access.h"
 #include "strandlog/backup.h"
 #include "strandlog/client.h"
+#include "strandlog/link.h"
 
 namespace strandlog::client {
 
@@ -500,6 +501,22 @@ class STRANDLOG_API Admin {
   /// a new one. Call it again while it is running, and then call write_off().
   Result<ArchiveRecovery> recover_from_archive(const std::string& topic, int32_t partition,
                                                bool dry_run = false);
+
+  // ---- links. Each call can be repeated. Those that contact the source wait up to a minute.
+  /// With `dry_run`, only the plan. For an existing link, it changes what `spec` sets.
+  Result<LinkDescription> create_link(const LinkSpec& spec, bool dry_run = false);
+  /// Without their topics.
+  Result<std::vector<LinkDescription>> list_links();
+  Result<LinkDescription> describe_link(const std::string& name);
+  /// Begins to compare both sides. Repeat it with the verification's ID until that is complete.
+  Result<LinkDescription> verify_link(const std::string& name, uint64_t verification = 0);
+  /// Makes the topics writable if nothing can be lost. Repeat it until the state is "promoted".
+  Result<LinkDescription> promote_link(const std::string& name, const PromotionSpec& spec = {},
+                                       bool dry_run = false);
+  /// Makes the topics writable without the source. The notes say what may be missing.
+  Result<LinkDescription> fail_over_link(const std::string& name, bool dry_run = false);
+  /// kConflict while it has read-only topics.
+  Result<void> delete_link(const std::string& name);
 
   // These calls need a secure cluster; otherwise kUnsupported. A change returns when all reachable
   // brokers have applied it.

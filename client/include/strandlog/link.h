@@ -1,0 +1,57 @@
+// The types of Admin's calls about links, which copy another cluster's topics with their offsets.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace strandlog::client {
+
+struct LinkSpec {
+  std::string name;
+  std::string source = {};  ///< a file's name in the brokers' link.sources.dir; empty: `name`
+  std::vector<std::string> topics = {};  ///< glob patterns; none: all
+  std::vector<std::string> excluded = {};
+  bool copies_acls = false;
+  uint32_t replication = 0;  ///< 0: the cluster's default
+  /// Existing topics become the copies, if the source continues where they end.
+  bool reverses = false;
+};
+
+struct PromotionSpec {
+  /// The source must have had no record and no commit for this long.
+  std::chrono::milliseconds quiet{10'000};
+  bool ignores_members = false;  ///< of the source's groups
+  uint64_t verification = 0;     ///< not 0: this one must have compared every record
+};
+
+struct LinkDescription {
+  struct Topic {
+    std::string name;
+    uint32_t partitions = 0;
+    std::optional<uint64_t> lag;  ///< in offsets; nothing: unknown
+    uint64_t lag_ms = 0;          ///< since the copy last had all that the source had
+    uint64_t bytes = 0;           ///< of one replica; in a plan, at the source
+  };
+  struct Verification {
+    uint64_t id = 0;
+    bool is_complete = false;
+    uint64_t partitions = 0, records = 0;
+    std::vector<std::string> differences;
+  };
+
+  std::string name;
+  std::string source;
+  std::string state;  ///< planned, copying, promoting, promoted, failing-over or failed-over
+  Topic total;
+  std::vector<Topic> topics;  ///< those that are not writable yet
+  uint64_t groups = 0;
+  std::vector<std::string> notes;  ///< what is not carried over, or may be missing
+  std::vector<std::string> problems;
+  std::vector<std::string> waits;  ///< why promote_link() has not promoted it
+  Verification verification;
+};
+
+}  // namespace strandlog::client
