@@ -25,6 +25,7 @@ strandlog_library(http
     api_access.cc
     api_actions.cc
     api_backups.cc
+    api_links.cc
     api_cluster.cc
     api_groups.cc
     api_queues.cc

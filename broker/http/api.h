@@ -19,6 +19,10 @@ Result<Json> get_balance(ClusterReader& cluster);
 // api_backups.cc
 Result<Json> get_backups(ClusterReader& cluster);
 
+// api_links.cc
+Result<Json> get_links(ClusterReader& cluster);
+Result<Json> get_link(ClusterReader& cluster, const std::string& name);
+
 // api_runbooks.cc
 Result<Json> get_runbook(const std::string& condition);
 

@@ -189,6 +189,20 @@ void add_queues(MetricWriter& out, const Metrics& metrics) {
   }
 }
 
+void add_links(MetricWriter& out, const Metrics& metrics) {
+  for (const auto& [name, counts] : metrics.links) {
+    out.add("link_partitions", "Partitions of the link that this broker leads.", counts.partitions,
+            {{"link", name}});
+    out.add("link_failing_partitions", "Those of them that it cannot copy now.", counts.failing,
+            {{"link", name}});
+    out.add("link_lag_offsets", "Offsets that it has seen at the source and not committed yet.",
+            counts.lag, {{"link", name}});
+    out.add("link_lag_seconds",
+            "Time since the slowest of them last had all of the source's records.",
+            static_cast<double>(counts.lag_ms) / 1000, {{"link", name}});
+  }
+}
+
 void add_process(MetricWriter& out) {
   const auto seconds = [](const timeval& time) {
     return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
@@ -219,6 +233,7 @@ Result<std::string> metrics_page(Gateway& gateway, std::atomic<bool>& was_ready)
   add_topic_sizes(out, survey.partitions);
   add_lag(out, gateway, survey);
   add_queues(out, metrics);
+  add_links(out, metrics);
   add_process(out);
   return out.text();
 }

@@ -79,12 +79,14 @@ Result<Json> call_endpoint(ClusterReader& cluster, decoding::RecordDecoder* deco
       {"health", get_health},     {"brokers", get_brokers}, {"topics", get_topics},
       {"groups", get_groups},     {"queues", get_queues},   {"transactions", get_transactions},
       {"rebuilds", get_rebuilds}, {"balance", get_balance}, {"users", get_users},
-      {"acls", get_acls},         {"events", get_events},   {"backups", get_backups}};
+      {"acls", get_acls},         {"events", get_events},   {"backups", get_backups},
+      {"links", get_links}};
   const Path path(target.path.begin() + 2, target.path.end());
   const auto collection = kCollections.find(path[0]);
   if (path.size() == 1 && collection != kCollections.end()) return collection->second(cluster);
   if (path.size() == 2 && path[0] == "runbooks") return get_runbook(path[1]);
   if (path.size() == 2 && path[0] == "topics") return get_topic(cluster, path[1]);
+  if (path.size() == 2 && path[0] == "links") return get_link(cluster, path[1]);
   if (path.size() == 2 && path[0] == "groups") return get_group(cluster, path[1]);
   if (path.size() == 2 && path[0] == "queues") return get_queue(cluster, path[1], "");
   if (path.size() == 4 && path[0] == "queues" && path[2] == "jobs")

@@ -22,6 +22,7 @@ CLUSTER_PAGES = [
     "/metrics",
     *(f"/api/v1/{name}" for name in ("health", "brokers", "rebuilds", "balance", "events")),
     "/api/v1/backups",
+    "/api/v1/links",
     "/api/v1/runbooks/disk-full",
     "/api/v1/users",
     "/api/v1/acls",

@@ -1,9 +1,7 @@
 // The page about backups.
 import {get} from "./api.js";
 import {table} from "./table.js";
-import {badge, button, bytes, card, count, el, heading, muted, navigate, tiles, time} from "./ui.js";
-
-const notice = (tone, title, text) => text ? el("p", {class: "lines"}, badge(tone, title), text) : null;
+import {badge, button, bytes, card, count, el, heading, muted, navigate, notice, tiles, time} from "./ui.js";
 
 const restoreCard = restore => card(["Last restore ", badge(restore.state)],
   el("p", {}, `${count(restore.partitions_done)} of ${count(restore.partitions)} partitions and ` +

@@ -1,6 +1,7 @@
 // Chooses the page by the address's fragment, and refreshes it.
 import {get, LoginNeeded} from "./api.js";
 import {backups} from "./backups.js";
+import {links, oneLink} from "./links.js";
 import {runbook} from "./health.js";
 import {loginForm, showUser} from "./login.js";
 import * as pages from "./pages.js";
@@ -19,6 +20,7 @@ function pageFor(section, name, view) {
   if (section === "queues") return name ? queue : queues;
   if (section === "runbooks" && name) return runbook;
   if (section === "backups") return backups;
+  if (section === "links") return name ? oneLink : links;
   const lists = ["brokers", "topics", "groups", "transactions", "rebuilds", "events", "access"];
   return lists.includes(section) ? pages[section] : pages.overview;
 }

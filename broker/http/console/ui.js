@@ -65,10 +65,10 @@ export function navigate(address) {
 export const pause = milliseconds => new Promise(resolve => setTimeout(resolve, milliseconds));
 
 const TONES = {
-  good: ["healthy", "alive", "in_sync", "stable", "balanced", "allow", "done"],
+  good: ["healthy", "alive", "in_sync", "stable", "balanced", "allow", "done", "promoted"],
   accent: ["leader", "controller", "copying", "balancing", "learner", "running", "decoded"],
   warn: ["degraded", "behind", "rebalancing", "queued", "waiting", "paused", "draining", "leaving",
-         "starting", "rebuilding", "warn"],
+         "starting", "rebuilding", "warn", "failed-over"],
   bad: ["unavailable", "unreachable", "offline", "lost", "faulty", "no_leader", "error", "deny"],
 };
 
@@ -76,6 +76,8 @@ export function badge(state, text = state.replaceAll("_", " ")) {
   const tone = Object.keys(TONES).find(name => TONES[name].includes(state)) ?? "";
   return el("span", {class: `badge ${tone}`}, text);
 }
+
+export const notice = (tone, title, text) => text ? el("p", {class: "lines"}, badge(tone, title), text) : null;
 
 export const count = value => value?.toLocaleString("en-US") ?? "-";
 
