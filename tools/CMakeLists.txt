@@ -36,6 +36,10 @@ strandlog_library(tools
     cli/frame/time_text.cc
     cli/frame/waiting.cc
     cli/help.cc
+    cli/link/link.cc
+    cli/link/link_report.cc
+    cli/link/link_steps.cc
+    cli/link/migrate.cc
     cli/queue/job_guardian.cc
     cli/queue/job_process.cc
     cli/queue/jobs.cc

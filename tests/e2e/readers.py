@@ -14,6 +14,7 @@ import kafka_table as table
 import kafka_wire as wire
 import web
 from backups import directory
+from links import add_source, with_sources
 from queues import same, work
 from tiering import FAST, TIERED, await_eviction, await_health
 
@@ -36,6 +37,20 @@ class Log:
     @property
     def values(self):
         return list(self.offsets)
+
+    def abort(self, count):
+        end = self.end()
+        producer = confluent_kafka.Producer(
+            {"bootstrap.servers": self.k.kafka_servers, "transactional.id": "a"}
+        )
+        producer.init_transactions(c.DEADLINE)
+        producer.begin_transaction()
+        for _ in range(count):
+            producer.produce(self.name, "0", "aborted")
+        same(producer.flush(c.DEADLINE), 0)
+        producer.abort_transaction(c.DEADLINE)
+        c.wait_for("the marker", lambda: self.end() > end + count, quietly=True)
+        return self
 
     def produce(self, keys, in_transaction=False):
         settings = {"transactional.id": self.name} if in_transaction else {"enable.idempotence": True}
@@ -140,14 +155,17 @@ def time_lookups(log):
 def counts(log):
     for offset, rest in [("start", log.values), *log.positions()]:
         log.k.on_cluster("offsets", "set", log.name, log.name, f"--to={offset}", "--yes")
-        same((offset, log.k.json("group", "describe", log.name)["partitions"][0]["lag"]), (offset, len(rest)))
+        lag = log.k.json("group", "describe", log.name)["partitions"][0]["lag"]
+        # No count reads the archive, so one that begins inside an object with holes includes its start.
+        most = len(log.values) if log.name == "copied-remote" and rest else len(rest)
+        c.require(len(rest) <= lag <= most, f"the lag at {offset} is {lag}, not {len(rest)}")
 
 
 def queue(log):
     name = f"{log.name}-jobs"
     log.k.on_cluster("queue", "create", name, f"--topic={log.name}", "--from=start")
-    # A queue counts the markers that it has not read yet.
-    markers = log.end() - len(log.values) if log.name == "markers" else 0
+    # A queue counts the markers and the holes of a copy that it has not read yet.
+    markers = log.end() - len(log.values) if log.name.startswith(("markers", "copied")) else 0
     waiting = log.k.json("queue", "describe", name)["waiting"]
     c.require(0 <= waiting - len(log.values) <= markers, f"{waiting} jobs wait, not {len(log.values)}")
     same(numbers(work(log.k, name)), log.values)
@@ -165,7 +183,7 @@ def tail(log):
 
 def relative_positions(log):
     """-N counts offsets, apart from those of a gap."""
-    if log.name in ("markers", "compacted", "skipped-compacted"):
+    if log.name in ("markers", "compacted", "skipped-compacted") or log.name.startswith("copied"):
         return
     for count in range(1, len(log.values) + 2):
         same(log.printed("consume", f"--from=-{count}", "--to=end"), log.values[-count:])
@@ -234,6 +252,32 @@ def remote_and_skipped_ranges():
         )
 
 
+def copied_ranges():
+    """Gaps and thinned batches, as a link has stored them and after each feature that moves them."""
+    with directory() as (_, settings), c.Cluster(1) as source, with_sources(1, settings | FAST) as k:
+        originals = [
+            Log(source, name)
+            .produce("abccccd")
+            .compact(3, 4, 5)
+            .abort(100)
+            .produce("ef", in_transaction=True)
+            for name in ("copied", "copied-remote", "copied-compacted")
+        ]
+        originals.append(Log(source, "copied-deleted").produce("abcd").delete_below(2).abort(3).produce("e"))
+        add_source(k, "source", source.kafka_servers)
+        k.on_cluster("migrate", "source", "--yes", "--quiet-for=0")
+        plain, remote, compacted, deleted = (Log(k, log.name, log.offsets) for log in originals)
+        k.on_cluster("topic", "set", remote.name, "cleanup.policy=delete")
+        check(
+            k,
+            plain,
+            deleted,
+            plain.restored_as("copied-restored"),
+            remote.evict().produce("g"),
+            compacted.produce("a").compact(1),
+        )
+
+
 def lost_ranges():
     with directory() as (_, settings), c.Cluster(settings=settings | FAST | {"balance.enable": "false"}) as k:
         local, remote = (Log(k, name).produce("abc") for name in ("lost", "lost-remote"))
@@ -268,6 +312,7 @@ if __name__ == "__main__":
     ROWS = (
         local_and_compacted_ranges,
         remote_and_skipped_ranges,
+        copied_ranges,
         lost_ranges,
         the_newest_page_of_large_records_has_the_newest,
     )

@@ -123,13 +123,14 @@ const std::vector<Command>& commands() {
   static const std::vector<Command> kAll = [] {
     std::vector<Command> all;
     for (auto part :
-         {produce_commands(),   consume_commands(),    replay_commands(),  topic_commands(),
-          partition_commands(), group_commands(),      offsets_commands(), queue_commands(),
-          backup_commands(),    archive_commands(),    txn_commands(),     broker_commands(),
-          restore_commands(),   loss_commands(),       cluster_commands(), events_commands(),
-          security_commands(),  user_commands(),       acl_commands(),     quota_commands(),
-          dev_commands(),       log_commands(),        top_commands(),     bench_commands(),
-          explain_commands(),   completion_commands(), help_commands()})
+         {produce_commands(),   consume_commands(), replay_commands(),   topic_commands(),
+          partition_commands(), group_commands(),   offsets_commands(),  queue_commands(),
+          backup_commands(),    archive_commands(), migrate_commands(),  link_commands(),
+          txn_commands(),       broker_commands(),  restore_commands(),  loss_commands(),
+          cluster_commands(),   events_commands(),  security_commands(), user_commands(),
+          acl_commands(),       quota_commands(),   dev_commands(),      log_commands(),
+          top_commands(),       bench_commands(),   explain_commands(),  completion_commands(),
+          help_commands()})
       all.insert(all.end(), part.begin(), part.end());
     return all;
   }();

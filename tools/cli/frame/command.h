@@ -117,6 +117,8 @@ Command compact_command();
 std::vector<Command> txn_commands();
 std::vector<Command> backup_commands();
 std::vector<Command> archive_commands();
+std::vector<Command> link_commands();
+std::vector<Command> migrate_commands();
 Command backup_check_command();
 std::vector<Command> queue_commands();
 Command queue_work_command();

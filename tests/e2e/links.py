@@ -1,0 +1,255 @@
+#!/usr/bin/python3
+"""Links between real clusters. tests/compat/migration.py has Kafka as the source."""
+
+import contextlib
+import pathlib
+import subprocess
+
+import cluster as c
+import confluent_kafka
+import kafka_wire as wire
+import pki
+import secure
+import web
+from browser import Browser
+from queues import same, work
+from tiering import await_health
+
+CONFLICT, POLICY_VIOLATION = 6, 44
+
+
+def with_sources(*arguments, **options):
+    """A cluster that looks for the files of its sources in its own directory."""
+    k = c.Cluster(*arguments, **options)
+    k.env["STRANDLOG_LINK_SOURCES_DIR"] = k.work
+    return k
+
+
+def add_source(k, name, settings):
+    if not isinstance(settings, dict):
+        settings = {"bootstrap.servers": settings}
+    pki.write(
+        k, name + ".properties", "".join(f"{key}={value}\n" for key, value in settings.items()).encode()
+    )
+
+
+def dump(servers, topic):
+    """The committed records as librdkafka reads them, in order for each partition."""
+    words = [
+        "kcat",
+        "-CeqZ",
+        "-b",
+        servers,
+        "-t",
+        topic,
+        "-X",
+        "check.crcs=true",
+        "-f",
+        r"%p %o %T %k %s %h\n",
+    ]
+    lines = subprocess.run(words, check=False, capture_output=True, timeout=c.DEADLINE).stdout.splitlines()
+    return sorted(lines, key=lambda line: line.split()[0])
+
+
+def await_copy(source, copy, topic):
+    wanted = dump(source.kafka_servers, topic)
+    c.require(wanted, f"{topic} is empty")
+    c.wait_for(f"{topic} is copied", lambda: dump(copy.kafka_servers, topic) == wanted)
+
+
+def says(k, text, *words, code=0):
+    done = k.on_cluster(*words, code=code)
+    c.require(text.encode() in done.stdout + done.stderr, f"no {text!r} in {done.stdout + done.stderr}")
+
+
+def refuses_every_change(k, topic):
+    end = k.partitions(topic)[0]["end"]
+    producer = confluent_kafka.Producer(
+        {"bootstrap.servers": k.kafka_servers, "transactional.id": "t", "log_level": 0}
+    )
+    producer.init_transactions(c.DEADLINE)
+    producer.begin_transaction()
+    errors = []
+    producer.produce(topic, "refused", partition=0, callback=lambda error, _: errors.append(error))
+    producer.flush(c.DEADLINE)
+    c.require(errors[0], "a copy has taken a record")
+    producer.abort_transaction(c.DEADLINE)
+    says(k, "read-only copy", "topic", "set", topic, "retention.ms=1", code=CONFLICT)
+    says(k, "read-only copy", "topic", "add-partitions", topic, "-p", "9", code=CONFLICT)
+    says(k, "read-only copy", "topic", "trim", topic, "--before=1", "--yes", code=5)
+    says(k, "only a link", "topic", "set", topic, "link.id=1", code=2)
+    with wire.Connection(k, k.leader(topic)) as connection:
+        same(connection.delete_records(topic, 1), (-1, POLICY_VIOLATION))
+    same(k.partitions(topic)[0]["end"], end)
+
+
+def a_migration_is_planned_interrupted_and_repeated():
+    with c.Cluster(1, {"retention.ms": "30d"}) as old, with_sources() as new:
+        old.on_cluster("topic", "create", "orders", "--config=flush.ms=5")
+        old.on_cluster("queue", "create", "jobs", "--topic=orders")
+        web.produce(old, "orders", b"1\n2\n")
+        same(work(old, "jobs"), [b"1", b"2"])
+        web.produce(old, "orders", b"3\n")
+        old.on_cluster("offsets", "set", "billing", "orders", "--to=1", "--yes")
+        for k in (old, new):
+            k.on_cluster("topic", "create", "both")
+
+        says(new, "old.properties", "migrate", "old", code=CONFLICT)
+        says(new, "link.sources.dir", "migrate", old.kafka_servers, code=2)
+        add_source(new, "self", new.kafka_servers)
+        says(new, "this cluster itself", "migrate", "self", code=CONFLICT)
+        add_source(new, "old", old.kafka_servers)
+        says(new, "both: it exists here already", "migrate", "old", "--yes", code=CONFLICT)
+        says(new, "no topic to copy", "migrate", "old", "--topics=typo", "--yes", code=CONFLICT)
+        says(new, "flush.ms=5 of topic orders", "migrate", "old", "--exclude=b*")
+        same((new.json("link", "status"), new.topics(1)), ([], ["both"]))
+
+        first = new.launch("-s", new.servers, "migrate", "old", "--exclude=b*", "--yes", "--quiet-for=1h")
+        await_copy(old, new, "orders")
+        first.kill()
+        refuses_every_change(new, "orders")
+        says(new, "has read-only topics", "link", "delete", "old", code=CONFLICT)
+        old.on_cluster("topic", "create", "later")
+        old.on_cluster("topic", "add-partitions", "orders", "-p", "2")
+        old.on_cluster("topic", "set", "orders", "max.message.bytes=2000000")
+        web.produce(old, "orders", b"4\n", "-p", "1")
+        web.produce(old, "later", b"x\n")
+        says(new, "verified 5 records", "migrate", "old", "--yes", "--quiet-for=1s")
+        same(new.json("migrate", "old", "--yes")["state"], "promoted")
+
+        for topic in ("orders", "later"):
+            same(dump(new.kafka_servers, topic), dump(old.kafka_servers, topic))
+        settings = new.json("topic", "describe", "orders")["settings"]
+        same((settings["retention.ms"], settings["max.message.bytes"]), ("2592000000", "2000000"))
+        same([one["offset"] for one in new.json("offsets", "get", "billing")], [1])
+        same(sorted(work(new, "jobs")), [b"3", b"4"])
+        web.produce(new, "later", b"y\n")
+        same(new.partitions("later")[0]["end"], 2)
+        new.on_cluster("link", "delete", "old")
+        await_health(new)
+
+
+def a_standby_shows_its_lag_fails_over_and_is_reversed():
+    with with_sources(1) as east, with_sources(1) as west, contextlib.closing(Browser(west)) as browser:
+        add_source(west, "east", east.kafka_servers)
+        add_source(east, "west", west.kafka_servers)
+        for topic in ("busy", "idle"):
+            east.on_cluster("topic", "create", topic)
+            web.produce(east, topic, b"copied\n")
+        west.on_cluster("link", "create", "east")
+        for topic in ("busy", "idle"):
+            await_copy(east, west, topic)
+        same(west.json("link", "verify", "east")["records"], 2)
+        says(east, "promote its link first", "link", "reverse", "west", "--yes", code=CONFLICT)
+        browser.driver.get(west.http(1) + "/#/links")
+        browser.shows("east", "copying", picture="links")
+
+        west.dev("kill", 1)
+        web.produce(east, "busy", b"lost\n")
+        east.dev("kill", 1)
+        west.dev("start", 1)
+        c.wait_for(
+            "the lag grows", lambda: web.metrics(west, 1)['strandlog_link_lag_seconds{link="east"}'] > 2
+        )
+        same(west.json("link", "status", "east")["lag"], None)
+        browser.click("east")
+        browser.shows("unknown", "Connection refused", "busy", picture="link")
+        says(west, "busy/0 ends at offset 1", "link", "failover", "east")
+        same(west.json("link", "failover", "east", "--yes")["state"], "failed-over")
+        for topic in ("busy", "idle"):
+            web.produce(west, topic, b"new\n")
+        c.require(west.partitions("busy")[0]["end"] > 10**9, "the offsets have not jumped")
+
+        east.dev("start", 1)
+        says(
+            east,
+            "busy/0: it has records that the source lacks, from offset 1",
+            "link",
+            "reverse",
+            "west",
+            "--yes",
+            code=CONFLICT,
+        )
+        east.on_cluster("topic", "delete", "busy")
+        east.on_cluster("link", "reverse", "west", "--yes")
+        same(east.json("link", "promote", "west", "--yes", "--quiet-for=0")["state"], "promoted")
+        for topic in ("busy", "idle"):
+            same(east.on_cluster("cat", topic).stdout, b"copied\nnew\n")
+            await_copy(west, east, topic)
+
+
+def logins_are_verified_reloaded_and_kept_secret():
+    with c.Cluster(1, secure=True) as old, with_sources(1, secure=True) as new:
+        old.on_cluster("topic", "create", "t")
+        web.produce(old, "t", b"1\n")
+        secure.create_user(
+            old, "mover", "read,describe-configs --topic=*", "describe --group=*", "describe --cluster"
+        )
+        secure.create_user(old, "blind", "describe,describe-configs --topic=*")
+        secure.create_user(new, "local", "write --topic=t")
+        right = secure.kafka_settings(old, "mover")
+        for number, (change, text) in enumerate(
+            [
+                ({"sasl.password": "wrong"}, "refuses the user name or the password"),
+                ({"sasl.username": "blind"}, "topic t: the source denies access"),
+                ({"ssl.ca.location": secure.keys_of(new) / "ca.pem"}, "certificate"),
+                ({"bootstrap.servers": old.kafka_servers.replace("127.0.0.1", "127.1")}, "mismatch"),
+                ({"security.protocol": "PLAINTEXT"}, "check the port and security.protocol"),
+            ]
+        ):
+            add_source(new, f"bad{number}", right | change)
+            says(new, text, "link", "create", f"bad{number}", code=CONFLICT)
+        add_source(new, "plain", right | {"sasl.mechanism": "PLAIN"})
+        pki.write(
+            new,
+            "java.properties",
+            (secure.keys_of(old) / "admin.properties").read_bytes()
+            + f"\nbootstrap.servers={old.kafka_servers}".encode(),
+        )
+        for name in ("plain", "java"):
+            says(new, "blind mover", "link", "create", name, "--dry-run")
+
+        def users_with_acls():
+            return {one["user"] for one in new.json("acl", "list")}
+
+        add_source(new, "old", right)
+        new.on_cluster("link", "create", "old", "--acls")
+        c.wait_for("the ACLs are copied", lambda: users_with_acls() == {"local", "mover", "blind"})
+        old.on_cluster("user", "delete", "mover")
+        c.wait_for("the link fails", lambda: new.json("link", "status", "old")["problems"])
+        web.produce(old, "t", b"2\n")
+        add_source(
+            new,
+            "old",
+            secure.kafka_settings(old, "admin", secure.admin_password(secure.keys_of(old)), "SCRAM-SHA-512"),
+        )
+        c.wait_for("the link continues", lambda: new.on_cluster("cat", "t", code=None).stdout == b"1\n2\n")
+        c.wait_for("only its own ACLs go", lambda: users_with_acls() == {"local", "blind"})
+        new.dev("kill", 1)
+        for file in filter(pathlib.Path.is_file, pathlib.Path(new.dir).rglob("*")):
+            c.require(secure.PASSWORD[:9].encode() not in file.read_bytes(), f"{file} has the password")
+
+
+def a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
+    limits = {"disk.budget": "16MiB", "segment.bytes": "1MiB", "link.max.bytes.per.second": "8MiB"}
+    with c.Cluster(1) as old, with_sources(1, limits | {"retention.check.interval": "200ms"}) as new:
+        for k, topic, megabytes in ((old, "copied", 48), (new, "own", 4)):
+            k.on_cluster("topic", "create", topic)
+            web.produce(k, topic, (b"x" * 1023 + b"\n") * 1024 * megabytes, "-z", "none")
+        add_source(new, "old", old.kafka_servers)
+        says(new, "the copy needs about", "link", "create", "old")
+        c.wait_for("the pause", lambda: "paused" in new.json("link", "status", "old")["problems"][0])
+        same([new.partitions(topic)[0]["start"] for topic in ("own", "copied")], [0, 0])
+        with wire.Connection(old, 1) as connection:
+            connection.delete_records("copied", 47 * 1024 + 7)
+        await_copy(old, new, "copied")
+
+
+if __name__ == "__main__":
+    ROWS = (
+        a_migration_is_planned_interrupted_and_repeated,
+        a_standby_shows_its_lag_fails_over_and_is_reversed,
+        logins_are_verified_reloaded_and_kept_secret,
+        a_copy_pauses_at_the_disk_budget_and_deletes_nothing,
+    )
+    c.main({row.__name__: row for row in ROWS})

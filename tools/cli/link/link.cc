@@ -1,0 +1,154 @@
+// link: creates, shows, verifies and ends links.
+
+#include "base/printable.h"
+#include "base/quantity_text.h"
+#include "tools/cli/link/link_steps.h"
+
+namespace strandlog::tools {
+namespace {
+
+Result<Exit> begin_link(Invocation& invocation, bool dry_run, bool reverses) {
+  ASSIGN(auto client, invocation.connect());
+  ASSIGN(const auto link, LinkSteps(invocation, client.admin()).create(dry_run, reverses));
+  if (link.state != "planned" && link.state != "copying")
+    return Error{Code::kConflict,
+                 "link " + link.name + " has ended: delete it, or choose another name"};
+  invocation.print(link_report(link));
+  if (link.state == "planned" && !link.problems.empty())
+    return Error{Code::kConflict, "nothing was changed: " + link.problems.front()};
+  if (dry_run && reverses) invocation.note("nothing was changed: add --yes");
+  return Exit::kDone;
+}
+
+Result<Exit> create_link(Invocation& invocation) {
+  return begin_link(invocation, invocation.values.flag("dry-run"), false);
+}
+
+Result<Exit> reverse_link(Invocation& invocation) {
+  return begin_link(invocation, !invocation.values.flag("yes"), true);
+}
+
+Result<Exit> show_links(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  if (invocation.positionals.empty()) {
+    ASSIGN(const auto links, lift(client.admin().list_links()));
+    invocation.print(links_report(links));
+  } else {
+    ASSIGN(const auto link, lift(client.admin().describe_link(invocation.positionals.front())));
+    invocation.print(link_report(link));
+  }
+  return Exit::kDone;
+}
+
+Result<Exit> verify_link(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  ASSIGN(const auto link, LinkSteps(invocation, client.admin()).verify());
+  const auto& result = link.verification;
+  std::string text;
+  for (const std::string& difference : result.differences) text += printable(difference) + "\n";
+  text += "found " + counted(result.records, "equal record") + " in " +
+          counted(result.partitions, "partition") + "; still to copy: " + lag_text(link.total) +
+          "\n";
+  invocation.print({{{"partitions", result.partitions},
+                     {"records", result.records},
+                     {"differences", result.differences},
+                     {"problems", link.problems}},
+                    text});
+  for (const std::string& problem : link.problems) print_warning(problem);
+  TRY(LinkSteps::check_equal(link));
+  return Exit::kDone;
+}
+
+template <Result<client::LinkDescription> (LinkSteps::*End)(bool)>
+Result<Exit> end_link(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  LinkSteps steps(invocation, client.admin());
+  ASSIGN(const auto link, (steps.*End)(!invocation.values.flag("yes")));
+  invocation.print(link_report(link));
+  if (link.state == "copying") invocation.note("nothing was changed: add --yes");
+  return Exit::kDone;
+}
+
+Result<Exit> delete_link(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  const std::string& name = invocation.positionals.front();
+  TRY(lift(client.admin().delete_link(name)));
+  invocation.print({{{"link", name}}, "deleted link " + name + "\n", {name}});
+  return Exit::kDone;
+}
+
+}  // namespace
+
+std::vector<Command> link_commands() {
+  const Positional name{.name = "NAME", .help = "the link"};
+  const Option yes{.name = "yes",
+                   .type = OptionType::kBool,
+                   .help = "do it; without this, only show what would happen"};
+  const ExitMeanings::value_type missing{Exit::kNotFound, "there is no such link"};
+  const ExitMeanings::value_type unfit{Exit::kConflict, "the plan has problems"};
+  return {
+      {.path = "link create",
+       .summary = "keep a read-only copy of another cluster's topics, with the same offsets",
+       .options = with_link_options({{.name = "dry-run",
+                                      .type = OptionType::kBool,
+                                      .help = "only check the source, and show the plan"}}),
+       .positionals = {name},
+       .examples = {"strandlog link create primary",
+                    "strandlog link create orders --source kafka --topics 'orders-*'"},
+       .json = kLinkJson,
+       .exits = asking({unfit}),
+       .handler = create_link},
+      {.path = "link status",
+       .summary = "show the lag and the problems of one link, or list all",
+       .positionals = {{.name = "NAME",
+                        .help = "the link; without it, the JSON is an array",
+                        .required = false}},
+       .examples = {"strandlog link status", "strandlog link status primary"},
+       .json = kLinkJson,
+       .exits = asking({missing}),
+       .handler = show_links},
+      {.path = "link verify",
+       .summary = "read both sides again, and compare every copied record",
+       .options = with_link_patience({}),
+       .positionals = {name},
+       .examples = {"strandlog link verify primary"},
+       .json = R"({"partitions","records","differences","problems"})",
+       .exits = asking({missing,
+                        {Exit::kConflict, "the link has ended"},
+                        {Exit::kCorruption, "the copy differs from the source"}}),
+       .handler = verify_link},
+      {.path = "link promote",
+       .summary = "wait until the source is quiet and copied, and make the topics writable",
+       .options = with_promotion_options({yes}),
+       .positionals = {name},
+       .examples = {"strandlog link promote primary --yes"},
+       .json = kLinkJson,
+       .exits = asking({missing, {Exit::kConflict, "the link has failed over"}}),
+       .handler = end_link<&LinkSteps::promote>},
+      {.path = "link failover",
+       .summary = "make the topics writable without the source, and say what may be missing",
+       .options = with_link_patience({yes}),
+       .positionals = {name},
+       .examples = {"strandlog link failover primary --yes"},
+       .json = kLinkJson,
+       .exits = asking({missing, {Exit::kConflict, "the link was promoted"}}),
+       .handler = end_link<&LinkSteps::fail_over>},
+      {.path = "link reverse",
+       .summary = "on the old source: make its topics copies of the cluster that has taken over",
+       .options = with_link_options({yes}),
+       .positionals = {name},
+       .examples = {"strandlog link reverse standby --yes"},
+       .json = kLinkJson,
+       .exits = asking({unfit}),
+       .handler = reverse_link},
+      {.path = "link delete",
+       .summary = "forget a link that has ended; its topics, offsets and ACLs stay",
+       .positionals = {name},
+       .examples = {"strandlog link delete primary"},
+       .json = R"({"link"})",
+       .exits = asking({missing, {Exit::kConflict, "it still has read-only topics"}}),
+       .handler = delete_link},
+  };
+}
+
+}  // namespace strandlog::tools

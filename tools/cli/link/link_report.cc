@@ -1,0 +1,82 @@
+#include "tools/cli/link/link_report.h"
+
+#include "base/printable.h"
+#include "base/quantity_text.h"
+
+namespace strandlog::tools {
+namespace {
+
+Json progress_json(const client::LinkDescription::Topic& topic) {
+  return {{"partitions", topic.partitions},
+          {"lag", topic.lag ? Json(*topic.lag) : Json()},
+          {"lag_ms", topic.lag_ms},
+          {"bytes", topic.bytes}};
+}
+
+Json link_json(const client::LinkDescription& link) {
+  Json shown{{"link", link.name}, {"source", link.source}, {"state", link.state}};
+  shown.update(progress_json(link.total));
+  shown.update(Json{{"groups", link.groups},
+                    {"topics", Json::array()},
+                    {"notes", link.notes},
+                    {"problems", link.problems},
+                    {"waits", link.waits}});
+  for (const auto& topic : link.topics)
+    shown["topics"].emplace_back(Json{{"topic", topic.name}}).update(progress_json(topic));
+  return shown;
+}
+
+std::string behind_text(const client::LinkDescription::Topic& topic) {
+  return topic.lag_ms == 0 ? "-" : fixed(static_cast<double>(topic.lag_ms) / 1000, 1) + " s";
+}
+
+std::string labelled_lines(const std::string& label, const std::vector<std::string>& lines) {
+  std::string text;
+  for (const std::string& line : lines) text += label + ": " + printable(line) + "\n";
+  return text;
+}
+
+}  // namespace
+
+const char* const kLinkJson =
+    R"({"link","source","state","partitions","lag","lag_ms","bytes","groups","topics":[{"topic","partitions","lag","lag_ms","bytes"}],"notes","problems","waits"})";
+
+std::string lag_text(const client::LinkDescription::Topic& topic) {
+  return topic.lag ? counted(*topic.lag, "offset") : "unknown";
+}
+
+Report link_report(const client::LinkDescription& link) {
+  Report report{link_json(link),
+                "link " + link.name + " from source " + link.source + ": " + link.state + "\n"};
+  Table table({"TOPIC", "PARTITIONS", "SIZE", "TO COPY", "BEHIND"});
+  for (const auto& topic : link.topics) {
+    table.add({topic.name, std::to_string(topic.partitions), human_bytes(topic.bytes),
+               lag_text(topic), behind_text(topic)});
+    report.names.push_back(topic.name);
+  }
+  if (!link.topics.empty())
+    report.table += table.text() + counted(link.topics.size(), "topic") + " with " +
+                    human_bytes(link.total.bytes) + ", and the offsets of " +
+                    counted(link.groups, "group") + "\n";
+  std::vector<std::string> waits = link.waits;
+  for (const std::string& problem : link.problems) std::erase(waits, problem);
+  report.table += labelled_lines("note", link.notes) + labelled_lines("problem", link.problems) +
+                  labelled_lines("not ready", waits);
+  return report;
+}
+
+Report links_report(const std::vector<client::LinkDescription>& links) {
+  Report report{.document = Json::array()};
+  Table table({"LINK", "SOURCE", "STATE", "PARTITIONS", "TO COPY", "BEHIND"});
+  for (const client::LinkDescription& link : links) {
+    report.document.push_back(link_json(link));
+    report.names.push_back(link.name);
+    table.add({link.name, link.source, link.state, std::to_string(link.total.partitions),
+               lag_text(link.total), behind_text(link.total)});
+    report.table += labelled_lines("problem of " + link.name, link.problems);
+  }
+  report.table.insert(0, table.text());
+  return report;
+}
+
+}  // namespace strandlog::tools
