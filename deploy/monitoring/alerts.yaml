@@ -244,3 +244,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found tiered records that are missing or corrupt"
           description: "The remote-object-corrupt events in `strandlog events` name the objects. Restore them in the bucket."
+
+      # Unlike the lag in offsets, this also grows while the source is unreachable.
+      - alert: StrandlogLinkLagging
+        expr: max by (cluster, namespace, job, link) (strandlog_link_lag_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Link {{ $labels.link }} is {{ $value }} s behind its source"
+          description: "A failover would lose the records of that time. Run `strandlog link status`."
+
+      # This condition can clear before StrandlogCondition fires.
+      - alert: StrandlogLinkRecordsMissed
+        expr: max_over_time(strandlog_condition{condition="link-records-missed"}[30m]) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "A source has deleted records before {{ $labels.instance }} copied them"
+          description: "The link-offsets-missed events in `strandlog events` have the offsets. Raise the source's retention."

@@ -195,12 +195,27 @@ def backup_alerts_fire_only_for_trouble():
     check_alerts("strandlog_", cases)
 
 
+def link_alerts_fire_only_for_trouble():
+    first, second = 'link_lag_seconds{link="a",instance="1"}', 'link_lag_seconds{link="a",instance="2"}'
+    missed = 'condition{condition="link-records-missed"}'
+    cases = (
+        ({first: "0+60x20", second: "1+0x20"}, ["StrandlogLinkLagging"]),
+        ({first: "90+0x12 1+0x8", second: "1+0x12 90+0x8"}, ["StrandlogLinkLagging"]),
+        ({first: "1+0x12 90+0x3 1+0x5"}, []),
+        ({first: "2+0x20"}, []),
+        ({missed: "0+0x5 1+0x4 0+0x10"}, ["StrandlogLinkRecordsMissed"]),
+        ({missed: "0+0x20"}, []),
+    )
+    check_alerts("strandlog_", cases)
+
+
 if __name__ == "__main__":
     ROWS = (
         prometheus_scrapes_and_alerts,
         a_healthy_cluster_hides_no_outage,
         queue_alerts_fire_only_for_trouble,
         backup_alerts_fire_only_for_trouble,
+        link_alerts_fire_only_for_trouble,
         a_scrape_of_10000_partitions,
     )
     c.main({row.__name__: row for row in ROWS})
