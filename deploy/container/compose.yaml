@@ -2,6 +2,7 @@
 #   docker compose -f deploy/container/compose.yaml up
 # The console is at http://127.0.0.1:17402. Kafka clients on the host use 127.0.0.1:19092, and those
 # in containers of this project use broker-1:9092.
+# To migrate from Kafka, mount link.sources.dir: see docs/reference/links.md#install-the-files.
 name: strandlog
 
 x-broker: &broker

@@ -89,7 +89,8 @@ serviceAccount:
 # More variables for the brokers, each with name, and value or valueFrom.
 extraEnv: []
 
-# More volumes for the brokers, such as a Secret with a schema registry's password.
+# More volumes for the brokers, such as a Secret with a schema registry's password, or one with the
+# files of link.sources.dir; see docs/reference/links.md#install-the-files.
 extraVolumes: []
 extraVolumeMounts: []
 
