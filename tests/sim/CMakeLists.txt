@@ -32,6 +32,7 @@ add_library(sim STATIC
   kafka_consumers.cc
   kafka_link.cc
   kafka_workload.cc
+  linked_clusters.cc
   logs.cc
   machines.cc
   member.cc
@@ -119,6 +120,7 @@ strandlog_test(sim_test
     backup_test.cc
     tiering_test.cc
     archive_test.cc
+    link_test.cc
     story.cc  # last, because other files of its unity batch would shadow its constants
   DEPS sim)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})

@@ -84,9 +84,10 @@ Result<void> SimBroker::compose(Process& p) {
   if (options_.bucket)
     p.objects = std::make_unique<SimObjectStore>(options_.bucket, config.id, schedule_,
                                                  p.dice.fork(), wake_now);
+  if (options_.sources) p.sources = options_.sources(wake_now);
   ASSIGN(p.shard, broker::Shard::open(config, store_id(), p.clock, p.dice, *p.store,
                                       directory_.state, *p.transport, *p.events, {p.kafka.get()},
-                                      nullptr, p.pool.get(), p.objects.get()));
+                                      nullptr, p.pool.get(), p.objects.get(), p.sources.get()));
   return {};
 }
 

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "broker/link/source_network.h"
 #include "broker/shard.h"
 #include "store/directory/data_directory.h"
 #include "store/state/memory_state_store.h"
@@ -53,6 +54,7 @@ class SimClock : public Clock {
 /// Composes what strandlogd's main does, over simulated seams. One thread.
 class SimBroker {
  public:
+  using Sources = std::function<std::unique_ptr<broker::SourceNetwork>(std::function<void()> wake)>;
   struct Options {
     broker::BrokerConfig config;
     DiskSpeed disk;
@@ -60,6 +62,7 @@ class SimBroker {
     /// Once the others let it go, with a blank directory, as strandlogd does; false: it ends.
     bool begins_anew = true;
     std::shared_ptr<SimBucket> bucket = {};
+    Sources sources = {};
   };
   /// All that it keeps. A copy is a backup.
   struct Directory {
@@ -177,6 +180,7 @@ class SimBroker {
     std::unique_ptr<broker::Events> events;
     std::unique_ptr<SimJobPool> pool;
     std::unique_ptr<SimObjectStore> objects;
+    std::unique_ptr<broker::SourceNetwork> sources;
     std::unique_ptr<broker::Shard> shard;
     Time next_turn{INT64_MAX};
     uint64_t errors_before = 0;  ///< made up by the disk

@@ -24,7 +24,8 @@ std::string host_name(size_t number) { return "broker" + std::to_string(number);
 
 SimCluster::SimCluster(uint64_t seed, const Options& options)
     : dice_(seed),
-      schedule_(dice_.next()),
+      own_schedule_(dice_.next()),
+      schedule_(options.schedule ? *options.schedule : own_schedule_),
       network_(schedule_, dice_.fork()),
       operator_([&] {
         SimClient::Options of;
@@ -49,6 +50,7 @@ void SimCluster::add_broker(size_t number, const Options& options) {
   SimBroker::Options of;
   of.config = options.config;
   of.bucket = options.bucket;
+  of.sources = options.sources;
   of.config.id = BrokerId{number};
   if (options.budgets.contains(number)) of.config.disk_budget = options.budgets.at(number);
   if (options.racks > 0) of.config.rack = "rack" + std::to_string(number % options.racks);

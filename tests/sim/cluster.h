@@ -35,6 +35,8 @@ class SimCluster {
     size_t racks = 0;                         ///< the brokers take turns in them
     std::map<size_t, uint64_t> budgets = {};  ///< disk.budget, by the broker's number
     std::shared_ptr<SimBucket> bucket = {};
+    Schedule* schedule = nullptr;  ///< to share virtual time with another cluster
+    SimBroker::Sources sources = {};
   };
   SimCluster(uint64_t seed, const Options& options);
   ~SimCluster();
@@ -233,7 +235,8 @@ class SimCluster {
   void expect_on_disks(const std::vector<Place>& places);
 
   Dice dice_;
-  Schedule schedule_;
+  Schedule own_schedule_;
+  Schedule& schedule_;
   Network network_;
   Watch watch_;
   Machines catalogs_{kCatalog};

@@ -43,6 +43,9 @@ class KafkaLink {
   /// Later requests go to this address.
   void point_at(const std::string& address);
   void close();
+  bool is_open() const { return socket_ != nullptr; }
+  /// The response is empty if the connection breaks.
+  void send(const std::vector<Bytes>& request, std::function<void(Bytes)> on_response);
   /// In the newest version with topic names. Nothing if no response came.
   template <class Request>
   Task<std::optional<typename Request::Response>> call(Request request, int64_t timeout_ms = 5000) {
@@ -59,7 +62,6 @@ class KafkaLink {
   }
 
  private:
-  void send(const std::vector<Bytes>& request, std::function<void(Bytes)> on_response);
   void transfer();
 
   Coroutines& coroutines_;
