@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A rolling upgrade, a rollback and a second upgrade under traffic; run by tools/upgrade-test.
 
 STRANDLOG_OLD_BIN names the programs of the old version. Its command is the client throughout.
@@ -12,6 +12,8 @@ import time
 
 import cluster as c
 from daemons import Daemons
+from links import add_source, with_sources
+from readers import Log
 
 OLD = os.environ["STRANDLOG_OLD_BIN"]
 BROKERS = (1, 2, 3)
@@ -123,6 +125,23 @@ def old_client_is_told_about_compaction(k):
     k.on_cluster("topic", "delete", "gone")
 
 
+def old_client_reads_a_migrated_topic_or_is_told():
+    with c.Cluster(1) as source, with_sources(1) as k:
+        Log(source, "dense").produce("abc").delete_below(1)
+        Log(source, "gaps").produce("a").abort(5).produce("b", in_transaction=True)
+        Log(source, "thinned").produce("abb").compact(2)
+        add_source(k, "source", source.kafka_servers)
+        k.on_cluster("migrate", "source", "--yes", "--quiet-for=0")
+        for topic in ("dense", "gaps", "thinned"):
+            done = subprocess.run([os.path.join(OLD, "strandlog"), "-s", k.servers, "cat", topic],
+                                  env=k.env, capture_output=True, check=False, timeout=c.DEADLINE)
+            print(f"   {topic}: exit {done.returncode}: {done.stderr.decode().strip()}", flush=True)
+            if done.returncode == 0 or topic == "dense":
+                c.require(done.stdout == source.on_cluster("cat", topic).stdout, done.stdout)
+            else:
+                c.require(b"cannot read" in done.stderr, done.stderr)
+
+
 def compact_with_each_leader(k):
     """Every version continues the compacted prefix that the others wrote."""
     for broker in BROKERS:
@@ -165,4 +184,5 @@ def upgrade_and_rollback_under_traffic():
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (upgrade_and_rollback_under_traffic,)})
+    ROWS = (upgrade_and_rollback_under_traffic, old_client_reads_a_migrated_topic_or_is_told)
+    c.main({row.__name__: row for row in ROWS})
