@@ -101,7 +101,7 @@ wire::CopyReport LedLinks::report(const wire::LinkStepRequest& request,
     link.verifier.want(copy, request.verification);
     const PartitionCopy::Verification& state = copy.verification;
     if (state.has_passed) report.verified_end = static_cast<int64_t>(state.position.value);
-    report.verified_records = state.records;
+    report.verified_records = state.records + state.unsettled_records;
     report.difference = state.difference;
     if (report.problem.empty() && !state.error.empty())
       report.problem = "it cannot be verified now: " + state.error;

@@ -102,7 +102,8 @@ void LinkSync::check_partition(const SyncRound& round, const wire::CopyReport& r
                                     " is behind the source, or has an open transaction there");
   } else if (needs_verification &&
              (report.verified_end != report.end || !report.difference.empty())) {
-    add_link_line(status.waits, "topic " + name.topic + " is not verified to its end");
+    add_link_line(status.waits, "verifying " + name.text() + ": compared " +
+                                    counted(report.verified_records, "record"));
   }
   if (report.expiring > 0)
     add_link_line(status.notes, "after the promotion, retention deletes the oldest " +

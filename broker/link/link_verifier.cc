@@ -6,7 +6,8 @@ namespace {
 constexpr int64_t kVerificationLeaseMs = 60'000;
 constexpr int32_t kVerifyWaitMs = 1000;
 constexpr size_t kVerifiedBytesPerTurn = 1u << 20;
-constexpr size_t kBytesPerUnmatchedKey = 128;  // for both sides
+constexpr size_t kBytesPerUnmatchedKey = 24;
+constexpr int kVerifyAttempts = 30;  // of one read, before the next partition gets its turn
 
 }  // namespace
 
@@ -47,7 +48,7 @@ Async<> LinkVerifier::verify(PartitionCopy& copy) {
   state.has_begun = true;
   for (size_t unpacked = 0; !comparison.is_done();) {
     if (const auto side = comparison.needs()) {
-      AWAIT_TRY(read(copy, comparison, *side, end));
+      AWAIT_TRY(read_patiently(copy, comparison, *side, end));
     } else if (unpacked >= kVerifiedBytesPerTurn) {
       AWAIT_TRY(context_.pause(0));
       unpacked = 0;
@@ -58,11 +59,25 @@ Async<> LinkVerifier::verify(PartitionCopy& copy) {
     unpacked += bytes;
     state.position = comparison.settled_end();
     state.records = records_before + comparison.settled_records();
+    state.unsettled_records = comparison.is_done() ? 0 : comparison.unsettled_records();
   }
   state.has_passed = true;
   state.difference = comparison.difference();
   if (state.difference.empty()) copy.may_lack_tombstones = false;
   co_return {};
+}
+
+// A failure discards what the comparison knows of unmatched keys.
+Async<> LinkVerifier::read_patiently(const PartitionCopy& copy, LogComparison& comparison,
+                                     LogComparison::Side side, Offset end) {
+  for (int attempt = 1;; ++attempt) {
+    auto reading = read(copy, comparison, side, end);
+    const Result<void> result = co_await reading;
+    if (result.ok() || !is_retriable(result.error().code) || comparison.unsettled_records() == 0 ||
+        attempt == kVerifyAttempts || !copy.replica())
+      co_return result;
+    AWAIT_TRY(context_.pause(kVerifyWaitMs));
+  }
 }
 
 Async<> LinkVerifier::read(const PartitionCopy& copy, LogComparison& comparison,

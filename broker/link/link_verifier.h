@@ -20,6 +20,8 @@ class LinkVerifier {
   Async<> run();
   bool is_due(const PartitionCopy& copy) const;
   Async<> verify(PartitionCopy& copy);
+  Async<> read_patiently(const PartitionCopy& copy, LogComparison& comparison,
+                         LogComparison::Side side, Offset end);
   Async<> read(const PartitionCopy& copy, LogComparison& comparison, LogComparison::Side side,
                Offset end);
 

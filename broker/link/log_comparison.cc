@@ -63,6 +63,7 @@ bool LogComparison::pass_identical_batches() {
       ours.bytes.text().substr(kBatchHeaderBytes) != theirs.bytes.text().substr(kBatchHeaderBytes))
     return false;
   records_ += static_cast<uint64_t>(ours.header.record_count);
+  unsettled_records_ += static_cast<uint64_t>(ours.header.record_count);
   settle(ours.end());
   for (Log& log : logs_) log.batches.pop_front();
   return true;
@@ -88,6 +89,7 @@ void LogComparison::compare_next() {
   const Record& next = side == kSource ? theirs : ours;
   if (next.offset == kNone.offset || (next.offset >= end_ && !has_unmatched())) return end_pass();
   logs_[side].records.pop_front();
+  ++unsettled_records_;
   if (next.offset < end_ && theirs.offset != ours.offset) return take_unmatched(side, next);
   for (Log& log : logs_) log.unmatched.erase(next.key);
   if (next.offset >= end_) return;
@@ -108,11 +110,13 @@ void LogComparison::take_unmatched(Side side, const Record& record) {
   unmatched.erase(record.key);
   if (record.key == 0 || record.is_tombstone || record.key < first_key_ || record.key > last_key_)
     return;
-  unmatched[record.key] = record.offset;
-  if (unmatched.size() <= max_keys_) return;
-  last_key_ = unmatched.rbegin()->first - 1;
-  for (Log& log : logs_)
-    log.unmatched.erase(log.unmatched.upper_bound(last_key_), log.unmatched.end());
+  unmatched.add({record.key, record.offset});
+  if (logs_[kSource].unmatched.size() + logs_[kCopy].unmatched.size() <= max_keys_) return;
+  uint64_t highest = 0;
+  for (const Log& log : logs_)
+    highest = std::max(highest, log.unmatched.empty() ? 0 : log.unmatched.highest().key);
+  for (Log& log : logs_) log.unmatched.erase(highest);
+  last_key_ = highest - 1;
 }
 
 void LogComparison::report_unmatched(Side side, Offset offset) {
@@ -124,12 +128,13 @@ void LogComparison::settle(Offset end) {
   if (has_unmatched() || last_key_ != UINT64_MAX || end <= settled_end_) return;
   settled_end_ = end;
   settled_records_ = records_;
+  unsettled_records_ = 0;
 }
 
 void LogComparison::end_pass() {
   for (const Side side : {kSource, kCopy}) {
     if (!logs_[side].unmatched.empty())
-      return report_unmatched(side, logs_[side].unmatched.begin()->second);
+      return report_unmatched(side, logs_[side].unmatched.highest().offset);
   }
   is_done_ = last_key_ == UINT64_MAX;
   if (is_done_) return settle(end_);

@@ -3,9 +3,9 @@
 
 #include <array>
 #include <deque>
-#include <map>
 
 #include "broker/link/fetched_batch.h"
+#include "broker/link/unmatched_keys.h"
 
 namespace strandlog::broker {
 
@@ -33,6 +33,8 @@ class LogComparison {
   /// A later comparison can begin here.
   Offset settled_end() const { return settled_end_; }
   uint64_t settled_records() const { return settled_records_; }
+  /// Those that it has looked at since, in all passes.
+  uint64_t unsettled_records() const { return unsettled_records_; }
 
  private:
   struct Record {
@@ -45,8 +47,8 @@ class LogComparison {
     Offset read_to;
     bool has_ended = false;
     std::deque<FetchedBatch> batches = {};
-    std::deque<Record> records = {};            ///< they precede the batches
-    std::map<uint64_t, Offset> unmatched = {};  ///< by key
+    std::deque<Record> records = {};  ///< they precede the batches
+    UnmatchedKeys unmatched = {};
 
     bool is_drained() const { return batches.empty() && records.empty(); }
   };
@@ -67,7 +69,7 @@ class LogComparison {
   const size_t max_keys_;
   std::array<Log, 2> logs_;
   uint64_t first_key_ = 0, last_key_ = UINT64_MAX;  ///< of this pass
-  uint64_t records_ = 0, settled_records_ = 0;
+  uint64_t records_ = 0, settled_records_ = 0, unsettled_records_ = 0;
   Offset settled_end_;
   bool is_done_ = false;
   std::string difference_;

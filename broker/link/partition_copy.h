@@ -19,6 +19,7 @@ class PartitionCopy {
     bool has_begun = false;   ///< a running pass notices by this that it must start over
     bool has_passed = false;  ///< it has reached the end once
     uint64_t records = 0;
+    uint64_t unsettled_records = 0;  ///< they show that a long pass makes progress
     std::string difference = {};
     std::string error = {};  ///< of the last attempt
   };

@@ -63,7 +63,9 @@ OptionTable with_promotion_options(OptionTable options) {
                   {.name = "ignore-members",
                    .type = OptionType::kBool,
                    .help = "do not wait for the members of the source's groups to leave"}});
-  return with_link_patience(std::move(options));
+  options = with_link_patience(std::move(options));
+  options.back().fallback = "1h";  // people stop the clients meanwhile
+  return options;
 }
 
 Result<LinkSteps::Link> LinkSteps::repeat(const std::function<client::Result<Link>()>& ask,
@@ -112,8 +114,9 @@ Result<void> LinkSteps::await_copy() {
   return {};
 }
 
-Result<LinkSteps::Link> LinkSteps::verify() {
-  ASSIGN(const Link begun, lift(admin_.verify_link(name_)));
+Result<LinkSteps::Link> LinkSteps::verify(bool resumes) {
+  constexpr uint64_t kOldestVerification = 1;
+  ASSIGN(const Link begun, lift(admin_.verify_link(name_, resumes ? kOldestVerification : 0)));
   verification_ = begun.verification.id;
   return repeat([this] { return admin_.verify_link(name_, verification_); },
                 [](const Link& link) {

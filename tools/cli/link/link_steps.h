@@ -24,7 +24,8 @@ class LinkSteps {
   Result<Link> create(bool dry_run, bool reverses = false);
   /// Until the copy is at most a few seconds behind.
   Result<void> await_copy();
-  Result<Link> verify();
+  /// With `resumes`, the leaders keep what an earlier verification has compared.
+  Result<Link> verify(bool resumes = false);
   /// With `dry_run`, it only says what the promotion would wait for. After verify(), it also
   /// verifies the records that have come since.
   Result<Link> promote(bool dry_run);

@@ -31,7 +31,7 @@ Result<Exit> migrate(Invocation& invocation) {
   if (link.state == "copying") {
     for (const std::string& note : link.notes) print_warning(note);
     TRY(steps.await_copy());
-    ASSIGN(link, steps.verify());
+    ASSIGN(link, steps.verify(true));
     TRY(LinkSteps::check_equal(link));
     invocation.note("the copy is verified so far: stop the source's producers and consumers now");
   }
