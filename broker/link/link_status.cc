@@ -44,7 +44,7 @@ wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
     if (!is_verified && link.is_copying() &&
         (report.may_lack_tombstones || topic->settings.contains(kLinkUnverified)))
       add_link_line(status.waits, "topic " + topic->name +
-                                      " may have missed tombstones: run `strandlog link verify " +
+                                      " may differ from the source: run `strandlog link verify " +
                                       link.name + "`");
     status.verification.partitions += is_verified ? 1 : 0;
     status.verification.records += report.verified_records;

@@ -63,7 +63,7 @@ Async<> LinkVerifier::verify(PartitionCopy& copy) {
   }
   state.has_passed = true;
   state.difference = comparison.difference();
-  if (state.difference.empty()) copy.may_lack_tombstones = false;
+  copy.may_lack_tombstones = !state.difference.empty();
   co_return {};
 }
 

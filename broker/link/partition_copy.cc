@@ -275,9 +275,11 @@ void PartitionCopy::tick() {
   Conditions& conditions = context_.reporter.conditions();
   const SettingMap& settings = context_.catalog.topic(where_.topic)->settings;
   if (may_lack_tombstones || settings.contains(kLinkUnverified))
-    conditions.raise(condition_kind("link-needs-verification"),
-                     "may have missed tombstones of " + name_.text() +
-                         ": run `strandlog link verify " + link_.name + "`");
+    conditions.raise(
+        condition_kind("link-needs-verification"),
+        "has a copy of " + name_.text() +
+            " that may lack tombstones, or has failed a verification: run `strandlog link verify " +
+            link_.name + "`");
   const std::string why = problem();
   const bool is_final = has_diverged_ || settings.contains(kLinkStopped);
   if (why.empty() ||

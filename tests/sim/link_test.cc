@@ -149,6 +149,9 @@ TEST(Link, VerifyFindsOneAlteredRecord) {
   story.replace_tail({"z", "y"});
   EXPECT_THAT(story.differences(story.west),
               testing::ElementsAre("plain/0: the records at offset 1 differ"));
+  story.restart_copy();
+  story.await_copy(story.west);
+  EXPECT_FALSE(story.may_promote());
 }
 
 TEST(Link, HealthNamesAnUnreachableADeletedAndARecreatedSource) {
@@ -189,7 +192,7 @@ TEST(Link, AMissedTombstoneNeedsAVerificationThatFindsIt) {
   story.east.run_ms(60'000);
   ASSERT_TRUE(story.put(story.east, "keyed", "b", "2").ok());
   story.is_cut = false;
-  story.expect_reason(story.west, "may have missed tombstones of keyed/0");
+  story.expect_reason(story.west, "keyed/0 that may lack tombstones");
   story.restart_copy();
   story.await_copy(story.west);
   EXPECT_FALSE(story.may_promote());

@@ -56,7 +56,7 @@ Result<Exit> verify_link(Invocation& invocation) {
                     text});
   for (const std::string& problem : link.problems) print_warning(problem);
   TRY(LinkSteps::check_equal(link));
-  return Exit::kDone;
+  return link.problems.empty() ? Exit::kDone : Exit::kPartial;
 }
 
 template <Result<client::LinkDescription> (LinkSteps::*End)(bool)>
@@ -115,6 +115,7 @@ std::vector<Command> link_commands() {
        .json = R"({"partitions","records","differences","problems"})",
        .exits = asking({missing,
                         {Exit::kConflict, "the link has ended"},
+                        {Exit::kPartial, "the link has problems, so topics may be missing"},
                         {Exit::kCorruption, "the copy differs from the source"}}),
        .handler = verify_link},
       {.path = "link promote",
