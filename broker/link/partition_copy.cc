@@ -18,12 +18,6 @@ bool stops_copy(Code code) {
          code == Code::kCorruptBatch;
 }
 
-Error source_truncated() {
-  return {
-      Code::kWrongIdentity,
-      "the source's log was truncated below this offset: delete the topic here to copy it again"};
-}
-
 // Kafka's retention counts from the records' timestamps, and Strandlog's from their append. Only
 // Strandlog's cluster IDs have this length.
 bool ages_by_timestamp(const LinkRow& link, const CatalogTopic& topic) {
@@ -129,7 +123,20 @@ Result<void> PartitionCopy::check_end(const FetchedBatch& first) {
   if (match == OffsetContent::Match::kEqual && first.end() == last_->first)
     complete_ms_ = std::max(complete_ms_, std::min(first.header.max_timestamp_ms,
                                                    replica()->stored->last_append_time_ms));
-  if (match != OffsetContent::Match::kDifferent) return {};
+  if (match == OffsetContent::Match::kEqual) was_truncated_ = false;
+  if (match == OffsetContent::Match::kDifferent) return diverge();
+  return {};
+}
+
+Error PartitionCopy::note_truncation() {
+  if (error_ && error_->code != Code::kWrongIdentity) error_.reset();
+  was_truncated_ |= error_ && context_.turn.now >= failing_since_.plus_ms(kLinkAlarmMs);
+  return {
+      Code::kWrongIdentity,
+      "the source's log was truncated below this offset: delete the topic here to copy it again"};
+}
+
+Error PartitionCopy::diverge() {
   fail({Code::kWrongIdentity,
         "the source was truncated, and has another record before this offset: delete the topic "
         "here to copy it again"});
@@ -150,13 +157,16 @@ Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Pa
   }
   note_source_end(fetched.high_watermark);
   // A new leader of the source can report too low an end for a moment.
-  if (fetched.high_watermark < static_cast<int64_t>(check.end.value)) co_return source_truncated();
+  if (fetched.high_watermark < static_cast<int64_t>(check.end.value)) co_return note_truncation();
+  if (error_ && (error_->code == Code::kUnreachable || error_->code == Code::kStale))
+    error_.reset();
   CO_ASSIGN(std::vector<FetchedBatch> batches, fetched_batches(fetched, asked.from));
   if (asked.from < check.end) {
     if (batches.empty()) co_return {};
     CO_TRY(check_end(batches.front()));
     if (batches.front().end() == check.end) batches.erase(batches.begin());
   }
+  if (was_truncated_) co_return diverge();
   checked_ = check;
   if (!batches.empty()) {
     CO_TRY(check_room(*replica()));
@@ -172,7 +182,11 @@ Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Pa
 
 Async<> PartitionCopy::take_start(Offset asked, Offset start) {
   if (replica() == nullptr) co_return {};
-  if (start <= asked) co_return source_truncated();
+  if (start <= asked) {
+    source_end_ = -1;
+    co_return note_truncation();
+  }
+  if (was_truncated_) co_return diverge();
   const Offset end = replica()->stored->next_offset;
   checked_.reset();
   last_ = {end, OffsetContent{}};  // nothing is left to compare with
@@ -190,6 +204,7 @@ Async<> PartitionCopy::take_start(Offset asked, Offset start) {
                                              name_.text() + ": the source of link " + link_.name +
                                              " had deleted them");
   }
+  source_end_ = std::max(source_end_, static_cast<int64_t>(start.value));
   AWAIT_TRY(append(end, std::move(copied)));
   co_return {};
 }

@@ -66,6 +66,8 @@ class PartitionCopy {
 
   bool is_checked(const Replica& leader) const;
   Result<void> check_end(const FetchedBatch& first);
+  Error note_truncation();
+  Error diverge();
   Result<void> check_room(const Replica& leader) const;
   Async<> append(Offset at, CopiedEntries copied);
   void note_holes(const std::vector<FetchedBatch>& batches, Offset from);
@@ -85,6 +87,7 @@ class PartitionCopy {
   std::optional<std::pair<Offset, OffsetContent>> last_;  ///< a log end, and what precedes it
   std::optional<Error> error_;
   bool has_diverged_ = false;
+  bool was_truncated_ = false;  ///< for long, so only an equal last record clears the source
   Time failing_since_, retry_at_, progressed_at_;
 
   int64_t source_end_ = -1;

@@ -209,6 +209,8 @@ Async<> TopicSync::follow_partitions(SyncRound& round, uint64_t verification) {
   for (const wire::CopyReport& report : round.reports) {
     const CatalogTopic* topic = catalog.topic(report.where.topic);
     if (topic == nullptr || !round.topics.contains(topic->name) || report.end < 0) continue;
+    // The start and the offsets of a log that is shorter than its copy belong to other records.
+    if (report.source_end < report.end) continue;
     partitions.push_back(source_partition(catalog, report.where));
     round.copied_ends[partitions.back()] = {static_cast<uint64_t>(report.end)};
   }

@@ -250,4 +250,19 @@ TEST(Link, OffsetsAreCappedAndRewoundButNeverReplaceLocalOnes) {
 
 }  // namespace
 
+TEST(Link, ATruncatedSourceDeletesNothingOfTheCopyAndCannotContinueIt) {
+  SmallLink story;
+  story.replace_tail({});
+  ASSERT_TRUE(story.east.admin().alter_topic({"plain", {{"retention.ms", "1000"}}}).ok());
+  story.east.run_ms(40'000);
+  story.is_cut = true;
+  story.append({"a", "b", "c"});
+  story.east.run_ms(20'000);
+  story.is_cut = false;
+  story.expect_reason(story.west, "plain/0 at offset 3 for link l: the source was truncated");
+  story.west.run_ms(20'000);
+  EXPECT_EQ(story.west.admin().describe_topic("plain")->partitions.at(0).start, 0);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace strandlog::sim
