@@ -9,8 +9,20 @@ namespace {
 constexpr size_t kGroupsAtOnce = 16, kCopiedOffsetsPerCommit = 500;
 constexpr int16_t kFirstFetchOfAllOffsets = 2, kLastFetchOfOneGroup = 7;
 
+constexpr int16_t kLastLookupOfOneGroup = 3;
+constexpr int64_t kSweepGroupsMs = 60'000;
+
 int64_t renewal_ms(const BrokerConfig& config) {
   return std::min<int64_t>(config.offsets_retention_ms / 4, 3'600'000);
+}
+
+void note_uncopied(SyncRound& round, const std::string& why) {
+  round.note(why);
+  add_link_line(round.group_waits, why);
+}
+
+bool is_committed_here(const wire::CommittedOffset& offset, const LinkRow& link) {
+  return offset.leader_epoch != wire::CommittedOffset::kCopied && offset.time_ms > link.since_ms;
 }
 
 uint64_t with_position(uint64_t digest, const std::string& partition, Offset offset,
@@ -61,11 +73,12 @@ Async<std::vector<wire::CommittedOffset>> local_offsets(LinkContext& context, st
 
 /// False if the group has members.
 Async<bool> commit_copies(SyncRound& round, std::string group,
-                          std::vector<wire::CommittedOffset> offsets) {
+                          std::vector<wire::CommittedOffset> offsets, bool removes = false) {
   while (!offsets.empty()) {
     AWAIT_ASSIGN(const BrokerId coordinator, round.context.find_coordinator(group));
     if (!round.is_current()) break;
     wire::CommitOffsetsRequest request{{group, "", {}}};
+    request.commit.removes = removes;
     for (; !offsets.empty() && request.commit.items.size() < kCopiedOffsetsPerCommit;
          offsets.pop_back())
       request.commit.items.push_back(offsets.back());
@@ -87,15 +100,14 @@ Async<std::string> copy_group(SyncRound& round, std::string group,
   std::erase_if(offsets, [&](const wire::CommittedOffset& wanted) {
     const wire::CommittedOffset* have = here[wanted.where];
     if (have == nullptr) return false;
-    const bool is_own =
-        have->leader_epoch != wire::CommittedOffset::kCopied && have->time_ms > round.link.since_ms;
-    has_own |= is_own;
+    const bool is_own = is_committed_here(*have, round.link);
+    has_own |= is_own && have->offset != wanted.offset;
     return is_own || (have->offset == wanted.offset && have->metadata == wanted.metadata &&
                       have->time_ms > old_ms);
   });
   AWAIT_ASSIGN(const bool is_committed, commit_copies(round, group, std::move(offsets)));
   if (!is_committed)
-    co_return "group " + group + " has members here, so its offsets are not copied";
+    co_return "group " + group + " has members here, so its offsets are not copied: stop them";
   co_return has_own
       ? "group " + group +
             " has committed here, and keeps those offsets: delete it here to copy the source's"
@@ -114,7 +126,7 @@ Async<> GroupSync::follow(SyncRound& round) {
     AWAIT_TRY(round.attempt("groups", follow_broker(round, address)));
   std::erase_if(copied_, [&](const auto& one) { return !round.positions.contains(one.first); });
   for (const auto& [name, copied] : copied_) {
-    if (!copied.note.empty()) round.note(copied.note);
+    if (!copied.note.empty()) note_uncopied(round, copied.note);
   }
   co_return {};
 }
@@ -131,7 +143,7 @@ Async<> GroupSync::follow_broker(SyncRound& round, std::string address) {
     if (!followed.ok() && followed.error().code == Code::kUnreachable) co_return followed;
     if (!followed.ok() && (followed.error().code == Code::kDenied ||
                            followed.error().code == Code::kInvalidArgument)) {
-      round.note("group " + group.group + " is not copied: " + followed.error().text);
+      note_uncopied(round, "group " + group.group + " is not copied: " + followed.error().text);
     } else {
       round.check("group " + group.group, followed);
     }
@@ -147,7 +159,8 @@ Async<> GroupSync::follow_group(SyncRound& round, std::string address,
                (is_share ? read_source_queue : read_source_group)(round, address, name));
   if (positions.empty()) co_return {};
   AWAIT_ASSIGN(const bool is_active, has_source_members(round, address, group));
-  if (is_active) round.active_groups.push_back(name);
+  if (is_active)
+    add_link_line(round.group_waits, "group " + name + " has members at the source: stop them");
   if (is_share)
     round.note("queue " + name +
                " continues at its oldest unfinished job: later ones may repeat, and dead ones are "
@@ -179,31 +192,63 @@ Async<> GroupSync::follow_group(SyncRound& round, std::string address,
   copied_[name] = {};
   AWAIT_ASSIGN(std::string note,
                (is_share ? copy_queue : copy_group)(round, name, std::move(offsets)));
-  copied_[name] = {digest, now.plus_ms(renewal_ms(round.context.config)), std::move(note)};
+  copied_[name] = {digest, now.plus_ms(renewal_ms(round.context.config)), std::move(note),
+                   positions.size()};
   co_return {};
 }
 
-Async<> GroupSync::renew(SyncRound& round) {
+Async<> GroupSync::sweep(SyncRound& round) {
   LinkContext& context = round.context;
   const CatalogTopic* log = context.catalog.topic_named(wire::kGroupsTopic);
-  if (log == nullptr || context.turn.now < renew_at_) co_return {};
+  if (log == nullptr || (context.turn.now < sweep_at_ && !round.is_thorough)) co_return {};
   for (wire::TopicPartition where{log->id, static_cast<uint32_t>(log->partitions.size())};
        where.partition-- > 0;) {
     const BrokerId coordinator = context.locator.broker_leading(where).value_or(BrokerId{});
     AWAIT_ASSIGN(const auto listed,
                  context.ask<wire::DescribeGroupsAnswer>(
-                     wire::DescribeGroupsRequest{where.partition, {}, {}, true}, coordinator));
+                     wire::DescribeGroupsRequest{where.partition, {}}, coordinator));
     for (const wire::GroupState& group : listed.groups) {
-      if (group.used_ms > context.turn.wall_ms - renewal_ms(context.config)) continue;
-      AWAIT_ASSIGN(auto offsets, local_offsets(context, group.name));
-      std::erase_if(offsets, [&](const wire::CommittedOffset& one) {
-        return one.leader_epoch != wire::CommittedOffset::kCopied ||
-               !is_linked_by(context.catalog.topic(one.where.topic), round.link);
-      });
-      AWAIT_TRY(commit_copies(round, group.name, std::move(offsets)));
+      if (group.members.empty() &&
+          (round.view || group.used_ms < context.turn.wall_ms - renewal_ms(context.config)))
+        AWAIT_TRY(sweep_group(round, group.name));
     }
   }
-  renew_at_ = context.turn.now.plus_ms(renewal_ms(context.config));
+  sweep_at_ = context.turn.now.plus_ms(std::min(kSweepGroupsMs, renewal_ms(context.config)));
+  co_return {};
+}
+
+// A listing can lack a group while its coordinator moves, so only that coordinator proves a
+// deletion.
+Async<> GroupSync::sweep_group(SyncRound& round, std::string name) {
+  const Catalog& catalog = round.context.catalog;
+  AWAIT_ASSIGN(auto offsets, local_offsets(round.context, name));
+  std::erase_if(offsets, [&](const auto& one) {
+    return !is_linked_by(catalog.topic(one.where.topic), round.link);
+  });
+  if (std::ranges::any_of(offsets,
+                          [&](const auto& one) { return is_committed_here(one, round.link); }))
+    co_return {};
+  std::erase_if(offsets,
+                [](const auto& one) { return one.leader_epoch != wire::CommittedOffset::kCopied; });
+  if (round.view) {
+    if (offsets.size() <= (copied_.contains(name) ? copied_.at(name).partitions : 0)) co_return {};
+    AWAIT_ASSIGN(const auto found,
+                 round.client.call(round.client.any_broker(), kafka::FindCoordinatorRequest{name},
+                                   0, kLastLookupOfOneGroup));
+    if (found.error == kafka::ErrorCode::kGroupAuthorizationFailed) {
+      note_uncopied(round, "group " + name + " is no longer visible at the source: allow it there");
+      co_return {};
+    }
+    CO_TRY(check_source(found.error));
+    AWAIT_ASSIGN(const Positions kept,
+                 read_source_group(round, source_address(found.host, found.port), name));
+    std::erase_if(offsets, [&](const auto& one) {
+      if (catalog.topic(one.where.topic) == nullptr) return true;
+      const SourcePartition partition = source_partition(catalog, one.where);
+      return kept.contains(partition) || !round.copied_ends.contains(partition);
+    });
+  }
+  AWAIT_TRY(commit_copies(round, name, std::move(offsets), round.view != nullptr));
   co_return {};
 }
 

@@ -15,31 +15,35 @@ class GroupSync {
   };
   using Positions = std::map<SourcePartition, Position>;
 
-  /// Sets the round's `positions` and `active_groups`.
+  /// Sets the round's `positions` and `group_waits`.
   Async<> follow(SyncRound& round);
-  /// While the source is down, keeps the copied offsets from expiring.
-  Async<> renew(SyncRound& round);
+  /// Removes the copied offsets that the source has deleted. While the source is down, it keeps
+  /// them
+  /// from expiring instead. An ordinary round does so once a minute.
+  Async<> sweep(SyncRound& round);
 
  private:
   struct Copied {
     uint64_t digest = 0;
     Time renew_at;
     std::string note;
+    size_t partitions = 0;
   };
 
+  Async<> sweep_group(SyncRound& round, std::string name);
   Async<> follow_broker(SyncRound& round, std::string address);
   Async<> follow_group(SyncRound& round, std::string address,
                        kafka::ListGroupsResponse::Group group);
 
   std::map<std::string, Copied> copied_;
-  Time renew_at_;
+  Time sweep_at_;
 };
 
 // ---- queue_sync.cc
 /// The offsets below which a share group has finished all records.
 Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
                                               std::string name);
-/// Creates the queue with its configs, and starts it at those offsets. Returns a note.
+/// Creates the queue with its configs, and starts it at those offsets. Returns why it cannot.
 Async<std::string> copy_queue(SyncRound& round, std::string name,
                               std::vector<wire::CommittedOffset> starts);
 

@@ -51,7 +51,8 @@ Async<> LinkSync::run(SyncRound& round, uint64_t verification) {
   LinkLock lock(is_locked_);
   AWAIT_TRY(lock.acquire(context_));
   AWAIT_TRY(round.attempt("source " + link_.source, follow(round, verification)));
-  if (!round.view) AWAIT_TRY(round.attempt("groups", groups_.renew(round)));
+  if (!round.view) AWAIT_TRY(round.attempt("groups", groups_.sweep(round)));
+
   if (round.view) note_changes(round);
   notes_ = round.notes;
   problems_ = round.problems;
@@ -68,6 +69,7 @@ Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   has_topics_ = true;
   AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification)));
   AWAIT_TRY(groups_.follow(round));
+  AWAIT_TRY(round.attempt("groups", groups_.sweep(round)));
   auto listing = client_.list_offsets(round.view, partitions_at_source(*round.view, round.topics),
                                       SourceClient::kLatest);
   auto ends = co_await listing;
@@ -119,9 +121,8 @@ Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request
   for (const std::string& problem : status.problems) add_link_line(status.waits, problem);
   if (context_.turn.now < changed_at_.plus_ms(request.quiet_ms))
     add_link_line(status.waits, change_);
-  for (const std::string& group : round.active_groups) {
-    if (!request.ignores_members)
-      add_link_line(status.waits, "group " + group + " has members at the source: stop them");
+  for (const std::string& why : round.group_waits) {
+    if (!request.ignores_members) add_link_line(status.waits, why + ", or add --ignore-groups");
   }
   std::map<TopicId, uint64_t> sums;
   for (const wire::CopyReport& report : round.reports) {

@@ -35,6 +35,11 @@ SourcePartition source_partition(const Catalog& catalog, const wire::TopicPartit
   return {catalog.topic(where.topic)->name, static_cast<int32_t>(where.partition)};
 }
 
+std::string source_address(const std::string& host, int32_t port) {
+  const bool needs_brackets = host.find(':') != std::string::npos && !host.starts_with('[');
+  return (needs_brackets ? "[" + host + "]" : host) + ":" + std::to_string(port);
+}
+
 Result<void> check_source(kafka::ErrorCode code) {
   using enum kafka::ErrorCode;
   const auto is = [code](auto... codes) { return ((code == codes) || ...); };
@@ -61,10 +66,7 @@ SourceView SourceView::of(const kafka::MetadataResponse& metadata) {
   for (const auto& broker : metadata.brokers) {
     if (view.brokers.size() == kMaxSourceBrokers || broker.host.size() > kMaxSourceNameBytes)
       continue;
-    const bool needs_brackets =
-        broker.host.find(':') != std::string::npos && !broker.host.starts_with('[');
-    view.brokers.push_back((needs_brackets ? "[" + broker.host + "]" : broker.host) + ":" +
-                           std::to_string(broker.port));
+    view.brokers.push_back(source_address(broker.host, broker.port));
     addresses[broker.id] = view.brokers.back();
   }
   for (const auto& one : metadata.topics) {

@@ -15,6 +15,8 @@ struct SourcePartition {
 /// The topic must exist.
 SourcePartition source_partition(const Catalog& catalog, const wire::TopicPartition& where);
 
+std::string source_address(const std::string& host, int32_t port);
+
 /// kStale if the partition's leader may have changed. kDenied, kNotFound, kOutOfRange or kIo.
 Result<void> check_source(kafka::ErrorCode code);
 

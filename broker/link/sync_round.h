@@ -23,7 +23,8 @@ struct SyncRound {
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
   /// By group or queue, a digest of its offsets at the source.
   std::map<std::string, uint64_t> positions = {};
-  std::vector<std::string> active_groups = {};
+  /// Why consumers could skip or repeat records after a promotion.
+  std::vector<std::string> group_waits = {};
   std::vector<std::string> notes = {};
   /// Each keeps the link from being promoted.
   std::vector<std::string> problems = {};

@@ -12,7 +12,7 @@ using LinkAction = LinkedClusters::Action;
 
 int64_t readers_offset(SimCluster& cluster) {
   auto group = cluster.admin().describe_group("readers");
-  return group.ok() ? group->offsets[{"plain", 0}] : -1;
+  return group.ok() && !group->offsets.empty() ? group->offsets[{"plain", 0}] : -1;
 }
 
 void set_readers_offset(SimCluster& cluster, int64_t offset) {
@@ -244,8 +244,12 @@ TEST(Link, OffsetsAreCappedAndRewoundButNeverReplaceLocalOnes) {
   set_readers_offset(story.west, 2);
   story.restart_copy();
   EXPECT_EQ(after_commit(3), 2);
+  EXPECT_FALSE(story.may_promote());
   ASSERT_TRUE(story.west.admin().delete_group("readers").ok());
   EXPECT_EQ(after_commit(3), 3);
+  ASSERT_TRUE(story.east.admin().delete_group("readers").ok());
+  EXPECT_TRUE(story.may_promote());
+  EXPECT_EQ(readers_offset(story.west), -1);
 }
 
 }  // namespace

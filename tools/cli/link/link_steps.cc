@@ -52,17 +52,18 @@ OptionTable with_link_patience(OptionTable options) {
 }
 
 OptionTable with_promotion_options(OptionTable options) {
-  options.insert(options.end(),
-                 {{.name = "quiet-for",
-                   .type = OptionType::kDuration,
-                   .unit = "s",
-                   .fallback = "10s",
-                   .min = 0,
-                   .max = 86'400'000,
-                   .help = "the source must have had no new record or offset for this long"},
-                  {.name = "ignore-members",
-                   .type = OptionType::kBool,
-                   .help = "do not wait for the members of the source's groups to leave"}});
+  options.insert(
+      options.end(),
+      {{.name = "quiet-for",
+        .type = OptionType::kDuration,
+        .unit = "s",
+        .fallback = "10s",
+        .min = 0,
+        .max = 86'400'000,
+        .help = "the source must have had no new record or offset for this long"},
+       {.name = "ignore-groups",
+        .type = OptionType::kBool,
+        .help = "promote although groups have members at the source, or have other offsets here"}});
   options = with_link_patience(std::move(options));
   options.back().fallback = "1h";  // people stop the clients meanwhile
   return options;
@@ -138,7 +139,7 @@ Result<void> LinkSteps::check_equal(const Link& link) {
 // It waits with dry runs, so that the audit log has only real attempts.
 Result<LinkSteps::Link> LinkSteps::promote(bool dry_run) {
   const client::PromotionSpec spec{invocation_.values.duration("quiet-for"),
-                                   invocation_.values.flag("ignore-members"), verification_};
+                                   invocation_.values.flag("ignore-groups"), verification_};
   ASSIGN(const Link present, lift(admin_.describe_link(name_)));
   if (dry_run || present.state == "promoted") return lift(admin_.promote_link(name_, spec, true));
   const auto attempt = [&] {
