@@ -234,6 +234,7 @@ Async<wire::LinkStatus> LinkController::remove(LinkRow link) {
                                          " has read-only topics: end it with `strandlog link "
                                          "promote` or `strandlog link failover` first"};
   AWAIT_TRY(clear_link_row(context_, link_acls_entity(link.name)));
+  AWAIT_TRY(clear_link_row(context_, link_queues_entity(link.name)));
   AWAIT_TRY(clear_link_row(context_, link_ends_entity(link.name)));
   AWAIT_TRY(clear_link_row(context_, link_entity(link.name)));
   co_return summarize_link(context_.catalog, link, {});

@@ -1,5 +1,6 @@
 // The part of GroupSync for share groups, which are queues here.
 
+#include "broker/catalog/queue_registry.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/queue_settings.h"
 #include "broker/link/group_sync.h"
@@ -19,6 +20,11 @@ Async<SettingMap> changed_queue_configs(SyncRound& round, std::string name) {
   const SettingMap present = round.context.catalog.configs().of({kKind, name});
   SettingMap changed;
   for (const auto& resource : response.resources) {
+    if (resource.error == kafka::ErrorCode::kGroupAuthorizationFailed) {
+      round.note("not copied: the configs of queue " + name +
+                 ", which need DescribeConfigs on the group");
+      continue;
+    }
     CO_TRY(check_source(resource.error));
     for (const auto& one : resource.configs) {
       const DynamicConfig* row = find_dynamic_config(kKind, one.name);
@@ -35,8 +41,11 @@ Async<SettingMap> changed_queue_configs(SyncRound& round, std::string name) {
   co_return changed;
 }
 
-Async<> reset_queue(LinkContext& context, wire::QueueOffsetsRequest request,
-                    std::vector<wire::CommittedOffset> starts) {
+using QueueStates = std::map<wire::TopicPartition, wire::QueueOffsetsAnswer::Item>;
+
+Async<QueueStates> ask_queue_leaders(LinkContext& context, wire::QueueOffsetsRequest request,
+                                     std::vector<wire::CommittedOffset> starts) {
+  QueueStates states;
   std::map<BrokerId, std::vector<wire::QueueOffsetsRequest>> requests;
   for (const wire::CommittedOffset& one : starts) {
     auto& own = requests[context.locator.broker_leading(one.where).value_or(BrokerId{})];
@@ -48,9 +57,35 @@ Async<> reset_queue(LinkContext& context, wire::QueueOffsetsRequest request,
       AWAIT_ASSIGN(const auto answer, context.ask<wire::QueueOffsetsAnswer>(one, of_leader.first));
       for (const auto& item : answer.items) {
         if (item.error) co_return Error{item.error->code, item.error->text};
+        states[item.where] = item;
       }
     }
   }
+  co_return states;
+}
+
+// Workers may have finished jobs here, so a queue that has been set once only moves forward.
+Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
+                      std::vector<wire::CommittedOffset> starts) {
+  LinkContext& context = round.context;
+  AWAIT_ASSIGN(QueueStates states, ask_queue_leaders(context, request, starts));
+  std::string shape = round.link.id;
+  for (const auto& [where, state] : states)
+    shape = std::to_string(wire::queue_hash(shape + " " + std::to_string(state.subscription)));
+  wire::ChangeConfigs change{link_queues_entity(round.link.name)};
+  const SettingMap& known = context.catalog.configs().of(change.entity);
+  if (known.contains(request.queue) && known.at(request.queue) == shape) {
+    std::erase_if(starts, [&](const auto& one) { return states[one.where].start >= one.offset; });
+  } else {
+    change.set[request.queue] = shape;
+    for (const auto& [queue, digest] : known) {
+      if (!is_queue(context.catalog, queue)) change.unset.push_back(queue);
+    }
+  }
+  if (!round.is_current()) co_return {};
+  request.resets = true;
+  AWAIT_TRY(ask_queue_leaders(context, request, std::move(starts)));
+  AWAIT_TRY(context.change_row(std::move(change)));
   co_return {};
 }
 
@@ -91,8 +126,7 @@ Async<std::string> copy_queue(SyncRound& round, std::string name,
   if (!added.ok() && added.error().code == Code::kConflict)
     co_return "queue " + name + " is not copied: " + added.error().text;
   if (!added.ok()) co_return added.error();
-  if (round.is_current())
-    AWAIT_TRY(reset_queue(context, {name, {}, true, added->catalog_index}, std::move(starts)));
+  AWAIT_TRY(advance_queue(round, {name, {}, false, added->catalog_index}, std::move(starts)));
   co_return std::string();
 }
 

@@ -114,6 +114,9 @@ def a_migration_is_planned_interrupted_and_repeated():
         old.on_cluster("topic", "set", "orders", "max.message.bytes=2000000")
         web.produce(old, "orders", b"4\n", "-p", "1")
         web.produce(old, "later", b"x\n")
+        await_copy(old, new, "orders")
+        c.wait_for("all is copied", lambda: not new.json("link", "promote", "old", "--quiet-for=0")["waits"])
+        same(sorted(work(new, "jobs")), [b"3", b"4"])
         says(new, "verified 5 records", "migrate", "old", "--yes", "--quiet-for=1s")
         same(new.json("migrate", "old", "--yes")["state"], "promoted")
 
@@ -122,7 +125,7 @@ def a_migration_is_planned_interrupted_and_repeated():
         settings = new.json("topic", "describe", "orders")["settings"]
         same((settings["retention.ms"], settings["max.message.bytes"]), ("2592000000", "2000000"))
         same([one["offset"] for one in new.json("offsets", "get", "billing")], [1])
-        same(sorted(work(new, "jobs")), [b"3", b"4"])
+        same(work(new, "jobs"), [])
         web.produce(new, "later", b"y\n")
         same(new.partitions("later")[0]["end"], 2)
         new.on_cluster("link", "delete", "old")
