@@ -66,15 +66,25 @@ wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
 LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& reports,
                     int64_t now_ms) {
   int64_t oldest_ms = now_ms, newest_ms = link.since_ms;
+  int64_t seen_ms = now_ms;  // a new leader knows only the time of its last record
+  std::set<TopicId> doubted;
   std::string ranges;
   for (const wire::CopyReport& report : reports) {
     oldest_ms = std::min(oldest_ms, std::max(report.complete_ms, link.since_ms));
     newest_ms = std::max(newest_ms, report.complete_ms);
     link.max_lag = std::max(
         link.max_lag, static_cast<uint64_t>(std::max<int64_t>(report.source_end - report.end, 0)));
-    if (ranges.size() > kMaxMissingBytes ||
-        (report.source_end >= 0 && report.source_end <= report.end))
-      continue;
+    if (report.source_end >= 0) seen_ms = std::min(seen_ms, report.complete_ms);
+    const CatalogTopic* topic = catalog.topic(report.where.topic);
+    if (topic == nullptr || ranges.size() > kMaxMissingBytes) continue;
+    const bool may_differ = report.has_diverged || report.may_lack_tombstones ||
+                            topic->settings.contains(kLinkStopped) ||
+                            topic->settings.contains(kLinkUnverified);
+    if (may_differ && doubted.insert(topic->id).second)
+      ranges.insert(0,
+                    "topic " + topic->name +
+                        " had stopped or needed a verification, and may differ from the source\n");
+    if (report.source_end >= 0 && report.source_end <= report.end) continue;
     ranges += name_of(catalog, report.where);
     if (report.end < 0) {
       ranges += " has no leader here, so its end is unknown\n";
@@ -88,7 +98,7 @@ LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& rep
   }
   link.state = LinkRow::State::kFailedOver;
   link.since_ms = now_ms;
-  link.unseen_ms = std::max<int64_t>(now_ms - newest_ms, 0);
+  link.unseen_ms = std::max<int64_t>(now_ms - std::min(newest_ms, seen_ms), 0);
   link.missing = "records that the source took after " + utc_text(oldest_ms / 1000) +
                  " may be missing, and transactions of that time may be incomplete\n" + ranges;
   return link;

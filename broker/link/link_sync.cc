@@ -4,6 +4,7 @@
 #include "base/mutant.h"
 #include "base/quantity_text.h"
 #include "broker/link/acl_sync.h"
+#include "broker/space/room.h"
 
 namespace strandlog::broker {
 namespace {
@@ -108,7 +109,7 @@ void LinkSync::check_partition(const SyncRound& round, const wire::CopyReport& r
                                     counted(report.verified_records, "record"));
   }
   if (report.expiring > 0)
-    add_link_line(status.notes, "after the promotion, retention deletes the oldest " +
+    add_link_line(status.notes, "within a day of the promotion, retention deletes the oldest " +
                                     counted(report.expiring, "offset") + " of " + name.text());
 }
 
@@ -123,6 +124,13 @@ Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request
     add_link_line(status.waits, change_);
   for (const std::string& why : round.group_waits) {
     if (!request.ignores_members) add_link_line(status.waits, why + ", or add --ignore-groups");
+  }
+  for (const auto& [id, broker] : context_.catalog.brokers()) {
+    if (const wire::SpaceReport* space = context_.health.space(id);
+        space && space->used > capacity_of(*space))
+      add_link_line(status.waits, name_of(id) +
+                                      " is above its disk.budget, which would delete records of "
+                                      "the promoted topics: raise it");
   }
   std::map<TopicId, uint64_t> sums;
   for (const wire::CopyReport& report : round.reports) {

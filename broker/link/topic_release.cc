@@ -8,22 +8,35 @@ namespace strandlog::broker {
 namespace {
 
 constexpr size_t kReleasesAtOnce = 32;
+constexpr int64_t kMaxExpiryDelayMs = 86'400'000;
 
 // A leader reports only once it knows that the link has ended, so these ends are final.
-Async<std::vector<Offset>> final_ends(LinkContext& context, TopicId id) {
+Async<std::vector<wire::CopyReport>> final_reports(LinkContext& context, TopicId id) {
   wire::LinkStepRequest request;
   for (uint32_t i = 0; i < context.catalog.topic(id)->partitions.size(); ++i)
     request.partitions.push_back({id, i});
   auto asking = context.ask_leaders(std::move(request));
-  const auto reports = co_await asking;
-  std::vector<Offset> ends;
+  auto reports = co_await asking;
   for (const wire::CopyReport& one : reports) {
     if (!one.is_settled)
       co_return Error{Code::kBusy,
                       name_of(context.catalog, one.where) + " has no leader, or no majority"};
-    ends.push_back({static_cast<uint64_t>(one.end)});
   }
-  co_return ends;
+  co_return reports;
+}
+
+// The source's segments end elsewhere, so it may have kept expired records that a group has yet to
+// read.
+Async<> delay_expiry(LinkContext& context, TopicId id) {
+  const CatalogTopic* topic = context.catalog.topic(id);
+  const int64_t retention_ms =
+      topic ? retention_of(topic->settings, kRetentionMs).value_or(-1) : -1;
+  if (retention_ms < 0) co_return {};
+  RestoredTopic restored = RestoredTopic::of(context.catalog, id);
+  restored.expiry_paused_until_ms =
+      context.turn.wall_ms + std::min(retention_ms, kMaxExpiryDelayMs);
+  AWAIT_TRY(context.call(restored.change(context.catalog, id)));
+  co_return {};
 }
 
 Async<> prepare_jump(LinkContext& context, TopicId id, LinkRow link, std::vector<Offset> ends) {
@@ -42,7 +55,11 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   const bool is_complete =
       link.state == LinkRow::State::kPromoted &&
       context.catalog.configs().of(link_ends_entity(link.name)).contains(id.text());
-  AWAIT_ASSIGN(std::vector<Offset> ends, final_ends(context, id));
+  AWAIT_ASSIGN(const auto reports, final_reports(context, id));
+  std::vector<Offset> ends;
+  for (const wire::CopyReport& one : reports) ends.push_back({static_cast<uint64_t>(one.end)});
+  if (std::ranges::max(reports, {}, &wire::CopyReport::expiring).expiring > 0)
+    AWAIT_TRY(delay_expiry(context, id));
   if (!is_complete && !is_mutant(Mutant::kFailoverReusesOffsets))
     AWAIT_TRY(prepare_jump(context, id, link, std::move(ends)));
   const CatalogTopic* topic = context.catalog.topic(id);

@@ -269,4 +269,21 @@ TEST(Link, ATruncatedSourceDeletesNothingOfTheCopyAndCannotContinueIt) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(Link, RecordsThatTheSourceStillHadOutliveThePromotion) {
+  SmallLink story;
+  // An unfinished job keeps the expired record at the source.
+  ASSERT_TRUE(
+      story.east.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "earliest"}}}).ok());
+  ASSERT_TRUE(story.east.admin().alter_topic({"plain", {{"retention.ms", "60000"}}}).ok());
+  story.west.run_ms(90'000);
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  ASSERT_TRUE(story.west.admin().delete_queue("q").ok());
+  const auto start_after = [&](int64_t ms) {
+    story.west.run_ms(ms);
+    return story.west.admin().describe_topic("plain")->partitions.at(0).start;
+  };
+  EXPECT_EQ(start_after(40'000), 0);
+  EXPECT_EQ(start_after(120'000), 1);
+}
+
 }  // namespace strandlog::sim
