@@ -62,12 +62,12 @@ LinkFetcher::Copies LinkFetcher::led_by(const std::string& address,
 }
 
 Async<> LinkFetcher::stream(std::string address) {
-  for (wire::TopicPartition first;;) {
+  for (NextFetch plan;;) {
     AWAIT_TRY(context_.throttle());
-    AWAIT_TRY(prepare(led_by(address, first)));
-    const Copies copies = led_by(address, first);
+    AWAIT_TRY(prepare(led_by(address, plan.first)));
+    const Copies copies = led_by(address, plan.first);
     if (copies.empty()) co_return {};
-    AWAIT_ASSIGN(const uint64_t bytes, fetch(copies, first));
+    AWAIT_ASSIGN(const uint64_t bytes, fetch(copies, plan));
     if (bytes < kSmallFetchBytes)
       AWAIT_TRY(context_.pause(kGatherMs + std::ssize(copies) / kPartitionsPerGatherMs));
   }
@@ -85,7 +85,7 @@ Async<> LinkFetcher::prepare(Copies copies) {
   co_return {};
 }
 
-Async<uint64_t> LinkFetcher::fetch(Copies copies, wire::TopicPartition& first) {
+Async<uint64_t> LinkFetcher::fetch(Copies copies, NextFetch& plan) {
   std::vector<SourceClient::Wanted> wanted;
   for (const auto& copy : std::exchange(copies, {})) {
     auto next = copy->next_fetch();
@@ -94,7 +94,9 @@ Async<uint64_t> LinkFetcher::fetch(Copies copies, wire::TopicPartition& first) {
     copies.push_back(copy);
   }
   if (wanted.empty()) co_return uint64_t{0};
-  auto fetching = client_.fetch(wanted, context_.fetch_bytes(), kSourceWaitMs);
+  auto fetching =
+      client_.fetch(wanted, context_.fetch_bytes(),
+                    std::exchange(plan.is_slow, false) ? SourceClient::kSlowReadMs : kSourceWaitMs);
   auto fetched = co_await fetching;
   if (!fetched.ok()) {
     for (const auto& copy : copies) fail(*copy, fetched.error());
@@ -108,13 +110,14 @@ Async<uint64_t> LinkFetcher::fetch(Copies copies, wire::TopicPartition& first) {
       refused.emplace_back(copies[i], wanted[i].from);
       continue;
     }
-    if (!starved && i > 0 && one.last_stable_offset > static_cast<int64_t>(wanted[i].from.value) &&
-        !has_whole_batch(one.records))
+    const bool has_more = one.last_stable_offset > static_cast<int64_t>(wanted[i].from.value);
+    plan.is_slow |= has_more && fetched->bytes == 0;
+    if (!starved && i > 0 && has_more && !has_whole_batch(one.records))
       starved = copies[i]->where();
     auto taking = copies[i]->take(wanted[i], std::move(one), fetched->connection);
     if (const auto taken = co_await taking; !taken.ok()) fail(*copies[i], taken.error());
   }
-  first = starved.value_or(copies[1 % copies.size()]->where());
+  plan.first = starved.value_or(copies[1 % copies.size()]->where());
   if (!refused.empty()) AWAIT_TRY(find_starts(std::move(refused)));
   co_return fetched->bytes;
 }

@@ -19,6 +19,12 @@ class LinkFetcher {
  private:
   using Copies = std::vector<std::shared_ptr<PartitionCopy>>;
 
+  /// What a stream's last response means for its next fetch.
+  struct NextFetch {
+    wire::TopicPartition first;  ///< the first partition that got no room
+    bool is_slow = false;        ///< the source has records, and sent none
+  };
+
   Async<> run();
   Async<> locate();
   /// Ends when that broker leads none of the partitions.
@@ -26,8 +32,8 @@ class LinkFetcher {
   /// Those that the broker leads, in a circle that begins at `first`.
   Copies led_by(const std::string& address, const wire::TopicPartition& first) const;
   Async<> prepare(Copies copies);
-  /// Returns the bytes that came. `first` becomes the first partition that got no room.
-  Async<uint64_t> fetch(Copies copies, wire::TopicPartition& first);
+  /// Returns the bytes that came.
+  Async<uint64_t> fetch(Copies copies, NextFetch& plan);
   Async<> find_starts(std::vector<std::pair<std::shared_ptr<PartitionCopy>, Offset>> refused);
   void fail(PartitionCopy& copy, const Error& why);
 

@@ -91,7 +91,8 @@ Async<> LinkVerifier::read(const PartitionCopy& copy, LogComparison& comparison,
   AWAIT_TRY(context_.throttle());
   const SourceClient::Wanted wanted{copy.name(), copy.source_leader(), from};
   AWAIT_ASSIGN(const auto fetched,
-               client_.fetch(std::vector(1, wanted), context_.fetch_bytes(), kVerifyWaitMs));
+               client_.fetch(std::vector(1, wanted), context_.fetch_bytes(),
+                             from < end ? SourceClient::kSlowReadMs : kVerifyWaitMs));
   const kafka::FetchResponse::Partition& one = fetched.partitions.front();
   CO_TRY(check_source(one.error));
   if (one.last_stable_offset < 0) co_return {};

@@ -48,6 +48,8 @@ using SharedView = std::shared_ptr<const SourceView>;
 class SourceClient {
  public:
   static constexpr int64_t kLatest = -1, kEarliest = -2;
+  /// For a fetch that must find records. Kafka 3.6 and 3.7 cancel a tiered read after its wait.
+  static constexpr int32_t kSlowReadMs = 10'000;
   /// It lacks the partitions that have failed.
   struct Offsets {
     std::map<SourcePartition, Offset> found;

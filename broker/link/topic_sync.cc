@@ -2,6 +2,7 @@
 
 #include <fnmatch.h>
 
+#include "base/decimal.h"
 #include "base/option_types.h"
 
 namespace strandlog::broker {
@@ -11,7 +12,8 @@ constexpr int8_t kSourceTopicResource = 2, kSetOnTopic = 1;
 constexpr size_t kTopicsPerDescribe = 200, kStartsPerCommand = 5000;
 constexpr const char* kBrokersOwnTopics =
     "__consumer_offsets,__transaction_state,__share_group_state,__remote_log_metadata,__amazon_msk_"
-    "canary*,_redpanda.*";
+    "canary*,_redpanda.*,_confluent-metrics,_confluent-telemetry-metrics,_confluent_balancer_*,__"
+    "CruiseControlMetrics,strimzi.cruisecontrol.*";
 
 bool matches_glob(const std::string& patterns, const std::string& name) {
   return std::ranges::any_of(split_list(patterns), [&](const std::string& pattern) {
@@ -39,7 +41,12 @@ SettingMap followed_configs(const kafka::DescribeConfigsResponse::Resource& topi
   SettingMap followed;
   for (const auto& one : topic.configs) {
     if (!one.value || is_link_config(one.name)) continue;
-    if (follows_source(one.name) && check_topic_settings({{one.name, *one.value}}).ok()) {
+    if (one.name == "message.timestamp.difference.max.ms" &&
+        parse_decimal<int64_t>(*one.value) >= 0) {
+      // Kafka 3.6 has split it in two.
+      followed.try_emplace("message.timestamp.before.max.ms", *one.value);
+      followed.try_emplace("message.timestamp.after.max.ms", *one.value);
+    } else if (follows_source(one.name) && check_topic_settings({{one.name, *one.value}}).ok()) {
       followed[one.name] = *one.value;
     } else if (follows_source(one.name) ||
                (one.name == "compression.type" ? one.value != "producer"
@@ -128,12 +135,17 @@ std::vector<std::string> TopicSync::choose(SyncRound& round) {
         copy->settings.contains(kLinkStopped))
       continue;
     round.topics.insert(name);
+    if (!link_selects(round.link, name, topic))
+      round.note("topic " + name +
+                 " is no longer selected, and is copied until you delete it here");
     const bool has_turn = name > after && in_turn < kTopicsPerDescribe;
     if (has_turn && ++in_turn == kTopicsPerDescribe) last_read_ = name;
     if (has_turn || round.is_thorough || copy->partitions.size() < topic.partitions.size())
       due.push_back(name);
   }
   for (const auto& [name, topic] : round.view->topics) {
+    if (!topic.is_internal && matches_glob(kBrokersOwnTopics, name))
+      round.note("not copied: topic " + name + ", which belongs to the source's brokers");
     if (is_linked_by(round.context.catalog.topic_named(name), round.link) ||
         !link_selects(round.link, name, topic))
       continue;
