@@ -116,6 +116,8 @@ bool KeyScan::must_stop_before(int64_t appended_ms, uint64_t end_position) {
 void KeyScan::count_dirty(uint64_t position, uint64_t records, uint64_t bytes) {
   if (!is_first_range_) return;
   dirty_records_ += records;
+  // The bitmap has a bit for each offset near a record, and a copied log can have many gaps.
+  if (!spans_.empty()) dirty_records_ += std::min(position - spans_.back().end, kChunkPositions);
   if (spans_.empty() || spans_.back().bytes >= kReadBytes / 4) spans_.push_back({position});
   spans_.back().end = position + records;
   spans_.back().bytes += bytes;
