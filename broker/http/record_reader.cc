@@ -75,7 +75,10 @@ void RecordReader::visit_entry(const EntryView& entry) {
     return;
   }
   if (content != EntryContent::kTransactionMarker)
-    return skip_to(end, "error", "these records were lost in a forced recovery");
+    return skip_to(end, "error",
+                   entry.header.record_count <= kLossMarkerOffsets
+                       ? "these records were lost before a link or a backup could copy them"
+                       : "these records were lost in a forced recovery");
   const auto marker = store::Marker::decode(entry.body);
   if (marker && marker->producer == store::Marker::kGapProducer)
     return skip_to(end, "marker", "gap");

@@ -117,10 +117,13 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
   }
   if (content == EntryContent::kLostOffsets) {
     gap(position, end,
-        public_error(strandlog::Code::kLost,
-                     "a majority of this partition's replicas was lost, and with them any records "
-                     "they held from offset " +
-                         std::to_string(begin)),
+        public_error(
+            strandlog::Code::kLost,
+            std::string(header->record_count <= kLossMarkerOffsets
+                            ? "records were lost before a link or a backup could copy them,"
+                            : "a majority of this partition's replicas was lost, and with them any "
+                              "records they held") +
+                " from offset " + std::to_string(begin)),
         position, out);
     out.events.back().gap_begin = begin;
     return;
