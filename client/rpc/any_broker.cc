@@ -200,11 +200,18 @@ Error AnyBroker::give_up(const Inquiry& inquiry) {
   return error;
 }
 
+// A connected broker may take as long as a request that is known to be slow allows.
+Time AnyBroker::unreachable_at(const Inquiry& inquiry) const {
+  const bool is_working = inquiry.request != 0 && inquiry.attempt_ms > limits_.attempt_ms;
+  return inquiry.heard || is_working ? kNoDeadline
+                                     : inquiry.started.plus_ms(limits_.connect_timeout_ms);
+}
+
 void AnyBroker::turn(Time now) {
   now_ = now;
   std::vector<uint64_t> over;
   for (auto& [id, inquiry] : inquiries_) {
-    bool silent = !inquiry.heard && now >= inquiry.started.plus_ms(limits_.connect_timeout_ms);
+    bool silent = now >= unreachable_at(inquiry);
     if (silent || now >= inquiry.deadline || denial(inquiry)) {
       over.push_back(id);
     } else {
@@ -226,9 +233,7 @@ Time AnyBroker::next_deadline() const {
   Time next = kNoDeadline;
   for (const auto& [id, inquiry] : inquiries_) {
     next = std::min(next, inquiry.deadline);
-    if (!inquiry.heard) {
-      next = std::min(next, inquiry.started.plus_ms(limits_.connect_timeout_ms));
-    }
+    next = std::min(next, unreachable_at(inquiry));
     if (inquiry.request != 0) continue;
     if (inquiry.not_before > now_) {
       next = std::min(next, inquiry.not_before);

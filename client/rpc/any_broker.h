@@ -76,6 +76,7 @@ class AnyBroker {
   void on_error(Inquiry& inquiry, const wire::WireError& error);
   void finish(uint64_t id, AnyReply reply);
   Error give_up(const Inquiry& inquiry);
+  Time unreachable_at(const Inquiry& inquiry) const;
   /// Why no broker will let this client in, if that is clear by now.
   std::optional<Error> denial(const Inquiry& inquiry) const;
   void next_server();

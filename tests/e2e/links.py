@@ -3,6 +3,7 @@
 
 import contextlib
 import pathlib
+import socket
 import subprocess
 
 import cluster as c
@@ -96,6 +97,10 @@ def a_migration_is_planned_interrupted_and_repeated():
 
         says(new, "old.properties", "migrate", "old", code=CONFLICT)
         says(new, "link.sources.dir", "migrate", old.kafka_servers, code=2)
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            address = "{}:{}".format(*silent.getsockname())
+            add_source(new, "slow", {"bootstrap.servers": address, "security.protocol": "SSL"})
+            says(new, "no response within 5 s", "--timeout=3s", "migrate", "slow", code=CONFLICT)
         add_source(new, "self", new.kafka_servers)
         says(new, "this cluster itself", "migrate", "self", code=CONFLICT)
         add_source(new, "old", old.kafka_servers)
