@@ -193,12 +193,15 @@ void add_links(MetricWriter& out, const Metrics& metrics) {
   for (const auto& [name, counts] : metrics.links) {
     out.add("link_partitions", "Partitions of the link that this broker leads.", counts.partitions,
             {{"link", name}});
-    out.add("link_failing_partitions", "Those of them that it cannot copy now.", counts.failing,
+    out.add("link_failing_partitions",
+            "Partitions of the link that this broker leads and cannot copy now.", counts.failing,
             {{"link", name}});
-    out.add("link_lag_offsets", "Offsets that it has seen at the source and not committed yet.",
+    out.add("link_lag_offsets",
+            "Offsets that this broker has seen at the link's source and not committed yet.",
             counts.lag, {{"link", name}});
     out.add("link_lag_seconds",
-            "Time since the slowest of them last had all of the source's records.",
+            "Time since this broker's slowest partition of the link last had all of the source's "
+            "records.",
             static_cast<double>(counts.lag_ms) / 1000, {{"link", name}});
   }
 }

@@ -79,8 +79,8 @@ Async<> find_adoptable(SyncRound& round) {
                       "topic " + name + " is still a read-only copy there: promote its link first"};
   }
   auto asking = round.context.ask_leaders(std::move(request));
-  const CopyReports reports = co_await asking;
-  for (const wire::CopyReport& one : reports) {
+  round.reports = co_await asking;
+  for (const wire::CopyReport& one : round.reports) {
     if (!one.is_checked)
       add_link_line(round.problems,
                     name_of(catalog, one.where) + ": " + one.problem +
@@ -149,6 +149,19 @@ void note_lack_of_room(SyncRound& round, const wire::LinkStatus& plan) {
                human_bytes(room) + ": it will pause until you add space or tier its topics");
 }
 
+Async<> pass_copied_offsets(SyncRound& round, std::map<SourcePartition, Offset>& starts) {
+  const Catalog& catalog = round.context.catalog;
+  auto asking = round.context.ask_leaders({.partitions = linked_partitions(catalog, round.link)});
+  CopyReports reports = co_await asking;
+  reports.insert(reports.end(), round.reports.begin(), round.reports.end());
+  for (const wire::CopyReport& one : reports) {
+    if (one.end < 0 || catalog.topic(one.where.topic) == nullptr) continue;
+    Offset& start = starts[source_partition(catalog, one.where)];
+    start = std::max(start, Offset{static_cast<uint64_t>(one.end)});
+  }
+  co_return {};
+}
+
 Async<> measure_source(SyncRound& round, wire::LinkStatus& plan) {
   const std::vector<SourcePartition> partitions = partitions_at_source(*round.view, round.topics);
   auto listing_starts = round.client.list_offsets(round.view, partitions, SourceClient::kEarliest);
@@ -158,6 +171,7 @@ Async<> measure_source(SyncRound& round, wire::LinkStatus& plan) {
   auto ends = co_await listing_ends;
   auto sizes = co_await sizing;
   AWAIT_TRY(try_fetches(round, starts.found));
+  AWAIT_TRY(pass_copied_offsets(round, starts.found));
   for (const SourcePartition& one : partitions) {
     if (one.index == 0) plan.topics.push_back({.name = one.topic, .lag = 0});
     const wire::CopyReport report{

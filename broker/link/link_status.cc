@@ -99,7 +99,8 @@ LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& rep
   link.state = LinkRow::State::kFailedOver;
   link.since_ms = now_ms;
   link.unseen_ms = std::max<int64_t>(now_ms - std::min(newest_ms, seen_ms), 0);
-  link.missing = "records that the source took after " + utc_text(oldest_ms / 1000) +
+  link.missing = std::string(ranges.empty() ? "" : "besides the following, ") +
+                 "records that the source took after " + utc_text(oldest_ms / 1000) +
                  " may be missing, and transactions of that time may be incomplete\n" + ranges;
   return link;
 }

@@ -313,6 +313,14 @@ void PartitionCopy::add_to(wire::CopyReport& report) const {
   if (leader == nullptr) return;
   report.source_end = source_end_;
   report.lag_ms = static_cast<uint64_t>(context_.turn.now.us - caught_up_at_.us) / 1000;
+  // A new leader that has never reached the source must not look up to date.
+  if (source_end_ < 0 && error_) {
+    const int64_t known_ms =
+        std::max({complete_ms_, link_.since_ms, leader->stored->last_append_time_ms});
+    report.lag_ms =
+        std::max(report.lag_ms,
+                 static_cast<uint64_t>(std::max<int64_t>(context_.turn.wall_ms - known_ms, 0)));
+  }
   report.complete_ms = complete_ms_;
   report.is_checked = is_checked(*leader);
   report.has_diverged = has_diverged_;

@@ -158,6 +158,9 @@ TEST(Link, HealthNamesAnUnreachableADeletedAndARecreatedSource) {
   SmallLink story;
   story.is_cut = true;
   story.expect_reason(story.west, "for link l: the connection broke");
+  story.restart_copy();
+  story.west.run_ms(3000);
+  EXPECT_GT(story.reach(story.west, LinkAction::kDescribe, "copying").total.lag_ms, 20'000U);
   story.is_cut = false;
   story.west.expect_healthy();
   ASSERT_TRUE(story.east.admin().delete_topic("keyed").ok());
