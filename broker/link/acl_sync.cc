@@ -120,4 +120,15 @@ Async<> note_users_and_quotas(SyncRound& round) {
   co_return {};
 }
 
+Async<> claim_common_acls(SyncRound& round) {
+  AWAIT_ASSIGN(const auto listed, describe_source_acls(round.client));
+  Result<void> refusal = check_source(listed.error);
+  wire::ChangeConfigs claims{link_acls_entity(round.link.name)};
+  for (const security::Acl& acl : translate_acls(round, listed, refusal))
+    claims.set[claim_of_acl(acl)] = "";
+  CO_TRY(refusal);
+  AWAIT_TRY(round.context.change_row(std::move(claims)));
+  co_return {};
+}
+
 }  // namespace strandlog::broker

@@ -7,6 +7,8 @@ namespace strandlog::broker {
 
 /// It removes only ACLs that the link has created. It adds none if a denial cannot be copied.
 Async<> follow_acls(SyncRound& round);
+/// For a reversal: the ACLs that both clusters have count as the link's, so revocations arrive.
+Async<> claim_common_acls(SyncRound& round);
 /// As far as the source lets the link's user see them.
 Async<> note_users_and_quotas(SyncRound& round);
 

@@ -2,6 +2,7 @@
 
 #include "broker/catalog/feature_level.h"
 #include "broker/common/event_kinds.h"
+#include "broker/link/acl_sync.h"
 #include "broker/link/link_plan.h"
 #include "broker/link/topic_release.h"
 
@@ -169,6 +170,7 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   for (const std::string& name : round.adopted)
     AWAIT_TRY(context_.call(
         wire::AlterTopicRequest{name, link_configs(link, round.view->topics.at(name)), {}}));
+  if (reverses && link.copies_acls) AWAIT_TRY(claim_common_acls(round));
   plan.state = "copying";
   co_return plan;
 }

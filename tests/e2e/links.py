@@ -188,7 +188,7 @@ def a_standby_shows_its_lag_fails_over_and_is_reversed():
 
 
 def logins_are_verified_reloaded_and_kept_secret():
-    with c.Cluster(1, secure=True) as old, with_sources(1, secure=True) as new:
+    with with_sources(1, secure=True) as old, with_sources(1, secure=True) as new:
         old.on_cluster("topic", "create", "t")
         web.produce(old, "t", b"1\n")
         secure.create_user(
@@ -218,8 +218,8 @@ def logins_are_verified_reloaded_and_kept_secret():
         for name in ("plain", "java"):
             says(new, "blind mover", "link", "create", name, "--dry-run")
 
-        def users_with_acls():
-            return {one["user"] for one in new.json("acl", "list")}
+        def users_with_acls(k=new):
+            return {one["user"] for one in k.json("acl", "list")}
 
         add_source(new, "old", right)
         new.on_cluster("link", "create", "old", "--acls")
@@ -234,6 +234,14 @@ def logins_are_verified_reloaded_and_kept_secret():
         )
         c.wait_for("the link continues", lambda: new.on_cluster("cat", "t", code=None).stdout == b"1\n2\n")
         c.wait_for("only its own ACLs go", lambda: users_with_acls() == {"local", "blind"})
+
+        new.on_cluster("link", "promote", "old", "--yes", "--quiet-for=0")
+        add_source(
+            old, "new", secure.kafka_settings(new, "admin", secure.admin_password(secure.keys_of(new)))
+        )
+        old.on_cluster("link", "reverse", "new", "--acls", "--yes")
+        new.on_cluster("acl", "delete", "blind", "describe,describe-configs", "--topic=*")
+        c.wait_for("the revocation arrives", lambda: users_with_acls(old) == {"local"})
         new.dev("kill", 1)
         for file in filter(pathlib.Path.is_file, pathlib.Path(new.dir).rglob("*")):
             c.require(secure.PASSWORD[:9].encode() not in file.read_bytes(), f"{file} has the password")
