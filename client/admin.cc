@@ -218,7 +218,7 @@ Result<LinkDescription> Admin::promote_link(const std::string& name, const Promo
              .verification = spec.verification,
              .quiet_ms =
                  static_cast<uint32_t>(std::clamp<int64_t>(spec.quiet.count(), 0, UINT32_MAX)),
-             .ignores_members = spec.ignores_members});
+             .ignores_groups = spec.ignores_groups});
 }
 Result<LinkDescription> Admin::fail_over_link(const std::string& name, bool dry_run) {
   return AdminCore(impl_->runtime, timeouts(impl_->config))

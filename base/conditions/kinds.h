@@ -46,7 +46,7 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"link-failing", "reference/links.md#a-link-fails",
      "A link has not been able to read its source or store its copy for 15 seconds", 3000},
     {"link-needs-verification", "reference/links.md#a-copy-needs-verification",
-     "A copy of a compacted topic may have missed tombstones", 3000},
+     "A copy may have missed tombstones, or has failed a verification", 3000},
     {"link-records-missed", "reference/links.md#records-were-missed",
      "In the last 5 minutes, a source has deleted records before they were copied", 300'000},
     {"link-source-written", "reference/links.md#the-source-got-late-writes",

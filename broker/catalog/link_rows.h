@@ -11,7 +11,7 @@ constexpr const char* kLinkId = "link.id";
 constexpr const char* kLinkSourceTopicId = "link.source.topic.id";
 /// Where the copy has diverged from its source.
 constexpr const char* kLinkStopped = "link.stopped";
-/// The copy may have missed tombstones.
+/// The copy may have missed tombstones, or has failed a verification.
 constexpr const char* kLinkUnverified = "link.unverified";
 inline bool is_link_config(std::string_view name) { return name.starts_with("link."); }
 
@@ -21,9 +21,13 @@ bool follows_source(std::string_view config);
 inline wire::ConfigEntity link_entity(std::string name) {
   return {wire::ConfigEntity::Kind::kLink, std::move(name)};
 }
-/// Its keys are the texts of the ACLs that the link has created.
+/// Its keys are the hashes of the ACLs that the link has created.
 inline wire::ConfigEntity link_acls_entity(const std::string& link) {
   return link_entity(link + "/acls");
+}
+/// By queue, a digest of the subscriptions and partitions whose start the link has set.
+inline wire::ConfigEntity link_queues_entity(const std::string& link) {
+  return link_entity(link + "/queues");
 }
 /// By the ID of each promoted topic, the sum of its end offsets at that time.
 inline wire::ConfigEntity link_ends_entity(const std::string& link) {

@@ -40,10 +40,6 @@ class GroupSync {
 };
 
 // ---- queue_sync.cc
-/// By queue, a digest of the subscriptions and partitions whose start the link has set.
-inline wire::ConfigEntity link_queues_entity(const std::string& link) {
-  return link_entity(link + "/queues");
-}
 /// The offsets below which a share group has finished all records.
 Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
                                               std::string name);

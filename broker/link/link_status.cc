@@ -42,7 +42,7 @@ wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
     if (!report.problem.empty()) by_problem[report.problem].push_back(&report);
     const bool is_verified = report.verified_end >= 0;
     if (!is_verified && link.is_copying() &&
-        (report.may_lack_tombstones || topic->settings.contains(kLinkUnverified)))
+        (report.needs_verification || topic->settings.contains(kLinkUnverified)))
       add_link_line(status.waits, "topic " + topic->name +
                                       " may differ from the source: run `strandlog link verify " +
                                       link.name + "`");
@@ -77,7 +77,7 @@ LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& rep
     if (report.source_end >= 0) seen_ms = std::min(seen_ms, report.complete_ms);
     const CatalogTopic* topic = catalog.topic(report.where.topic);
     if (topic == nullptr || ranges.size() > kMaxMissingBytes) continue;
-    const bool may_differ = report.has_diverged || report.may_lack_tombstones ||
+    const bool may_differ = report.has_diverged || report.needs_verification ||
                             topic->settings.contains(kLinkStopped) ||
                             topic->settings.contains(kLinkUnverified);
     if (may_differ && doubted.insert(topic->id).second)

@@ -123,7 +123,7 @@ Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request
   if (context_.turn.now < changed_at_.plus_ms(request.quiet_ms))
     add_link_line(status.waits, change_);
   for (const std::string& why : round.group_waits) {
-    if (!request.ignores_members) add_link_line(status.waits, why + ", or add --ignore-groups");
+    if (!request.ignores_groups) add_link_line(status.waits, why + ", or add --ignore-groups");
   }
   for (const auto& [id, broker] : context_.catalog.brokers()) {
     if (const wire::SpaceReport* space = context_.health.space(id);

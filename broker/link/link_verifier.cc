@@ -63,7 +63,7 @@ Async<> LinkVerifier::verify(PartitionCopy& copy) {
   }
   state.has_passed = true;
   state.difference = comparison.difference();
-  copy.may_lack_tombstones = !state.difference.empty();
+  copy.needs_verification = !state.difference.empty();
   co_return {};
 }
 

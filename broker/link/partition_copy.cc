@@ -247,7 +247,7 @@ void PartitionCopy::note_holes(const std::vector<FetchedBatch>& batches, Offset 
   const CleanupPolicy policy = cleanup_policy_of(context_.catalog.topic(where_.topic)->settings);
   if (policy.compacts && from > Offset{} &&
       context_.turn.wall_ms - complete_ms_ >= policy.delete_retention_ms) {
-    may_lack_tombstones = true;
+    needs_verification = true;
     verification = {verification.id, verification.wanted_until};
   }
   // This is how a Strandlog source shows the offsets that it has lost or skipped.
@@ -289,7 +289,7 @@ void PartitionCopy::tick() {
   if (is_checked(*leader)) note_committed(*leader);
   Conditions& conditions = context_.reporter.conditions();
   const SettingMap& settings = context_.catalog.topic(where_.topic)->settings;
-  if (may_lack_tombstones || settings.contains(kLinkUnverified))
+  if (needs_verification || settings.contains(kLinkUnverified))
     conditions.raise(
         condition_kind("link-needs-verification"),
         "has a copy of " + name_.text() +
@@ -324,7 +324,7 @@ void PartitionCopy::add_to(wire::CopyReport& report) const {
   report.complete_ms = complete_ms_;
   report.is_checked = is_checked(*leader);
   report.has_diverged = has_diverged_;
-  report.may_lack_tombstones = may_lack_tombstones;
+  report.needs_verification = needs_verification;
   report.problem = problem().substr(0, kMaxProblemBytes);
 }
 

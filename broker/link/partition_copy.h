@@ -54,7 +54,7 @@ class PartitionCopy {
 
   Verification verification;
   /// Until a verification has passed.
-  bool may_lack_tombstones = false;
+  bool needs_verification = false;
 
  private:
   struct Check {

@@ -64,7 +64,7 @@ SettingMap findings_to_store(const Catalog& catalog, const CatalogTopic& topic,
   if (report.has_diverged && !topic.settings.contains(kLinkStopped))
     found[kLinkStopped] = name_of(catalog, report.where) + " at offset " +
                           std::to_string(report.end) + ": " + report.problem;
-  if (report.may_lack_tombstones && !topic.settings.contains(kLinkUnverified))
+  if (report.needs_verification && !topic.settings.contains(kLinkUnverified))
     found[kLinkUnverified] = "true";
   return found;
 }

@@ -13,7 +13,7 @@ void put(const LinkRequest& value, schema::LinkRequest::Builder builder) {
   builder.setReplication(value.replication);
   builder.setVerification(value.verification);
   builder.setQuietMs(value.quiet_ms);
-  builder.setIgnoresMembers(value.ignores_members);
+  builder.setIgnoresGroups(value.ignores_groups);
 }
 
 LinkRequest get(schema::LinkRequest::Reader reader, Reading& reading) {
@@ -28,7 +28,7 @@ LinkRequest get(schema::LinkRequest::Reader reader, Reading& reading) {
           reader.getReplication(),
           reader.getVerification(),
           reader.getQuietMs(),
-          reader.getIgnoresMembers()};
+          reader.getIgnoresGroups()};
 }
 
 static void put(const LinkedTopic& value, schema::LinkedTopic::Builder builder) {
@@ -116,7 +116,7 @@ static void put(const CopyReport& value, schema::CopyReport::Builder builder) {
   builder.setCompleteMs(value.complete_ms);
   builder.setIsChecked(value.is_checked);
   builder.setHasDiverged(value.has_diverged);
-  builder.setMayLackTombstones(value.may_lack_tombstones);
+  builder.setNeedsVerification(value.needs_verification);
   builder.setProblem(text_ptr(value.problem));
   builder.setVerifiedEnd(value.verified_end);
   builder.setVerifiedRecords(value.verified_records);
@@ -134,7 +134,7 @@ static CopyReport get(schema::CopyReport::Reader reader, Reading& reading) {
           reader.getCompleteMs(),
           reader.getIsChecked(),
           reader.getHasDiverged(),
-          reader.getMayLackTombstones(),
+          reader.getNeedsVerification(),
           reading.text(reader.getProblem()),
           reader.getVerifiedEnd(),
           reader.getVerifiedRecords(),

@@ -23,10 +23,10 @@ struct LinkRequest {
   std::vector<std::string> topics = {};  ///< glob patterns; none: all
   std::vector<std::string> excluded = {};
   bool copies_acls = false;
-  uint32_t replication = 0;      ///< 0: the cluster's default
-  uint64_t verification = 0;     ///< 0: kVerify begins one, and kPromote needs none
-  uint32_t quiet_ms = 0;         ///< for which the source must not have changed
-  bool ignores_members = false;  ///< of the source's groups
+  uint32_t replication = 0;     ///< 0: the cluster's default
+  uint64_t verification = 0;    ///< 0: kVerify begins one, and kPromote needs none
+  uint32_t quiet_ms = 0;        ///< for which the source must not have changed
+  bool ignores_groups = false;  ///< with members at the source, or other offsets here
   bool operator==(const LinkRequest&) const = default;
 };
 
@@ -90,7 +90,7 @@ struct CopyReport {
   int64_t complete_ms = -1;  ///< it has all that the source had at this time
   bool is_checked = false;   ///< its end matches the source
   bool has_diverged = false;
-  bool may_lack_tombstones = false;
+  bool needs_verification = false;
   std::string problem = {};
   int64_t verified_end = -1;  ///< -1: the first pass has not ended
   uint64_t verified_records = 0;

@@ -23,8 +23,8 @@ struct LinkSpec {
 struct PromotionSpec {
   /// The source must have had no record and no commit for this long.
   std::chrono::milliseconds quiet{10'000};
-  bool ignores_members = false;  ///< of the source's groups
-  uint64_t verification = 0;     ///< not 0: this one must have compared every record
+  bool ignores_groups = false;  ///< with members at the source, or other offsets here
+  uint64_t verification = 0;    ///< not 0: this one must have compared every record
 };
 
 struct LinkDescription {
