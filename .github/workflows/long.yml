@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        checks: [test long, asan, tsan, fuzz, mutants, upgrades, arm64 clang, packages dist, chaos seeds-1 seeds-2]
+        checks: [test long, asan, tsan, fuzz, mutants, upgrades, arm64 clang, packages dist, ageing links, chaos seeds-1 seeds-2]
     runs-on: ubuntu-latest
     timeout-minutes: 300
     container:

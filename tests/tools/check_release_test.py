@@ -17,7 +17,7 @@ echo "${0##*/} $*" >>build/calls
 class CheckRelease(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name in ["build/strandlog-sim", *(f"tools/{one.name}" for one in TOOLS.iterdir())]:
+        for name in ["build/strandlog-sim", "build/sim_test", *(f"tools/{one.name}" for one in TOOLS.iterdir())]:
             self.write(name, CHECK).chmod(0o755)
         shutil.copy(TOOLS / "check-release", self.root / "tools")
         self.write("Makefile", "mutants test-packages:\n")
@@ -48,10 +48,19 @@ class CheckRelease(unittest.TestCase):
         self.table = done.stdout
         return calls.read_text().splitlines()
 
-    def test_it_runs_5000_different_seeds_and_nothing_twice(self):
+    def test_it_runs_2000_different_seeds_and_nothing_twice(self):
         ranges = [call.split()[-1].split("..") for call in self.calls() if "--seeds" in call]
-        self.assertEqual(len({n for first, last in ranges for n in range(int(first), int(last) + 1)}), 5000)
+        self.assertEqual(len({n for first, last in ranges for n in range(int(first), int(last) + 1)}), 2000)
         self.assertEqual(self.calls(), [])
+
+    def test_every_long_suite_is_a_check(self):
+        called = {call.split()[0] for call in self.calls()}
+        self.assertLessEqual({one.name for one in TOOLS.glob("test-*")}, called)
+
+    def test_one_failing_seed_of_links_fails_the_check(self):
+        self.assertEqual(len({call for call in self.calls("links") if "seed" in call}), 25)
+        self.write("build/sim_test.sh", "rm build/sim_test.sh; exit 1")
+        self.calls("links", code=1)
 
     def test_skips_are_forbidden(self):
         self.write("build/test.sh", "[[ -z $STRANDLOG_FORBID_SKIPS ]]")
