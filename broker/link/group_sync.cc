@@ -186,9 +186,12 @@ Async<> GroupSync::follow_group(SyncRound& round, std::string address,
   round.positions[name] = at_source;
   const Time now = round.context.turn.now;
   const Copied last = copied_[name];
-  if (offsets.empty() ||
-      (last.digest == digest && last.note.empty() && now < last.renew_at && !round.is_thorough))
-    co_return {};
+  bool is_due =
+      last.digest != digest || !last.note.empty() || now >= last.renew_at || round.is_thorough;
+  if (is_share && !is_due) {
+    AWAIT_ASSIGN(is_due, has_other_queue_configs(round, name));
+  }
+  if (offsets.empty() || !is_due) co_return {};
   copied_[name] = {};
   AWAIT_ASSIGN(std::string note,
                (is_share ? copy_queue : copy_group)(round, name, std::move(offsets)));

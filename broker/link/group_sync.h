@@ -18,8 +18,7 @@ class GroupSync {
   /// Sets the round's `positions` and `group_waits`.
   Async<> follow(SyncRound& round);
   /// Removes the copied offsets that the source has deleted. While the source is down, it keeps
-  /// them
-  /// from expiring instead. An ordinary round does so once a minute.
+  /// them from expiring instead. An ordinary round does so once a minute.
   Async<> sweep(SyncRound& round);
 
  private:
@@ -43,6 +42,7 @@ class GroupSync {
 /// The offsets below which a share group has finished all records.
 Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
                                               std::string name);
+Async<bool> has_other_queue_configs(SyncRound& round, std::string name);
 /// Creates the queue with its configs, and starts it at those offsets. Returns why it cannot.
 Async<std::string> copy_queue(SyncRound& round, std::string name,
                               std::vector<wire::CommittedOffset> starts);

@@ -10,15 +10,15 @@ namespace {
 
 constexpr int8_t kSourceGroupResource = 32, kSetOnGroup = 8;
 
-/// Those that differ here.
-Async<SettingMap> changed_queue_configs(SyncRound& round, std::string name) {
+/// What makes the configs here equal to the source's.
+Async<wire::ChangeConfigs> changed_queue_configs(SyncRound& round, std::string name) {
   kafka::DescribeConfigsRequest request;
   request.resources.push_back({kSourceGroupResource, name});
   AWAIT_ASSIGN(const auto response,
                round.client.call(round.client.any_broker(), std::move(request)));
   constexpr auto kKind = wire::ConfigEntity::Kind::kGroup;
   const SettingMap present = round.context.catalog.configs().of({kKind, name});
-  SettingMap changed;
+  wire::ChangeConfigs changed{{kKind, name}};
   for (const auto& resource : response.resources) {
     if (resource.error == kafka::ErrorCode::kGroupAuthorizationFailed) {
       round.note("not copied: the configs of queue " + name +
@@ -28,11 +28,13 @@ Async<SettingMap> changed_queue_configs(SyncRound& round, std::string name) {
     CO_TRY(check_source(resource.error));
     for (const auto& one : resource.configs) {
       const DynamicConfig* row = find_dynamic_config(kKind, one.name);
+      if (one.source != kSetOnGroup && present.contains(one.name))
+        changed.unset.push_back(one.name);
       if (one.source != kSetOnGroup || !one.value ||
           (present.contains(one.name) && present.at(one.name) == *one.value))
         continue;
       if (row != nullptr && check_dynamic_value(*row, *one.value).ok()) {
-        changed[one.name] = *one.value;
+        changed.set[one.name] = *one.value;
       } else {
         round.note("not copied: " + one.name + "=" + *one.value + " of queue " + name);
       }
@@ -111,6 +113,11 @@ Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string addr
   co_return positions;
 }
 
+Async<bool> has_other_queue_configs(SyncRound& round, std::string name) {
+  AWAIT_ASSIGN(const auto configs, changed_queue_configs(round, std::move(name)));
+  co_return !configs.set.empty() || !configs.unset.empty();
+}
+
 Async<std::string> copy_queue(SyncRound& round, std::string name,
                               std::vector<wire::CommittedOffset> starts) {
   LinkContext& context = round.context;
@@ -119,13 +126,15 @@ Async<std::string> copy_queue(SyncRound& round, std::string name,
     const std::string& topic = context.catalog.topic(one.where.topic)->name;
     if (adding.topics.empty() || adding.topics.back() != topic) adding.topics.push_back(topic);
   }
-  AWAIT_ASSIGN(adding.configs, changed_queue_configs(round, name));
+  AWAIT_ASSIGN(const auto configs, changed_queue_configs(round, name));
+  adding.configs = configs.set;
   AWAIT_ASSIGN(const BrokerId coordinator, context.find_coordinator(name));
   auto calling = context.ask<wire::DoneAnswer>(std::move(adding), coordinator);
   const auto added = co_await calling;
   if (!added.ok() && added.error().code == Code::kConflict)
     co_return "queue " + name + " is not copied: " + added.error().text;
   if (!added.ok()) co_return added.error();
+  if (!configs.unset.empty() && round.is_current()) AWAIT_TRY(context.call(configs));
   AWAIT_TRY(advance_queue(round, {name, {}, false, added->catalog_index}, std::move(starts)));
   co_return std::string();
 }

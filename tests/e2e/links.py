@@ -2,6 +2,7 @@
 """Links between real clusters. tests/compat/migration.py has Kafka as the source."""
 
 import contextlib
+import json
 import pathlib
 import socket
 import subprocess
@@ -247,6 +248,29 @@ def logins_are_verified_reloaded_and_kept_secret():
             c.require(secure.PASSWORD[:9].encode() not in file.read_bytes(), f"{file} has the password")
 
 
+def a_queue_follows_its_source():
+    with c.Cluster(1) as old, with_sources(1) as new:
+
+        def await_queue(holds):
+            def is_copied():
+                done = new.on_cluster("queue", "describe", "q", "-o", "json", code=None)
+                return done.returncode == 0 and holds(json.loads(done.stdout))
+
+            c.wait_for("the queue is copied", is_copied)
+
+        old.on_cluster("topic", "create", "t")
+        old.on_cluster("queue", "create", "q", "--topic=t", "--max-deliveries=1")
+        web.produce(old, "t", b"1\n2\n")
+        work(old, "q", "false")
+        old.on_cluster("queue", "pause", "q")
+        add_source(new, "old", old.kafka_servers)
+        new.on_cluster("link", "create", "old")
+        await_copy(old, new, "t")
+        await_queue(lambda queue: queue["paused"] and queue["waiting"] == 0)
+        old.on_cluster("queue", "resume", "q")
+        await_queue(lambda queue: not queue["paused"])
+
+
 def a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
     limits = {"disk.budget": "16MiB", "segment.bytes": "1MiB", "link.max.bytes.per.second": "8MiB"}
     with c.Cluster(1) as old, with_sources(1, limits | {"retention.check.interval": "200ms"}) as new:
@@ -267,6 +291,7 @@ if __name__ == "__main__":
         a_migration_is_planned_interrupted_and_repeated,
         a_standby_shows_its_lag_fails_over_and_is_reversed,
         logins_are_verified_reloaded_and_kept_secret,
+        a_queue_follows_its_source,
         a_copy_pauses_at_the_disk_budget_and_deletes_nothing,
     )
     c.main({row.__name__: row for row in ROWS})
