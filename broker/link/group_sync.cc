@@ -163,8 +163,7 @@ Async<> GroupSync::follow_group(SyncRound& round, std::string address,
     add_link_line(round.group_waits, "group " + name + " has members at the source: stop them");
   if (is_share)
     round.note("queue " + name +
-               " continues at its oldest unfinished job: later ones may repeat, and dead ones are "
-               "not listed");
+               " is copied without its dead jobs, and can repeat jobs after a failover");
   if (group.protocol_type == "streams")
     round.note("group " + name +
                " uses the Streams protocol: set group.protocol=classic for this cluster");
@@ -193,10 +192,15 @@ Async<> GroupSync::follow_group(SyncRound& round, std::string address,
   }
   if (offsets.empty() || !is_due) co_return {};
   copied_[name] = {};
-  AWAIT_ASSIGN(std::string note,
-               (is_share ? copy_queue : copy_group)(round, name, std::move(offsets)));
+  std::string note;
+  if (is_share) {
+    AWAIT_ASSIGN(note, copy_queue(round, name, std::move(offsets), positions, last.queue));
+  } else {
+    AWAIT_ASSIGN(note, copy_group(round, name, std::move(offsets)));
+  }
   copied_[name] = {digest, now.plus_ms(renewal_ms(round.context.config)), std::move(note),
                    positions.size()};
+  if (is_share) copied_[name].queue = positions;
   co_return {};
 }
 

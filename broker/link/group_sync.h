@@ -12,6 +12,7 @@ class GroupSync {
   struct Position {
     Offset offset;
     std::string metadata = {};
+    int64_t unfinished = -1;  ///< jobs of a queue, if the source tells
   };
   using Positions = std::map<SourcePartition, Position>;
 
@@ -27,6 +28,7 @@ class GroupSync {
     Time renew_at;
     std::string note;
     size_t partitions = 0;
+    Positions queue = {};
   };
 
   Async<> sweep_group(SyncRound& round, std::string name);
@@ -43,8 +45,11 @@ class GroupSync {
 Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
                                               std::string name);
 Async<bool> has_other_queue_configs(SyncRound& round, std::string name);
-/// Creates the queue with its configs, and starts it at those offsets. Returns why it cannot.
+/// Creates the queue with its configs, and starts it at those offsets. `earlier` are the positions
+/// of the last copy. Returns why its workers could skip or repeat jobs.
 Async<std::string> copy_queue(SyncRound& round, std::string name,
-                              std::vector<wire::CommittedOffset> starts);
+                              std::vector<wire::CommittedOffset> starts,
+                              const GroupSync::Positions& positions,
+                              const GroupSync::Positions& earlier);
 
 }  // namespace strandlog::broker

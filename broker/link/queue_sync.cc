@@ -1,5 +1,6 @@
 // The part of GroupSync for share groups, which are queues here.
 
+#include "base/quantity_text.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/queue_settings.h"
@@ -66,9 +67,39 @@ Async<QueueStates> ask_queue_leaders(LinkContext& context, wire::QueueOffsetsReq
   co_return states;
 }
 
-// Workers may have finished jobs here, so a queue that has been set once only moves forward.
+GroupSync::Position position_in(const GroupSync::Positions& positions, const Catalog& catalog,
+                                const wire::TopicPartition& where) {
+  if (catalog.topic(where.topic) == nullptr) return {};
+  const auto found = positions.find(source_partition(catalog, where));
+  return found == positions.end() ? GroupSync::Position{} : found->second;
+}
+
+/// Says how the queue here differs from the source's, if it does.
+Async<std::string> compare_queues(SyncRound& round, wire::QueueOffsetsRequest request,
+                                  std::vector<wire::CommittedOffset> starts,
+                                  const GroupSync::Positions& positions) {
+  AWAIT_ASSIGN(const QueueStates states,
+               ask_queue_leaders(round.context, request, std::move(starts)));
+  uint64_t repeated = 0;
+  for (const auto& [where, state] : states) {
+    const GroupSync::Position theirs = position_in(positions, round.context.catalog, where);
+    const auto ours = static_cast<int64_t>(state.counts.unfinished());
+    if (state.start > theirs.offset && (theirs.unfinished < 0 || ours < theirs.unfinished))
+      co_return "queue " + request.queue +
+          " has finished jobs here that the source has not: delete it here to run them again";
+    if (theirs.unfinished >= 0 && ours > theirs.unfinished)
+      repeated += static_cast<uint64_t>(ours - theirs.unfinished);
+  }
+  if (repeated == 0) co_return std::string();
+  co_return "queue " + request.queue + " would repeat up to " + counted(repeated, "finished job") +
+      ": let it finish its other jobs at the source";
+}
+
+// Workers may have finished jobs here. So a queue that has been set once moves back only where the
+// source's has, as after a redrive.
 Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
-                      std::vector<wire::CommittedOffset> starts) {
+                      std::vector<wire::CommittedOffset> starts,
+                      std::set<wire::TopicPartition> rewound) {
   LinkContext& context = round.context;
   AWAIT_ASSIGN(QueueStates states, ask_queue_leaders(context, request, starts));
   std::string shape = round.link.id;
@@ -77,7 +108,9 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
   wire::ChangeConfigs change{link_queues_entity(round.link.name)};
   const SettingMap& known = context.catalog.configs().of(change.entity);
   if (known.contains(request.queue) && known.at(request.queue) == shape) {
-    std::erase_if(starts, [&](const auto& one) { return states[one.where].start >= one.offset; });
+    std::erase_if(starts, [&](const auto& one) {
+      return states[one.where].start >= one.offset && !rewound.contains(one.where);
+    });
   } else {
     change.set[request.queue] = shape;
     for (const auto& [queue, digest] : known) {
@@ -105,8 +138,13 @@ Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string addr
       if (!round.topics.contains(topic.name)) continue;
       for (const auto& one : topic.partitions) {
         CO_TRY(check_source(one.error));
-        if (one.start >= 0)
-          positions[{topic.name, one.index}] = {{static_cast<uint64_t>(one.start)}};
+        if (one.start < 0) continue;
+        Offset start{static_cast<uint64_t>(one.start)};
+        // Kafka stores its start only now and then. The copy's end was read before this response.
+        if (const auto end = round.copied_ends.find({topic.name, one.index});
+            one.lag == 0 && end != round.copied_ends.end())
+          start = std::max(start, end->second);
+        positions[{topic.name, one.index}] = {start, {}, one.lag};
       }
     }
   }
@@ -119,10 +157,18 @@ Async<bool> has_other_queue_configs(SyncRound& round, std::string name) {
 }
 
 Async<std::string> copy_queue(SyncRound& round, std::string name,
-                              std::vector<wire::CommittedOffset> starts) {
+                              std::vector<wire::CommittedOffset> starts,
+                              const GroupSync::Positions& positions,
+                              const GroupSync::Positions& earlier) {
   LinkContext& context = round.context;
   wire::AlterQueueRequest adding{name, wire::AlterQueueRequest::Action::kAddTopics};
+  std::set<wire::TopicPartition> rewound;
   for (const wire::CommittedOffset& one : starts) {
+    if (context.catalog.topic(one.where.topic) == nullptr)
+      co_return Error{Code::kStale, "one of its topics was just deleted here"};
+    if (position_in(positions, context.catalog, one.where).offset <
+        position_in(earlier, context.catalog, one.where).offset)
+      rewound.insert(one.where);
     const std::string& topic = context.catalog.topic(one.where.topic)->name;
     if (adding.topics.empty() || adding.topics.back() != topic) adding.topics.push_back(topic);
   }
@@ -135,8 +181,12 @@ Async<std::string> copy_queue(SyncRound& round, std::string name,
     co_return "queue " + name + " is not copied: " + added.error().text;
   if (!added.ok()) co_return added.error();
   if (!configs.unset.empty() && round.is_current()) AWAIT_TRY(context.call(configs));
-  AWAIT_TRY(advance_queue(round, {name, {}, false, added->catalog_index}, std::move(starts)));
-  co_return std::string();
+  const wire::QueueOffsetsRequest request{name, {}, false, added->catalog_index};
+  AWAIT_TRY(advance_queue(round, request, starts, std::move(rewound)));
+  if (!round.is_thorough) co_return std::string();
+  AWAIT_ASSIGN(std::string difference,
+               compare_queues(round, request, std::move(starts), positions));
+  co_return difference;
 }
 
 }  // namespace strandlog::broker

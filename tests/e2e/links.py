@@ -123,7 +123,8 @@ def a_migration_is_planned_interrupted_and_repeated():
         await_copy(old, new, "orders")
         c.wait_for("all is copied", lambda: not new.json("link", "promote", "old", "--quiet-for=0")["waits"])
         same(sorted(work(new, "jobs")), [b"3", b"4"])
-        says(new, "verified 5 records", "migrate", "old", "--yes", "--quiet-for=1s")
+        says(new, "queue jobs has finished jobs here", "link", "promote", "old")
+        says(new, "verified 5 records", "migrate", "old", "--yes", "--quiet-for=1s", "--ignore-groups")
         same(new.json("migrate", "old", "--yes")["state"], "promoted")
 
         for topic in ("orders", "later"):
@@ -269,6 +270,15 @@ def a_queue_follows_its_source():
         await_queue(lambda queue: queue["paused"] and queue["waiting"] == 0)
         old.on_cluster("queue", "resume", "q")
         await_queue(lambda queue: not queue["paused"])
+        old.on_cluster("queue", "redrive", "q")
+        await_queue(lambda queue: queue["waiting"] == 2)
+
+        work(old, "q", '[ "$(cat)" = 2 ]')
+        old.on_cluster("queue", "redrive", "q")
+        says(new, "q would repeat up to 1 finished job", "link", "promote", "old")
+        same(work(old, "q"), [b"1"])
+        new.on_cluster("link", "promote", "old", "--yes", "--quiet-for=0")
+        same(work(new, "q"), [])
 
 
 def a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
