@@ -10,6 +10,7 @@ namespace {
 
 constexpr int64_t kRetryCopyMs = 200, kRetryStoppedCopyMs = 2000, kAwaitRoomMs = 1000;
 constexpr int64_t kStalledCopyMs = 900'000;  // Kafka's default for the longest transaction
+constexpr int64_t kFirstFetchMs = 60'000;
 constexpr size_t kMaxSeenEnds = 8;
 
 /// Whether the fault will last until an operator acts.
@@ -192,7 +193,10 @@ Async<> PartitionCopy::take_start(Offset asked, Offset start) {
   last_ = {end, OffsetContent{}};  // nothing is left to compare with
   if (start <= end) co_return {};
   CopiedEntries copied(end);
-  if (end == Offset{} && source_end_ < 0) {
+  // An older topic's log is empty because the source's was: a first fetch would have left a gap.
+  const bool is_new =
+      context_.turn.wall_ms < context_.catalog.topic(where_.topic)->created_ms + kFirstFetchMs;
+  if (end == Offset{} && source_end_ < 0 && is_new) {
     copied.add_gap(start);
   } else {
     copied.add_loss(start);

@@ -186,6 +186,19 @@ TEST(Link, RecordsThatTheSourceHasDeletedAreReported) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(Link, AnEmptyCopyReportsMissedRecordsAfterARestart) {
+  SmallLink story;
+  ASSERT_TRUE(story.east.admin().create_topic({"idle", 1, 0, {{"retention.ms", "40000"}}}).ok());
+  story.west.run_ms(12'000);
+  story.is_cut = true;
+  story.restart_copy();
+  ASSERT_TRUE(story.put(story.east, "idle", "k", "missed").ok());
+  story.east.run_ms(90'000);
+  story.is_cut = false;
+  story.expect_reason(story.west, "could not copy offsets 0 to 0 of idle/0");
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 TEST(Link, AMissedTombstoneNeedsAVerificationThatFindsIt) {
   SmallLink story;
   ASSERT_TRUE(story.east.admin().alter_topic({"keyed", {{"delete.retention.ms", "5000"}}}).ok());
