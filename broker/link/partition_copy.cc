@@ -126,6 +126,11 @@ Result<void> PartitionCopy::check_end(const FetchedBatch& first) {
                                                    replica()->stored->last_append_time_ms));
   if (match == OffsetContent::Match::kEqual) was_truncated_ = false;
   if (match == OffsetContent::Match::kDifferent) return diverge();
+  // Without topic IDs, only its records tell a recreated topic from the old one.
+  if (match == OffsetContent::Match::kUnknown && source_leader_.topic.is_nil()) {
+    needs_verification = true;
+    verification = {verification.id, verification.wanted_until};
+  }
   return {};
 }
 
