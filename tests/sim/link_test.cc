@@ -34,6 +34,7 @@ std::set<std::string> reverse_link(LinkedClusters& story, SimCluster& old_source
     }
     return link.state == "copying";
   });
+  story.expect(story.differences(old_source).empty(), "a reversed topic differs");
   return deleted;
 }
 
@@ -214,6 +215,20 @@ TEST(Link, AMissedTombstoneNeedsAVerificationThatFindsIt) {
   EXPECT_FALSE(story.may_promote());
   EXPECT_THAT(story.differences(story.west),
               testing::ElementsAre("keyed/0: only the copy has a record at offset 0"));
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+TEST(Link, ATopicThatWasCompactedSinceThePromotionIsReversedAndVerified) {
+  SmallLink story;
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  ASSERT_TRUE(story.put(story.west, "keyed", "a", "2").ok());
+  story.west.run_ms(60'000);
+  story.reach(story.east, LinkAction::kReverse, "copying");
+  story.expect_reason(story.east, "run `strandlog link verify l`");
+  story.await_copy(story.east);
+  EXPECT_THAT(story.differences(story.east), testing::IsEmpty());
+  story.east.expect_healthy();
+  story.compare(true);
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
