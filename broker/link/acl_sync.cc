@@ -90,6 +90,16 @@ Async<> follow_acls(SyncRound& round) {
   co_return {};
 }
 
+// Listing all groups needs the same right as listing ACLs, but its lack causes no error.
+Async<> note_hidden_groups(SyncRound& round) {
+  auto asking = describe_source_acls(round.client);
+  const auto acls = co_await asking;
+  if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
+    add_link_line(round.group_waits,
+                  "the source may hide groups: allow its user Describe on the cluster");
+  co_return {};
+}
+
 Async<> note_users_and_quotas(SyncRound& round) {
   SourceClient& client = round.client;
   auto asking_acls = describe_source_acls(client);

@@ -70,6 +70,7 @@ Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   has_topics_ = true;
   AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification)));
   AWAIT_TRY(groups_.follow(round));
+  if (round.is_thorough) AWAIT_TRY(note_hidden_groups(round));
   AWAIT_TRY(round.attempt("groups", groups_.sweep(round)));
   auto listing = client_.list_offsets(round.view, partitions_at_source(*round.view, round.topics),
                                       SourceClient::kLatest);

@@ -223,6 +223,11 @@ def logins_are_verified_reloaded_and_kept_secret():
         def users_with_acls(k=new):
             return {one["user"] for one in k.json("acl", "list")}
 
+        add_source(new, "narrow", right | {"sasl.username": "blind"})
+        new.on_cluster("link", "create", "narrow", "--topics=none")
+        says(new, "the source may hide groups", "link", "promote", "narrow")
+        new.on_cluster("link", "delete", "narrow")
+
         add_source(new, "old", right)
         new.on_cluster("link", "create", "old", "--acls")
         c.wait_for("the ACLs are copied", lambda: users_with_acls() == {"local", "mover", "blind"})
