@@ -159,6 +159,11 @@ Async<> LinkSync::watch_late_writes() {
     names.insert(topic.name);
     late[topic.name] = -parse_decimal<int64_t>(sum->second).value_or(INT64_MAX);
   }
+  // If a promoted topic was deleted here, its original would look like a new topic.
+  const bool has_all = names.size() == promoted.size();
+  for (const auto& [name, topic] : view->topics) {
+    if (has_all && link_selects(link_, name, topic)) names.insert(name);
+  }
   auto listing =
       client_.list_offsets(view, partitions_at_source(*view, names), SourceClient::kLatest);
   const auto ends = co_await listing;

@@ -254,6 +254,9 @@ TEST(Link, APromotionWaitsForAnOpenTransactionAndReportsLateWrites) {
         story.expect(next.ok() && *next == 3, "offsets do not continue after a promotion");
         story.append({"late"});
         story.expect_reason(story.west, "topic plain has grown by 1 offset at the source");
+        EXPECT_TRUE(story.east.admin().create_topic({"new", 1, 0, {}}).ok());
+        EXPECT_TRUE(story.put(story.east, "new", "k", "late").ok());
+        story.expect_reason(story.west, "topic new has grown by 1 offset at the source");
         story.reach(story.west, LinkAction::kDelete, "promoted");
         story.west.expect_healthy();
         return story.violations();
