@@ -237,7 +237,7 @@ class Cases {
   }
   List<wire::LinkRequest> of(Type<wire::LinkRequest>) const {
     using enum wire::LinkRequest::Action;
-    List<wire::LinkRequest> cases = {{{}, {cluster(security::Operation::kDescribe)}}};
+    List<wire::LinkRequest> cases = {{{}, {cluster(client::AclOperation::kDescribe)}}};
     for (const auto action : {kVerify, kPromote, kFailOver, kDelete})
       cases.push_back(
           reaching(wire::LinkRequest{action, "none"}, cluster(kAlter), Code::kNotFound));
