@@ -19,6 +19,7 @@ import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 import large_groups
+import links
 import secure
 import tiering
 from daemons import Daemons
@@ -26,6 +27,7 @@ from kafka_configs import GROUP, alter
 from kafka_groups import fetch_offsets
 from kafka_limits import batch
 from kafka_topics import BROKER, create, described
+from readers import Log
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
 # The fixtures grow older, and must not expire.
@@ -331,6 +333,27 @@ def check_large_group(k):
     c.require(member["metadata"] == member["assignment"] == SUBSCRIPTION, "the member of wide differs")
 
 
+def add_link(k, programs):
+    """Feature level 17: a link that copies, with a gap, a thinned batch and a group's offset."""
+    k.stop()
+    start(k, f"--link.sources.dir={k.work}", programs=programs)
+    k.wait_healthy()
+    with c.Cluster(1) as source:
+        Log(source, "linked").produce("abbc").compact(2).abort(3).produce("d")
+        source.on_cluster("topic", "set", "linked", "cleanup.policy=delete", "retention.ms=-1")
+        source.on_cluster("offsets", "set", "moved", "linked", "--to=3", "--yes")
+        links.add_source(k, "old", source.kafka_servers)
+        k.on_cluster("link", "create", "old")
+        links.await_copy(source, k, "linked")
+        k.on_cluster("link", "promote", "old")  # without --yes, it only copies the offsets
+
+
+def check_link(k):
+    c.require(k.json("link", "failover", "old", "--yes")["state"] == "failed-over", "the link is gone")
+    c.require(k.lines("linked", "-f", r"%o:%v\n") == [b"0:1", b"2:3", b"3:4", b"8:5"], "linked differs")
+    c.require(k.json("offsets", "get", "moved")[0]["offset"] == 3, "the copied offset differs")
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -357,6 +380,7 @@ def make(programs, name):
         add_transaction_state(k)
         add_dynamic_state(k)
         add_large_group(k)
+        add_link(k, programs)
         add_backup(k, programs)
         add_deleted_topic(k)
         add_unfinished_pass(k, programs)
@@ -387,6 +411,7 @@ def check_contents(k, appended, level):
         "jobs": 11,
         "keyed": 1,
         "large": 4,
+        "linked": 17,
         "long": 1,
         "ordered": 15,
         "restored": 12,
@@ -395,6 +420,8 @@ def check_contents(k, appended, level):
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 17:
+        check_link(k)
     if level >= 15:
         check_ordered_queue(k)
     if level >= 14:
