@@ -46,8 +46,8 @@ Async<wire::ChangeConfigs> changed_queue_configs(SyncRound& round, std::string n
 
 using QueueStates = std::map<wire::TopicPartition, wire::QueueOffsetsAnswer::Item>;
 
-Async<QueueStates> ask_queue_leaders(LinkContext& context, wire::QueueOffsetsRequest request,
-                                     std::vector<wire::CommittedOffset> starts) {
+Async<QueueStates> local_queue_states(LinkContext& context, wire::QueueOffsetsRequest request,
+                                      std::vector<wire::CommittedOffset> starts) {
   QueueStates states;
   std::map<BrokerId, std::vector<wire::QueueOffsetsRequest>> requests;
   for (const wire::CommittedOffset& one : starts) {
@@ -79,7 +79,7 @@ Async<std::string> compare_queues(SyncRound& round, wire::QueueOffsetsRequest re
                                   std::vector<wire::CommittedOffset> starts,
                                   const GroupSync::Positions& positions) {
   AWAIT_ASSIGN(const QueueStates states,
-               ask_queue_leaders(round.context, request, std::move(starts)));
+               local_queue_states(round.context, request, std::move(starts)));
   uint64_t repeated = 0;
   for (const auto& [where, state] : states) {
     const GroupSync::Position theirs = position_in(positions, round.context.catalog, where);
@@ -101,7 +101,7 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
                       std::vector<wire::CommittedOffset> starts,
                       std::set<wire::TopicPartition> rewound) {
   LinkContext& context = round.context;
-  AWAIT_ASSIGN(QueueStates states, ask_queue_leaders(context, request, starts));
+  AWAIT_ASSIGN(QueueStates states, local_queue_states(context, request, starts));
   std::string shape = round.link.id;
   for (const auto& [where, state] : states)
     shape = std::to_string(wire::queue_hash(shape + " " + std::to_string(state.subscription)));
@@ -119,7 +119,7 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
   }
   if (!round.is_current()) co_return {};
   request.resets = true;
-  AWAIT_TRY(ask_queue_leaders(context, request, std::move(starts)));
+  AWAIT_TRY(local_queue_states(context, request, std::move(starts)));
   AWAIT_TRY(context.change_row(std::move(change)));
   co_return {};
 }
