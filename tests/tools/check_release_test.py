@@ -17,7 +17,8 @@ echo "${0##*/} $*" >>build/calls
 class CheckRelease(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name in ["build/strandlog-sim", "build/sim_test", *(f"tools/{one.name}" for one in TOOLS.iterdir())]:
+        tools = [f"tools/{one.name}" for one in TOOLS.iterdir()]
+        for name in ["build/strandlog-sim", "build/sim_test", *tools]:
             self.write(name, CHECK).chmod(0o755)
         shutil.copy(TOOLS / "check-release", self.root / "tools")
         self.write("Makefile", "mutants test-packages:\n")
