@@ -1,0 +1,279 @@
+#!/usr/bin/python3
+"""`strandlog migrate` from a real Kafka. It needs Java, and Kafka's jars in KAFKA_LIBS."""
+
+import collections
+import concurrent.futures
+import contextlib
+import pathlib
+import random
+import struct
+import subprocess
+import sys
+import threading
+import time
+import types
+
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "bench"))
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
+import cluster as c
+import confluent_kafka
+import confluent_kafka.admin
+import kafka_wire as wire
+import peer_systems
+import pki
+from links import add_source, dump, says, with_sources
+from queues import same
+from tiering import await_health
+
+CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
+TOPICS = {
+    "events": (3, {}),
+    "table": (2, {"cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0.01"}),
+    "trimmed": (1, {"message.timestamp.type": "LogAppendTime"}),
+}
+
+
+class Source(peer_systems.Kafka):
+    """Beside the plain listener, it has one that requires a client certificate and a login."""
+
+    def __init__(self):
+        super().__init__()
+        self.authority = pki.Certificate("CN=authority")
+
+    def settings(self, node):
+        own = pki.Certificate("CN=kafka", self.authority, [pki.LOOPBACK])
+        modules = "org.apache.kafka.common.security"
+        return [
+            *super().settings(node),
+            f"listeners=PLAINTEXT://{self.address(node)},CONTROLLER://{self.address(node, 1)},"
+            f"SASL_SSL://{self.address(node, 2)}",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
+            "ssl.keystore.type=PEM",
+            "ssl.keystore.location=" + self.write(f"{node}.pem", [(own.key_pem() + own.pem).decode()]),
+            "ssl.truststore.type=PEM",
+            "ssl.truststore.location=" + self.write(f"ca{node}.pem", [self.authority.pem.decode()]),
+            "listener.name.sasl_ssl.ssl.client.auth=required",
+            "sasl.enabled.mechanisms=SCRAM-SHA-512",
+            "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config="
+            f"{modules}.scram.ScramLoginModule required;",
+            "connections.max.reauth.ms=20000",
+            "log.cleaner.backoff.ms=500",
+            "log.retention.hours=1000",
+            "offsets.topic.num.partitions=3",
+            "transaction.state.log.num.partitions=3",
+        ]
+
+    def secure_settings(self):
+        user = ("--entity-type=users", "--entity-name=mover", "--add-config=SCRAM-SHA-512=[password=secret]")
+        peer_systems.output_of(
+            *peer_systems.java(
+                "org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", self.servers, "--alter", *user
+            )
+        )
+        own = pki.Certificate("CN=mover", self.authority, [pki.LOOPBACK])
+        pem, store = self.write("mover.pem", [(own.key_pem() + own.pem).decode()]), f"{self.work}/mover.p12"
+        peer_systems.output_of(
+            "openssl", "pkcs12", "-export", "-in", pem, "-out", store, "-passout", "pass:store"
+        )
+        return {
+            "bootstrap.servers": ",".join(self.address(node, 2) for node in peer_systems.NODES),
+            "security.protocol": "SASL_SSL",
+            "sasl.mechanism": "SCRAM-SHA-512",
+            "sasl.jaas.config": 'ScramLoginModule required username="mover" password="secret";',
+            "ssl.truststore.certificates": self.authority.pem.decode().replace("\n", " "),
+            "ssl.keystore.location": store,
+            "ssl.keystore.password": "store",
+        }
+
+    def crash(self, node):
+        self.started[node - 1].kill()
+        self.started[node - 1].wait()
+        c.wait_for("Kafka has noticed", lambda: node not in self.metadata().brokers)
+        self.start(*self.started[node - 1].args)
+        c.wait_for(
+            "Kafka has recovered",
+            lambda: all(
+                len(p.isrs) == 3 for t in self.metadata().topics.values() for p in t.partitions.values()
+            ),
+        )
+
+    def metadata(self):
+        return confluent_kafka.Producer({"bootstrap.servers": self.servers, "log_level": 0}).list_topics()
+
+
+def write(servers, codec, stop):
+    dice = random.Random(codec)
+    while not stop.is_set():
+        with contextlib.suppress(confluent_kafka.KafkaException):
+            producer = confluent_kafka.Producer(
+                {
+                    "bootstrap.servers": servers,
+                    "compression.type": codec,
+                    "transactional.id": codec,
+                    "log_level": 0,
+                }
+            )
+            producer.init_transactions(c.DEADLINE)
+            while not stop.wait(0.2):
+                producer.begin_transaction()
+                for _ in range(60):
+                    value = None if dice.random() < 0.1 else str(dice.random()) * 5
+                    producer.produce(
+                        dice.choice(list(TOPICS)), value, str(dice.randrange(300)), headers={"codec": codec}
+                    )
+                producer.flush(c.DEADLINE)
+                (producer.abort_transaction if dice.random() < 0.3 else producer.commit_transaction)(
+                    c.DEADLINE
+                )
+
+
+def read_with_librdkafka(servers, count):
+    """With automatic commits, close() of version 2.0 can commit the offset of a prefetched marker."""
+    options = {"group.id": "c", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": servers} | options)
+    consumer.subscribe(["events"])
+    records = []
+    while len(records) < count:
+        one = consumer.poll(c.DEADLINE)
+        c.require(one is not None and not one.error(), f"only {len(records)} of {count} records arrive")
+        records.append((one.partition(), one.offset()))
+    offsets = [confluent_kafka.TopicPartition("events", n, last + 1) for n, last in dict(records).items()]
+    consumer.commit(offsets=offsets, asynchronous=False)
+    consumer.close()
+    return records
+
+
+def read_with_java(servers, count):
+    words = [
+        "--bootstrap-server",
+        servers,
+        "--topic=events",
+        "--group=java",
+        "--from-beginning",
+        "--isolation-level=read_committed",
+        "--timeout-ms=60000",
+    ]
+    words += [f"--formatter-property=print.{one}" for one in ("partition=true", "offset=true", "value=false")]
+    text = peer_systems.output_of(
+        *peer_systems.java("org.apache.kafka.tools.consumer.ConsoleConsumer", *words, "--max-messages", count)
+    )
+    return [
+        tuple(int(field.split(":")[1]) for field in line.split())
+        for line in text.splitlines()
+        if line.startswith("Partition:")
+    ]
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return crc ^ 0xFFFFFFFF
+
+
+def replace_in_first_batch(kafka, topic, old, new):
+    for segment in pathlib.Path(kafka.work).glob(f"*/{topic}-0/*.log"):
+        with segment.open("r+b") as file:
+            data = file.read()
+            covered = data[21 : 12 + struct.unpack_from(">i", data, 8)[0]].replace(old, new)
+            file.seek(17)
+            file.write(struct.pack(">I", crc32c(covered)) + covered)
+
+
+def verify_finds_an_altered_record(kafka, k):
+    for values in (b"one\ntwo\n", b"last\n"):
+        subprocess.run(
+            ["kcat", "-P", "-b", kafka.servers, "-t", "altered", "-X", "linger.ms=1000"],
+            input=values,
+            check=True,
+        )
+    c.wait_for("a new topic follows", lambda: len(dump(k.kafka_servers, "altered")) == 3)
+    replace_in_first_batch(kafka, "altered", b"two", b"twO")
+    says(k, "altered/0: the records at offset 1 differ", "link", "verify", "kafka", code=8)
+    says(k, "altered/0", "migrate", "kafka", "--yes", code=8)
+    replace_in_first_batch(kafka, "altered", b"twO", b"two")
+    k.on_cluster("link", "verify", "kafka")
+
+
+def delete_prefix(kafka, offset):
+    leader = kafka.metadata().topics["trimmed"].partitions[0].leader
+    with wire.Connection(types.SimpleNamespace(kafka_servers=kafka.servers), leader) as connection:
+        same(connection.delete_records("trimmed", offset), (offset, 0))
+
+
+def compare(kafka, k):
+    for topic in ("events", "trimmed"):
+        records = dump(kafka.servers, topic)
+        same(dump(k.kafka_servers, topic), records)
+        same({line.split(b"=")[-1].decode() for line in records}, set(CODECS))
+        c.report(f"equal in {topic}", len(records), "records")
+    # Each side compacts at its own time.
+    tables = [
+        {line.split()[3]: line for line in dump(servers, "table")}
+        for servers in (kafka.servers, k.kafka_servers)
+    ]
+    same(*tables)
+    c.report("equal in table", len(tables[0]), "keys")
+    same(k.json("topic", "describe", "events")["settings"]["retention.ms"], "3600000000")
+
+
+def under_traffic_and_crashes():
+    if not peer_systems.kafka_jars():
+        raise c.Skipped("it needs Java and Kafka's jars")
+    with Source() as kafka, with_sources() as k, concurrent.futures.ThreadPoolExecutor(len(CODECS)) as pool:
+        kafka.launch(0)
+        c.wait_for("three brokers", lambda: len(kafka.metadata().brokers) == 3)
+        admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": kafka.servers, "log_level": 0})
+        for name, (partitions, config) in TOPICS.items():
+            admin.create_topics([confluent_kafka.admin.NewTopic(name, partitions, 3, config=config)])[
+                name
+            ].result()
+        add_source(k, "kafka", kafka.secure_settings())
+        stop = threading.Event()
+        writers = [pool.submit(write, kafka.servers, codec, stop) for codec in CODECS]
+        try:
+            seen = {read: read(kafka.servers, 1000) for read in (read_with_java, read_with_librdkafka)}
+            delete_prefix(kafka, 107)
+            c.wait_for(
+                "Kafka has compacted",
+                lambda: any(
+                    b"table" in file.read_bytes()
+                    for file in pathlib.Path(kafka.work).glob("*/cleaner-offset-checkpoint")
+                ),
+            )
+            print(k.on_cluster("migrate", "kafka").stdout.decode())
+            first = k.launch("-s", k.servers, "-q", "migrate", "kafka", "--yes", "--quiet-for=1h")
+            c.wait_for("the copy begins", lambda: k.partitions("events")[0]["end"])
+            for node, verbs in ((1, ["kill"]), (2, ["kill", "wipe"]), (3, ["kill"])):
+                for verb in verbs:
+                    k.dev(verb, node)
+                kafka.crash(node)
+                k.dev("start", node)
+                await_health(k)
+            same(first.poll(), None)
+            first.kill()
+            delete_prefix(kafka, 1003)
+            verify_finds_an_altered_record(kafka, k)
+            second = k.launch("-s", k.servers, "migrate", "kafka", "--yes")
+            for read, records in seen.items():
+                records.extend(read(kafka.servers, 777))
+            time.sleep(15)
+            same(k.json("link", "status", "kafka")["state"], "copying")
+        finally:
+            stop.set()
+        for writer in writers:
+            writer.result()
+        same(second.wait(2 * c.DEADLINE), 0)
+        compare(kafka, k)
+        everything = [tuple(map(int, line.split()[:2])) for line in dump(kafka.servers, "events")]
+        for read, records in seen.items():
+            lag = len(everything) - len(records)
+            same(collections.Counter(records + read(k.kafka_servers, lag)), collections.Counter(everything))
+            c.report(f"{read.__name__} switches without a skip or a repeat, at a lag of", lag, "records")
+        await_health(k)
+
+
+if __name__ == "__main__":
+    c.main({"under_traffic_and_crashes": under_traffic_and_crashes})
