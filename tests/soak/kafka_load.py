@@ -37,16 +37,17 @@ class Loop(threading.Thread):
 
 
 class Feeder(Loop):
-    def __init__(self, login):
+    def __init__(self, login, topics=TOPICS):
+        self.topics = topics
         options = {"enable.idempotence": True, "message.timeout.ms": 0, "compression.type": "lz4"}
         self.producer = kafka.Producer(login | options)
         self.began, self.sent = time.monotonic(), collections.Counter()
-        self.ends = {(one.name, n): 0 for one in TOPICS.values() for n in range(one.partitions)}
+        self.ends = {(one.name, n): 0 for one in topics.values() for n in range(one.partitions)}
         self.reports = collections.deque()
         super().__init__()
 
     def step(self):
-        for name, topic in TOPICS.items():
+        for name, topic in self.topics.items():
             for number in range(self.sent[name], int((time.monotonic() - self.began) * topic.rate)):
                 key, value = topic.make(number)
                 self.producer.produce(name, value or None, key, number % topic.partitions, self.on_delivery)
@@ -63,7 +64,7 @@ class Feeder(Loop):
             error, one = self.reports.popleft()
             c.require(not error, f"a record of {one.topic()} failed: {error}")
             if one.offset() is not None:  # librdkafka also infers success from a later batch
-                TOPICS[one.topic()].check(one.partition(), one.offset(), one.key(), one.value())
+                self.topics[one.topic()].check(one.partition(), one.offset(), one.key(), one.value())
             self.ends[one.topic(), one.partition()] += 1
 
     def finish(self):

@@ -88,6 +88,9 @@ TOPICS = {
 }
 
 
+INBOUND = Topic("inbound", 3, 50, event, ("segment.ms=20000",))  # a link copies it into the cluster
+
+
 def levels(samples):
     """The medians of the second and the last third. Steady growth from zero makes their ratio 1.67."""
     third = len(samples) // 3

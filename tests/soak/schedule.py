@@ -9,10 +9,12 @@ import time
 
 from testbed import ADDED, REMOVED, SURVIVOR
 
+LONG_SECONDS = 32  # longer than replace.after, and than the delay with which health reports a fault
+
 
 class Schedule:
-    def __init__(self, k, seed, sleep):
-        self.k, self.sleep = k, sleep
+    def __init__(self, k, seed, sleep, probe):
+        self.k, self.sleep, self.probe = k, sleep, probe
         self.chance = random.Random(seed)
         self.counts = collections.Counter()
         self.deck = [self.remove, self.wipe, self.add]  # early, so that the load can level off
@@ -32,9 +34,12 @@ class Schedule:
             self.sleep(self.chance.uniform(1, 10))
         self.k.await_health()
 
-    def linger(self):
-        """Sometimes for longer than replace.after."""
-        self.sleep(self.chance.choice([0.2, 1, 3, 8, 32]))
+    def linger(self, has_majority=True):
+        seconds = self.chance.choice([0.2, 1, 3, 8, LONG_SECONDS])
+        self.sleep(seconds)
+        if seconds == LONG_SECONDS:
+            self.probe.check_during_fault(has_majority)
+            self.counts["probed"] += 1
 
     def victims(self, count=1):
         return self.chance.sample([broker for broker in self.k.members if broker != SURVIVOR], count)
@@ -43,7 +48,7 @@ class Schedule:
     def down(self, brokers, verb="kill"):
         self.k.dev(verb, *brokers)
         yield
-        self.linger()
+        self.linger(has_majority=len(brokers) == 1)
         self.k.dev("start", *brokers)
 
     def kill(self, count=1, verb="kill"):

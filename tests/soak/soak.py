@@ -17,7 +17,9 @@ import load
 import model
 import netns
 import processes
+from probe import Probe
 from schedule import Schedule
+from standby import Standby
 from testbed import SURVIVOR, Testbed
 from workloads import Workloads
 
@@ -57,18 +59,21 @@ class Usage:
         c.require(model.levels_off(self.samples[STEADY], 1.05), f"this does not level off: {STEADY}")
 
 
-def run_faults(k, clients, usage, options):
+def run_faults(k, clients, standby, usage, options):
     def sleep(seconds):
         until = time.monotonic() + seconds
         while (left := until - time.monotonic()) > 0:
             time.sleep(min(left, 0.5))
             clients.poll()
 
-    schedule, until = Schedule(k, options.seed, sleep), time.monotonic() + 60 * options.minutes
+    probe = Probe(k)
+    schedule, until = Schedule(k, options.seed, sleep, probe), time.monotonic() + 60 * options.minutes
     while time.monotonic() < until:
         committed = clients.commit_idle_group()
         schedule.step()
+        probe.write_and_read()
         clients.await_progress()
+        standby.await_progress(clients)
         k.await_health()
         clients.check_idle_group(committed)
         usage.sample()
@@ -81,13 +86,14 @@ def native_records(k):
 
 
 def soak(options):
-    with Testbed() as k:
+    with Testbed() as k, Standby(k) as standby:
         clients, usage = Workloads(k, options.seed), Usage(k)
+        standby.start_links()
         with load.Load(k, 3, clients=2, rate=10) as native:
             k.on_cluster("topic", "set", load.TOPIC, *model.TIERED)
             native.flows()
             first_point = k.json("backup", "create")["time"]
-            run_faults(k, clients, usage, options)
+            run_faults(k, clients, standby, usage, options)
             if options.minutes >= EXPIRY_MINUTES:
                 c.require(k.points()[0]["time"] > first_point, "restore points do not expire")
             k.keep_restore_points()
@@ -98,6 +104,7 @@ def soak(options):
             if options.plant:
                 k.on_cluster("topic", "trim", "events", "-p0", "--before=1", "--yes")
         clients.finish()
+        standby.finish(clients)
         last = clients.back_up()
         native_all = native_records(k)
         k.dev("stop", *k.members)

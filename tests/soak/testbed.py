@@ -100,6 +100,7 @@ class Testbed(apart.Apart):
         settings = self.archive | {
             "backup.retention": self.retention,
             "security.dir": self.keys / f"broker-{broker}",
+            "link.sources.dir": self.work,
             "listen.kafka": f"{address}:{KAFKA_PORT}",
             "listen.http": f"{address}:{HTTP_PORT}",
         }

@@ -25,10 +25,10 @@ def offsets(k, group, partitions):
     return [known.get(partition, 0) for partition in range(partitions)]
 
 
-def check_logs(k, at_least, at_most):
+def check_logs(k, at_least, at_most, topics=TOPICS):
     """Returns the end offsets, which must be within these."""
     ends = {}
-    for topic in TOPICS.values():
+    for topic in topics.values():
         for partition in range(topic.partitions):
             where = topic.name, partition
             lines = k.on_cluster("cat", topic.name, f"-p{partition}", "-f", r"%o|%k|%v\n").stdout.splitlines()
