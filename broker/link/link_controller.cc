@@ -71,12 +71,13 @@ Async<wire::AnswerBody> LinkController::serve(wire::LinkRequest request) {
       CO_ASSIGN(answer.links.emplace_back(), co_await task);
       answer.links.back().topics.clear();
     }
-    co_return wire::AnswerBody(std::move(answer));
+  } else {
+    CO_TRY(require_feature_level(context_.catalog, kLevelLinks, "a link"));
+    AWAIT_TRY(context_.confirm_catalog());
+    AWAIT_ASSIGN(answer.links.emplace_back(), act(std::move(request)));
   }
-  CO_TRY(require_feature_level(context_.catalog, kLevelLinks, "a link"));
-  AWAIT_TRY(context_.confirm_catalog());
-  AWAIT_ASSIGN(answer.links.emplace_back(), act(std::move(request)));
-  co_return wire::AnswerBody(std::move(answer));
+  wire::AnswerBody body = std::move(answer);
+  co_return body;
 }
 
 Async<wire::LinkStatus> LinkController::act(wire::LinkRequest request) {

@@ -57,7 +57,8 @@ LinkFetcher::Copies LinkFetcher::led_by(const std::string& address,
   for (const auto& [where, copy] : copies_) {
     if (copy->source_leader().address == address) led.push_back(copy);
   }
-  std::ranges::rotate(led, std::ranges::lower_bound(led, first, {}, &PartitionCopy::where));
+  std::rotate(led.begin(), std::ranges::lower_bound(led, first, {}, &PartitionCopy::where),
+              led.end());
   return led;
 }
 

@@ -104,7 +104,8 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
   AWAIT_ASSIGN(QueueStates states, local_queue_states(context, request, starts));
   std::string shape = round.link.id;
   for (const auto& [where, state] : states)
-    shape = std::to_string(wire::queue_hash(shape + " " + std::to_string(state.subscription)));
+    shape =
+        std::to_string(wire::queue_hash(shape.append(" " + std::to_string(state.subscription))));
   wire::ChangeConfigs change{link_queues_entity(round.link.name)};
   const SettingMap& known = context.catalog.configs().of(change.entity);
   if (known.contains(request.queue) && known.at(request.queue) == shape) {

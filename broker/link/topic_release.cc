@@ -57,6 +57,7 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
       context.catalog.configs().of(link_ends_entity(link.name)).contains(id.text());
   AWAIT_ASSIGN(const auto reports, final_reports(context, id));
   std::vector<Offset> ends;
+  ends.reserve(reports.size());
   for (const wire::CopyReport& one : reports) ends.push_back({static_cast<uint64_t>(one.end)});
   if (std::ranges::max(reports, {}, &wire::CopyReport::expiring).expiring > 0)
     AWAIT_TRY(delay_expiry(context, id));

@@ -5,6 +5,10 @@
 #include "tests/sim/linked_clusters.h"
 #include "tests/sim/story.h"
 
+#ifndef SIM_SEEDS
+#define SIM_SEEDS 1  // the linter lacks the build's definitions
+#endif
+
 namespace strandlog::sim {
 namespace {
 

@@ -58,8 +58,8 @@ TEST(SourceProfile, RefusesWhatIsUnsafeAndRepeatsNoValue) {
                            "security.protocol=SSL\nssl.endpoint.identification.algorithm=none",
                            "security.protocol=SSL\nssl.key.pem=secret",
                            "security.protocol=SASL_SSL\nsasl.mechanism=secret", "a=secret\\u12",
-                           "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=M "
-                           "username=u password=\"secret"}) {
+                           ("security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=M "
+                            "username=u password=\"secret")}) {
     const auto profile = profile_of(text);
     ASSERT_FALSE(profile.ok()) << text;
     EXPECT_EQ(profile.error().text.find("secret"), std::string::npos);
