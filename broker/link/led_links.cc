@@ -122,14 +122,13 @@ Async<> LedLinks::ask_source(const wire::LinkStepRequest& request,
     for (const std::string& address : view->brokers)
       AWAIT_TRY(client.call(address, kafka::ApiVersionsRequest{}, 0, 0));
   }
-  TaskGroup<bool> comparisons(kEndsComparedAtOnce);
+  TaskGroup<> comparisons(kEndsComparedAtOnce);
   for (const wire::CopyReport& one : reports)
     comparisons.add([&] { return compare_log_ends(context_, client, view, one.where); });
   for (wire::CopyReport& one : reports) {
     auto comparing = comparisons.next();
     const auto compared = co_await comparing;
     one.is_checked = compared.ok();
-    one.needs_verification = compared.ok() && !*compared;
     one.has_diverged = !compared.ok() && compared.error().code == Code::kConflict;
     one.problem = compared.ok() ? "" : compared.error().text;
   }

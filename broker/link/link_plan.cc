@@ -81,12 +81,6 @@ Async<> find_adoptable(SyncRound& round) {
   auto asking = round.context.ask_leaders(std::move(request));
   round.reports = co_await asking;
   for (const wire::CopyReport& one : round.reports) {
-    if (const CatalogTopic* topic = catalog.topic(one.where.topic);
-        topic && one.needs_verification) {
-      round.unproven.insert(topic->name);
-      round.note("topic " + topic->name + " was compacted at its end: run `strandlog link verify " +
-                 round.link.name + "` after the reversal");
-    }
     if (!one.is_checked)
       add_link_line(round.problems,
                     name_of(catalog, one.where) + ": " + one.problem +

@@ -105,8 +105,8 @@ Async<> LinkVerifier::read(const PartitionCopy& copy, LogComparison& comparison,
   co_return {};
 }
 
-Async<bool> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
-                             wire::TopicPartition where) {
+Async<> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
+                         wire::TopicPartition where) {
   const Replica* leader = context.locator.leading(where).replica;
   if (!leader || !leader->group->committed_in_term())
     co_return Error{Code::kNoLeader, "its leader here is changing"};
@@ -122,7 +122,7 @@ Async<bool> compare_log_ends(LinkContext& context, SourceClient& client, SharedV
   if (ends.error) co_return *ends.error;
   if (const Offset theirs = ends.found.at(wanted.partition); theirs < end)
     co_return Error{longer.code, longer.text + ", from offset " + std::to_string(theirs.value)};
-  if (is_empty) co_return true;
+  if (is_empty) co_return {};
   wanted.from = end.previous();
   AWAIT_ASSIGN(const OffsetContent ours, context.own_content(where, wanted.from));
   AWAIT_ASSIGN(const auto fetched, client.fetch(std::vector(1, wanted), 1, kVerifyWaitMs));
@@ -138,10 +138,7 @@ Async<bool> compare_log_ends(LinkContext& context, SourceClient& client, SharedV
                                        std::to_string(batches.front().begin().value)};
   }
   const OffsetContent::Match match = ours.match(theirs, false);
-  if (match == OffsetContent::Match::kEqual) co_return true;
-  if (match == OffsetContent::Match::kUnknown && context.compacts(where.topic) &&
-      fetched.partitions.front().error == kafka::ErrorCode::kNone)
-    co_return false;
+  if (match == OffsetContent::Match::kEqual) co_return {};
   co_return match == OffsetContent::Match::kDifferent
       ? longer
       : Error{Code::kConflict,

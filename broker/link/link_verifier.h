@@ -32,8 +32,7 @@ class LinkVerifier {
 };
 
 /// For a reversal: kConflict unless the source continues a log that this broker leads.
-/// False if compaction has removed the record that would prove it.
-Async<bool> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
-                             wire::TopicPartition where);
+Async<> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
+                         wire::TopicPartition where);
 
 }  // namespace strandlog::broker

@@ -19,8 +19,6 @@ struct SyncRound {
   std::set<std::string> topics = {};
   /// Existing topics that a reversal would make copies.
   std::set<std::string> adopted = {};
-  /// Those of them whose last common record is gone.
-  std::set<std::string> unproven = {};
   std::vector<wire::CopyReport> reports = {};
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
   /// By group or queue, a digest of its offsets at the source.

@@ -222,20 +222,6 @@ TEST(Link, AMissedTombstoneNeedsAVerificationThatFindsIt) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
-TEST(Link, ATopicThatWasCompactedSinceThePromotionIsReversedAndVerified) {
-  SmallLink story;
-  story.reach(story.west, LinkAction::kPromote, "promoted");
-  ASSERT_TRUE(story.put(story.west, "keyed", "a", "2").ok());
-  story.west.run_ms(60'000);
-  story.reach(story.east, LinkAction::kReverse, "copying");
-  story.expect_reason(story.east, "run `strandlog link verify l`");
-  story.await_copy(story.east);
-  EXPECT_THAT(story.differences(story.east), testing::IsEmpty());
-  story.east.expect_healthy();
-  story.compare(true);
-  EXPECT_THAT(story.violations(), testing::IsEmpty());
-}
-
 TEST(Link, APromotionWaitsForAnOpenTransactionAndReportsLateWrites) {
   tell(
       [] {
