@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "strandlog/result.h"
+
 namespace strandlog::client {
 
 struct LinkSpec {
