@@ -12,6 +12,7 @@ import time
 import urllib.parse
 
 import cluster as c
+import links
 import web
 
 ODD_GROUP = 'a/b "c"\\ <d>?'
@@ -81,7 +82,11 @@ def the_api_describes_the_cluster():
 
 
 def shipped_queries_name_real_metrics():
-    with c.Cluster(1) as k:
+    with links.with_sources(1) as k, c.Cluster(1) as source:
+        source.on_cluster("topic", "create", "copied")
+        links.add_source(k, "old", source.kafka_servers)
+        k.on_cluster("link", "create", "old")
+        c.wait_for("the link has metrics", lambda: any("link=" in name for name in web.metrics(k, 1)))
         for number in range(110):
             k.on_cluster("topic", "create", f"t{number}")
         web.produce(k, "t0", b"a\n")
