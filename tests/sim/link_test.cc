@@ -128,25 +128,32 @@ struct SmallLink : LinkedClusters {
   }
 };
 
-TEST(Link, ASourceThatWasTruncatedStopsTheTopicUntilItIsDeleted) {
+TEST(Link, ASourceThatRegrewWhileTheLinkWasDownStopsTheTopic) {
   tell(
       [] {
         SmallLink story;
-        story.replace_tail({});
-        story.expect_reason(story.west,
-                            "plain/0 at offset 3 for link l: the source's log was truncated");
-        story.append({"a", "b", "c"});
+        story.replace_tail({"a", "b", "c"});
         story.expect_reason(story.west, "has another record before this offset");
-        story.restart_copy();
-        story.expect_reason(story.west, "stopped, because of plain/0 at offset 3");
         story.expect(!story.may_promote(), "a diverged copy can be promoted");
-        EXPECT_TRUE(story.west.admin().delete_topic("plain").ok());
-        story.await_copy(story.west);
-        story.compare(true);
-        story.west.expect_healthy();
         return story.violations();
       },
       Mutant::kLinkTrustsItsEnd);
+}
+
+TEST(Link, ASourceThatWasTruncatedStopsTheTopicUntilItIsDeleted) {
+  SmallLink story;
+  story.replace_tail({});
+  story.expect_reason(story.west, "plain/0 at offset 3 for link l: the source's log was truncated");
+  story.append({"a", "b", "c"});
+  story.expect_reason(story.west, "has another record before this offset");
+  story.restart_copy();
+  story.expect_reason(story.west, "stopped, because of plain/0 at offset 3");
+  story.expect(!story.may_promote(), "a diverged copy can be promoted");
+  EXPECT_TRUE(story.west.admin().delete_topic("plain").ok());
+  story.await_copy(story.west);
+  story.compare(true);
+  story.west.expect_healthy();
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
 TEST(Link, VerifyFindsOneAlteredRecord) {
