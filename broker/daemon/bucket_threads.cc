@@ -19,22 +19,13 @@ void BucketThreads::submit(store::ObjectRequest request, Done done) {
   if (!threads_)
     threads_ =
         std::make_unique<JobThreads>(kBucketThreads, wake_, "archive", JobThreads::kLowPriority);
-  waiting_[++last_id_] = std::move(done);
-  threads_->submit([this, id = last_id_, request = std::move(request)]() mutable {
+  const uint64_t id = completions_.expect(std::move(done));
+  threads_->submit([this, id, request = std::move(request)]() mutable {
     release_large_buffers(request.body);
     auto response = buckets_.execute(request);
     request.body.clear();
-    const std::lock_guard lock(mutex_);
-    ended_.emplace_back(id, std::move(response));
+    completions_.complete(id, std::move(response));
   });
-}
-
-void BucketThreads::poll() {
-  if (waiting_.empty()) return;
-  std::unique_lock lock(mutex_);
-  auto ended = std::exchange(ended_, {});
-  lock.unlock();
-  for (auto& [id, response] : ended) waiting_.extract(id).mapped()(std::move(response));
 }
 
 }  // namespace strandlog::broker

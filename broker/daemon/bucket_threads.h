@@ -1,9 +1,9 @@
 // BucketThreads: the ObjectStore of a real broker.
 #pragma once
 
-#include <map>
 #include <memory>
 
+#include "broker/daemon/completions.h"
 #include "broker/daemon/job_threads.h"
 #include "store/bucket/buckets.h"
 
@@ -18,15 +18,12 @@ class BucketThreads final : public store::ObjectStore {
   ~BucketThreads() override { buckets_.cancel(); }
 
   void submit(store::ObjectRequest request, Done done) override;
-  void poll() override;
+  void poll() override { completions_.poll(); }
 
  private:
   store::Buckets buckets_;
   const std::function<void()> wake_;
-  uint64_t last_id_ = 0;
-  std::map<uint64_t, Done> waiting_;
-  std::mutex mutex_;
-  std::vector<std::pair<uint64_t, Result<store::ObjectResponse>>> ended_;  ///< under the mutex
+  Completions<Result<store::ObjectResponse>> completions_;
   std::unique_ptr<JobThreads> threads_;
 };
 

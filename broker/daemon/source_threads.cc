@@ -145,9 +145,9 @@ SourceThreads::SourceThreads(std::string directory, std::function<void()> wake)
 SourceThreads::~SourceThreads() { is_stopping_ = true; }
 
 void SourceThreads::send(const Route& route, std::vector<Bytes> request, Done done) {
-  waiting_[++last_id_] = std::move(done);
-  if (const auto queued = enqueue(route, last_id_, std::move(request)); !queued.ok())
-    complete(last_id_, queued.error());
+  const uint64_t id = completions_.expect(std::move(done));
+  if (const auto queued = enqueue(route, id, std::move(request)); !queued.ok())
+    complete(id, queued.error());
 }
 
 Result<void> SourceThreads::enqueue(const Route& route, uint64_t id, std::vector<Bytes> request) {
@@ -179,18 +179,8 @@ Result<void> SourceThreads::enqueue(const Route& route, uint64_t id, std::vector
 }
 
 void SourceThreads::complete(uint64_t id, Result<Response> response) {
-  std::unique_lock lock(mutex_);
-  ended_.emplace_back(id, std::move(response));
-  lock.unlock();
+  completions_.complete(id, std::move(response));
   wake_();
-}
-
-void SourceThreads::poll() {
-  if (waiting_.empty()) return;
-  std::unique_lock lock(mutex_);
-  auto ended = std::exchange(ended_, {});
-  lock.unlock();
-  for (auto& [id, response] : ended) waiting_.extract(id).mapped()(std::move(response));
 }
 
 }  // namespace strandlog::broker

@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 
+#include "broker/daemon/completions.h"
 #include "broker/link/source_network.h"
 
 namespace strandlog::broker {
@@ -19,7 +20,7 @@ class SourceThreads final : public SourceNetwork {
   ~SourceThreads() override;
 
   void send(const Route& route, std::vector<Bytes> request, Done done) override;
-  void poll() override;
+  void poll() override { completions_.poll(); }
 
  private:
   class Channel;
@@ -31,10 +32,8 @@ class SourceThreads final : public SourceNetwork {
   const std::function<void()> wake_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<uint64_t> last_connection_ = 0;
-  uint64_t last_id_ = 0;
-  std::map<uint64_t, Done> waiting_;
-  std::mutex mutex_;
-  std::vector<std::pair<uint64_t, Result<Response>>> ended_;  ///< under the mutex
+  Completions<Result<Response>> completions_;
+  std::mutex mutex_;  ///< for the queues of the channels
   std::map<Route, std::unique_ptr<Channel>> channels_;
 };
 
