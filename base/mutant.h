@@ -88,6 +88,7 @@ enum class Mutant {
   kLinkTrustsItsEnd,
   kFailoverReusesOffsets,
   kPromotionIgnoresLag,
+  kReversalIgnoresEnds,
 };
 
 #ifdef STRANDLOG_MUTANTS

@@ -175,6 +175,7 @@ strandlog_library(broker
     link/log_comparison.cc
     link/partition_copy.cc
     link/queue_sync.cc
+    link/reversal.cc
     link/source_client.cc
     link/topic_release.cc
     link/topic_sync.cc

@@ -23,6 +23,22 @@ const StateTables::RestoredRow& restored_row(const Catalog& catalog, const Topic
   return catalog.configs().tables().restored[StateTables::restored_row_of(topic)];
 }
 
+constexpr const char* kCopiedSuffix = ".copied";
+
+// Sets one key of a topic, and drops the row's keys of purged topics.
+wire::ChangeConfigs change_topic_key(const Catalog& catalog, const TopicId& topic,
+                                     const char* suffix, std::string value) {
+  constexpr size_t kMaxDroppedKeys = 100;
+  wire::ChangeConfigs change{restored_entity(topic), {{topic.text() + suffix, std::move(value)}}};
+  for (const auto& [key, stored] : catalog.configs().of(change.entity)) {
+    const auto owner = StateTables::topic_of_key(key);
+    if (change.unset.size() < kMaxDroppedKeys &&
+        (!owner || catalog.stored_topic(*owner) == nullptr))
+      change.unset.push_back(key);
+  }
+  return change;
+}
+
 }  // namespace
 
 ArchiveRow ArchiveRow::of(const Catalog& catalog) { return catalog.configs().tables().archive; }
@@ -110,22 +126,20 @@ Result<void> check_restored_topic(const Catalog& catalog, const TopicId& topic) 
 }
 
 wire::ChangeConfigs RestoredTopic::change(const Catalog& catalog, const TopicId& topic) const {
-  constexpr size_t kMaxDroppedTopics = 100;
-  wire::ChangeConfigs change{restored_entity(topic),
-                             {{topic.text(), std::to_string(expiry_paused_until_ms) + "," +
-                                                 std::to_string(min_offset.value)}}};
-  SettingMap purged = catalog.configs().of(change.entity);
-  for (const auto* topics : {&catalog.topics(), &catalog.deleted_topics()}) {
-    for (const auto& [id, other] : *topics) {
-      purged.erase(id.text());
-      for (size_t first = 0; first < other.partitions.size(); first += kEndsPerList)
-        purged.erase(ends_key(id, first));
-    }
-  }
-  for (const auto& [id, value] : purged) {
-    if (change.unset.size() < kMaxDroppedTopics) change.unset.push_back(id);
-  }
-  return change;
+  return change_topic_key(
+      catalog, topic, "",
+      std::to_string(expiry_paused_until_ms) + "," + std::to_string(min_offset.value));
+}
+
+wire::ChangeConfigs plan_copied_digest(const Catalog& catalog, const TopicId& topic,
+                                       std::string digest) {
+  return change_topic_key(catalog, topic, kCopiedSuffix, std::move(digest));
+}
+
+std::string copied_digest(const Catalog& catalog, const TopicId& topic) {
+  const SettingMap& row = catalog.configs().of(restored_entity(topic));
+  const auto found = row.find(topic.text() + kCopiedSuffix);
+  return found == row.end() ? "" : found->second;
 }
 
 std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,

@@ -39,6 +39,12 @@ std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,
 std::optional<Offset> restored_end(const Catalog& catalog, const TopicId& topic,
                                    uint32_t partition);
 
+/// Records what a link had copied into a topic when it ended (`digest_of_ends`). A backup omits it.
+wire::ChangeConfigs plan_copied_digest(const Catalog& catalog, const TopicId& topic,
+                                       std::string digest);
+/// Empty if there is none.
+std::string copied_digest(const Catalog& catalog, const TopicId& topic);
+
 inline bool is_expiry_paused(const Catalog& catalog, const TopicId& topic, int64_t now_ms) {
   return RestoredTopic::of(catalog, topic).expiry_paused_until_ms > now_ms ||
          !check_restored_topic(catalog, topic).ok();

@@ -13,6 +13,12 @@ bool follows_source(std::string_view config) {
   return row != nullptr && row->has_effect && !is_local;
 }
 
+std::string digest_of_ends(std::string topic_id, const std::vector<Offset>& ends) {
+  std::string text = std::move(topic_id);
+  for (const Offset end : ends) text += "," + std::to_string(end.value);
+  return std::to_string(wire::queue_hash(text));
+}
+
 wire::ChangeConfigs LinkRow::change() const {
   return {link_entity(name),
           {{"id", id},

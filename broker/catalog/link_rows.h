@@ -15,6 +15,11 @@ constexpr const char* kLinkStopped = "link.stopped";
 constexpr const char* kLinkUnverified = "link.unverified";
 inline bool is_link_config(std::string_view name) { return name.starts_with("link."); }
 
+/// DescribeConfigs returns a topic's `copied_digest` under this name, but only if asked for it.
+constexpr const char* kLinkCopied = "link.copied";
+/// Of a source topic's ID and its partitions' ends. It is stored, and compared between clusters.
+std::string digest_of_ends(std::string topic_id, const std::vector<Offset>& ends);
+
 /// Whether a linked topic takes this config from its source.
 bool follows_source(std::string_view config);
 

@@ -124,7 +124,7 @@ class RowDecoder {
   static bool add_restored(std::string_view key, std::string_view value,
                            StateTables::RestoredRow& row) {
     constexpr std::string_view kEnds = ".ends";
-    const auto topic = parse_topic_id(key.substr(0, kTopicIdDigits));
+    const auto topic = StateTables::topic_of_key(key);
     if (!topic) return false;
     key.remove_prefix(kTopicIdDigits);
     if (key.empty()) {
@@ -152,6 +152,10 @@ class RowDecoder {
 };
 
 }  // namespace
+
+std::optional<TopicId> StateTables::topic_of_key(std::string_view key) {
+  return parse_topic_id(key.substr(0, kTopicIdDigits));
+}
 
 void StateTables::decode(const wire::ConfigEntity& entity, const SettingMap& row) {
   constexpr std::string_view kRestoredPrefix = "topics-";

@@ -113,6 +113,8 @@ struct StateTables {
   /// The error of the first malformed row of this kind.
   Result<void> check(wire::ConfigEntity::Kind kind) const;
   static size_t restored_row_of(const TopicId& topic) { return topic.bytes[0] % kRestoredRows; }
+  /// Each key of those rows begins with the ID of its topic.
+  static std::optional<TopicId> topic_of_key(std::string_view key);
 
   ArchiveRow archive;
   RestoreRow restore;

@@ -1,6 +1,7 @@
 #include "broker/link/led_links.h"
 
 #include "broker/common/task_group.h"
+#include "broker/link/reversal.h"
 #include "broker/partition/retention.h"
 
 namespace strandlog::broker {
@@ -122,15 +123,21 @@ Async<> LedLinks::ask_source(const wire::LinkStepRequest& request,
     for (const std::string& address : view->brokers)
       AWAIT_TRY(client.call(address, kafka::ApiVersionsRequest{}, 0, 0));
   }
-  TaskGroup<> comparisons(kEndsComparedAtOnce);
+  TaskGroup<bool> comparisons(kEndsComparedAtOnce);
   for (const wire::CopyReport& one : reports)
     comparisons.add([&] { return compare_log_ends(context_, client, view, one.where); });
   for (wire::CopyReport& one : reports) {
     auto comparing = comparisons.next();
     const auto compared = co_await comparing;
-    one.is_checked = compared.ok();
+    // Without an end, the controller could not compare the topic's digest.
+    if (one.end < 0) continue;
+    one.is_checked = compared.ok() && *compared;
+    one.needs_verification = compared.ok() && !*compared;
     one.has_diverged = !compared.ok() && compared.error().code == Code::kConflict;
     one.problem = compared.ok() ? "" : compared.error().text;
+    if (one.needs_verification)
+      one.problem =
+          "its last record was deleted on one side, and the source may lack some of this topic";
   }
   co_return {};
 }

@@ -5,6 +5,7 @@
 #include "broker/link/acl_sync.h"
 #include "broker/link/group_sync.h"
 #include "broker/link/link_status.h"
+#include "broker/link/reversal.h"
 #include "broker/link/topic_sync.h"
 #include "broker/space/room.h"
 
@@ -54,43 +55,6 @@ Async<> reach_from_all_brokers(SyncRound& round) {
     const auto reached = co_await one.second;
     round.check(name_of(one.first), reached);
   }
-  co_return {};
-}
-
-Async<> find_adoptable(SyncRound& round) {
-  const Catalog& catalog = round.context.catalog;
-  wire::LinkStepRequest request{.step = wire::LinkStepRequest::Step::kCompareEnds,
-                                .source = round.link.source,
-                                .cluster = round.view->cluster};
-  for (const auto& [name, topic] : round.view->topics) {
-    const CatalogTopic* own = catalog.topic_named(name);
-    if (own == nullptr || is_linked(*own) || is_internal_topic(name) ||
-        !link_selects(round.link, name, topic))
-      continue;
-    round.adopted.insert(name);
-    for (uint32_t i = 0; i < own->partitions.size(); ++i)
-      request.partitions.push_back({own->id, i});
-  }
-  AWAIT_ASSIGN(const auto configs,
-               describe_source_topics(round.client, {round.adopted.begin(), round.adopted.end()}));
-  for (const auto& [name, topic] : configs) {
-    if (is_copy_at_source(topic))
-      co_return Error{Code::kConflict,
-                      "topic " + name + " is still a read-only copy there: promote its link first"};
-  }
-  auto asking = round.context.ask_leaders(std::move(request));
-  round.reports = co_await asking;
-  for (const wire::CopyReport& one : round.reports) {
-    if (!one.is_checked)
-      add_link_line(round.problems,
-                    name_of(catalog, one.where) + ": " + one.problem +
-                        (one.has_diverged ? "; save what you need with `strandlog consume`, and "
-                                            "delete the topic here to copy it again"
-                                          : ""));
-  }
-  if (!round.adopted.empty())
-    round.note("this makes " + counted(round.adopted.size(), "existing topic") +
-               " read-only, and replaces the groups' offsets in them");
   co_return {};
 }
 

@@ -177,7 +177,7 @@ Async<> LinkSync::watch_late_writes() {
                describe_source_topics(client_, {written.begin(), written.end()}));
   if (!ends.error || !written.empty()) problems_.clear();
   for (const auto& [name, topic] : configs) {
-    if (!is_copy_at_source(topic))
+    if (config_at_source(topic, kLinkId).empty())
       add_link_line(problems_,
                     "topic " + name + " has grown by " +
                         counted(static_cast<size_t>(late[name]), "offset") +

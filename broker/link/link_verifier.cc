@@ -105,44 +105,4 @@ Async<> LinkVerifier::read(const PartitionCopy& copy, LogComparison& comparison,
   co_return {};
 }
 
-Async<> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
-                         wire::TopicPartition where) {
-  const Replica* leader = context.locator.leading(where).replica;
-  if (!leader || !leader->group->committed_in_term())
-    co_return Error{Code::kNoLeader, "its leader here is changing"};
-  const Offset end = leader->stored->next_offset;
-  if (leader->stable().end != end)
-    co_return Error{Code::kBusy, "it is being written here, or has an open transaction"};
-  const bool is_empty = context.replicas.log_start(*leader) >= end;
-  SourceClient::Wanted wanted{source_partition(context.catalog, where), {}, {}};
-  CO_ASSIGN(wanted.leader, view->leader_of(wanted.partition));
-  const Error longer{Code::kConflict, "it has records that the source lacks"};
-  auto listing = client.list_offsets(view, std::vector(1, wanted.partition), SourceClient::kLatest);
-  const auto ends = co_await listing;
-  if (ends.error) co_return *ends.error;
-  if (const Offset theirs = ends.found.at(wanted.partition); theirs < end)
-    co_return Error{longer.code, longer.text + ", from offset " + std::to_string(theirs.value)};
-  if (is_empty) co_return {};
-  wanted.from = end.previous();
-  AWAIT_ASSIGN(const OffsetContent ours, context.own_content(where, wanted.from));
-  AWAIT_ASSIGN(const auto fetched, client.fetch(std::vector(1, wanted), 1, kVerifyWaitMs));
-  OffsetContent theirs;
-  if (const auto& one = fetched.partitions.front();
-      one.error != kafka::ErrorCode::kOffsetOutOfRange) {
-    CO_TRY(check_source(one.error));
-    CO_ASSIGN(const auto batches, fetched_batches(one, wanted.from));
-    if (batches.empty()) co_return Error{Code::kBusy, "the source has returned no record"};
-    CO_ASSIGN(theirs, OffsetContent::at(wanted.from, batches.front()));
-    if (theirs.kind == OffsetContent::Kind::kSkipped)
-      co_return Error{longer.code, longer.text + ", from offset " +
-                                       std::to_string(batches.front().begin().value)};
-  }
-  const OffsetContent::Match match = ours.match(theirs, false);
-  if (match == OffsetContent::Match::kEqual) co_return {};
-  co_return match == OffsetContent::Match::kDifferent
-      ? longer
-      : Error{Code::kConflict,
-              "its last record was deleted on one side, so the logs cannot be compared"};
-}
-
 }  // namespace strandlog::broker

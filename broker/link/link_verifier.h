@@ -31,8 +31,4 @@ class LinkVerifier {
   std::optional<Async<>> running_;
 };
 
-/// For a reversal: kConflict unless the source continues a log that this broker leads.
-Async<> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
-                         wire::TopicPartition where);
-
 }  // namespace strandlog::broker

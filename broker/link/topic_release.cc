@@ -50,6 +50,20 @@ Async<> prepare_jump(LinkContext& context, TopicId id, LinkRow link, std::vector
   co_return {};
 }
 
+// A reversal needs it once compaction or retention has removed the last copied record.
+Async<> record_copied_ends(LinkContext& context, TopicId id, std::vector<Offset> ends) {
+  const CatalogTopic* topic = context.catalog.topic(id);
+  if (topic == nullptr) co_return {};
+  const SettingMap& settings = topic->settings;
+  std::string digest;
+  if (settings.contains(kLinkSourceTopicId) && !settings.contains(kLinkStopped) &&
+      !settings.contains(kLinkUnverified))
+    digest = digest_of_ends(settings.at(kLinkSourceTopicId), ends);
+  if (digest != copied_digest(context.catalog, id))
+    AWAIT_TRY(context.call(plan_copied_digest(context.catalog, id, std::move(digest))));
+  co_return {};
+}
+
 Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   if (context.catalog.topic(id) == nullptr) co_return {};
   const bool is_complete =
@@ -61,6 +75,7 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   for (const wire::CopyReport& one : reports) ends.push_back({static_cast<uint64_t>(one.end)});
   if (std::ranges::max(reports, {}, &wire::CopyReport::expiring).expiring > 0)
     AWAIT_TRY(delay_expiry(context, id));
+  AWAIT_TRY(record_copied_ends(context, id, ends));
   if (!is_complete && !is_mutant(Mutant::kFailoverReusesOffsets))
     AWAIT_TRY(prepare_jump(context, id, link, std::move(ends)));
   const CatalogTopic* topic = context.catalog.topic(id);

@@ -103,12 +103,13 @@ SettingMap link_configs(const LinkRow& link, const SourceView::Topic& original) 
   return configs;
 }
 
-Async<SourceConfigs> describe_source_topics(SourceClient& client, std::vector<std::string> names) {
+Async<SourceConfigs> describe_source_topics(SourceClient& client, std::vector<std::string> names,
+                                            std::optional<std::vector<std::string>> keys) {
   SourceConfigs configs;
   while (!names.empty()) {
     kafka::DescribeConfigsRequest request;
     for (; !names.empty() && request.resources.size() < kTopicsPerDescribe; names.pop_back()) {
-      request.resources.push_back({kSourceTopicResource, names.back()});
+      request.resources.push_back({kSourceTopicResource, names.back(), keys});
       configs[names.back()].error = kafka::ErrorCode::kUnknownServerError;
     }
     AWAIT_ASSIGN(auto response, client.call(client.any_broker(), std::move(request)));
@@ -120,9 +121,12 @@ Async<SourceConfigs> describe_source_topics(SourceClient& client, std::vector<st
   co_return configs;
 }
 
-bool is_copy_at_source(const kafka::DescribeConfigsResponse::Resource& topic) {
-  return std::ranges::any_of(topic.configs,
-                             [](const auto& one) { return one.name == kLinkId && one.value; });
+std::string config_at_source(const kafka::DescribeConfigsResponse::Resource& topic,
+                             std::string_view name) {
+  for (const auto& one : topic.configs) {
+    if (one.name == name) return one.value.value_or("");
+  }
+  return "";
 }
 
 std::vector<std::string> TopicSync::choose(SyncRound& round) {

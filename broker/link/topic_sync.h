@@ -16,9 +16,12 @@ std::vector<SourcePartition> partitions_at_source(const SourceView& view,
                                                   const std::set<std::string>& topics);
 
 using SourceConfigs = std::map<std::string, kafka::DescribeConfigsResponse::Resource>;
-Async<SourceConfigs> describe_source_topics(SourceClient& client, std::vector<std::string> names);
-/// Whether the topic is itself a read-only copy.
-bool is_copy_at_source(const kafka::DescribeConfigsResponse::Resource& topic);
+/// Without `keys`, it returns all configs.
+Async<SourceConfigs> describe_source_topics(SourceClient& client, std::vector<std::string> names,
+                                            std::optional<std::vector<std::string>> keys = {});
+/// Empty if the topic lacks it.
+std::string config_at_source(const kafka::DescribeConfigsResponse::Resource& topic,
+                             std::string_view name);
 
 class TopicSync {
  public:

@@ -58,7 +58,7 @@ std::vector<std::string> switch_back_and_forth(uint64_t seed) {
 
   story.begin_faults();
   story.write(west, 3000);
-  story.expect(!reverse_link(story, east).contains("plain"), "a promoted topic cannot be reversed");
+  story.expect(reverse_link(story, east).empty(), "a promoted topic cannot be reversed");
   set_readers_offset(west, 5);
   story.write(west, 15'000);
   story.heal();
@@ -227,6 +227,41 @@ TEST(Link, AMissedTombstoneNeedsAVerificationThatFindsIt) {
   EXPECT_THAT(story.differences(story.west),
               testing::ElementsAre("keyed/0: only the copy has a record at offset 0"));
   EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+/// West overwrites the only key of "keyed", and compacts the older records away.
+void overwrite_and_compact(SmallLink& story) {
+  for (const char* value : {"2", "3"}) EXPECT_TRUE(story.put(story.west, "keyed", "a", value).ok());
+  story.west.run_ms(60'000);
+}
+
+TEST(Link, ATopicIsReversedAlthoughItsLastCommonRecordWasCompacted) {
+  for (const auto& [action, state] : {std::pair(LinkAction::kPromote, "promoted"),
+                                      std::pair(LinkAction::kFailOver, "failed-over")}) {
+    SCOPED_TRACE(state);
+    SmallLink story;
+    story.reach(story.west, action, state);
+    story.reach(story.west, LinkAction::kDelete, state);
+    overwrite_and_compact(story);
+    EXPECT_THAT(reverse_link(story, story.east), testing::IsEmpty());
+    story.await_copy(story.east);
+    story.compare(true);
+    EXPECT_THAT(story.violations(), testing::IsEmpty());
+  }
+}
+
+TEST(Link, CompactionDoesNotHideALateWriteFromAReversal) {
+  tell(
+      [] {
+        SmallLink story;
+        story.reach(story.west, LinkAction::kPromote, "promoted");
+        EXPECT_TRUE(story.put(story.east, "keyed", "late", "1").ok());
+        overwrite_and_compact(story);
+        story.expect(reverse_link(story, story.east).contains("keyed"),
+                     "a reversal hides a record that was never copied");
+        return story.violations();
+      },
+      Mutant::kReversalIgnoresEnds);
 }
 
 TEST(Link, APromotionWaitsForAnOpenTransactionAndReportsLateWrites) {

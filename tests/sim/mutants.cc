@@ -361,6 +361,11 @@ const std::vector<MutantRow>& all_mutants() {
        "a promotion does not wait for the last records",
        {"I51"},
        "Link.*"},
+      {Mutant::kReversalIgnoresEnds,
+       "80",
+       "a reversal keeps a topic that has grown since the promotion",
+       {"I51"},
+       "Link.*"},
   };
   return all;
 }

@@ -1,7 +1,9 @@
 // DescribeConfigs, AlterConfigs, IncrementalAlterConfigs and ListConfigResources.
 #include "base/option_types.h"
 #include "broker/api/topic_configs.h"
+#include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/kafka_names.h"
 #include "broker/common/tier_settings.h"
@@ -254,6 +256,8 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
       } else {
         configs = topic_configs(call.backend.config(), call.backend.catalog().configs(),
                                 topic.settings, copies_of(topic));
+        if (asked.keys && std::ranges::count(*asked.keys, kLinkCopied) > 0)
+          configs.push_back({kLinkCopied, copied_digest(call.backend.catalog(), topic.id)});
       }
     } else if (auto found = dynamic_configs(call.backend, asked.type, asked.name); found.ok()) {
       configs = std::move(*found);
