@@ -20,7 +20,7 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"budget-exceeded", "TROUBLESHOOTING.md#a-broker-exceeds-its-disk-budget",
      "The broker is above its disk budget, and waits for the balancer"},
     {"catalog-row-malformed", "HEALTH.md#a-row-of-the-catalog-is-malformed",
-     "The catalog has state of a backup or a queue that the broker cannot decode"},
+     "The catalog has state of a backup, queue or link that the broker cannot decode"},
     {"certificate-expiring", "HEALTH.md#a-certificate-expires",
      "A certificate expires soon, or has expired"},
     {"clock-skew", "TROUBLESHOOTING.md#a-clock-is-wrong",
