@@ -121,7 +121,7 @@ uint64_t QueueReader::purge() {
     return counts().value_or(window_.counts(high_watermark_)).unfinished();
   };
   const uint64_t before = unfinished();
-  window_.purge(end_);
+  window_.purge(high_watermark_);
   return before - std::min(before, unfinished());
 }
 

@@ -1,0 +1,32 @@
+#!/usr/bin/python3
+"""What the queue commands do during incidents and after mistakes."""
+
+
+import cluster as c
+import confluent_kafka
+import web
+from queues import create, same, work
+
+
+def a_purge_ends_the_jobs_behind_an_open_transaction():
+    with c.Cluster(1) as k:
+        create(k, "q")
+        producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "transactional.id": "t"})
+        producer.init_transactions(c.DEADLINE)
+        producer.begin_transaction()
+        producer.produce("q", b"open")
+        same(producer.flush(c.DEADLINE), 0)
+        web.produce(k, "q", b"a\nb\n")
+        same(k.json("queue", "purge", "q", "--yes")["purged"], 3)
+        producer.produce("q", b"aborted")
+        same(producer.flush(c.DEADLINE), 0)
+        producer.abort_transaction(c.DEADLINE)
+        web.produce(k, "q", b"new")
+        same(work(k, "q"), [b"new"])
+
+
+if __name__ == "__main__":
+    rows = (
+        a_purge_ends_the_jobs_behind_an_open_transaction,
+    )
+    c.main({row.__name__: row for row in rows})
