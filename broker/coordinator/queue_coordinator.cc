@@ -235,8 +235,10 @@ void QueueCoordinator::advance_change(Live& live) {
 wire::DescribeQueuesAnswer::Queue QueueCoordinator::describe(const std::string& queue,
                                                              bool has_details) const {
   wire::DescribeQueuesAnswer::Queue described{queue, topics_of_queue(context_.catalog, queue)};
-  if (has_details)
-    described.configs = context_.catalog.configs().of({wire::ConfigEntity::Kind::kGroup, queue});
+  described.configs = context_.catalog.configs().of({wire::ConfigEntity::Kind::kGroup, queue});
+  if (!has_details)
+    std::erase_if(described.configs,
+                  [](const auto& one) { return one.first != wire::kQueuePaused; });
   const auto live = live_.find(queue);
   if (live == live_.end()) return described;
   described.epoch = live->second.group.epoch();

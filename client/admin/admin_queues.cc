@@ -153,7 +153,12 @@ Result<QueueDescription> AdminCore::alter_queue(const QueueChange& change) {
   auto& configs = found->described.configs;
   for (const std::string& name : change.unset) configs.erase(name);
   for (const auto& [name, value] : change.set) configs[name] = value;
-  return describe_queue(*found);
+  auto described = describe_queue(*found);
+  if (described.ok()) return described;
+  Error error = described.error();
+  error.written = Written::kYes;
+  error.text = "the change is stored, but not every leader has confirmed it: " + error.text;
+  return error;
 }
 
 Result<std::vector<JobDescription>> AdminCore::list_jobs(const std::string& queue,

@@ -36,15 +36,20 @@ class LeaderRounds {
   std::optional<Error> run(std::set<TopicPartition> partitions) {
     open_ = std::move(partitions);
     Backoff backoff;
+    bool is_retry = false;
     while (!open_.empty()) {
+      const bool is_hurried = is_retry && left_ms() < kLeastMs;
       auto plan = plan_by_leader(port_, open_, left_ms());
-      if (!plan.ok()) return plan.error();
+      // A lookup in the last few milliseconds fails for lack of time, which would hide the cause.
+      if (!plan.ok())
+        return is_hurried && may_be_asked_again(plan.error()) ? last_error_ : plan.error();
       if (auto replaced = why_replaced(*plan); replaced) return replaced;
       if (plan->leaderless) last_error_ = *plan->leaderless;
       if (auto failed = ask_all(plan->by_address); failed) return failed;
       if (open_.empty()) break;
       if (left_ms() <= 0) return last_error_;
       port_.pause(std::min(backoff.next_ms(), left_ms()));
+      is_retry = true;
     }
     return std::nullopt;
   }

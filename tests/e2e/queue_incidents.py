@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What the queue commands do during incidents and after mistakes."""
 
+import json
 
 import cluster as c
 import confluent_kafka
@@ -25,8 +26,20 @@ def a_purge_ends_the_jobs_behind_an_open_transaction():
         same(work(k, "q"), [b"new"])
 
 
+def a_pause_shows_while_a_partition_has_no_leader():
+    with c.Cluster() as k:
+        k.on_cluster("topic", "create", "q", "-r1")
+        k.on_cluster("queue", "create", "q", "--topic=q")
+        k.dev("stop", k.leader("q"))
+        said = k.on_cluster("queue", "pause", "q", code=4).stderr
+        c.require(b"the change is stored" in said and b"q/0 has no leader" in said, said)
+        (listed,) = json.loads(k.on_cluster("queue", "list", "-o", "json", code=7).stdout)
+        same((listed["paused"], listed["complete"]), (True, False))
+
+
 if __name__ == "__main__":
     rows = (
         a_purge_ends_the_jobs_behind_an_open_transaction,
+        a_pause_shows_while_a_partition_has_no_leader,
     )
     c.main({row.__name__: row for row in rows})

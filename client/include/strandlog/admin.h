@@ -429,7 +429,7 @@ class STRANDLOG_API Admin {
   /// Returns when every partition has its start offset. kConflict if a queue or a consumer group
   /// has the name.
   Result<QueueDescription> create_queue(const QueueSpec& spec);
-  /// Without configs and progress.
+  /// Without progress, and without configs other than share.paused.
   Result<std::vector<QueueDescription>> list_queues();
   Result<QueueDescription> describe_queue(const std::string& name);
   /// Deletes its progress and configs, but no records. kConflict while it has members.

@@ -1,4 +1,7 @@
 // queue: creates, shows, changes and deletes queues.
+#include <array>
+#include <set>
+
 #include "base/option_types.h"
 #include "tools/cli/frame/ask.h"
 
@@ -22,8 +25,11 @@ Json with_progress(Json object, const client::QueueProgress& progress) {
   return object;
 }
 
+constexpr std::array kProgressColumns{"WAITING", "IN FLIGHT", "DELAYED",
+                                      "DEAD",    "OLDEST",    "REVIVABLE"};
+
 Table progress_table(std::vector<std::string> head) {
-  head.insert(head.end(), {"WAITING", "IN FLIGHT", "DELAYED", "DEAD", "OLDEST", "REVIVABLE"});
+  head.insert(head.end(), kProgressColumns.begin(), kProgressColumns.end());
   return Table(std::move(head));
 }
 
@@ -38,7 +44,8 @@ void add_progress_row(Table& table, std::vector<std::string> row,
   table.add(std::move(row));
 }
 
-Report report_of_queues(const std::vector<client::QueueDescription>& all) {
+Report report_of_queues(const std::vector<client::QueueDescription>& all,
+                        const std::set<std::string>& uncounted = {}) {
   Report report{.document = Json::array()};
   Table table = progress_table({"QUEUE", "TOPICS", "WORKERS"});
   for (const auto& queue : all) {
@@ -47,13 +54,18 @@ Report report_of_queues(const std::vector<client::QueueDescription>& all) {
     report.document.push_back(with_progress({{"queue", queue.name},
                                              {"topics", queue.topics},
                                              {"members", queue.members},
-                                             {"paused", is_paused}},
+                                             {"paused", is_paused},
+                                             {"complete", !uncounted.contains(queue.name)}},
                                             queue.total));
     report.names.push_back(queue.name);
-    add_progress_row(table,
-                     {queue.name + (is_paused ? " (paused)" : ""), with_commas(queue.topics),
-                      std::to_string(queue.members)},
-                     queue.total);
+    std::vector<std::string> row{queue.name + (is_paused ? " (paused)" : ""),
+                                 with_commas(queue.topics), std::to_string(queue.members)};
+    if (uncounted.contains(queue.name)) {
+      row.insert(row.end(), kProgressColumns.size(), "?");
+      table.add(std::move(row));
+    } else {
+      add_progress_row(table, std::move(row), queue.total);
+    }
   }
   report.table = table.text();
   return report;
@@ -103,7 +115,7 @@ Result<std::map<std::string, std::string>> queue_configs(const OptionValues& val
   return configs;
 }
 
-// A letter is larger than its record.
+// A letter is larger than its record. Brokers forward none above this size.
 Result<void> ensure_dead_letter_topic(const Invocation& invocation, client::Admin& admin) {
   const std::string& name = invocation.values.text("dead-letter-topic");
   if (admin.find_topic(name).ok()) {
@@ -152,18 +164,18 @@ Result<Exit> list_queues(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto all = lift(client.admin().list_queues());
   if (!all.ok()) return explained(invocation, all.error());
-  Exit exit = Exit::kDone;
+  std::set<std::string> uncounted;
   for (size_t i = 0; i < all->size() && invocation.format != OutputFormat::kNames; ++i) {
     auto described = lift(client.admin().describe_queue((*all)[i].name));
     if (described.ok()) {
       (*all)[i] = std::move(*described);
     } else {
       print_error(described.error(), "cannot count the jobs of " + (*all)[i].name + ": ");
-      exit = Exit::kPartial;
+      uncounted.insert((*all)[i].name);
     }
   }
-  invocation.print(report_of_queues(*all));
-  return exit;
+  invocation.print(report_of_queues(*all, uncounted));
+  return uncounted.empty() ? Exit::kDone : Exit::kPartial;
 }
 
 Result<Exit> describe_queue(Invocation& invocation) {
@@ -277,7 +289,7 @@ std::vector<Command> queue_commands() {
                         .help = "the queue, which Kafka clients see as a share group"};
   const std::string progress =
       R"("waiting","in_flight","delayed","dying","dead","oldest_ms","revivable")";
-  const std::string summary = R"({"queue","topics","members","paused",)" + progress;
+  const std::string summary = R"({"queue","topics","members","paused","complete",)" + progress;
   const std::string details =
       summary + R"(,"configs","partitions":[{"topic","partition","start",)" + progress + "}]}";
   return {
