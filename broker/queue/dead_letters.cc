@@ -129,6 +129,8 @@ void DeadLetters::finish(const Result<void>& result) {
     if (tried != Form::kWithoutRecord) return;
     context_.reporter.tell_of(spec_.uid, events::kDeadLetterTooLarge,
                               {kv("queue", queue_), kv("offset", offsets.front())});
+    context_.raise(condition_kind("queue-jobs-dying"),
+                   "has written a dead letter without the oversized job", queue_, spec_);
   } else if (result.error().code == Code::kTooLarge && tried != Form::kWithoutRecord) {
     form_ = tried == Form::kMany ? Form::kOne : Form::kWithoutRecord;
   } else {

@@ -1,11 +1,14 @@
 #!/usr/bin/python3
 """What the queue commands do during incidents and after mistakes."""
 
+import base64
 import json
+import os
 
 import cluster as c
 import confluent_kafka
 import web
+from queue_defaults import await_condition
 from queues import create, same, work
 
 
@@ -37,9 +40,19 @@ def a_pause_shows_while_a_partition_has_no_leader():
         same((listed["paused"], listed["complete"]), (True, False))
 
 
+def a_letter_without_its_record_shows_in_health():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "dead", "--config=max.message.bytes=10000")
+        create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
+        web.produce(k, "q", base64.b64encode(os.urandom(50_000)))
+        work(k, "q", "false")
+        await_condition(k, "without the oversized job")
+
+
 if __name__ == "__main__":
     rows = (
         a_purge_ends_the_jobs_behind_an_open_transaction,
         a_pause_shows_while_a_partition_has_no_leader,
+        a_letter_without_its_record_shows_in_health,
     )
     c.main({row.__name__: row for row in rows})
