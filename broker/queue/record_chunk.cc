@@ -32,9 +32,10 @@ bool is_aborted_batch(const BatchHeader& batch,
 /// False if the record is meant for another queue.
 bool apply_headers(const RecordChunk::Input& input, const std::vector<HeaderView>& headers,
                    QueuedRecord& record) {
-  bool is_readable = true;
+  bool is_readable = true, is_letter = false;
   for (const HeaderView& header : headers) {
     const std::string_view value = text_of(header.value.value_or(ByteView()));
+    is_letter |= header.key.starts_with(wire::kDeadLetterHeaders);
     if (header.key == wire::kNotBeforeHeader) {
       const std::optional<int64_t> ms = parse_not_before(value);
       is_readable &= ms.has_value();
@@ -44,7 +45,7 @@ bool apply_headers(const RecordChunk::Input& input, const std::vector<HeaderView
       return false;
     }
   }
-  if (!is_readable) record.not_before_ms = QueuedRecord::kUnreadableTime;
+  if (!is_readable && !is_letter) record.not_before_ms = QueuedRecord::kUnreadableTime;
   return true;
 }
 

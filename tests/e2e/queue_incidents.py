@@ -8,7 +8,7 @@ import os
 import cluster as c
 import confluent_kafka
 import web
-from queue_defaults import await_condition
+from queue_defaults import await_condition, counts
 from queues import create, same, work
 
 
@@ -49,10 +49,20 @@ def a_letter_without_its_record_shows_in_health():
         await_condition(k, "without the oversized job")
 
 
+def a_letter_does_not_die_of_its_jobs_unreadable_time():
+    with c.Cluster(1) as k:
+        create(k, "dead")
+        create(k, "q", "--dead-letter-topic=dead")
+        web.produce(k, "q", b"job", "-H", "strandlog-not-before=tomorrow")
+        c.wait_for("the job is dead", lambda: counts(k)["dead"] == 1)
+        same(work(k, "dead"), [b"job"])
+
+
 if __name__ == "__main__":
     rows = (
         a_purge_ends_the_jobs_behind_an_open_transaction,
         a_pause_shows_while_a_partition_has_no_leader,
         a_letter_without_its_record_shows_in_health,
+        a_letter_does_not_die_of_its_jobs_unreadable_time,
     )
     c.main({row.__name__: row for row in rows})
