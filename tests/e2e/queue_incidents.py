@@ -4,6 +4,7 @@
 import base64
 import json
 import os
+import pathlib
 
 import cluster as c
 import confluent_kafka
@@ -58,11 +59,27 @@ def a_letter_does_not_die_of_its_jobs_unreadable_time():
         same(work(k, "dead"), [b"job"])
 
 
+def a_script_without_its_interpreter_takes_no_job():
+    with c.Cluster(1) as k:
+        create(k, "q")
+        web.produce(k, "q", b"job")
+        script = pathlib.Path(k.path("script"))
+        script.touch(0o755)
+        words = ("queue", "work", "q", "--until-empty", "--", str(script))
+        for first_line in (b"#!/no/python\n", b"#!/bin/sh\r\n"):
+            script.write_bytes(first_line)
+            said = k.on_cluster(*words, code=1).stderr
+            c.require(b"interpreter" in said, said)
+        script.write_bytes(b"#! /bin/sh -e\necho $STRANDLOG_JOB_DELIVERIES\n")
+        same(k.on_cluster(*words).stdout, b"1\n")
+
+
 if __name__ == "__main__":
     rows = (
         a_purge_ends_the_jobs_behind_an_open_transaction,
         a_pause_shows_while_a_partition_has_no_leader,
         a_letter_without_its_record_shows_in_health,
         a_letter_does_not_die_of_its_jobs_unreadable_time,
+        a_script_without_its_interpreter_takes_no_job,
     )
     c.main({row.__name__: row for row in rows})

@@ -5,9 +5,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
 #include <csignal>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <sstream>
 
 namespace strandlog::tools {
@@ -34,20 +36,35 @@ std::vector<char*> null_terminated(std::vector<std::string>& texts) {
   return pointers;
 }
 
+bool is_program(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_regular_file(path, ignored) && access(path.c_str(), X_OK) == 0;
+}
+
+// A worker that exits at each start of a job would make those jobs suspects, and kill them.
+Result<std::string> with_interpreter_checked(const std::string& path) {
+  std::array<char, 256> head{};  // the kernel reads no more
+  std::ifstream(path).get(head.data(), head.size());
+  const std::string line = head.data();
+  if (!line.starts_with("#!")) return path;
+  const size_t begin = std::min(line.size(), line.find_first_not_of(" \t", 2));
+  const std::string interpreter = line.substr(begin, line.find_first_of(" \t", begin) - begin);
+  if (is_program(interpreter)) return path;
+  return Error{Code::kIo, "cannot start " + path + ": its interpreter \"" + interpreter +
+                              "\" is not an executable file" +
+                              (line.ends_with('\r') ? "; the script has Windows line ends" : "")};
+}
+
 }  // namespace
 
 Result<std::string> find_program(const std::string& name) {
-  const auto is_program = [](const std::string& path) {
-    std::error_code ignored;
-    return std::filesystem::is_regular_file(path, ignored) && access(path.c_str(), X_OK) == 0;
-  };
   const bool is_path = name.find('/') != std::string::npos;
-  if (is_path && is_program(name)) return name;
+  if (is_path && is_program(name)) return with_interpreter_checked(name);
   const char* search = std::getenv("PATH");
   std::istringstream folders(search != nullptr ? search : "/usr/bin:/bin");
   for (std::string folder; !is_path && std::getline(folders, folder, ':');) {
     const std::string path = (folder.empty() ? "." : folder) + "/" + name;
-    if (is_program(path)) return path;
+    if (is_program(path)) return with_interpreter_checked(path);
   }
   return Error{
       Code::kInvalidArgument,
