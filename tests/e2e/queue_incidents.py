@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import pathlib
+import subprocess
 
 import cluster as c
 import confluent_kafka
@@ -74,6 +75,16 @@ def a_script_without_its_interpreter_takes_no_job():
         same(k.on_cluster(*words).stdout, b"1\n")
 
 
+def a_closed_output_fails_no_job():
+    with c.Cluster(1) as k:
+        create(k, "q", "--max-deliveries=1")
+        worker = k.launch("-s", k.servers, "queue", "work", "q", "--", "cat", stdout=subprocess.PIPE)
+        worker.stdout.close()
+        web.produce(k, "q", b"a\nb\n")
+        c.wait_for("the worker exits, or a job dies", lambda: worker.poll() is not None or counts(k)["dead"])
+        same(sorted(work(k, "q")), [b"a", b"b"])
+
+
 if __name__ == "__main__":
     rows = (
         a_purge_ends_the_jobs_behind_an_open_transaction,
@@ -81,5 +92,6 @@ if __name__ == "__main__":
         a_letter_without_its_record_shows_in_health,
         a_letter_does_not_die_of_its_jobs_unreadable_time,
         a_script_without_its_interpreter_takes_no_job,
+        a_closed_output_fails_no_job,
     )
     c.main({row.__name__: row for row in rows})

@@ -31,7 +31,7 @@ class JobRunner {
     Result<bool> goes_on = true;
     while (true) {
       acknowledge();
-      const bool takes = goes_on.ok() && *goes_on && !interrupted();
+      const bool takes = goes_on.ok() && *goes_on && !is_stopping();
       if (!takes && running_.empty()) break;
       if (takes && running_.size() < limit) {
         goes_on = take(limit - running_.size());
@@ -69,6 +69,8 @@ class JobRunner {
     using namespace std::chrono_literals;
     return std::clamp<Clock::duration>((Clock::now() - last_start_) / 8, 200us, 50ms);
   }
+
+  bool is_stopping() const { return interrupted() || invocation_.out->stopped(); }
 
   /// False when the work is done.
   Result<bool> take(size_t count) {
@@ -142,8 +144,9 @@ class JobRunner {
     if (failure->empty()) {
       queue_.accept(one.job);
     } else {
+      invocation_.out->look();  // the job may have failed because nobody reads its output
       // A supervisor may signal the jobs together with the worker. Closing hands them back.
-      if (!interrupted() || one.stopped) queue_.release(one.job);
+      if (!is_stopping() || one.stopped) queue_.release(one.job);
       invocation_.note(job_name(one.job.where, one.job.offset) + " failed with " + *failure +
                        " in delivery " + std::to_string(one.job.deliveries));
     }
