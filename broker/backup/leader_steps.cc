@@ -44,6 +44,14 @@ void add_remote_log(const BackupContext& context, const Replica& replica,
   }
 }
 
+void describe_leader(BackupContext& context, wire::BackupItem& item) {
+  const Replica* leader = context.locator.leading_any(item.where).replica;
+  item.number = leader != nullptr ? 1 : 0;
+  // A remote log needs the objects below the local start.
+  if (leader != nullptr && !leader->stored->fault && !leader->has_remote())
+    item.data = std::to_string(leader->stored->start.index.value);
+}
+
 }  // namespace
 
 Async<wire::AnswerBody> LeaderSteps::serve(wire::BackupStepRequest request) {
@@ -84,8 +92,7 @@ Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
     case kLocate:
       if (request.url != context_.config.archive.url)
         co_return Error{Code::kConflict, name_of(context_.config.id) + " has another archive.url"};
-      for (wire::BackupItem& item : request.items)
-        item.number = context_.locator.leading_any(item.where).replica ? 1 : 0;
+      for (wire::BackupItem& item : request.items) describe_leader(context_, item);
       break;
     case kRestore:
       AWAIT_TRY(update_soon(request.items, [&](Replica& replica, store::PartitionPoint& point,

@@ -1,5 +1,6 @@
 #include "broker/backup/point_writer.h"
 
+#include "base/decimal.h"
 #include "broker/backup/archive_audit.h"
 #include "broker/backup/archive_claim.h"
 #include "broker/backup/catalog_point.h"
@@ -29,6 +30,7 @@ bool have_all_leaders(const BackupContext& context) {
 Async<store::PointName> PointWriter::run() {
   AWAIT_TRY(confirm_claim(context_));  // a dead bucket pauses no transaction
   AWAIT_TRY(cut());
+  AWAIT_TRY(add_starts_of_excluded_topics());
   AWAIT_TRY(renew_claim(context_));  // its commit also shows that the catalog was current
 
   const store::PointName name{context_.archive(), context_.row().claim, time_ms_,
@@ -137,6 +139,27 @@ Async<> PointWriter::find_leaderless() {
     if (item.error ? item.error->code == Code::kNoLeader : item.number == 0)
       leaderless_.insert(item.where);
   }
+  co_return {};
+}
+
+// The objects from before a topic's exclusion then expire with its records. A partition that does
+// not respond keeps all of them.
+Async<> PointWriter::add_starts_of_excluded_topics() {
+  if (context_.catalog.feature_level() < kLevelArchiveIdentity) co_return {};
+  Items items;
+  std::vector<Index*> starts;
+  for (store::TopicPoint& topic : point_.topics) {
+    if (topic.state != store::TopicPoint::State::kOptedOut) continue;
+    for (uint32_t i = 0; i < topic.partitions.size(); ++i) {
+      if (!is_led({topic.id, i})) continue;
+      items.push_back({{topic.id, i}});
+      starts.push_back(&topic.partitions[i].start);
+    }
+  }
+  AWAIT_ASSIGN(items, context_.ask_leaders({Step::kLocate, attempt_, context_.config.archive.url, 0,
+                                            std::move(items)}));
+  for (size_t i = 0; i < items.size(); ++i)
+    *starts[i] = {parse_decimal<uint64_t>(items[i].data).value_or(0)};
   co_return {};
 }
 

@@ -30,6 +30,7 @@ class PointWriter {
   /// Fills `point_` from the catalog, and from `previous` where a partition has no leader.
   Result<void> outline(const std::optional<BackupContext::TimedPoint>& previous);
   Async<> find_leaderless();
+  Async<> add_starts_of_excluded_topics();
   bool is_led(const wire::TopicPartition& where) const;
   Async<> cut();
   Async<> cut_while_held(Items& coordinators);

@@ -237,6 +237,26 @@ def old_records_do_not_expire_at_once():
         c.wait_for("it has expired again", lambda: k.partitions("u")[0]["start"] > 0)
 
 
+def objects_of_an_excluded_topic_expire_with_its_records():
+    fast = {"retention.check.interval": "100ms", "backup.retention": "1s"}
+    with directory() as (path, settings), c.Cluster(1, settings | fast) as k:
+
+        def objects_after_backup():
+            k.on_cluster("backup", "create")
+            return [one for one in path.glob("logs/*/*-*/*") if one.is_file()]
+
+        k.on_cluster("topic", "create", "t")
+        web.produce(k, "t", (b"x" * 9999 + b"\n") * 300, "-z", "none")
+        c.require(objects_after_backup(), "nothing was archived")
+        k.on_cluster("topic", "set", "t", "archive.enable=false", "retention.ms=1000")
+        c.wait_for("its objects have expired", lambda: not objects_after_backup())
+        k.on_cluster("topic", "set", "t", "archive.enable=true", "retention.ms=-1")
+        web.produce(k, "t", b"new")
+        k.on_cluster("backup", "create")
+        k.on_cluster("backup", "restore-topic", "t", "--as=u")
+        same(read(k, "u"), ["300:new"])
+
+
 def compacted_keys_keep_their_age():
     with directory() as (_, settings), c.Cluster(1, settings | {"retention.check.interval": "100ms"}) as k:
         k.on_cluster("topic", "create", "t", "--config=cleanup.policy=compact,delete")
@@ -300,6 +320,7 @@ if __name__ == "__main__":
         a_deleted_jump_is_crossed_in_a_large_topic,
         a_group_keeps_its_place_through_two_restores,
         old_records_do_not_expire_at_once,
+        objects_of_an_excluded_topic_expire_with_its_records,
         compacted_keys_keep_their_age,
         a_restore_takes_no_room_from_other_topics,
         a_damaged_object_is_named_and_the_restore_resumes,
