@@ -100,3 +100,8 @@ def levels(samples):
 def levels_off(samples, tolerance=1.15):
     middle, last = levels(samples)
     return last <= tolerance * middle
+
+
+def returns(samples, allowance):
+    """Whether the last third comes back down to the second's median, which steady growth never does."""
+    return min(samples[-(len(samples) // 3) :]) <= levels(samples)[0] + allowance

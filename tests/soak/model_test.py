@@ -43,6 +43,12 @@ class Model(unittest.TestCase):
         self.assertTrue(model.levels_off([min(10 * n, 100) + n % 7 for n in range(90)]))
         self.assertFalse(model.levels_off([100 + n for n in range(90)]))
 
+    def test_slow_growth_does_not_return_but_a_trimmed_log_does(self):
+        slow = [10_000 + n for n in range(90)]
+        self.assertTrue(model.levels_off(slow))
+        self.assertFalse(model.returns(slow, 1))
+        self.assertTrue(model.returns([10_000 + 50 * (n % 20) for n in range(90)], 1))
+
 
 if __name__ == "__main__":
     unittest.main()

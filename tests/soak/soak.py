@@ -2,12 +2,8 @@
 """Runs every feature at once on five secure brokers under faults, and then restores their backups."""
 
 import argparse
-import collections
-import os
 import pathlib
-import shutil
 import signal
-import subprocess
 import sys
 import time
 
@@ -16,47 +12,15 @@ import cluster as c
 import load
 import model
 import netns
-import processes
 from probe import Probe
 from schedule import Schedule
 from standby import Standby
-from testbed import SURVIVOR, Testbed
+from testbed import Testbed
+from usage import Usage
 from workloads import Workloads
 
 MIN_MINUTES, LEVEL_MINUTES = 3, 30  # until retention has run, and until the caches are full
 EXPIRY_MINUTES = 10
-STEADY = "MiB of memory, the broker that never restarts"  # it has little noise, and so a tighter limit
-MAX_QUARANTINED = 3
-
-
-class Usage:
-    """Samples of a healthy cluster."""
-
-    def __init__(self, k):
-        self.k, self.samples = k, collections.defaultdict(list)
-
-    def sample(self):
-        k = self.k
-        for name, brokers in (("all brokers", k.members), ("the broker that never restarts", [SURVIVOR])):
-            pids = [k.pid(broker) for broker in brokers]
-            self.samples[f"MiB of memory, {name}"].append(sum(map(processes.resident_bytes, pids)) >> 20)
-            self.samples[f"descriptors, {name}"].append(sum(len(os.listdir(f"/proc/{p}/fd")) for p in pids))
-        self.samples["MiB of disk"].append(sum(map(self.disk_bytes, k.members)) >> 20)
-        print("   usage:", *(values[-1] for values in self.samples.values()))
-
-    def disk_bytes(self, broker):
-        """Quarantined stores depend on which faults are drawn, so their number is checked instead."""
-        lost, used = pathlib.Path(self.k.data(broker), "lost"), shutil.disk_usage(self.k.data(broker)).used
-        c.require(len(list(lost.glob("*"))) <= MAX_QUARANTINED, f"{lost} has too many stores")
-        words = subprocess.run(["du", "-sB1", lost], capture_output=True, check=False).stdout.split()
-        return used - (int(words[0]) if words else 0)
-
-    def check(self):
-        for name, values in self.samples.items():
-            print("   {}: {:.0f}, then {:.0f}".format(name, *model.levels(values)))
-        growing = [name for name, values in self.samples.items() if not model.levels_off(values)]
-        c.require(not growing, f"these do not level off: {growing}")
-        c.require(model.levels_off(self.samples[STEADY], 1.05), f"this does not level off: {STEADY}")
 
 
 def run_faults(k, clients, standby, usage, options):
