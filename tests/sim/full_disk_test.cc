@@ -225,5 +225,27 @@ Violations the_only_broker_on_a_full_disk() {
 
 TEST(FullDisk, TheOnlyBrokerStartsOnItAndServesWhatItHas) { tell(the_only_broker_on_a_full_disk); }
 
+TEST(FullDisk, GroupsCommitWithinTheirShareOfTheReserve) {
+  broker::BrokerConfig config = Story::small_files();
+  config.store.reserve_bytes = 16u << 20;
+  Story story(3, config);
+  story.send(0, 5);
+  const auto commit = [&](int64_t offset) {
+    return story.cluster.admin().set_offsets(std::string(250, 'g'), {{{"t", 0}, offset}}).ok();
+  };
+  ASSERT_TRUE(story.cluster.wait_for(60'000, [&] { return commit(0); }));
+  for (size_t id = 1; id <= 3; ++id) story.disk(id).leave_free(config.store.reserve_bytes);
+  story.wait_ms(5000);
+  // Together, these are larger than the groups' share.
+  for (int i = 0; i < 20'000; ++i)
+    ASSERT_TRUE(story.cluster.wait_for(30'000, [&] { return commit(i % 2 + 1); })) << i;
+  for (size_t id = 1; id <= 3; ++id) story.disk(id).leave_free(config.store.reserve_bytes / 2);
+  story.wait_ms(2000);
+  EXPECT_FALSE(commit(3));
+  for (size_t id = 1; id <= 3; ++id) story.disk(id).set_capacity(store::FakeDisk::kAmple);
+  EXPECT_TRUE(story.cluster.wait_for(60'000, [&] { return commit(3); }));
+  EXPECT_EQ(story.end(), Violations());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
