@@ -32,7 +32,8 @@ class Backend {
  public:
   Backend(const BrokerConfig& config, const Turn& turn, const BrokerState& broker_state,
           Random& random, const Catalog& catalog, Metrics& metrics, Dispatcher& dispatcher,
-          InternalClient& client, Security& security, const PeerHealth& health)
+          InternalClient& client, Security& security, const PeerHealth& health,
+          Conditions& conditions)
       : config_(config),
         turn_(turn),
         broker_state_(broker_state),
@@ -42,7 +43,8 @@ class Backend {
         dispatcher_(dispatcher),
         client_(client),
         security_(security),
-        health_(health) {}
+        health_(health),
+        conditions_(conditions) {}
 
   const Principal& principal() const { return principal_; }
   void set_principal(Principal principal) { principal_ = std::move(principal); }
@@ -64,6 +66,7 @@ class Backend {
     return catalog_.settings_of(topic, config_.id);
   }
   const PeerHealth& health() const { return health_; }
+  Conditions& conditions() { return conditions_; }
   LateRequests& late_requests() { return calls_->late_requests; }
   KafkaFetchSession::Pool& fetch_sessions() { return calls_->fetch_sessions; }
   ShareSessions& share_sessions() { return calls_->share_sessions; }
@@ -172,6 +175,7 @@ class Backend {
   InternalClient& client_;
   Security& security_;
   const PeerHealth& health_;
+  Conditions& conditions_;
   Principal principal_ = Principal::broker();
   size_t listener_ = 0;
   bool is_java_client_ = false;

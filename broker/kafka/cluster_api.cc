@@ -1,4 +1,5 @@
 // ApiVersions, Metadata, FindCoordinator and the requests that describe the cluster.
+#include "base/conditions/kinds.h"
 #include "broker/catalog/kafka_features.h"
 #include "broker/common/counters.h"
 #include "broker/kafka/apis.h"
@@ -159,6 +160,25 @@ std::set<BrokerId> alive_brokers(const wire::MetadataAnswer& metadata) {
   return alive;
 }
 
+// A cluster without Kafka clients needs no such addresses, so only their requests raise this.
+void report_unusable_addresses(Backend& backend, const std::map<int32_t, KafkaNode>& nodes,
+                               const std::set<BrokerId>& alive) {
+  const auto report = [&](BrokerId broker, const std::string& why) {
+    backend.conditions().raise(condition_kind("kafka-address-unusable"),
+                               "cannot send Kafka clients to " + name_of(broker) + ": " + why);
+  };
+  std::map<std::pair<std::string_view, int32_t>, BrokerId> owners;
+  for (const BrokerId broker : alive) {
+    const auto node = nodes.find(node_id(broker));
+    if (node == nodes.end()) {
+      report(broker, "its listen.kafka lacks their listener");
+      continue;
+    }
+    const auto [owner, is_new] = owners.try_emplace({node->second.host, node->second.port}, broker);
+    if (!is_new) report(broker, "it has the same advertise.kafka as " + name_of(owner->second));
+  }
+}
+
 /// The leader of a key's partition is being elected, and no broker's failure is the cause.
 bool is_electing(const wire::MetadataAnswer& metadata, const std::vector<std::string>& keys) {
   const auto& partitions = metadata.topics.at(0).partitions;
@@ -268,6 +288,7 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     response.cluster_operations =
         cluster_operations(backend.security().authorizer, backend.principal());
   const std::set<BrokerId> alive = alive_brokers(metadata);
+  report_unusable_addresses(backend, nodes, alive);
   response.topics.reserve(response.topics.size() + metadata.topics.size());
   for (const auto& topic : metadata.topics) {
     auto& described = response.topics.emplace_back();

@@ -9,6 +9,7 @@ import cluster as c
 import kafka_wire as wire
 import large_groups as groups
 import web
+from daemons import Daemons
 from issuer import Issuer
 from kafka_configs import alter
 from kafka_table import call
@@ -75,6 +76,25 @@ def a_second_process_with_an_id_is_reported():
         c.wait_for("healthy again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
 
+def a_missing_or_copied_kafka_address_is_reported():
+    with Daemons(3) as k:
+        addresses = k.kafka_servers.split(",")
+        for broker in (1, 2):
+            k.start(broker, f"--listen.kafka={addresses[broker - 1]}")
+        k.start(3)
+        k.initialize()
+
+        def reports(cause):
+            with wire.Connection(k, 1) as connection:
+                call(connection, "Metadata")
+            return b"Kafka clients to broker 3: " + cause in k.on_cluster("health", code=None).stdout
+
+        c.wait_for("the missing address", lambda: reports(b"its listen.kafka lacks"))
+        k.stop(3)
+        k.start(3, f"--listen.kafka={addresses[2]}", f"--advertise.kafka={addresses[0]}")
+        c.wait_for("the copied address", lambda: reports(b"it has the same advertise.kafka as broker 1"))
+
+
 def join(connection, member):
     values = {"member_id": member, "member_epoch": 0, "rebalance_timeout_ms": 60_000, "topic_names": ["t"]}
     return call(connection, "ConsumerGroupHeartbeat", group="live", **values)["error"]
@@ -122,6 +142,7 @@ if __name__ == "__main__":
         refused_connections_name_their_address,
         stale_oauth_keys_are_reported_until_they_are_read,
         a_second_process_with_an_id_is_reported,
+        a_missing_or_copied_kafka_address_is_reported,
         a_full_group_keeps_its_lag_among_abandoned_ones,
         a_stop_must_leave_the_default_minimum_in_sync,
         health_asks_in_batches,
