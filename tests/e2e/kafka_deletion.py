@@ -2,6 +2,7 @@
 """Topics that must not be deleted, and topics that were deleted by mistake."""
 
 import re
+import time
 
 import cluster as c
 import confluent_kafka
@@ -97,6 +98,26 @@ def a_broker_over_its_budget_gets_the_space_of_any_deleted_topic():
         k.tells(2, "topic-deleted", "topic-purged")
 
 
+def a_recreated_topic_has_no_lower_leader_epoch():
+    with c.Cluster(1) as k:
+
+        def epoch():
+            with wire.Connection(k, 1) as connection:
+                (topic,) = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"]
+            return topic["partitions"][0]["leader_epoch"]
+
+        k.on_cluster("topic", "create", "t")
+        first = epoch()
+        k.dev("stop", 1)
+        k.dev("start", 1)
+        c.wait_for("an election", lambda: epoch() > first)
+        last = epoch()
+        time.sleep(last - first)  # a topic has fewer elections than seconds
+        k.on_cluster("topic", "delete", "t")
+        k.on_cluster("topic", "create", "t")
+        c.require(epoch() >= last, "running clients would ignore the new topic's leaders")
+
+
 if __name__ == "__main__":
     CASES = (
         a_setting_forbids_deletion,
@@ -104,6 +125,7 @@ if __name__ == "__main__":
         an_undeleted_topic_has_its_records_offsets_and_transactions,
         log_cat_tells_topics_of_one_name_apart,
         the_grace_period_ends,
+        a_recreated_topic_has_no_lower_leader_epoch,
         a_broker_over_its_budget_gets_the_space_of_any_deleted_topic,
     )
     c.main({case.__name__: case for case in CASES})
