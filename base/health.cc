@@ -165,6 +165,15 @@ void judge_partitions(HealthVerdict& health, const HealthFacts::Partitions& coun
            std::to_string(counts.leaderless) + of + "have no leader");
 }
 
+std::string what_runs_at(const HealthFacts& facts, const HealthFacts::Broker& unreachable) {
+  for (const HealthFacts::Broker& other : facts.brokers) {
+    if (other.is_alive && other.address == unreachable.address)
+      return ", and broker " + std::to_string(other.id) + " has its address now";
+  }
+  const auto& status = unreachable.status;
+  return status && status->ok() ? ", but its process is running: " + (*status)->state : "";
+}
+
 void judge_danger(HealthVerdict& health, const HealthFacts& facts) {
   constexpr size_t kMostNamed = 10;
   if (facts.without_majority.empty()) return;
@@ -197,10 +206,8 @@ HealthVerdict judge_health(const HealthFacts& facts) {
         health.disk_full.push_back(broker.id);
       continue;
     }
-    const bool runs = broker.status && broker.status->ok();
     worsen(health, HealthState::kDegraded,
-           broker_text(broker) + " is unreachable" +
-               (runs ? ", but its process is running: " + (*broker.status)->state : ""));
+           broker_text(broker) + " is unreachable" + what_runs_at(facts, broker));
   }
   judge_partitions(health, facts.partitions);
   if (facts.catalog.under_replicated > 0) {

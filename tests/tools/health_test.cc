@@ -53,6 +53,14 @@ TEST(Health, IsDegradedByABrokerThatRefusesWrites) {
   EXPECT_EQ(judge(findings).exit, Exit::kDone);
 }
 
+TEST(Health, DoesNotTakeTheNewOwnerOfAnAddressForTheOldOne) {
+  auto findings = well();
+  findings.cluster.brokers[1].alive = false;
+  findings.cluster.brokers[1].address = findings.cluster.brokers[2].address;
+  EXPECT_THAT(judge(findings).reasons,
+              ElementsAre("broker 2 at b3:1 is unreachable, and broker 3 has its address now"));
+}
+
 TEST(Health, SaysWhatASilentBrokerThatRunsSaysItself) {
   auto findings = well();
   findings.cluster.brokers[1].alive = findings.cluster.brokers[2].alive = false;
