@@ -239,6 +239,7 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   }
   const bool is_produce = next_->header.key == kafka::ProduceRequest::kApi.key;
   if (!backend_.is_ready() || (!is_produce && !in_flight_.empty())) return {std::nullopt};
+  if (!in_flight_.empty() && !login_.check().ok()) return {std::nullopt};
   TRY(login_.admit(next_->header.key));
   if (is_throttled()) return {std::nullopt};
   if (const uint64_t limit = max_copied_bytes(backend_.config().kafka);
@@ -266,9 +267,15 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
   return {bytes + elements * kTurnBytesPerElement};
 }
 
+// The client would repeat the writes that have begun, unless it gets their responses.
+Result<void> KafkaConnection::check_login() {
+  const Result<void> checked = login_.check();
+  return !in_flight_.empty() && in_flight_.front().is_produce ? Result<void>() : checked;
+}
+
 Result<void> KafkaConnection::flush() {
-  // A failed login gets its response. A revoked credential gets none.
-  if (!login_.has_failed()) TRY(login_.check());
+  // A failed login gets its response. A revoked credential gets only those of its writes.
+  if (!login_.has_failed()) TRY(check_login());
   for (; !in_flight_.empty() && in_flight_.front().response.is_done(); in_flight_.pop_front()) {
     in_flight_bytes_ -= in_flight_.front().bytes;
     decoded_bytes_ = 0;
@@ -278,11 +285,11 @@ Result<void> KafkaConnection::flush() {
   TRY(stream_.flush(backend_.now()));
   if (closes_after_response_ && in_flight_.empty() && stream_.unsent_bytes() == 0)
     return Error{Code::kClosed, "this broker may be cut off from its cluster"};
-  return login_.has_failed() ? login_.check() : Result<void>();
+  return login_.has_failed() ? check_login() : Result<void>();
 }
 
 Result<void> KafkaConnection::check_timeouts() {
-  TRY(login_.check());
+  TRY(check_login());
   const Time now = backend_.now();
   if (waits_for_broker() && now >= stream_.reading_since().plus_ms(kWaitForBrokerMs)) {
     return Error{Code::kBlank, "this broker is not in a cluster at feature level " +

@@ -89,6 +89,7 @@ class KafkaConnection {
     Task<Response> response;
   };
 
+  Result<void> check_login();
   bool may_read(Allowance allowance) const;
   Result<std::optional<size_t>> start_bare_token(const Bytes& token);
   Task<Response> run_bare_token(std::string token);

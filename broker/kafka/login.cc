@@ -188,8 +188,9 @@ Task<bool> KafkaLogin::wait_for_attempt() {
 
 Result<void> KafkaLogin::accept_password(const security::ScramCredential& credential) {
   const Login login{claimed_user_, credential.stored_key};
+  // The same password may have been set again, with a new salt. A refusal would end a Java client.
   if (!backend_.security().authenticator.is_valid(login))
-    return Error{Code::kDenied, kWrongPassword};
+    return Error{Code::kBusy, "the password was set during the login"};
   backend_.security().logins.succeeded(backend_.now(), host_, claimed_user_);
   return accept(login);
 }

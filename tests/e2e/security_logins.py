@@ -1,13 +1,21 @@
 #!/usr/bin/python3
 """Logins in daily work: a rotated password, and a session behind a load balancer."""
 
+import base64
+import contextlib
+import hashlib
+import hmac
 import json
+import threading
 import time
 
 import cluster as c
 import confluent_kafka
+import kafka_wire as wire
 import secure
 from kafka_clients import same
+from kafka_limits import batch
+from kafka_table import Codec, call
 
 
 def an_old_password_does_not_lock_out_the_new_one():
@@ -47,6 +55,56 @@ def a_session_holds_and_ends_on_every_broker():
             same([status(token, broker) for token in (ended[0], ended[-1], forged)], [401] * 3)
 
 
+def begin_scram(k, connection):
+    """Returns the last message of the user "app", which has its proof."""
+    connection.socket = secure.tls_context(k).wrap_socket(connection.socket, server_hostname="127.0.0.1")
+    call(connection, "SaslHandshake", mechanism="SCRAM-SHA-256")
+    first = b"n=app,r=nonce"
+    challenge = call(connection, "SaslAuthenticate", token=b"n,," + first)["token"]
+    nonce, salt, rounds = (field[2:] for field in challenge.split(b","))
+    salted = hashlib.pbkdf2_hmac("sha256", secure.PASSWORD.encode(), base64.b64decode(salt), int(rounds))
+    key, last = hmac.digest(salted, b"Client Key", "sha256"), b"c=biws,r=" + nonce
+    signature = hmac.digest(hashlib.sha256(key).digest(), b",".join((first, challenge, last)), "sha256")
+    return last + b",p=" + base64.b64encode(bytes(a ^ b for a, b in zip(key, signature, strict=True)))
+
+
+def set_the_same_password(k):
+    k.on_cluster("user", "alter", "app", "--password-file", k.path("password"))
+
+
+def a_login_that_meets_a_password_change_is_not_refused():
+    with c.Cluster(1, secure=True) as k, wire.Connection(k, 1) as connection:
+        secure.create_user(k, "app")
+        proof = begin_scram(k, connection)
+        set_the_same_password(k)
+        connection.socket.sendall(Codec("SaslAuthenticate", None).frame({"token": proof}))
+        c.require(connection.is_closed_by_broker(), "the client got a verdict, and would not retry")
+
+
+def a_password_change_drops_no_response_to_a_stored_write():
+    with c.Cluster(1, secure=True) as k:
+        k.on_cluster("topic", "create", "t")
+        secure.create_user(k, "app", "write --topic t")
+        acknowledged = 0
+        for _ in range(10):
+            with wire.Connection(k, 1) as connection:
+                same(call(connection, "SaslAuthenticate", token=begin_scram(k, connection))["error"], 0)
+                change = threading.Thread(target=set_the_same_password, args=(k,))
+                change.start()
+                deadline = time.monotonic() + c.DEADLINE
+                with contextlib.suppress(OSError, c.Failed):
+                    while time.monotonic() < deadline:
+                        acknowledged += connection.produce("t", batch(b"x"))[0] == 0
+                change.join()
+                c.require(time.monotonic() < deadline, "the old login still writes")
+        same(len(k.on_cluster("cat", "t").stdout.splitlines()), acknowledged)
+
+
 if __name__ == "__main__":
-    CASES = (an_old_password_does_not_lock_out_the_new_one, a_session_holds_and_ends_on_every_broker)
+    CASES = (
+        an_old_password_does_not_lock_out_the_new_one,
+        a_session_holds_and_ends_on_every_broker,
+        a_login_that_meets_a_password_change_is_not_refused,
+        a_password_change_drops_no_response_to_a_stored_write,
+    )
     c.main({case.__name__: case for case in CASES})
