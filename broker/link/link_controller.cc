@@ -168,9 +168,11 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, reverses));
   if (request.dry_run || !plan.problems.empty()) co_return plan;
   AWAIT_ASSIGN(link, store(existing, link));
-  for (const std::string& name : round.adopted)
-    AWAIT_TRY(context_.call(
-        wire::AlterTopicRequest{name, link_configs(link, round.view->topics.at(name)), {}}));
+  for (const std::string& name : round.adopted) {
+    SettingMap configs = link_configs(link, round.view->topics.at(name));
+    if (round.unverified.contains(name)) configs[kLinkUnverified] = "true";
+    AWAIT_TRY(context_.call(wire::AlterTopicRequest{name, std::move(configs), {}}));
+  }
   if (reverses && link.copies_acls) AWAIT_TRY(claim_common_acls(round));
   plan.state = "copying";
   co_return plan;

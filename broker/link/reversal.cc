@@ -43,9 +43,15 @@ void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
     add(one, one.problem + (one.has_diverged ? kAdvice : ""));
   }
   for (const wire::CopyReport& one : round.reports) {
-    if (one.needs_verification && !copied.contains(one.where.topic) &&
-        !unsettled.contains(one.where.topic))
+    const CatalogTopic* topic = round.context.catalog.topic(one.where.topic);
+    if (!one.needs_verification || topic == nullptr || unsettled.contains(topic->id)) continue;
+    if (!copied.contains(topic->id)) {
       add(one, one.problem + kAdvice);
+    } else if (round.unverified.insert(topic->name).second) {
+      round.note("the last record of topic " + topic->name +
+                 " is gone on one side: run `strandlog link verify " + round.link.name +
+                 "` after the reversal");
+    }
   }
 }
 

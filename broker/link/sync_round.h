@@ -19,6 +19,9 @@ struct SyncRound {
   std::set<std::string> topics = {};
   /// Existing topics that a reversal would make copies.
   std::set<std::string> adopted = {};
+  /// Those of them whose last record cannot be compared. A write during the reversal would not
+  /// show.
+  std::set<std::string> unverified = {};
   std::vector<wire::CopyReport> reports = {};
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
   /// By group or queue, a digest of its offsets at the source.

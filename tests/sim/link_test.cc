@@ -243,7 +243,10 @@ TEST(Link, ATopicIsReversedAlthoughItsLastCommonRecordWasCompacted) {
     story.reach(story.west, action, state);
     story.reach(story.west, LinkAction::kDelete, state);
     overwrite_and_compact(story);
-    EXPECT_THAT(reverse_link(story, story.east), testing::IsEmpty());
+    story.reach(story.east, LinkAction::kReverse, "copying");
+    story.expect_reason(story.east, "run `strandlog link verify l`");
+    EXPECT_THAT(story.differences(story.east), testing::IsEmpty());
+    story.east.expect_healthy();
     story.await_copy(story.east);
     story.compare(true);
     EXPECT_THAT(story.violations(), testing::IsEmpty());
