@@ -70,7 +70,7 @@ inline constexpr ConditionKind kConditionKinds[] = {
      300'000},
     {"queue-jobs-dying", "QUEUES.md#alerts",
      "Jobs that no worker rejected have died in the last minute, in large numbers or without a "
-     "letter",
+     "dead-letter topic; or a job was too large for its letter",
      60'000},
     {"queue-stalled", "QUEUES.md#alerts", "A queue has not reached its later jobs for 30 seconds",
      5000, 30'000},
