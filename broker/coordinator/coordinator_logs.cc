@@ -102,17 +102,8 @@ Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Com
   if (is_paused(replica.spec.uid)) {
     return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
   }
-  // Consumers go on while producers are refused, in the first quarter of the reserve. Snapshots
-  // keep
-  // this log short meanwhile, and followers have another quarter.
-  const uint64_t bytes = body.size() + kEntryHeaderBytes;
-  TRY(context_.store.room_to_follow(bytes));
-  if (Result<void> room = context_.store.room_for(bytes); !room.ok()) {
-    const store::Store::Figures disk = context_.store.figures();
-    if (disk.free_bytes <
-        disk.unsegmented_bytes + bytes + context_.config.store.reserve_bytes / 4 * 3)
-      return room.error();
-  }
+  // Consumers go on while producers are refused. Snapshots keep this log short meanwhile.
+  TRY(context_.store.room_to_follow(body.size() + kEntryHeaderBytes));
   TRY(context_.replicas.room_for_more(replica));
   ASSIGN(const EntryHeader header, append_entry(replica, command, body));
   return header.index;

@@ -228,6 +228,7 @@ TEST(FullDisk, TheOnlyBrokerStartsOnItAndServesWhatItHas) { tell(the_only_broker
 TEST(FullDisk, GroupsCommitWithinTheirShareOfTheReserve) {
   broker::BrokerConfig config = Story::small_files();
   config.store.reserve_bytes = 16u << 20;
+  config.store.tail_cache_bytes = 1u << 20;  // without one, each entry takes a page of its segment
   Story story(3, config);
   story.send(0, 5);
   const auto commit = [&](int64_t offset) {
@@ -237,7 +238,7 @@ TEST(FullDisk, GroupsCommitWithinTheirShareOfTheReserve) {
   for (size_t id = 1; id <= 3; ++id) story.disk(id).leave_free(config.store.reserve_bytes);
   story.wait_ms(5000);
   // Together, these are larger than the groups' share.
-  for (int i = 0; i < 20'000; ++i)
+  for (int i = 0; i < 30'000; ++i)
     ASSERT_TRUE(story.cluster.wait_for(30'000, [&] { return commit(i % 2 + 1); })) << i;
   for (size_t id = 1; id <= 3; ++id) story.disk(id).leave_free(config.store.reserve_bytes / 2);
   story.wait_ms(2000);
