@@ -327,6 +327,10 @@ def two_of_three_disks_are_gone():
     """Nobody may decide without a majority; the operator lets the one copy that is left go on."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
+        # A broker saves its catalog once a second and when it stops. Without a majority, it knows only that.
+        c.wait_for("created", lambda: k.has_whole_log("t", 1, 2, 3))
+        k.dev("stop", 2)
+        k.dev("start", 2)
         source = k.corpus(4)
         sent = [k.produced(k.start_produce("t", source))]
         c.wait_for("in sync", lambda: k.has_whole_log("t", 1, 2, 3))
@@ -371,6 +375,25 @@ def two_of_three_disks_are_gone():
         wanted = len(sent) * len(c.numbers(source))
         duplicates = sum(one["possible_duplicates"] for one in sent)
         c.require(wanted <= lines <= wanted + duplicates, f"{lines} lines, {wanted} were sent")
+
+
+def survivor_has_not_saved_its_catalog():
+    """Only the catalog's log knows the topic, as after a crash in the second of its creation."""
+    with c.Cluster() as k:
+        k.on_cluster("topic", "create", "t", "-r", "3")
+        source = k.corpus(1)
+        k.produced(k.start_produce("t", source))
+        c.wait_for("in sync", lambda: all(k.has_whole_log(log, 2) for log in ("t", "__catalog")))
+        k.dev("kill", 1, 2, 3)
+        k.dev("wipe", 1, 3)
+        shutil.rmtree(os.path.join(k.data(2), "state"))
+        start = k.launch("dev", "start", "all", "--dir", k.dir, stdout=subprocess.DEVNULL)
+        c.wait_for("the recovery is planned", lambda: b'"ready"' in k.on_cluster(
+            "restore", "plan", "-o", "json", code=None).stdout)
+        k.on_cluster("restore", "force", "--yes")
+        start.wait(c.DEADLINE)
+        c.wait_for("three copies again", lambda: k.on_cluster("health", code=None).returncode == 0)
+        c.require(c.numbers(k.consume("t", 0, code=7)) == c.numbers(source), "records are missing")
 
 
 def only_copy_is_wiped():
@@ -489,5 +512,6 @@ if __name__ == "__main__":
         record_that_all_lost_holds_up_no_repair,
         only_copy_that_rots_is_told_as_lost,
         untrusted_store_is_set_aside, older_copy_is_replaced, two_of_three_disks_are_gone,
+        survivor_has_not_saved_its_catalog,
         only_copy_is_wiped, clean_stop_hands_over, slow_flushes_cost_no_leadership,
         creation_begins_anew_elsewhere, absent_broker_is_replaced_elsewhere)})
