@@ -1,6 +1,8 @@
 // A list in order of use with two indexes over it.
 #include "wire/incoming_links.h"
 
+#include <algorithm>
+
 namespace strandlog::wire {
 
 IncomingLinks::Entry& IncomingLinks::meet(ListenerKind listener, uint32_t route, LinkId fresh) {
@@ -29,6 +31,15 @@ void IncomingLinks::forget(LinkId link) {
   by_route_.erase({entry->listener, entry->route});
   by_link_.erase(known);
   entries_.erase(entry);
+}
+
+void IncomingLinks::forget_closed(bool (*is_closed)(const Entry&)) {
+  if (size() < check_at_size_) return;
+  for (auto next = entries_.begin(); next != entries_.end();) {
+    const Entry& entry = *next++;
+    if (is_closed(entry)) forget(entry.link);
+  }
+  check_at_size_ = std::max(2 * size(), kMinCheckedSize);
 }
 
 }  // namespace strandlog::wire

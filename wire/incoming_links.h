@@ -41,8 +41,7 @@ class IncomingLinks {
     uint32_t route = 0;  ///< names the connection within its listener
     UnsentBytes unsent;
     UnsentBytes unsent_large = {};  ///< null until the first large message
-    // Of an encrypted connection.
-    std::string key = {};
+    std::string key = {};           ///< of an encrypted connection
     int fd = -1;
     uint64_t socket_cookie = 0;  ///< tells the connection from a later one with the same descriptor
   };
@@ -57,11 +56,15 @@ class IncomingLinks {
   /// Null if unknown or forgotten. Counts as use.
   Entry* find(LinkId link);
   void forget(LinkId link);
+  /// Checks all entries, but only if their number has doubled since the last check.
+  void forget_closed(bool (*is_closed)(const Entry&));
   size_t size() const { return entries_.size(); }
 
  private:
   using Key = std::pair<ListenerKind, uint32_t>;
+  static constexpr size_t kMinCheckedSize = 64;
   size_t limit_;
+  size_t check_at_size_ = kMinCheckedSize;
   UnsentBytes all_ = std::make_shared<UnsentCount>();
   std::list<Entry> entries_;  // most recently used first
   std::map<Key, std::list<Entry>::iterator> by_route_;

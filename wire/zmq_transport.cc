@@ -57,6 +57,15 @@ uint64_t cookie_of(int socket) {
   return ::getsockopt(socket, SOL_SOCKET, SO_COOKIE, &cookie, &size) == 0 ? cookie : 0;
 }
 
+void note_socket(IncomingLinks::Entry& link, zmq::message_t& frame) {
+  link.fd = zmq_msg_get(frame.handle(), ZMQ_SRCFD);
+  link.socket_cookie = cookie_of(link.fd);
+}
+
+bool has_lost_socket(const IncomingLinks::Entry& link) {
+  return cookie_of(link.fd) != link.socket_cookie;
+}
+
 // libzmq starts its threads with the first socket, and aborts if they get no descriptors.
 zmq::context_t start_context(const ZmqOptions& options) {
   constexpr int kOtherDescriptors = 12;  // for the context, and for one connection
@@ -119,8 +128,8 @@ class ZmqTransport::Impl {
   LinkId connect(const std::string& address, uint64_t threads);
   bool is_connected(LinkId link) {
     const IncomingLinks::Entry* entry = incoming_.find(link);
-    return entry && (entry->fd < 0 ||
-                     (entry->socket_cookie != 0 && cookie_of(entry->fd) == entry->socket_cookie));
+    return entry && (entry->key.empty() || entry->fd < 0 ||
+                     (entry->socket_cookie != 0 && !has_lost_socket(*entry)));
   }
   void reconnect() {
     for (auto& [id, link] : outgoing_) link->reconnect();
@@ -169,7 +178,7 @@ class ZmqTransport::Impl {
   void look(int timeout_ms, const std::vector<int>& fds);
   void receive(std::vector<NetEvent>& events);
   bool take_frame(Inbox& inbox, std::vector<NetEvent>& events);
-  void take_route(Inbox& inbox, ByteView id);
+  void take_route(Inbox& inbox, ByteView id, zmq::message_t& frame);
   void report_to_guard(const Inbox& inbox, int connection);
 
   ZmqOptions options_;
@@ -371,7 +380,7 @@ UnsentBytes ZmqTransport::Impl::queue_for(IncomingLinks::Entry& link, size_t byt
 
 bool ZmqTransport::Impl::send_incoming(IncomingLinks::Entry& link, Message message) {
   // A client that chose the routing ID of another must not get the responses for that one.
-  if (link.socket_cookie != 0 && cookie_of(link.fd) != link.socket_cookie) {
+  if (!link.key.empty() && link.socket_cookie != 0 && has_lost_socket(link)) {
     incoming_.forget(link.link);
     return false;
   }
@@ -441,7 +450,7 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
   NetEvent event;
   ByteView view(frame->data<uint8_t>(), frame->size());
   if (inbox.next == Inbox::Next::kRoute) {
-    take_route(inbox, view);
+    take_route(inbox, view, *frame);
     if (more) return true;
     inbox.dropping = true;  // nothing but a routing id
   } else {
@@ -485,8 +494,7 @@ bool ZmqTransport::Impl::identify(const Inbox& inbox, zmq::message_t& frame, Net
   if (!link || !ZapHandler::identify(frame, event)) return false;
   if (link->key.empty()) {
     link->key = event.key;
-    link->fd = zmq_msg_get(frame.handle(), ZMQ_SRCFD);
-    link->socket_cookie = cookie_of(link->fd);
+    note_socket(*link, frame);
   }
   return link->key == event.key;
 }
@@ -499,13 +507,17 @@ void ZmqTransport::Impl::report_to_guard(const Inbox& inbox, int connection) {
 
 /// Only ids the library made itself are known: zero and a number. A client that chose its own
 /// could pass for another one.
-void ZmqTransport::Impl::take_route(Inbox& inbox, ByteView id) {
+void ZmqTransport::Impl::take_route(Inbox& inbox, ByteView id, zmq::message_t& frame) {
   inbox.next = Inbox::Next::kControl;
   inbox.dropping = id.size() != 5 || id[0] != 0;
   if (inbox.dropping) return;
   auto fresh = LinkId{last_link_ + 1};
-  inbox.link = incoming_.meet(inbox.listener, load_be<uint32_t>(id.data() + 1), fresh).link;
-  if (inbox.link == fresh) ++last_link_;
+  incoming_.forget_closed(has_lost_socket);  // a ROUTER socket does not report them
+  auto& link = incoming_.meet(inbox.listener, load_be<uint32_t>(id.data() + 1), fresh);
+  inbox.link = link.link;
+  if (inbox.link != fresh) return;
+  ++last_link_;
+  note_socket(link, frame);
 }
 
 // ---------------------------------------------------------------------------------------- wait

@@ -72,6 +72,22 @@ TEST(ZmqTransport, KeepsTheOrderOfALinkAndTellsClientsApart) {
   EXPECT_EQ(name.size(), 2u);
 }
 
+TEST(ZmqTransport, ForgetsClosedConnectionsAndKeepsIdleOnes) {
+  Node server;
+  Node client;
+  const uint16_t port = server.listen(ListenerKind::kClient, kAnyPort);
+  for (size_t count = 1; count <= 200; ++count) {
+    const LinkId link = client.transport.connect(at(port));
+    ASSERT_TRUE(client.transport.send(link, message("hello")));
+    ASSERT_TRUE(run_until({&server, &client}, [&] { return server.count(kMessage) == count; }));
+    if (count > 1) client.transport.close(link);
+  }
+
+  EXPECT_FALSE(server.transport.is_connected(server.of(kMessage)[1]->link));
+  ASSERT_TRUE(server.transport.send(server.of(kMessage)[0]->link, message("late")));
+  EXPECT_TRUE(run_until({&server, &client}, [&] { return client.count(kMessage) == 1; }));
+}
+
 TEST(ZmqTransport, WaitHearsOfWhatCameWhileSomethingWasSent) {
   Node server;
   Node client;
