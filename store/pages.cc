@@ -2,6 +2,7 @@
 #include "store/pages.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -52,6 +53,12 @@ class HugePages {
 
 }  // namespace
 
+void discard_memory(void* begin, size_t bytes) {
+  const auto page = static_cast<size_t>(::getpagesize());
+  if (std::align(page, page, begin, bytes) != nullptr)
+    ::madvise(begin, bytes / page * page, MADV_DONTNEED);
+}
+
 std::unique_ptr<Pages> Pages::lasting(uint64_t bytes) {
   if (bytes != HugePages::kHalf) return std::make_unique<Pages>(bytes);
   return std::unique_ptr<Pages>(new Pages(bytes, HugePages::instance().take()));
@@ -61,6 +68,10 @@ Pages::Pages(uint64_t bytes)
     : bytes_(page_up(bytes)),
       memory_(static_cast<uint8_t*>(std::aligned_alloc(kPageBytes, page_up(bytes))), Free{false}) {
   CHECK(memory_ != nullptr);
+}
+
+void Pages::discard() {
+  if (!memory_.get_deleter().is_half_of_huge_page) discard_memory(data(), bytes_);
 }
 
 void Pages::Free::operator()(uint8_t* memory) const {

@@ -15,6 +15,9 @@ constexpr uint64_t page_down(uint64_t position) { return position & ~(kPageBytes
 /// The next multiple of a page at or above `bytes`.
 constexpr uint64_t page_up(uint64_t bytes) { return (bytes + kPageBytes - 1) & ~(kPageBytes - 1); }
 
+/// Returns the whole pages within a heap allocation to the system. Their content is lost.
+void discard_memory(void* begin, size_t bytes);
+
 /// Memory that begins on a page and is whole pages long. Not cleared.
 class Pages {
  public:
@@ -25,6 +28,9 @@ class Pages {
   uint8_t* data() { return memory_.get(); }
   uint64_t size() const { return bytes_; }
   MutableByteView view() { return {memory_.get(), bytes_}; }
+  /// Discards the content, so that it takes no memory until the next write. Leaves a huge page
+  /// alone.
+  void discard();
 
  private:
   struct Free {

@@ -1,9 +1,8 @@
 #include "store/bucket/download_buffers.h"
 
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include <mutex>
+
+#include "store/pages.h"
 
 namespace strandlog::store {
 namespace {
@@ -29,11 +28,7 @@ std::shared_ptr<SpareBuffers> spare_buffers() {
 void delete_and_release_pages(std::vector<uint8_t>* used) {
   constexpr size_t kMinReleasedBytes = 64u << 10;
   const std::unique_ptr<std::vector<uint8_t>> owned(used);
-  const auto page = static_cast<size_t>(getpagesize());
-  void* begin = used->data();
-  size_t bytes = used->capacity();
-  if (std::align(page, kMinReleasedBytes, begin, bytes) != nullptr)
-    madvise(begin, bytes / page * page, MADV_DONTNEED);
+  if (used->capacity() >= kMinReleasedBytes) discard_memory(used->data(), used->capacity());
 }
 
 }  // namespace

@@ -10,6 +10,7 @@ namespace {
 constexpr uint64_t kForgottenWorthACheckpoint = 1000;  // a start would read them all again
 constexpr uint64_t kDroppedWorthACheckpoint = 64u << 20;
 constexpr uint64_t kLookEveryPolls = 16;
+constexpr uint64_t kReleaseEveryPolls = 1024;
 constexpr uint64_t kBytesWorthAFlush = 128u << 10;
 constexpr uint64_t kUsualInterval = 32u << 20;     // of the journal, between two checkpoints
 constexpr uint64_t kMeasureEveryBytes = 8u << 20;  // handed to the disk
@@ -89,6 +90,7 @@ void ShardStore::background() {
   if (grown >= kMeasureEveryBytes || polls_ % kMeasureEveryPolls == 0 || space_is_short()) {
     measure_free_space();
   }
+  if (polls_ % kReleaseEveryPolls == 0) filer_.release_unused_memory();
   if (polls_ % kRetryPolls == 0) keep_spare_files();
   if (unplaced_ && !in_flight_->awaits_direct_write && polls_ % kRetryPolls == 0) {
     auto write = journal_.place(*unplaced_);

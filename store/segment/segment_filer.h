@@ -67,6 +67,7 @@ class SegmentFiler : private TicketSource {
   Result<std::vector<Uid>> on_done(const DiskDone& done);
   bool must_retry() const { return !refused_.empty(); }
   void retry();
+  void release_unused_memory() { pool_.release_unused(); }
   /// The file is one of those that are being written.
   bool writes(Uid uid, Index first, Term term) const;
   /// Nothing is under way for the replica.

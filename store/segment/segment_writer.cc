@@ -15,6 +15,7 @@ std::shared_ptr<Pages> PiecePool::take(uint64_t bytes, bool has_own_limit) {
   if (bytes <= piece_bytes_ && !spare_.empty()) {
     std::shared_ptr<Pages> piece = std::move(spare_.back());
     spare_.pop_back();
+    unused_ = std::min(unused_, spare_.size());
     return piece;
   }
   if (bytes <= piece_bytes_ && out_ <= max_pieces_ && has_own_limit)
@@ -27,6 +28,11 @@ void PiecePool::give_back(std::shared_ptr<Pages> piece) {
   --out_;
   if (piece->size() == piece_bytes_ && spare_.size() < max_pieces_)
     spare_.push_back(std::move(piece));
+}
+
+void PiecePool::release_unused() {
+  for (size_t i = 0; i < unused_; ++i) spare_[i]->discard();
+  unused_ = spare_.size();
 }
 
 SegmentWriter::SegmentWriter(Seams seams, SegmentHeader header, uint64_t segment_bytes)

@@ -21,6 +21,8 @@ class PiecePool {
   /// limit. Not cleared.
   std::shared_ptr<Pages> take(uint64_t bytes, bool has_own_limit = false);
   void give_back(std::shared_ptr<Pages> piece);
+  /// Releases the memory of the spare pieces that nobody has taken since the last call.
+  void release_unused();
   uint64_t piece_bytes() const { return piece_bytes_; }
   size_t out() const { return out_; }
 
@@ -29,6 +31,7 @@ class PiecePool {
   const uint64_t piece_bytes_;
   size_t out_ = 0;
   std::vector<std::shared_ptr<Pages>> spare_;
+  size_t unused_ = 0;  ///< at the front of spare_
 };
 
 /// Names disk operations so that their completions find back to the writer.

@@ -13,6 +13,23 @@ namespace {
 
 using ::testing::HasSubstr;
 
+// Memory that went back to the system reads as zeroes.
+TEST(PiecePool, ReleasesOnlyTheSparesThatNobodyTakes) {
+  PiecePool pool(3);
+  const auto idle = pool.take(1), busy = pool.take(1), held = pool.take(1);
+  const uint64_t middle = pool.piece_bytes() / 2;
+  for (const auto& piece : {idle, busy, held}) piece->view()[middle] = 1;
+  for (const auto& piece : {idle, busy}) pool.give_back(piece);
+  pool.release_unused();
+  EXPECT_EQ(idle->view()[middle], 1);
+
+  pool.give_back(pool.take(1));
+  pool.release_unused();
+  EXPECT_EQ(idle->view()[middle], 0);
+  EXPECT_EQ(busy->view()[middle], 1);
+  EXPECT_EQ(held->view()[middle], 1);
+}
+
 TEST(SegmentWriter, PadsAPieceToAPageAndGoesOnThere) {
   SegmentBench bench;
   LogBuilder log(bench.group);
