@@ -6,6 +6,7 @@
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/counters.h"
+#include "broker/space/room.h"
 
 namespace strandlog::broker {
 namespace {
@@ -15,6 +16,17 @@ constexpr int64_t kBusyPauseMs = 5;
 constexpr int kMaxBackoffDoublings = 5;
 constexpr int64_t kKeepSuspendedMs = 600'000;
 constexpr uint64_t kSmallestDirtySegment = 256u << 10;
+
+// One segment of each partition may not fit on a disk, and a full one has no room for a pass.
+CompactionRule hastened_by_low_space(CompactionRule rule, const Replica& leader,
+                                     const PeerHealth& health) {
+  for (const raft::Member& member : leader.group->membership().all()) {
+    const wire::SpaceReport* space = health.space(member.broker);
+    if (space != nullptr && space->used > capacity_of(*space) / 4 * 3)
+      rule.segment_bytes = std::min(rule.segment_bytes, kSmallestDirtySegment);
+  }
+  return rule;
+}
 }  // namespace
 
 std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const {
@@ -166,8 +178,8 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
       suspended_ && suspended_->uid() == replica.spec.uid && suspended_->applies_to(replica, rule);
   if (!is_forced && !resumes) {
     if (is_dirty && !knows_oldest_dirty(replica, known)) return;
-    if (!is_compaction_due(rule, log, stable_end, is_dirty ? known.oldest_dirty->second : 0,
-                           context_.turn.wall_ms)) {
+    if (!is_compaction_due(hastened_by_low_space(rule, replica, context_.health), log, stable_end,
+                           is_dirty ? known.oldest_dirty->second : 0, context_.turn.wall_ms)) {
       if (is_requested) known.outcome.emplace();
       known.lacks_room = false;
       return;

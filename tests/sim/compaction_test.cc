@@ -149,6 +149,21 @@ TEST(Compaction, AFollowerWithoutRoomStopsItBeforeItWrites) {
   });
 }
 
+TEST(Compaction, DoesNotWaitForAFullSegmentWhenADiskFills) {
+  tell([] {
+    broker::BrokerConfig config = CompactedStory::in_small_steps();
+    config.store.segment_bytes = 64u << 20;
+    config.cleaner = {.backoff_ms = 200, .step_bytes = 200'000};
+    CompactedStory story(config, 6, 1500);
+    story.set({{"cleanup.policy", "compact"}});
+    story.wait_ms(5000);
+    story.expect(story.total("compaction_read_bytes_total") == 0, "a pass began on empty disks");
+    story.disk(2).leave_free(config.store.reserve_bytes + 6'500'000);
+    story.expect_soon([&] { return story.total("compactions_total") > 0; }, "no pass begins");
+    return story.end();
+  });
+}
+
 TEST(Compaction, ARetentionThatIsTakenBackDeletesNothing) {
   tell([] {
     CompactedStory story(CompactedStory::in_small_steps(), 1, 300);
