@@ -62,14 +62,17 @@ bool ReplicaPlan::advance(size_t budget) {
       shed(shed_++);
       continue;
     }
-    if (!std::exchange(has_started_, true) && !is_triggered()) return true;
+    if (!std::exchange(has_started_, true) && !is_triggered() && !options_.always_swaps)
+      return true;
     if (improve()) continue;
     // A swap is the whole plan, so that both of its moves start together.
     if (!moves_.empty() || swapped_ == load_.brokers.size()) return true;
     const uint32_t broker = swapped_++;
     // It changes no count, so uneven counts are no reason for it.
     const double trigger = std::max(2 * kTolerance, options_.bytes_trigger);
-    if (is_stuck_[broker] && deviation(broker).bytes > trigger && swap_replicas(broker))
+    const bool may_swap = options_.moves_for_bytes || options_.always_swaps;
+    if (may_swap && load_.brokers[broker].is_active && bytes_deviation(broker) > trigger &&
+        swap_replicas(broker))
       return true;
   }
   return false;
@@ -355,9 +358,12 @@ ReplicaPlan::Gap ReplicaPlan::gap(uint32_t from, uint32_t to) const {
 ReplicaPlan::Gap ReplicaPlan::deviation(uint32_t broker) const {
   const double weight = weights_[broker];
   const double replicas = std::abs(real(load_.brokers[broker].replicas) - weight * mean_replicas_);
-  const double bytes = std::abs(real(load_.brokers[broker].bytes) - weight * mean_bytes_);
   return {replicas < 1 ? 0 : replicas / (weight * mean_replicas_),
-          options_.moves_for_bytes ? bytes / unit_bytes_ : 0};
+          options_.moves_for_bytes ? bytes_deviation(broker) : 0};
+}
+
+double ReplicaPlan::bytes_deviation(uint32_t broker) const {
+  return std::abs(real(load_.brokers[broker].bytes) - weights_[broker] * mean_bytes_) / unit_bytes_;
 }
 
 }  // namespace strandlog::broker

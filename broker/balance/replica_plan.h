@@ -33,6 +33,8 @@ class ReplicaPlan {
     double bytes_trigger = kTolerance;
     /// If false, the third part only makes moves that even out the counts.
     bool moves_for_bytes = true;
+    /// If true, it swaps replicas even without moves_for_bytes.
+    bool always_swaps = false;
     uint64_t min_mean_bytes = 1;
     /// Replicas that the third part leaves where they are, except as the smaller one of a swap.
     /// May be null.
@@ -82,6 +84,7 @@ class ReplicaPlan {
   Gap gap(uint32_t from, uint32_t to) const;
   /// As fractions of the mean. Less than one replica counts as none.
   Gap deviation(uint32_t broker) const;
+  double bytes_deviation(uint32_t broker) const;
 
   ClusterLoad& load_;
   Options options_;

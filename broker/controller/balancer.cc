@@ -133,9 +133,12 @@ std::string Balancer::why_replicas_wait() const {
 }
 
 // Retention makes sizes rise and fall, so a run that evens out bytes is followed by a rest. It can
-// leave the counts uneven, and so start another run at once. That run must not move for bytes.
+// leave the counts uneven, and so start another run at once. That run must not move for bytes,
+// except to swap replicas: its own moves can make the bytes uneven again, and a swap keeps the
+// counts.
 ReplicaPlan::Options Balancer::plan_options() const {
   ReplicaPlan::Options options{.moves_for_bytes = turn_.now >= evens_bytes_again_,
+                               .always_swaps = is_moving_ && follows_run_for_bytes_,
                                .min_mean_bytes = config_.balance.min_mean_bytes,
                                .pinned = &placed_};
   if (!is_moving_) options.count_trigger = options.bytes_trigger = kTrigger;
@@ -151,10 +154,12 @@ void Balancer::end_round(std::vector<BalanceStep> moves) {
     reporter_.tell(events::kBalanceBegun, {kv("moves", moves_.size())});
   has_just_finished_ =
       is_moving_ && moves_.empty() && waits_for_.empty() && catalog_.moving().empty();
+  if (!is_moving_) follows_run_for_bytes_ = false;
   if (has_just_finished_) {
     is_moving_ = false;
     placed_.clear();
-    if (turn_.now >= evens_bytes_again_)
+    follows_run_for_bytes_ = turn_.now >= evens_bytes_again_;
+    if (follows_run_for_bytes_)
       evens_bytes_again_ = turn_.now.plus_ms(std::max(config_.balance.hold_ms, kMinBytesRestMs));
     reporter_.tell(events::kBalanceDone, {});
   }

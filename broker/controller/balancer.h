@@ -98,6 +98,7 @@ class Balancer {
   Index last_proposal_;
   bool is_moving_ = false;  ///< the last plan had moves, or some of them still run
   /// The last plan ended a run. The next one may move the replicas that this run has placed.
+  bool follows_run_for_bytes_ = false;  ///< there has been no idle round since that run
   bool has_just_finished_ = false;
   Time evens_bytes_again_;
   /// The replicas that this run has placed. Sizes change under a run, and it must still end.

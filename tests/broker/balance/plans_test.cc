@@ -126,6 +126,23 @@ TEST(ReplicaPlan, SwapsReplicasWhenASingleMoveWouldUnbalanceTheCounts) {
   EXPECT_EQ(load.brokers[0].replicas, 6U);
 }
 
+TEST(ReplicaPlan, ARunForCountsCanEndWithASwap) {
+  ClusterLoad load = sample_load({.brokers = 2, .topics = 0});
+  for (uint32_t partition = 0; partition < 24; ++partition) {
+    const uint32_t broker = partition / 12;
+    const uint64_t size = partition % 12 < (broker == 0 ? 5 : 3) ? 295 : 60;
+    load.add_partition({{{}, partition}, size << 20, broker, ClusterLoad::kNone, true, true},
+                       std::vector{broker});
+  }
+  for (const bool swaps : {false, true}) {
+    ReplicaPlan plan(load, {.moves_for_bytes = false, .always_swaps = swaps});
+    ASSERT_TRUE(plan.advance(SIZE_MAX));
+    EXPECT_EQ(plan.moves().size(), swaps ? 2U : 0U);
+  }
+  EXPECT_EQ(load.brokers[0].bytes, load.brokers[1].bytes);
+  EXPECT_EQ(load.brokers[0].replicas, 12U);
+}
+
 TEST(ReplicaPlan, AFewLargePartitionsAmongManyEmptyOnesAreSpread) {
   ClusterLoad load = sample_load({.topics = 500, .partitions = 6, .bytes = [](uint32_t topic) {
                                     return topic == 77 ? uint64_t{1} << 36 : 0;
