@@ -98,8 +98,9 @@ class Balancer {
   Index last_proposal_;
   bool is_moving_ = false;  ///< the last plan had moves, or some of them still run
   /// The last plan ended a run. The next one may move the replicas that this run has placed.
-  bool follows_run_for_bytes_ = false;  ///< there has been no idle round since that run
   bool has_just_finished_ = false;
+  /// A run has evened out bytes, and no round has been idle since.
+  bool follows_run_for_bytes_ = false;
   Time evens_bytes_again_;
   /// The replicas that this run has placed. Sizes change under a run, and it must still end.
   std::set<std::pair<wire::TopicPartition, BrokerId>> placed_;
