@@ -9,6 +9,7 @@ TEST(Producing, TakesEveryCodecAndTheLargestRecord) {
   Live live;
   ASSERT_DONE(live.admin.create_topic({"large", 1, 0, {{"max.message.bytes", "68157440"}}}));
   ProducerConfig config{.buffer_memory = 200u << 20, .max_message_bytes = 65u << 20};
+  config.delivery_timeout = 10min;  // under a sanitizer, each copy of a record takes seconds
   std::vector<std::string> sent;
   for (const char* codec : {"gzip", "snappy", "none"}) {
     ASSERT_DONE(set(config, "compression.type", codec));
