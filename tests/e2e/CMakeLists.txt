@@ -35,7 +35,7 @@ foreach(row ${rows})
     ENVIRONMENT "STRANDLOG_BIN=${CMAKE_BINARY_DIR}")
   set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_CORPUS_CACHE=${CMAKE_CURRENT_BINARY_DIR}/corpus)
   if(STRANDLOG_SANITIZE STREQUAL "thread")
-    # Each client spends about a second reading symbols, to match libzmq's suppression.
+    # With symbolize=1, each client spends about a second reading symbols.
     set_property(TEST e2e_${row} APPEND PROPERTY ENVIRONMENT E2E_POLL_TIMEOUT=8s)
   endif()
   if(NOT row STREQUAL "embedded")  # it only compiles
