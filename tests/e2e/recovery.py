@@ -451,7 +451,7 @@ def slow_flushes_cost_no_leadership():
 
 def creation_begins_anew_elsewhere():
     """A broker that was there when a topic was placed goes silent: create.timeout gives it up."""
-    with c.Cluster(4, settings={"create.timeout": "2s"}) as k:
+    with c.Cluster(4, settings={"create.timeout": "2s", "balance.enable": "false"}) as k:
         catalog_leader = k.json("health")["catalog_leader"]
         silent = next(b for b in (4, 3, 2) if b != catalog_leader)
         k.dev("pause", silent)
@@ -478,7 +478,7 @@ def creation_begins_anew_elsewhere():
 
 def absent_broker_is_replaced_elsewhere():
     """Records flow meanwhile; what it comes back with is replaced already, and goes."""
-    with c.Cluster(4, settings={"replace.after": "2s"}) as k:
+    with c.Cluster(4, settings={"replace.after": "2s", "balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "4", "-r", "3")
         source = k.corpus(4)
         first = k.produced(k.start_produce("t", source))
