@@ -58,6 +58,7 @@ void SimMember::be_a_member() {
   CHECK(consumer.ok());
   consumer_ = &*consumer;
   id_ = process_.host() + "-" + std::to_string(++lives_);
+  looks_up_after_ = schedule_.now();
   bool is_heard = consumer->subscribe({topic_}, this).ok();
   while (is_heard && is_in_ && !is_over_) {
     auto polled = consumer->poll(kPollRecords, client::milliseconds(dice_.between(50, 500)));
@@ -77,12 +78,20 @@ void SimMember::be_a_member() {
 // ----------------------------------------------------------------------------- what it is to read
 
 void SimMember::on_assigned(const Partitions& partitions) {
+  if (hangs_when_assigned_us_ > 0) {
+    process_.stand_still(std::exchange(hangs_when_assigned_us_, 0));
+    runtime_->pause(1);  // the process stops at the end of its next turn
+  }
   const auto committed = ask_what_is_committed();
   for (const client::TopicPartition& where : partitions) {
     const int64_t position = consumer_->position(where).value();
     const auto known = committed.find(where);
     const bool is_known = known != committed.end() && known->second >= 0;
-    if (is_known && position != known->second) {
+    if (is_known && position < known->second && !consumer_->group_metadata().ok()) {
+      // The session ended before the response, which may include commits of the next owner.
+      // The start must still cover everything that was committed before the member looked it up.
+      history_.told.push_back({where, looks_up_after_, schedule_.now(), position});
+    } else if (is_known && position != known->second) {
       troubles_.push_back("I11: " + id_ + " begins " + where.topic + "/" +
                           std::to_string(where.partition) + " at " + std::to_string(position) +
                           ", and " + std::to_string(known->second) + " is committed");
@@ -99,6 +108,7 @@ void SimMember::on_revoking(const Partitions& partitions) {
 
 void SimMember::on_lost(const Partitions& partitions) {
   for (const client::TopicPartition& where : partitions) reads_.erase(where);
+  looks_up_after_ = schedule_.now();
 }
 
 SimMember::Partitions SimMember::reads() const {

@@ -35,6 +35,8 @@ class SimMember : public client::GroupListener {
   void leave() { is_in_ = false; }
   /// Its process stands still with a commit under way, and goes on as if nothing had been.
   void hang(int64_t us) { hangs_for_us_ = us; }
+  /// Pauses its process in the next on_assigned(), after the client has looked up the starts.
+  void hang_when_assigned(int64_t us) { hangs_when_assigned_us_ = us; }
   void hang_no_more() { hangs_for_us_ = 0; }
   bool is_in() const { return is_in_; }
   const std::vector<std::string>& troubles() const { return troubles_; }
@@ -73,6 +75,8 @@ class SimMember : public client::GroupListener {
   bool is_over_ = false;
   bool commits_by_itself_ = false;
   int64_t hangs_for_us_ = 0;
+  int64_t hangs_when_assigned_us_ = 0;
+  Time looks_up_after_;  ///< the client looked up the starts of new partitions after this time
   std::string id_;
   uint64_t lives_ = 0;
   std::vector<std::string> troubles_;

@@ -126,6 +126,40 @@ std::vector<std::string> two_have_one_name() {
 
 TEST(Member, OfTwoWithOneInstanceIdOneReads) { tell(two_have_one_name); }
 
+std::vector<std::string> session_ends_during_assignment() {
+  Story story;
+  const Place where{"t", 0};
+  SimClient& paused = story.cluster.add_client({});
+  SimMember& successor = story.cluster.add_member(story.cluster.add_client({}), "t");
+  successor.join();
+  story.send(0, 20);
+  story.send(1, 20);
+  story.wait_ms(5'000);
+  successor.leave();
+  story.wait_ms(5'000);
+
+  SimMember& member = story.cluster.add_member(paused, "t");
+  member.hang_when_assigned(2 * SimMember::kSessionMs * 1'000);
+  member.join();
+  story.expect_soon([&] { return paused.stands_still(); }, "the member was not paused");
+  successor.join();
+  story.send(0, 20);
+  story.expect_soon(has_read(story, where, 40), "the successor does not take over");
+  const auto& tenures = story.cluster.group().tenures;
+  const auto before = static_cast<ptrdiff_t>(tenures.size());
+  story.wait_ms(3 * SimMember::kSessionMs);
+  const auto is_stale = [&](const Tenure& one) { return one.where == where && one.start == 20; };
+  story.expect(std::any_of(tenures.begin() + before, tenures.end(), is_stale),
+               "the paused member did not resume with its old start");
+  story.expect(story.cluster.admin().describe_group(SimMember::kGroup)->offsets.at(where) == 40,
+               "the paused member changed the successor's offset");
+  return story.end();
+}
+
+TEST(Member, ThatExpiresWhileItIsAssignedDoesNotUndoItsSuccessor) {
+  tell(session_ends_during_assignment);
+}
+
 // Row C8.
 std::vector<std::string> one_hardly_reads() {
   Story story;
