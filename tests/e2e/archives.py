@@ -42,6 +42,11 @@ def holding(path, value):
     return found.stdout.split()
 
 
+def copy_objects(source, target):
+    """Leaves out the temporary files of uploads, which vanish while a broker runs."""
+    shutil.copytree(source, target, ignore=shutil.ignore_patterns(".upload-*"), dirs_exist_ok=True)
+
+
 def await_expiry(k, is_gone):
     c.wait_for("it has expired", lambda: k.on_cluster("backup", "create") and is_gone())
 
@@ -62,7 +67,7 @@ def an_unmounted_share_is_not_the_archive():
         await_health(k)
         same(read(k, "t"), ["0:a", "1:b"])
 
-        shutil.rmtree(path / "mnt")
+        (path / "mnt").rename(path / "lost")  # in one step, because the broker is still writing there
         k.on_cluster("backup", "new-archive", code=2)
         same(k.json("backup", "new-archive", "--yes")["old"], old)
         k.on_cluster("backup", "create")
@@ -90,11 +95,11 @@ def a_move_waits_for_the_whole_copy_and_restores_anywhere():
     with directory() as (old, settings), directory() as (new, moved), directory() as (_, third):
         with c.Cluster(1, settings | FAST) as k:
             archive = begin_tiered(k, b"a")
-            shutil.copytree(old, new, dirs_exist_ok=True)
+            copy_objects(old, new)
             k.on_cluster("backup", "create")
             restart_with(k, moved)
             c.wait_for("refused", lambda: "incomplete copy" in (k.json("backup", "status")["error"] or ""))
-            shutil.copytree(old, new, dirs_exist_ok=True)
+            copy_objects(old, new)
             k.on_cluster("backup", "create")
             same(k.json("backup", "status")["archive"], archive)
             retire = ("backup", "retire", archive, f"--url=file://{old}", "--force", "--yes")
