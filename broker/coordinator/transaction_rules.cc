@@ -141,6 +141,14 @@ TransactionDecision with_usable_epoch(const TransactionState& state, Transaction
   return {next};
 }
 
+// Right after its previous request to the coordinator, the Java producer can send a commit ahead
+// of the transaction's batches. After a retriable error, it sends them first.
+Error nothing_to_commit(const TransactionState& state, int64_t now_ms) {
+  if (now_ms - state.updated_ms < kEarlyCommitMs)
+    return {Code::kBusy, "no write of the transaction has arrived yet: retry"};
+  return wrong_phase(state, "cannot commit");
+}
+
 // KIP-890. An abort raises the epoch also without a transaction, whose first batch may be late.
 TransactionDecision decide_end_of_epoch(const TransactionState& state,
                                         const TransactionRequest& request,
@@ -157,7 +165,7 @@ TransactionDecision decide_end_of_epoch(const TransactionState& state,
   if (!is_owner(state, request)) return {state, not_owner(state, request)};
   if (state.is_prepared()) return {state, {}, true};
   const bool is_open = state.phase == TransactionPhase::kOngoing;
-  if (commits && !is_open) return {state, wrong_phase(state, "cannot commit")};
+  if (commits && !is_open) return {state, nothing_to_commit(state, context.now_ms)};
   TransactionState next = state;
   next.phase = is_open ? prepared : complete;
   next.previous_producer = state.producer;

@@ -11,6 +11,8 @@ namespace strandlog::broker {
 
 constexpr size_t kMaxTransactionPartitions = 10'000;
 constexpr size_t kMaxTransactionGroups = 100;
+/// For this long after an epoch has begun, a commit without a transaction can be retried.
+constexpr int64_t kEarlyCommitMs = 5000;
 
 struct TransactionContext {
   int64_t now_ms = 0;
@@ -21,6 +23,7 @@ struct TransactionContext {
 struct TransactionDecision {
   wire::TransactionState next;
   /// kFenced: an old epoch. kUnknownProducer: another producer ID. kConflict: the wrong phase.
+  /// kBusy: the request may succeed later.
   std::optional<Error> error = {};
   /// The request must be decided again when the markers of `next` are written.
   bool must_wait = false;

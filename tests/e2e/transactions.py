@@ -16,6 +16,7 @@ import kafka_wire as wire
 import web
 
 COORDINATOR_LOAD_IN_PROGRESS, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, PRODUCER_FENCED = 14, 47, 48, 90
+CONCURRENT_TRANSACTIONS = 51
 
 
 def new_producer(k, name="p", timeout_ms=60_000):
@@ -248,6 +249,17 @@ def version_2_gives_each_transaction_an_epoch():
         expect_offset(k, 2)
 
 
+def a_commit_that_overtakes_its_batches_is_retried():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        producer = BareProducer(k, connection)
+        for value in (b"a", b"b"):
+            early = table.call(connection, "EndTxn", commits=True, **producer.ids)
+            c.require(early["error"] == CONCURRENT_TRANSACTIONS, early)
+            c.require(producer.produce(connection, 12, value) == 0, "the batch was refused")
+            producer.take_epoch(table.call(connection, "EndTxn", commits=True, **producer.ids))
+        expect_records(k, "a", "b")
+
+
 def a_replaced_connection_cannot_end_a_transaction():
     with c.Cluster(1) as k, wire.Connection(k, 1) as old, wire.Connection(k, 1) as new:
         producer = BareProducer(k, old)
@@ -408,6 +420,7 @@ if __name__ == "__main__":
         a_timeout_and_a_successor_abort,
         a_late_batch_opens_no_transaction,
         version_2_gives_each_transaction_an_epoch,
+        a_commit_that_overtakes_its_batches_is_retried,
         a_replaced_connection_cannot_end_a_transaction,
         an_operator_finds_and_aborts_a_transaction,
         the_highest_timestamp_is_a_records,

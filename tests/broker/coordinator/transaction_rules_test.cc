@@ -15,10 +15,10 @@ class TransactionRules : public testing::Test {
 
   /// Writes the markers while the request waits, as the coordinator does.
   std::optional<Code> decide(const wire::TransactionRequest& request) {
-    const TransactionContext context{5, 1, [this] { return Result<int64_t>(++producers_); }};
+    const TransactionContext context{now_ms_, 1, [this] { return Result<int64_t>(++producers_); }};
     TransactionDecision decision = decide_transaction(state_, request, context);
     while (decision.must_wait)
-      decision = decide_transaction(completed(decision.next, 5), request, context);
+      decision = decide_transaction(completed(decision.next, now_ms_), request, context);
     state_ = decision.next;
     return decision.error ? std::optional(decision.error->code) : std::nullopt;
   }
@@ -28,6 +28,7 @@ class TransactionRules : public testing::Test {
     return {action, "id", state_.producer, state_.epoch, number, 0, {{TopicId{{1}}, partition}}};
   }
 
+  int64_t now_ms_ = 5;
   int64_t producers_ = 0;
   wire::TransactionState state_;
 };
@@ -132,9 +133,27 @@ TEST_F(TransactionEpochs, ARetryGetsTheSameEpochAndCannotReverse) {
 
 TEST_F(TransactionEpochs, AnAbortWithoutATransactionFencesItsLateBatch) {
   const auto late = request(Action::kAdd);
-  EXPECT_EQ(decide(end(Action::kCommit)), Code::kConflict);
+  EXPECT_EQ(decide(end(Action::kCommit)), Code::kBusy);
   EXPECT_FALSE(decide(end(Action::kAbort)));
   EXPECT_EQ(decide(late), Code::kFenced);
+}
+
+TEST_F(TransactionEpochs, ACommitThatOvertakesItsBatchesCanBeRetried) {
+  for (const Action ending : {Action::kCommit, Action::kAbort, Action::kCommit}) {
+    const auto early = end(Action::kCommit);
+    EXPECT_EQ(decide(early), Code::kBusy);
+    EXPECT_EQ(state_.epoch, early.epoch);
+    ASSERT_FALSE(decide(request(Action::kAdd)));
+    ASSERT_FALSE(decide(end(ending)));
+    now_ms_ += 60'000;
+  }
+}
+
+TEST_F(TransactionEpochs, ACommitWithoutBatchesIsNotRetriedForever) {
+  now_ms_ += kEarlyCommitMs - 1;
+  EXPECT_EQ(decide(end(Action::kCommit)), Code::kBusy);
+  ++now_ms_;
+  EXPECT_EQ(decide(end(Action::kCommit)), Code::kConflict);
 }
 
 TEST_F(TransactionEpochs, ATimeoutCannotBeCommitted) {
