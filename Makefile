@@ -4,8 +4,8 @@
   upgrade-test test-arm64 test-compat test-deploy \
   build-mutants marks mutants install dist packages test-packages clean
 
-all:
-	tools/build release strandlog strandlogd
+# Everything that is installed, so that `sudo make install` compiles nothing as root.
+all: installable
 
 setup:
 	tools/setup
@@ -30,7 +30,7 @@ test-packages: packages
 
 .PHONY: installable
 installable:
-	tools/build release strandlog strandlogd strandlog_client
+	tools/build release installable
 
 test:
 	tools/test

@@ -2,8 +2,16 @@
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
+# Builds everything that is installed. Add a target with strandlog_install(), which does both.
+add_custom_target(installable)
+function(strandlog_install target)
+  install(TARGETS ${target} ${ARGN})
+  add_dependencies(installable ${target})
+endfunction()
+
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/strandlog)
-install(TARGETS strandlog strandlogd RUNTIME COMPONENT strandlog)
+strandlog_install(strandlog RUNTIME COMPONENT strandlog)
+strandlog_install(strandlogd RUNTIME COMPONENT strandlog)
 # The programs write their own manual pages and completions.
 set(generated_share ${PROJECT_BINARY_DIR}/generated/share)
 install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND
@@ -11,7 +19,7 @@ install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND
   COMPONENT strandlog)
 install(DIRECTORY ${generated_share}/ TYPE DATA COMPONENT strandlog)
 install(DIRECTORY deploy/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/strandlog COMPONENT strandlog)
-install(TARGETS strandlog_client EXPORT strandlog
+strandlog_install(strandlog_client EXPORT strandlog
   LIBRARY COMPONENT libstrandlog NAMELINK_COMPONENT libstrandlog-dev)
 install(DIRECTORY client/include/strandlog TYPE INCLUDE COMPONENT libstrandlog-dev)
 install(EXPORT strandlog NAMESPACE strandlog:: FILE strandlogClient.cmake
@@ -26,7 +34,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/strandlog.pc
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libstrandlog-dev)
 
 # The broker's library has packages of its own, so that clients need no RocksDB.
-install(TARGETS strandlog_embedded EXPORT strandlog_broker
+strandlog_install(strandlog_embedded EXPORT strandlog_broker
   LIBRARY COMPONENT libstrandlog-broker NAMELINK_COMPONENT libstrandlog-broker-dev)
 install(DIRECTORY broker/include/strandlog TYPE INCLUDE COMPONENT libstrandlog-broker-dev)
 install(EXPORT strandlog_broker NAMESPACE strandlog:: FILE strandlogBroker.cmake
