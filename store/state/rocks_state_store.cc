@@ -7,6 +7,7 @@
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
 #include <rocksdb/threadpool.h>
+#include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -168,10 +169,14 @@ Result<void> empty_directory(const std::string& path) {
 
 rocksdb::Status open_database(rocksdb::Env& env, const std::string& path,
                               std::unique_ptr<rocksdb::DB>& db) {
+#if ROCKSDB_MAJOR < 10
   rocksdb::DB* raw = nullptr;
   rocksdb::Status status = guarded([&] { return rocksdb::DB::Open(options(env), path, &raw); });
   db.reset(raw);
   return status;
+#else
+  return guarded([&] { return rocksdb::DB::Open(options(env), path, &db); });
+#endif
 }
 
 /// What is wrong with the database that lies there; OK and `db` set when nothing is.

@@ -115,7 +115,7 @@ LIBRARIES = [
     ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc", "wire/source/tls_*.cc", "wire/oauth/*.cc"]),
     ("cjose", r"cjose/.*", ["wire/oauth/key_set.cc"]),
     ("libcurl", r"curl/.*", ["store/bucket/curl_library.h"]),
-    ("libprotobuf", r"google/protobuf/.*", ["wire/decoding/protobuf_*", "wire/decoding/protobuf.cc"]),
+    ("libprotobuf", r"(google/protobuf|absl)/.*", ["wire/decoding/protobuf_*", "wire/decoding/protobuf.cc"]),
     ("Expat", r"expat\.h", ["store/bucket/xml.cc"]),
     ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",

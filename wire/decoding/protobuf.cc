@@ -2,7 +2,12 @@
 
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
+
+#if GOOGLE_PROTOBUF_VERSION < 4022000
 #include <google/protobuf/stubs/logging.h>
+#else
+#include <absl/log/globals.h>
+#endif
 
 #include "base/printable.h"
 #include "wire/decoding/payload_reader.h"
@@ -11,15 +16,20 @@
 namespace strandlog::decoding {
 namespace {
 
-/// libprotobuf logs bad input to stderr, and throws if it breaks one of its own checks.
+/// libprotobuf logs bad input to stderr. Before version 22, it throws if one of its checks fails.
 template <class Call>
 auto guarded(const Call& call) -> decltype(call()) {
+#if GOOGLE_PROTOBUF_VERSION < 4022000
   const pb::LogSilencer silence;
   try {
     return call();
   } catch (const pb::FatalException& failure) {
     return malformed(failure.what());
   }
+#else
+  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
+  return call();
+#endif
 }
 
 class ProtobufSchema : public Schema {

@@ -25,12 +25,25 @@ const pb::FileDescriptor* well_known_file(const std::string& name) {
 }
 
 struct FirstError : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
+#if GOOGLE_PROTOBUF_VERSION < 4022000
   void AddError(int line, int /*column*/, const std::string& message) override {
-    if (text.empty()) text = "line " + std::to_string(line + 1) + ": " + message;
+    note("line " + std::to_string(line + 1), message);
   }
   void AddError(const std::string& /*file*/, const std::string& element, const pb::Message*,
                 ErrorLocation, const std::string& message) override {
-    if (text.empty()) text = element + ": " + message;
+    note(element, message);
+  }
+#else
+  void RecordError(int line, int /*column*/, absl::string_view message) override {
+    note("line " + std::to_string(line + 1), std::string(message));
+  }
+  void RecordError(absl::string_view /*file*/, absl::string_view element, const pb::Message*,
+                   ErrorLocation, absl::string_view message) override {
+    note(std::string(element), std::string(message));
+  }
+#endif
+  void note(const std::string& place, const std::string& message) {
+    if (text.empty()) text = place + ": " + message;
   }
   std::string text;
 };
@@ -95,7 +108,7 @@ Result<void> ProtobufFiles::simplify(pb::Message& element, size_t scope_bytes) {
   std::vector<const pb::FieldDescriptor*> fields;
   reflection.ListFields(element, &fields);  // by number, so names come before children
   for (const pb::FieldDescriptor* field : fields) {
-    const std::string& name = field->name();
+    const std::string_view name = field->name();
     if (name == "name" || name == "package") {
       scope_bytes += reflection.GetString(element, field).size();
       if (scope_bytes > 1024) return malformed("a name has more than 1,024 bytes");

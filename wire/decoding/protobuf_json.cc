@@ -60,10 +60,10 @@ LogicalText seconds_text(const pb::Message& message, int64_t min, int64_t max, i
 
 /// The file of a built-in type that has a form of its own, or empty.
 std::string_view special_file(const pb::Message& message) {
-  const std::string& name = message.GetDescriptor()->file()->name();
+  const std::string_view name = message.GetDescriptor()->file()->name();
   for (const char* special : {"/timestamp.proto", "/duration.proto", "/wrappers.proto",
                               "/struct.proto", "/any.proto", "confluent/type/decimal.proto"}) {
-    if (name.ends_with(special) && ProtobufFiles::is_built_in(name)) return name;
+    if (name.ends_with(special) && ProtobufFiles::is_built_in(std::string(name))) return name;
   }
   return {};
 }
@@ -123,11 +123,13 @@ class MessagePrinter {
     visited_fields_ += static_cast<size_t>(message.GetDescriptor()->field_count());
     if (visited_fields_ > 4 * kMaxItems) return too_many_items();
     for (const Field* field : shown_fields(message)) {
-      out_.key(field->is_extension() ? '[' + field->full_name() + ']' : field->name());
+      out_.key(field->is_extension() ? '[' + std::string(field->full_name()) + ']'
+                                     : std::string(field->name()));
       TRY(print_field(message, field));
     }
     std::string unknown;
-    message.GetReflection()->GetUnknownFields(message).SerializeToString(&unknown);
+    if (!message.GetReflection()->GetUnknownFields(message).SerializeToString(&unknown))
+      return too_many_items();
     if (unknown.empty()) return {};
     out_.key("@unknown");
     out_.bytes(unknown);

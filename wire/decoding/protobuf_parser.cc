@@ -58,7 +58,7 @@ Result<void> ProtobufParser::measure_delimited(const pb::FieldDescriptor* field,
   int size = 0;
   if (!in.ReadVarintSizeAsInt(&size) || size > in.BytesUntilLimit()) return invalid_wire_format();
   if (field == nullptr || field->type() != pb::FieldDescriptor::TYPE_MESSAGE) {
-    in.Skip(size);
+    if (!in.Skip(size)) return invalid_wire_format();
     return charge(static_cast<size_t>(size) *
                   (field && field->is_packable() ? kBytesPerPackedByte : 1));
   }
