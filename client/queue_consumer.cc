@@ -13,6 +13,8 @@ namespace {
 
 constexpr int64_t kLeaveQueueMs = 2000;
 constexpr int64_t kMinCommitMs = 1000;
+// How long a poll() with a shorter wait may still take to get jobs that a leader has announced.
+constexpr milliseconds kLongestRoundTrip{250};
 
 AckFailures fail_all(const Acknowledgements& all, const Error& error) {
   AckFailures failed;
@@ -84,6 +86,7 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl : private CorePart {
   wire::QueueHeartbeatRequest member_;
   Acknowledgements unsent_;
   bool is_closed_ = false;
+  bool has_polled_ = false;
 
   Gate gate_{runtime_.turns()};  // for this group
   HeldJobs jobs_;
@@ -94,6 +97,8 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl : private CorePart {
   size_t wanted_ = 0;   ///< jobs
   bool is_polling_ = false;
   bool has_new_poll_ = false;
+  bool expects_jobs_ = false;  ///< a leader has some, or the last poll() has not been looked at
+  bool is_overdue_ = false;    ///< a poll() has waited for them in vain, so the next ones do not
   bool was_called_ = false;  ///< only a worker that makes calls sends heartbeats
   uint64_t fetch_ = 0;       ///< the request in flight
   Acknowledgements during_fetch_;
@@ -147,19 +152,31 @@ Result<std::vector<Job>> QueueConsumer::Impl::poll(size_t max_jobs, milliseconds
   if (max_jobs == 0)
     return public_error(strandlog::Code::kInvalidArgument, "max_jobs must be at least 1");
   if (runtime_.interrupted()) return interrupted_error(Written::kNo);
+  const Time round_trip_end = runtime_.deadline_after(kLongestRoundTrip);
+  // Outside of an event loop, a caller takes an empty result for an empty queue.
+  bool awaits_fetch = wait < kLongestRoundTrip && !runtime_.on_own_thread();
   const bool has_any = gate_.with([&] {
     submit(std::exchange(unsent_, {}), {});
+    awaits_fetch = awaits_fetch && !ready_.is_open() && !is_overdue_;
     wanted_ = max_jobs;
-    is_polling_ = waits;
-    has_new_poll_ = true;
+    is_polling_ = waits || awaits_fetch;
+    has_new_poll_ = expects_jobs_ = true;
     ready_.set(has_result());
     return has_result();
   });
   runtime_.nudge();
-  if (!waits && !has_any) return std::vector<Job>();
+  if (!waits && !awaits_fetch && !has_any) return std::vector<Job>();
+  // No leader has been asked yet, and one without jobs does not respond at once.
+  if (!std::exchange(has_polled_, true) && awaits_fetch) wait = kLongestRoundTrip;
   (void)gate_.wait_ms(runtime_.left_ms(runtime_.deadline_after(wait)),
                       [this] { return has_result() || runtime_.interrupted(); });
+  if (awaits_fetch) {
+    (void)gate_.wait_ms(runtime_.left_ms(round_trip_end), [this] {
+      return has_result() || !expects_jobs_ || runtime_.interrupted();
+    });
+  }
   return gate_.with([&]() -> Result<std::vector<Job>> {
+    if (awaits_fetch) is_overdue_ = expects_jobs_ && !has_result();
     is_polling_ = false;
     wanted_ = 0;
     if (runtime_.interrupted()) return interrupted_error(Written::kNo);
@@ -239,8 +256,9 @@ void QueueConsumer::Impl::turn(Time now) {
   gate_.with([&] { pass_on_commits(now); });
   acknowledger_->turn(now);  // it calls the application, so not under the lock
   const bool has_news = gate_.with([&] {
+    const bool expected_jobs = expects_jobs_;
     look_for_jobs(now);
-    return has_result();
+    return has_result() || (expected_jobs && !expects_jobs_);
   });
   if (has_news) gate_.notify();
 }
@@ -272,6 +290,8 @@ void QueueConsumer::Impl::look_for_jobs(Time now) {
                          acknowledger_->has_ended(fetch_after_);
   if (may_fetch && wanted_ > 0 && watch_->has_jobs()) fetch(now);
   if (may_fetch && !is_polling_) wanted_ = 0;  // a poll() without a wait gets one attempt
+  expects_jobs_ = fetch_ != 0 || watch_->has_jobs();
+  if (!expects_jobs_) is_overdue_ = false;
   ready_.set(has_result() || (may_fetch && fetch_ == 0 && watch_->has_jobs()));
 }
 
@@ -290,6 +310,7 @@ void QueueConsumer::Impl::fetch(Time now) {
 
 void QueueConsumer::Impl::take_jobs(const std::string& address, const Reply& reply) {
   fetch_ = 0;
+  is_overdue_ = false;
   const Acknowledgements meanwhile = std::exchange(during_fetch_, {});
   watch_->hear(address, reply);
   const auto* answer = std::get_if<wire::QueueFetchAnswer>(&reply.answer.body);

@@ -85,9 +85,47 @@ TEST(Working, RenewalsDelayNoFetch) {
     ASSERT_DONE(live.producer.send_sync(record("t", value)));
   QueueConsumer queue = live.client.queue_consumer("q").value();
   const Job first = queue.poll(1, kPatience)->at(0);
+  ASSERT_GE(queue.fd(), 0);  // each poll() then gets one attempt
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
   for (queue.renew(first); queue.poll(1, 0ms)->empty(); queue.renew(first))
     ASSERT_TRUE(std::chrono::steady_clock::now() < deadline);
+}
+
+TEST(Working, ALoopWithoutAWaitDrainsTheQueue) {
+  Live live;
+  live.create_queue();
+  for (const milliseconds wait : {0ms, 1ms}) {
+    for (int i = 0; i < 20; ++i) ASSERT_DONE(live.producer.send_sync(record("t", "x")));
+    QueueConsumer queue = live.client.queue_consumer("q").value();
+    for (int left = 20; left > 0; --left) {
+      const auto began = std::chrono::steady_clock::now();
+      std::vector<Job> jobs = queue.poll(1, wait).value();
+      if (jobs.empty()) {  // only a slow machine excuses that
+        ASSERT_TRUE(std::chrono::steady_clock::now() - began >= 250ms) << left;
+        jobs = queue.poll(1, kPatience).value();
+      }
+      queue.accept(jobs.at(0));
+    }
+    EXPECT_TRUE(queue.poll(1, wait)->empty());
+  }
+}
+
+TEST(Working, PollsWithoutAWaitStayShortWithoutJobsOrALeader) {
+  Live live;
+  live.create_queue({{"share.record.lock.duration.ms", "600000"}});
+  QueueConsumer queue = live.client.queue_consumer("q").value();
+  const auto polls_quickly = [&] {
+    const auto began = std::chrono::steady_clock::now();
+    for (int i = 0; i < 400; ++i) EXPECT_TRUE(queue.poll(1, 0ms)->empty());
+    return std::chrono::steady_clock::now() - began < kPatience;  // 400 times 250 ms is more
+  };
+  EXPECT_TRUE(polls_quickly());
+  for (const char* value : {"a", "b"}) ASSERT_DONE(live.producer.send_sync(record("t", value)));
+  const Job job = queue.poll(1, kPatience)->at(0);
+  ASSERT_DONE(live.cluster.crash(1));
+  queue.accept(job);  // the next fetch waits for this
+  EXPECT_TRUE(polls_quickly());
+  (void)queue.close(0ms);
 }
 
 TEST(Working, CloseAcknowledgesAndReleasesAfterAnInterrupt) {

@@ -35,12 +35,13 @@ class STRANDLOG_API QueueConsumer {
   /// Closes within the request timeout, or within a second after Client::interrupt().
   ~QueueConsumer();
 
-  /// Returns as soon as it has a job, or none after `wait`. Jobs that arrive later are kept locked
-  /// for the next poll(), for up to five minutes. So with a `wait` of 0, one call asks and a later
-  /// one returns them. It first sends the pending acknowledgements, without reporting failures. A
-  /// job that may have crashed workers runs alone: to get one, or while it holds one, the consumer
-  /// gets no others until it has acknowledged all that it holds. Errors do not pass by themselves:
-  /// kNotFound, kDenied, kInterrupted.
+  /// Returns as soon as it has a job, or none after `wait`. The first call, and one for which a
+  /// leader has announced jobs, may take 250 ms whatever the wait. In a callback or after fd() they
+  /// do not: with a `wait` of 0, one call asks and a later one returns the jobs. Late jobs are kept
+  /// locked for the next poll(), for up to five minutes. It first sends the pending
+  /// acknowledgements, without reporting failures. A job that may have crashed workers runs alone:
+  /// to get one, or while it holds one, the consumer gets no others until it has acknowledged all
+  /// that it holds. Errors do not pass by themselves: kNotFound, kDenied, kInterrupted.
   Result<std::vector<Job>> poll(size_t max_jobs = 1, milliseconds wait = milliseconds{500});
 
   // The next commit() or poll() sends these. Of several for one job, the last counts.
