@@ -8,6 +8,24 @@ import subprocess
 import cluster as c
 
 EXAMPLES = os.path.join(c.ROOT, "examples")
+WRITTEN_FOR_030 = b"""
+#include <strandlog/admin.h>
+#include <strandlog/producer.h>
+#include <strandlog/queue.h>
+using namespace strandlog::client;
+namespace detail { constexpr int kOwn = 1; }
+int own() { return detail::kOwn; }
+#if defined(__clang__) || __GNUC__ >= 13
+int packs(Compression codec) {
+  switch (codec) {
+    case Compression::kNone: return 0;
+    case Compression::kLz4:
+    case Compression::kZstd: return 1;
+  }
+  return 1;
+}
+#endif
+"""
 
 
 def run(*words, **more):
@@ -137,6 +155,7 @@ def outside_project():
             old = subprocess.run(["g++", "-std=c++17", "-fsyntax-only", "-Wfatal-errors", "-xc++", "-", *flags],
                                  capture_output=True, input=f"#include <strandlog/{header}>\n".encode())
             c.require(b"-std=c++20" in old.stderr, f"the first error of {header} does not ask for C++20")
+        run("g++", "-std=c++20", "-Wall", "-Werror", "-fsyntax-only", "-xc++", "-", *flags, input=WRITTEN_FOR_030)
         sends_and_reads(k, i)
         replays_and_counts(k, i)
         runs_until_it_is_stopped(k, i)

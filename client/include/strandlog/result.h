@@ -64,12 +64,13 @@ struct Error {
 /// The stable lower-case name of a code: "not-found".
 STRANDLOG_API const char* code_name(Code code);
 
-namespace detail {
+// A program that uses this namespace may have a `detail` of its own.
+namespace strandlog_detail {
 [[noreturn]] inline void misused_result(const char* what, const char* text = "") {
   std::fprintf(stderr, "strandlog: a Result was used without checking ok(): %s%s\n", what, text);
   std::abort();
 }
-}  // namespace detail
+}  // namespace strandlog_detail
 
 /// A value or an Error. value() of an error prints it and aborts: ask ok() first.
 template <class T>
@@ -96,13 +97,13 @@ class [[nodiscard]] Result {
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
   const Error& error() const {
-    if (ok()) detail::misused_result("it holds no error");
+    if (ok()) strandlog_detail::misused_result("it holds no error");
     return *std::get_if<1>(&state_);
   }
 
  private:
   void require() const {
-    if (!ok()) detail::misused_result("it holds an error: ", error().text.c_str());
+    if (!ok()) strandlog_detail::misused_result("it holds an error: ", error().text.c_str());
   }
   std::variant<T, Error> state_;
 };
@@ -115,7 +116,7 @@ class [[nodiscard]] Result<void> {
   bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
   const Error& error() const {
-    if (ok()) detail::misused_result("it holds no error");
+    if (ok()) strandlog_detail::misused_result("it holds no error");
     return *error_;
   }
 
