@@ -6,6 +6,8 @@ import concurrent.futures
 import contextlib
 import pathlib
 import random
+import re
+import shlex
 import struct
 import subprocess
 import sys
@@ -99,6 +101,67 @@ class Source(peer_systems.Kafka):
 
     def metadata(self):
         return confluent_kafka.Producer({"bootstrap.servers": self.servers, "log_level": 0}).list_topics()
+
+
+class OpenSource(peer_systems.Kafka):
+    """One node that allows everyone to use a resource without ACLs, as Amazon MSK does."""
+
+    USERS = ("admin", "owner", "app", "mover")
+    LOGIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+
+    def launch(self):
+        self.servers = self.address(1)
+        passwords = " ".join(f'user_{user}="secret"' for user in self.USERS)
+        lines = [
+            *self.settings(1),
+            f"controller.quorum.voters=1@{self.address(1, 1)}",
+            f"listeners=SASL_PLAINTEXT://{self.servers},CONTROLLER://{self.address(1, 1)},"
+            f"PLAINTEXT://{self.address(1, 2)}",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,"
+            "SASL_PLAINTEXT:SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms=PLAIN",
+            f"listener.name.sasl_plaintext.plain.sasl.jaas.config={self.LOGIN} {passwords};",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found=true",
+            "super.users=User:admin;User:ANONYMOUS",
+            "min.insync.replicas=1",
+            "offsets.topic.replication.factor=1",
+            "offsets.topic.num.partitions=1",
+        ]
+        settings = self.write("1.properties", lines)
+        peer_systems.output_of(
+            *peer_systems.java("kafka.tools.StorageTool", "format", "-t", "A" * 20 + "BA", "-c", settings)
+        )
+        self.start(*peer_systems.java("kafka.Kafka", settings, heap="384m"))
+        c.wait_for("Kafka is up", lambda: self.run("admin", "TopicCommand", "--list").returncode == 0)
+
+    def tool(self, user, name):
+        login = [
+            "security.protocol=SASL_PLAINTEXT",
+            "sasl.mechanism=PLAIN",
+            f'sasl.jaas.config={self.LOGIN} username="{user}" password="secret";',
+        ]
+        target = ("--bootstrap-server", self.servers, "--command-config", self.write(f"{user}.conf", login))
+        return peer_systems.java(f"org.apache.kafka.tools.{name}", *target, heap="384m")
+
+    def run(self, user, name, *words):
+        command = [*self.tool(user, name), *words]
+        return subprocess.run(command, check=False, capture_output=True, text=True, timeout=c.DEADLINE)
+
+    def follow(self, *blocks):
+        """Runs shell blocks of the manual, with our address and login in place of their four words."""
+        tool = f'kafka-acls.sh() {{ {shlex.join(self.tool("admin", "AclCommand"))} "${{@:5}}"; }}\n'
+        peer_systems.output_of("bash", "-e", "-o", "pipefail", "-c", tool + "\n".join(blocks))
+
+    def access(self, user):
+        """The topics and groups that the user may describe, and "cluster" if it may describe that."""
+        topics = self.run(user, "TopicCommand", "--list", "--exclude-internal").stdout.split()
+        found = {"orders-eu", "audit", "open"} & set(topics)
+        for group in ("billing", "anyone"):
+            done = self.run(user, "consumer.group.ConsumerGroupCommand", "--describe", "--group", group)
+            if "GroupAuthorizationException" not in done.stdout + done.stderr:
+                found.add(group)
+        return found | ({"cluster"} if self.run(user, "AclCommand", "--list").returncode == 0 else set())
 
 
 def write(servers, codec, stop):
@@ -275,5 +338,45 @@ def under_traffic_and_crashes():
         await_health(k)
 
 
+def shell_blocks(page):
+    return re.findall(r"^ *```sh\n(.*?)^ *```", pathlib.Path(c.ROOT, page).read_text(), re.M | re.S)
+
+
+def guide_locks_nobody_out():
+    """It runs the ACL commands of the manual, and needs none of our programs."""
+    if not peer_systems.kafka_jars():
+        raise c.Skipped("it needs Java and Kafka's jars")
+    script, wildcards = shell_blocks("docs/LINKS.md")
+    (removal,) = shell_blocks("docs/reference/links.md")
+    functions = script.partition("acls --list")[0]
+    to_owner = "acls --add --allow-principal User:owner --operation All"
+    uncovered = {"open", "anyone", "cluster"}
+    everything = uncovered | {"orders-eu", "audit", "billing"}
+    with OpenSource() as kafka:
+
+        def expect(user, resources):
+            c.wait_for(f"{user} has {sorted(resources)}", lambda: kafka.access(user) == resources)
+
+        kafka.launch()
+        for topic in ("orders-eu", "audit", "open"):
+            same(kafka.run("admin", "TopicCommand", "--create", "--topic", topic).returncode, 0)
+        kafka.follow(
+            functions,
+            f"{to_owner} --topic orders- --resource-pattern-type prefixed",
+            f"{to_owner} --topic audit --group billing",
+        )
+        expect("mover", uncovered)
+        kafka.follow(script)
+        expect("mover", everything)
+        expect("app", uncovered)
+        # The wildcards do the harm of which the guide warns, and the runbook undoes it.
+        kafka.follow(functions, wildcards)
+        expect("app", set())
+        kafka.follow(functions, removal)
+        expect("app", uncovered)
+        kafka.follow(functions, f"{to_owner} --cluster", script)
+        expect("mover", everything)
+
+
 if __name__ == "__main__":
-    c.main({"under_traffic_and_crashes": under_traffic_and_crashes})
+    c.main({row.__name__: row for row in (guide_locks_nobody_out, under_traffic_and_crashes)})
