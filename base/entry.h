@@ -41,6 +41,9 @@ constexpr uint64_t kLossMarkerOffsets = 1'000'000'000;
 /// The body of the loss marker that ends a restored log. The state before it is consistent, so only
 /// a reader that starts inside it has lost something.
 constexpr std::string_view kRestoreSeal = "R";
+/// The body of a loss marker in __groups that retires the producer IDs of all transactional IDs.
+/// Releases up to 0.4.0 write no body there, and ignore this one.
+constexpr std::string_view kRetiresProducers = "P";
 
 /// The 64 bytes before every body, little-endian.
 struct EntryHeader {

@@ -9,6 +9,7 @@ strandlog_library(tools
     cli/admin/health.cc
     cli/admin/health_survey.cc
     cli/admin/losses.cc
+    cli/admin/orphans.cc
     cli/admin/offsets.cc
     cli/admin/partition.cc
     cli/admin/restore.cc

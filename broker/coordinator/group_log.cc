@@ -26,13 +26,16 @@ bool GroupLog::is_loaded(const Replica& leader) const {
   if (!leader.group->committed_in_term() || table_.staged().error()) return false;
   const auto& terms = store_.replicas().at(uid_).terms;
   const Index first_of_term = terms.empty() ? leader.commit : terms.back().first;
-  return applied_ >= std::max(first_of_term.previous(), LogApplier::limit(leader));
+  return applied_ >=
+         std::max({first_of_term.previous(), LogApplier::limit(leader), leader.own_loss_marker});
 }
 
 Result<void> GroupLog::apply(const EntryView& entry) {
   const EntryHeader& header = entry.header;
   TRY(check_kind_is_known(header));
   if (header.kind != EntryKind::kGroups) {
+    if (header.kind == EntryKind::kLossMarker && text_of(entry.body) == kRetiresProducers)
+      table_.retire_producers();
     applied_ = header.index;
     chain_ = header.chain;
     return {};

@@ -47,6 +47,8 @@ class GroupTable {
 
   /// Applies the command of an entry appended at `time_ms`. Of a commit: what did not count.
   std::vector<wire::TopicPartition> apply(const wire::groups::Command& command, int64_t time_ms);
+  /// Applies a loss marker with the body kRetiresProducers.
+  void retire_producers() { transactions_.retire_producers(); }
   const std::map<std::string, ConsumerGroup>& groups() const { return groups_; }
   /// nullptr: there is none.
   const ConsumerGroup* find(const std::string& name) const;

@@ -231,6 +231,8 @@ void TransactionCoordinator::tick() {
       oldest_ms = std::min(oldest_ms, state.started_ms);
       if (state.is_prepared()) {
         ready_.insert(id);
+      } else if (state.has_retired_producer()) {
+        abort_if_retired(log, id);
       } else if (turn_.wall_ms - state.started_ms > state.timeout_ms &&
                  turn_.clock.is_confirmed()) {
         abort_if_late(log, id);
@@ -254,6 +256,15 @@ void TransactionCoordinator::abort_if_late(const CoordinatorLogs::Led& log, cons
   if (!propose(log, live, aborted_by_force(state, turn_.wall_ms)).ok()) return;
   reporter_.tell(events::kTransactionTimedOut,
                  {kv("transactional_id", id), kv("timeout_ms", state.timeout_ms)});
+}
+
+// Its producer can no longer end it, so readers need not wait for the timeout.
+void TransactionCoordinator::abort_if_retired(const CoordinatorLogs::Led& log,
+                                              const std::string& id) {
+  Live& live = live_of(log, id);
+  const wire::TransactionState state = latest_of(log, live, id);
+  if (state.phase == wire::TransactionPhase::kOngoing && state.has_retired_producer())
+    (void)propose(log, live, aborted_by_force(state, turn_.wall_ms)).ok();  // the next tick retries
 }
 
 void TransactionCoordinator::expire_ids(const CoordinatorLogs::Led& log) {

@@ -72,6 +72,7 @@ class TransactionCoordinator {
   void advance(const std::string& id);
   void fail_waiting(Live& live, Time before);
   void abort_if_late(const CoordinatorLogs::Led& log, const std::string& id);
+  void abort_if_retired(const CoordinatorLogs::Led& log, const std::string& id);
   void expire_ids(const CoordinatorLogs::Led& log);
   /// Drops the ID that has been idle longest. kBusy if all are in use.
   Result<void> evict_id(const CoordinatorLogs::Led& log);

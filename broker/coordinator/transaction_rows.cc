@@ -58,6 +58,13 @@ void TransactionRows::set(const wire::TransactionState& state) {
   }
 }
 
+void TransactionRows::retire_producers() {
+  for (auto& [id, state] : states_) {
+    state.retire_producer();
+    changed_states_.insert(id);
+  }
+}
+
 bool TransactionRows::add_offsets(const wire::groups::Commit& commit, int64_t now_ms) {
   const OffsetsKey key{commit.group, commit.producer};
   wire::PendingOffsets& pending = offsets_[key];

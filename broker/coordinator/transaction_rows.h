@@ -23,6 +23,8 @@ class TransactionRows {
   std::vector<wire::TopicPartition> unstable(const std::string& group) const;
 
   void set(const wire::TransactionState& state);
+  /// See wire::TransactionState::retire_producer().
+  void retire_producers();
   /// False if the transaction has already ended here, or its offsets would exceed 900 KiB.
   bool add_offsets(const wire::groups::Commit& commit, int64_t now_ms);
   /// Returns the transaction's offsets, which are no longer pending.

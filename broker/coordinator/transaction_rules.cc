@@ -14,7 +14,7 @@ using wire::TransactionRequest;
 using wire::TransactionState;
 
 // No producer gets a higher epoch, so that an abort can always raise it once more.
-constexpr int16_t kLastProducerEpoch = INT16_MAX - 1;
+constexpr int16_t kLastProducerEpoch = wire::kRetiredEpoch - 1;
 
 bool is_owner(const TransactionState& state, const TransactionRequest& request) {
   return state.phase != TransactionPhase::kDead && request.producer == state.producer &&
@@ -25,6 +25,9 @@ Error not_owner(const TransactionState& state, const TransactionRequest& request
   const std::string id = "transactional ID \"" + state.id + "\"";
   if (state.phase == TransactionPhase::kDead)
     return {Code::kUnknownProducer, id + " has expired or was never initialized"};
+  if (state.has_retired_producer())
+    return {Code::kFenced,
+            "a forced recovery has fenced the producer of " + id + ": start a new one"};
   const bool has_committed = state.phase == TransactionPhase::kPrepareCommit ||
                              state.phase == TransactionPhase::kCompleteCommit;
   if (request.producer == state.previous_producer && request.epoch == state.previous_epoch &&
@@ -208,9 +211,11 @@ bool is_in_transaction(const TransactionState& state, const TransactionRequest& 
 
 TransactionState aborted_by_force(TransactionState state, int64_t now_ms) {
   state.phase = TransactionPhase::kPrepareAbort;
-  state.previous_producer = state.producer;
-  state.previous_epoch = state.epoch;
-  if (!is_mutant(Mutant::kFencingKeepsEpoch)) ++state.epoch;
+  if (!state.has_retired_producer()) {
+    state.previous_producer = state.producer;
+    state.previous_epoch = state.epoch;
+    if (!is_mutant(Mutant::kFencingKeepsEpoch)) ++state.epoch;
+  }
   state.number = 0;
   state.updated_ms = now_ms;
   return state;

@@ -416,7 +416,12 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
   if (output.append_first && received) append_received(replica, *received, *output.append_first);
   if (!replica.group) return;
   if (output.noop) append_own(replica, EntryKind::kNoop, *output.noop, {});
-  if (output.loss_marker) append_own(replica, EntryKind::kLossMarker, *output.loss_marker, {});
+  if (output.noop) replica.own_loss_marker = output.loss_marker.value_or(Index{});
+  if (output.loss_marker) {
+    const bool has_producers = replica.spec.topic_name == wire::kGroupsTopic;
+    append_own(replica, EntryKind::kLossMarker, *output.loss_marker,
+               has_producers ? view_of(kRetiresProducers) : ByteView());
+  }
   if (output.configuration) {
     append_own(replica, EntryKind::kConfiguration, output.configuration->index,
                wire::encode(to_wire(*output.configuration)).view());

@@ -60,6 +60,7 @@ struct Replica {
   std::set<Index> lost;             ///< committed, and no voter can read them
   uint64_t hurried_at = 0;          ///< in ticks: its store, by a leader's word without entries
   Time elected_at;                  ///< when it last became leader
+  Index own_loss_marker;            ///< that it appended then; 0 without a forced recovery
   Time gives_way_again;             ///< as a leader that cannot read what somebody needs
   RoundNumber trimmed_in;
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.

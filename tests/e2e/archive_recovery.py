@@ -2,12 +2,14 @@
 """What forced recoveries and restores take from the archive."""
 
 import json
+import shutil
 import time
 
 import cluster as c
 import confluent_kafka
 import web
 from backups import directory, read, restore
+from daemons import Daemons
 from queues import same, work
 from tiering import FAST, await_eviction, await_health, create_tiered, kcat
 
@@ -145,6 +147,78 @@ def a_lost_abort_marker_exposes_no_records():
         same(kcat(k, "t"), [b"committed"])
 
 
+def commits_after_a_recovery_from_a_lagging_survivor_are_stored():
+    def application(*values):
+        config = {"bootstrap.servers": k.kafka_servers, "log_level": 0, "transactional.id": "app"}
+        producer = confluent_kafka.Producer(config)
+        producer.init_transactions(c.DEADLINE)
+        for value in values:
+            producer.begin_transaction()
+            producer.produce("t", value)
+            producer.commit_transaction(c.DEADLINE)
+
+    with directory() as (_, settings), c.Cluster(3, settings) as k:
+        k.on_cluster("topic", "create", "t")
+        application(b"0")
+        await_health(k)
+        c.wait_for("broker 3 has the logs", lambda: all(k.has_whole_log(t, 3) for t in ("t", "__groups")))
+        k.dev("kill", 3)
+        application(b"1", b"2", b"3")
+        k.on_cluster("backup", "create")
+        lose_disks(k, 1, 2)
+        starting = k.launch("dev", "start", "all", "--dir", k.dir)
+        await_plan(k, "t", 8)
+        k.on_cluster("restore", "force", "--yes")
+        starting.wait(c.DEADLINE)
+        application(b"4", b"5", b"6", b"7")
+        same(kcat(k, "t"), [b"%d" % number for number in range(8)])
+
+
+def a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition():
+    """Broker 4 has only the topic, and broker 3 has old replicas of everything else."""
+    with Daemons(4) as k:
+
+        def start(broker):
+            kafka = k.kafka_servers.split(",")[broker - 1]
+            k.start(broker, f"--listen.kafka={kafka}", "--balance.enable=false")
+
+        for broker in (1, 2, 3):
+            start(broker)
+        c.wait_for("the brokers respond", lambda: all(map(k.state, (1, 2, 3))))
+        k.run("-s", ",".join(map(k.server, (1, 2, 3))), "cluster", "init")
+        k.wait_healthy()
+        k.on_cluster("topic", "create", "live", "-r", "1")
+        k.on_cluster("offsets", "set", "creates-the-coordinators", "live", "--to=0", "--yes")
+        start(4)
+        c.wait_for("broker 4 has joined", lambda: k.state(4) == "ready")
+        config = {"bootstrap.servers": k.kafka_servers, "log_level": 0, "transaction.timeout.ms": 900_000}
+        producer = confluent_kafka.Producer(config | {"transactional.id": "app"})
+        producer.init_transactions(c.DEADLINE)
+        k.on_cluster("partition", "move", "live/0", f"--from={k.leader('live')}", "--to=4", "--yes")
+        c.wait_for("broker 4 has the topic", lambda: set(k.uids("live")) == {(4, 0)} and k.leader("live"))
+        k.wait_healthy()
+        k.stop(3)
+        producer.begin_transaction()
+        producer.produce("live", b"aborted")
+        same(producer.flush(c.DEADLINE), 0)
+        web.produce(k, "live", b"after")
+        for broker in (1, 2):
+            k.processes[broker].kill()
+        for broker in (1, 2):
+            k.processes.pop(broker).wait()
+            shutil.rmtree(k.data(broker))
+        for broker in (1, 2, 3):
+            start(broker)
+
+        def is_ready():
+            plan = json.loads(k.on_cluster("restore", "plan", "-o", "json", code=None).stdout or "[]")
+            return any(one["state"] == "ready" for one in plan)
+
+        c.wait_for("the plan is ready", is_ready)
+        k.on_cluster("restore", "force", "--yes")
+        same(kcat(k, "live"), [b"after"])
+
+
 def a_restored_topic_brings_its_offsets_to_a_running_group():
     with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
         for topic in ("t", "other"):
@@ -191,6 +265,8 @@ if __name__ == "__main__":
         a_stale_survivor_is_extended,
         an_only_replica_comes_back,
         a_lost_abort_marker_exposes_no_records,
+        commits_after_a_recovery_from_a_lagging_survivor_are_stored,
+        a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition,
         recoveries_of_a_restored_topic_use_no_offset_twice,
         a_restored_topic_brings_its_offsets_to_a_running_group,
         a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump,

@@ -11,6 +11,8 @@
 namespace strandlog::wire {
 
 constexpr size_t kMaxTransactionalId = 255;
+/// No producer ever gets this epoch.
+constexpr int16_t kRetiredEpoch = INT16_MAX;
 
 /// Kafka's states of a transactional ID.
 enum class TransactionPhase : uint8_t {
@@ -55,6 +57,15 @@ struct TransactionState {
     return phase == TransactionPhase::kPrepareCommit || phase == TransactionPhase::kPrepareAbort;
   }
   bool is_active() const { return phase == TransactionPhase::kOngoing || is_prepared(); }
+
+  /// After a forced recovery, any later epoch may have been used. With the last epoch, no request
+  /// is its owner's, and the next producer gets a new ID. Every release treats it so.
+  void retire_producer() {
+    epoch = kRetiredEpoch;
+    previous_producer = -1;
+    previous_epoch = -1;
+  }
+  bool has_retired_producer() const { return epoch == kRetiredEpoch && previous_producer < 0; }
 };
 
 /// For the coordinator of `id`, which is that of a consumer group with the same name.

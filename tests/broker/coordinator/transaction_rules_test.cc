@@ -42,6 +42,38 @@ TEST_F(TransactionRules, ANewProducerAbortsAndFencesTheOldOne) {
   for (const auto& one : late) EXPECT_EQ(decide(one), Code::kFenced);
 }
 
+TEST_F(TransactionRules, ARetiredProducerIsFencedAndItsSuccessorGetsANewId) {
+  for (const bool is_open : {false, true}) {
+    const auto previous = request(Action::kInit);
+    ASSERT_FALSE(decide(previous));
+    if (is_open) {
+      ASSERT_FALSE(decide(request(Action::kAdd)));
+    }
+    auto end_of_epoch = request(Action::kAbort);
+    end_of_epoch.raises_epoch = true;
+    const auto old = {previous,
+                      request(Action::kInit),
+                      request(Action::kAdd),
+                      request(Action::kVerify),
+                      request(Action::kCommit),
+                      end_of_epoch};
+    state_.retire_producer();
+    for (const auto& one : old) EXPECT_EQ(decide(one), Code::kFenced);
+    init();
+    EXPECT_GT(state_.producer, previous.producer);
+    EXPECT_EQ(state_.epoch, 0);
+    for (const auto& one : old) EXPECT_EQ(decide(one), Code::kFenced);
+  }
+}
+
+TEST_F(TransactionRules, RetiringAProducerKeepsItsCommit) {
+  ASSERT_FALSE(decide(request(Action::kAdd)));
+  ASSERT_FALSE(decide(request(Action::kCommit)));
+  state_.retire_producer();
+  EXPECT_EQ(decide(request(Action::kTerminate)), Code::kConflict);
+  EXPECT_EQ(completed(state_, now_ms_).phase, Phase::kCompleteCommit);
+}
+
 TEST_F(TransactionRules, ADecisionCanBeRepeatedButNotReversed) {
   ASSERT_FALSE(decide(request(Action::kAdd)));
   for (int i = 0; i < 2; ++i) {

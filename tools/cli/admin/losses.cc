@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "tools/cli/admin/orphans.h"
 #include "tools/cli/admin/partition.h"
 #include "tools/cli/backup/recovering.h"
 #include "tools/cli/frame/ask.h"
@@ -153,8 +154,6 @@ bool has_no_copy(const client::StrandedPartition& partition) {
   return partition.state == "no_copy";
 }
 
-using Recovered = std::map<std::string, std::set<int32_t>>;  ///< partitions, by topic
-
 /// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
 /// when others are done: the catalog has to hear of new disks before it can tell what was on the
 /// old ones.
@@ -182,35 +181,6 @@ Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedR
     words += (words.empty() ? "" : "\n") + stranded_name(partition) + ": " + state;
   }
   return Step{is_done, words};
-}
-
-/// Aborts the open transactions that their coordinators have ended, and returns their number.
-Result<size_t> abort_orphans_in(client::Admin& admin, const std::string& topic,
-                                const std::set<int32_t>& partitions) {
-  ASSIGN(const auto described, lift(admin.describe_topic(topic)));
-  size_t count = 0;
-  for (const auto& one : described.partitions) {
-    if (!partitions.contains(one.partition)) continue;
-    for (const client::OpenTransaction& open : one.open_transactions) {
-      const auto aborted =
-          lift(admin.abort_transaction_in({topic, one.partition}, open.producer_id));
-      if (!aborted.ok() && aborted.error().code != Code::kConflict) return aborted.error();
-      if (aborted.ok()) ++count;
-    }
-  }
-  return count;
-}
-
-/// A transaction whose marker was lost would stop committed readers for ever.
-void abort_orphans(client::Admin& admin, const Recovered& recovered) {
-  for (const auto& [topic, partitions] : recovered) {
-    if (topic == "__catalog" || topic == "__groups") continue;
-    auto count = abort_orphans_in(admin, topic, partitions);
-    for (; count.ok() && *count > 0; count = abort_orphans_in(admin, topic, partitions))
-      print_warning(topic + ": aborted transactions whose end was lost: " + std::to_string(*count));
-    if (!count.ok())
-      print_warning("check `strandlog txn list --topic " + topic + "`: " + count.error().text);
-  }
 }
 
 Result<Exit> force(Invocation& invocation) {
