@@ -6,6 +6,7 @@ strandlog_library(store
     directory/identity_file.cc
     directory/labels.cc
     directory/lost_stores.cc
+    directory/secure_mark.cc
     directory/small_files.cc
     disk/open_files.cc
     disk/posix_disk.cc

@@ -277,6 +277,12 @@ const std::vector<BrokerSetting>& broker_settings() {
         .help = "allow listening on non-loopback addresses; traffic is neither encrypted nor "
                 "authenticated"},
        kReadByCode},
+      {{.name = "security.allow.downgrade",
+        .type = OptionType::kBool,
+        .fallback = "false",
+        .help = "allow a data directory that was secure to start without security.dir or with "
+                "security.mode=prepare, which gives every client all rights; one start is enough"},
+       kReadByCode},
       {{.name = "max.partitions",
         .type = OptionType::kInteger,
         .fallback = "100000",

@@ -3,11 +3,16 @@
 #include <utility>
 
 #include "base/log.h"
+#include "store/directory/secure_mark.h"
 
 namespace strandlog::broker {
 
 // A copy keeps its old stamp until it is verified, so that a restart does not end the wait.
 Result<void> DirectoryLabels::write_stamp_and_format(const Shard& shard) {
+  if (!is_security_noted_) {
+    TRY(store::set_secure_mark(directory_.path(), is_secure_));
+    is_security_noted_ = true;
+  }
   if (!is_stamped_ && !(directory_.is_copy() && shard.is_unverified_copy())) {
     TRY(directory_.mark_as_original());
     is_stamped_ = true;

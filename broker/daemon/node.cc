@@ -12,6 +12,7 @@
 #include "broker/daemon/source_threads.h"
 #include "broker/http/port.h"
 #include "store/directory/data_directory.h"
+#include "store/directory/secure_mark.h"
 #include "store/disk/posix_disk.h"
 #include "store/state/memory_state_store.h"
 #include "store/state/rocks_state_store.h"
@@ -75,6 +76,30 @@ decoding::Download download_from(const store::WebSource::Settings& registry) {
   return [source = std::make_shared<store::WebSource>(registry)](const std::string& path) {
     return source->get(path, kTimeoutMs, decoding::kMaxResponseBytes, decoding::kMissingMark);
   };
+}
+
+/// A configuration that has lost a line must not open a secure broker's records to everybody.
+Result<void> check_downgrade(const OptionValues& values, const Settings& settings) {
+  const SecurityConfig& security = settings.broker.security;
+  const bool is_allowed = values.flag("security.allow.downgrade");
+  if (!security.admits_anonymous() || !store::has_secure_mark(settings.data_dir)) {
+    if (is_allowed)
+      LOG(kWarn,
+          "security.allow.downgrade is not needed now: remove it, so that a later mistake "
+          "cannot turn security off");
+    return {};
+  }
+  const std::string cause =
+      security.is_on() ? "security.mode is prepare" : "security.dir is not set";
+  if (is_allowed) {
+    LOG(kWarn, "this data directory was secure, and every client now gets all rights",
+        kv("why", cause));
+    return {};
+  }
+  return Error{Code::kInvalidArgument,
+               settings.data_dir + " was last served with security, but " + cause +
+                   ": correct that, or set security.allow.downgrade=true to give every client all "
+                   "rights"};
 }
 
 wire::TlsSource tls_of(const SecurityFiles* files) {
@@ -142,7 +167,7 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
   constexpr int64_t kLongestWaitUs = 1'000'000;
   std::string reported;
   LostSpace lost(directory.path());
-  DirectoryLabels labels(directory);
+  DirectoryLabels labels(directory, !settings_.broker.security.admits_anonymous());
   Time publish_at;
   uint64_t busy_us = 0;
   http::Gateway& gateway = http_.gateway();
@@ -252,6 +277,7 @@ bool Node::Runner::quarantine(const Error& why) {
 
 Result<Node> Node::prepare(OptionValues values, Settings settings) {
   for (const std::string& warning : values.warnings()) LOG(kWarn, warning);
+  TRY(check_downgrade(values, settings));
   Node node(std::move(values), std::move(settings));
   if (node.config().security.is_on()) {
     ASSIGN(node.files_, SecurityFiles::load(node.settings_.security_paths, node.config().id));

@@ -29,7 +29,7 @@ constexpr std::array kDirectories = {"journal", "state", "partitions", "tmp", "l
 constexpr std::array kLogDirectories = {"journal", "partitions"};
 constexpr std::array kFiles = {"LOCK",         "FORMAT",        "FORMAT.new",        "identity",
                                "identity.new", "identity.copy", "identity.copy.new", "STAMP",
-                               "STAMP.new"};
+                               "STAMP.new",    "SECURE"};
 
 template <class Names>
 bool contains(const Names& names, std::string_view name) {

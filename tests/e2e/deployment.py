@@ -502,6 +502,11 @@ def upgrades_secure_the_helm_chart():
         )
 
 
+def only_a_value_of_its_own_lets_the_helm_chart_drop_security():
+    for values, consents in (("replicas=3", False), ("security.allowDowngrade=true", True)):
+        c.require(("security.allow.downgrade = true" in str(render(values))) == consents, values)
+
+
 def the_compose_file_runs():
     rendered = output("docker-compose", "-f", str(DEPLOY / "container/compose.yaml"), "config")
     services = yaml.safe_load(rendered)["services"]
@@ -545,6 +550,7 @@ if __name__ == "__main__":
         the_secure_helm_chart_runs,
         the_helm_chart_serves_outside_clients_with_tls_secrets,
         upgrades_secure_the_helm_chart,
+        only_a_value_of_its_own_lets_the_helm_chart_drop_security,
         the_compose_file_runs,
         the_systemd_unit_is_valid,
     )

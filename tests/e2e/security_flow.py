@@ -184,6 +184,35 @@ def a_plaintext_cluster_becomes_secure():
         k.on_cluster("topic", "list", code=5)
 
 
+def a_secure_directory_needs_consent_to_admit_everybody():
+    with Daemons() as k:
+        keys = secure.keys_of(k)
+        k.run("security", "init", str(keys), "-n", "1")
+        with_keys = f"--security.dir={keys}/broker-1"
+
+        def serves(*settings):
+            k.start(1, *settings)
+            k.wait_healthy()
+            k.stop()
+
+        def is_refused(cause, *settings):
+            for words in (settings, (*settings, "--check-config")):
+                before = len(k.log())
+                c.require(k.start(1, *words).wait(c.DEADLINE) == 2, f"it starts with {words}")
+                said = k.log()[before:]
+                c.require(cause in said and "security.allow.downgrade" in said, said)
+
+        k.env.update(STRANDLOG_KEY_FILE=str(keys / "admin.key"), STRANDLOG_ALLOW_PLAINTEXT="true")
+        serves(with_keys, "--security.mode=prepare")
+        for mode in ("switch", "required"):
+            serves()
+            serves(with_keys, f"--security.mode={mode}")
+            is_refused("security.dir")
+            is_refused("security.dir", "--security.allow.plaintext=true")
+            is_refused("security.mode", with_keys, "--security.mode=prepare")
+            serves("--security.allow.downgrade=true")
+
+
 def expect_held(what, counter):
     """`counter` gives the bytes so far."""
     time.sleep(3)  # a quota allows a burst
@@ -307,6 +336,7 @@ if __name__ == "__main__":
     rows = (
         keys_and_certificates_rotate,
         a_plaintext_cluster_becomes_secure,
+        a_secure_directory_needs_consent_to_admit_everybody,
         a_quota_holds_one_user_and_spares_another,
         the_clients_of_a_user_share_its_quota,
     )

@@ -21,6 +21,17 @@ class EmbeddedBroker : public testing::Test {
   std::string root_ = fs::temp_directory_path() / "embedded.XXXXXX";
 };
 
+TEST_F(EmbeddedBroker, ADirectoryThatWasSecureNeedsConsent) {
+  ASSERT_DONE(Broker::start({.data_dir = directory()}));
+  std::ofstream(directory() + "/SECURE").close();
+  const auto refused = Broker::start({.data_dir = directory(), .settings = {{"security.dir", ""}}});
+  ASSERT_FALSE(refused.ok());
+  EXPECT_NE(refused.error().text.find("security.allow.downgrade"), std::string::npos);
+  ASSERT_DONE(
+      Broker::start({.data_dir = directory(), .settings = {{"security.allow.downgrade", "true"}}}));
+  ASSERT_DONE(Broker::start({.data_dir = directory()}));
+}
+
 auto count_entries(const char* folder) { return std::distance(fs::directory_iterator(folder), {}); }
 
 std::string process_settings() {

@@ -26,6 +26,9 @@ security:
   secretName: ""
   # To secure a running plaintext cluster, upgrade three times: prepare, switch, required.
   mode: required
+  # Brokers that were secure refuse to start without secretName, or with the mode prepare. True lets
+  # them start, and gives every client all rights. Set it back to false afterwards.
+  allowDowngrade: false
   # True serves /metrics without a login and without TLS. It shows the names of topics and groups.
   openMetrics: false
   # A kubernetes.io/tls Secret, as cert-manager writes it, for the Kafka and HTTP ports.

@@ -124,6 +124,9 @@ Copies the settings of .from to .to, with dotted names. Nested ones come last, b
 {{- if or (not $security.secretName) (ne $security.mode "required") -}}
 {{- $_ := set $fixed "security.allow.plaintext" "true" -}}
 {{- end -}}
+{{- if $security.allowDowngrade -}}
+{{- $_ := set $fixed "security.allow.downgrade" "true" -}}
+{{- end -}}
 {{- if (.Values.external).enabled -}}
 {{- $_ := set $fixed "listen.kafka" "INTERNAL://0.0.0.0:9092,EXTERNAL://0.0.0.0:9094" -}}
 {{- end -}}
