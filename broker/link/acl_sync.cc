@@ -95,8 +95,10 @@ Async<> note_hidden_groups(SyncRound& round) {
   auto asking = describe_source_acls(round.client);
   const auto acls = co_await asking;
   if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
-    add_link_line(round.group_waits,
-                  "the source may hide groups: allow its user Describe on the cluster");
+    add_link_line(
+        round.group_waits,
+        std::string("the source may hide groups: its user needs Describe on the cluster") +
+            kSourceRightsAdvice);
   co_return {};
 }
 
@@ -110,9 +112,10 @@ Async<> note_users_and_quotas(SyncRound& round) {
   const auto users = co_await asking_users;
   const auto quotas = co_await asking_quotas;
   if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
-    round.note(
-        "the source's user may not describe the cluster, so groups, users, ACLs and quotas may be "
-        "hidden from this plan");
+    round.note(std::string("the source's user may not describe the cluster, so groups, users, ACLs "
+                           "and quotas may be "
+                           "hidden from this plan") +
+               kSourceRightsAdvice);
   if (acls.ok() && !acls->resources.empty() && !round.link.copies_acls)
     round.note(
         "not copied: the ACLs of " + counted(acls->resources.size(), "resource") +

@@ -243,7 +243,10 @@ Async<> GroupSync::sweep_group(SyncRound& round, std::string name) {
                  round.client.call(round.client.any_broker(), kafka::FindCoordinatorRequest{name},
                                    0, kLastLookupOfOneGroup));
     if (found.error == kafka::ErrorCode::kGroupAuthorizationFailed) {
-      note_uncopied(round, "group " + name + " is no longer visible at the source: allow it there");
+      note_uncopied(round,
+                    "group " + name +
+                        " is no longer visible at the source: its user needs Describe on it" +
+                        kSourceRightsAdvice);
       co_return {};
     }
     CO_TRY(check_source(found.error));

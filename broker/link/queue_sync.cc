@@ -23,7 +23,7 @@ Async<wire::ChangeConfigs> changed_queue_configs(SyncRound& round, std::string n
   for (const auto& resource : response.resources) {
     if (resource.error == kafka::ErrorCode::kGroupAuthorizationFailed) {
       round.note("not copied: the configs of queue " + name +
-                 ", which need DescribeConfigs on the group");
+                 ", which need DescribeConfigs on the group" + kSourceRightsAdvice);
       continue;
     }
     CO_TRY(check_source(resource.error));

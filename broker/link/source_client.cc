@@ -45,8 +45,10 @@ Result<void> check_source(kafka::ErrorCode code) {
   const auto is = [code](auto... codes) { return ((code == codes) || ...); };
   if (code == kNone) return {};
   if (is(kTopicAuthorizationFailed, kGroupAuthorizationFailed, kClusterAuthorizationFailed))
-    return Error{Code::kDenied,
-                 "the source denies access: its user needs Read, Describe and DescribeConfigs"};
+    return Error{
+        Code::kDenied,
+        std::string("the source denies access: its user needs Read, Describe and DescribeConfigs") +
+            kSourceRightsAdvice};
   if (is(kUnknownTopicOrPartition, kUnknownTopicId))
     return Error{Code::kNotFound, "the source does not have it"};
   if (is(kLeaderNotAvailable, kNotLeaderOrFollower, kFencedLeaderEpoch, kUnknownLeaderEpoch))

@@ -6,6 +6,10 @@
 
 namespace strandlog::broker {
 
+/// Follows every message about missing rights at the source.
+constexpr const char* kSourceRightsAdvice =
+    "; a new ACL can lock out the source's clients, so follow docs/LINKS.md#rights-at-the-source";
+
 struct SourcePartition {
   std::string topic;
   int32_t index = 0;

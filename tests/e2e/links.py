@@ -226,6 +226,7 @@ def logins_are_verified_reloaded_and_kept_secret():
         add_source(new, "narrow", right | {"sasl.username": "blind"})
         new.on_cluster("link", "create", "narrow", "--topics=none")
         says(new, "the source may hide groups", "link", "promote", "narrow")
+        says(new, "a new ACL can lock out the source's clients", "link", "promote", "narrow")
         new.on_cluster("link", "delete", "narrow")
 
         add_source(new, "old", right)
