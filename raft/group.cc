@@ -166,7 +166,9 @@ Status Group::Impl::status() const {
            .probing = progress.pace() == Pace::kProbe,
            .recently_active = progress.reachable && progress.silent_ticks < config_.election_ticks,
            .has_no_more = progress.pace() == Pace::kReplicate && !progress.has_unanswered(),
-           .unanswered_bytes = progress.unanswered_bytes()});
+           .unanswered_bytes = progress.unanswered_bytes(),
+           .is_in_sync = progress.is_in_sync(),
+           .lag_ticks = progress.lag_ticks()});
     }
   }
   return status;

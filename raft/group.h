@@ -139,6 +139,8 @@ struct Status {
     bool recently_active = false;
     bool has_no_more = false;  ///< of this log than `match`, as its answers say
     uint64_t unanswered_bytes = 0;
+    bool is_in_sync = false;  ///< see Group::out_of_sync()
+    uint32_t lag_ticks = 0;   ///< it has lacked a committed entry for at least this long
   };
   std::vector<Peer> peers;  ///< of a leader: every member but itself
 };

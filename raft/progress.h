@@ -48,6 +48,8 @@ class Progress {
   bool is_in_sync() const { return in_sync_ticks_ > 0; }
   /// Call it after each answer and tick.
   void measure_lag(Index commit, uint32_t max_lag_ticks);
+  /// It has lacked a committed entry for at least this long.
+  uint32_t lag_ticks() const { return lag_target_ ? lag_target_ticks_ : 0; }
   /// It counts as in sync for this long, unless measure_lag() extends that.
   void assume_in_sync(uint32_t ticks);
   /// Where a refusal of `prev` leads, in words of our own log: `back` is where it fits next.

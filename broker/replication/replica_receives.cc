@@ -117,7 +117,7 @@ void Replicas::receive(BrokerId from, const wire::RaftMessage& message,
       return;
     }
     if (append->last != *last) return;  // names entries that did not come along
-    replica->leader_commit = std::max(replica->leader_commit, append->commit);
+    replica->hear_of_commit(append->commit, now_);
     if (!has_room_for(frames, replica->spec.group)) {
       ++appends_refused_;  // the leader sends it again, until there is room
       return;

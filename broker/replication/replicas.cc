@@ -320,12 +320,25 @@ void Replicas::step_down_all() {
   for (const auto& [uid, replica] : replicas_) step_down(uid);
 }
 
+bool Replicas::is_caught_up(const Replica& leader, const raft::Status::Peer& peer) const {
+  return leader.group->membership().is_voter(peer.member.uid) && host_.alive(peer.member.broker) &&
+         peer.match != Index{} && peer.match.plus(kMaxLagEntries) >= leader.group->commit();
+}
+
 std::vector<raft::Member> Replicas::caught_up_followers(const Replica& replica) const {
   std::vector<raft::Member> followers;
-  const raft::Status status = replica.group->status();
-  for (const auto& peer : status.peers) {
-    if (replica.group->membership().is_voter(peer.member.uid) && host_.alive(peer.member.broker) &&
-        peer.match != Index{} && peer.match.plus(kMaxLagEntries) >= status.commit)
+  for (const auto& peer : replica.group->status().peers) {
+    if (is_caught_up(replica, peer)) followers.push_back(peer.member);
+  }
+  return followers;
+}
+
+// The leader's limit is the lower one, so that the two do not pass a reader back and forth.
+std::vector<raft::Member> Replicas::readable_followers(const Replica& replica) const {
+  std::vector<raft::Member> followers;
+  for (const auto& peer : replica.group->status().peers) {
+    if (is_caught_up(replica, peer) && peer.is_in_sync &&
+        peer.lag_ticks * config_.tick_ms < kMaxReadLagMs / 2)
       followers.push_back(peer.member);
   }
   return followers;

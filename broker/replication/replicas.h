@@ -28,6 +28,8 @@ namespace strandlog::broker {
 constexpr int64_t kGivesWayAgainMs = 3000;
 /// Under traffic even a healthy follower is a few entries behind its leader.
 constexpr uint64_t kMaxLagEntries = 64;
+/// A follower that has lacked a committed entry for this long sends its readers to the leader.
+constexpr int64_t kMaxReadLagMs = 3000;
 
 /// For a loss marker at `end`: the log continues at a round offset, more than a billion further.
 constexpr uint32_t offsets_given_up(Offset end) {
@@ -42,7 +44,9 @@ struct Replica {
   std::pair<Uid, Term> known_leader;            ///< as of the last kLeaderChanged
   uint64_t in_sync_version = 0;                 ///< as of the last kInSyncChanged
   Index commit;
-  Index leader_commit;    ///< the highest that a leader has sent to this process
+  Index leader_commit;   ///< the highest that a leader has sent to this process
+  Index awaited_commit;  ///< an earlier `leader_commit`, kept until it is durable here
+  Time awaited_since;
   Offset high_watermark;  ///< after the last committed record, as far as known here
   Offset deleted_below;   ///< CatalogPartition::deleted_below
   uint64_t uncommitted_bytes = 0;
@@ -89,6 +93,16 @@ struct Replica {
     return leads() ||
            (group->membership().is_voter(spec.uid) && stored->end().term == group->term() &&
             leader_commit <= stored->durable.plus(kMaxLagEntries));
+  }
+  /// Takes the commit index of a leader's append, whether or not its entries can be stored.
+  void hear_of_commit(Index index, Time now) {
+    leader_commit = std::max(leader_commit, index);
+    if (awaited_commit > stored->durable) return;
+    awaited_commit = leader_commit;
+    awaited_since = now;
+  }
+  bool is_stalled(Time now) const {
+    return awaited_commit > stored->durable && now >= awaited_since.plus_ms(kMaxReadLagMs);
   }
 };
 
@@ -191,6 +205,8 @@ class Replicas {
   void step_down_all();
   /// For a leader: the voters on reachable brokers that are at most kMaxLagEntries behind.
   std::vector<raft::Member> caught_up_followers(const Replica& replica) const;
+  /// Those of them that may take readers: they are in sync, and not about to send readers back.
+  std::vector<raft::Member> readable_followers(const Replica& replica) const;
   /// Starts handing a leadership to another voter; as raft::Group::transfer_to().
   Result<void> transfer(Replica& replica, Uid target);
   /// Starts handing every leadership to a voter on a live broker that may lead, and has all that is
@@ -220,6 +236,7 @@ class Replicas {
   uint64_t copied_bytes() const { return copied_bytes_; }
 
  private:
+  bool is_caught_up(const Replica& leader, const raft::Status::Peer& peer) const;
   struct Received {
     Index first;
     const std::vector<Bytes>* frames;

@@ -79,13 +79,17 @@ PartitionLocator::Located PartitionLocator::serving(const wire::TopicPartition& 
       rack != self_.software.rack || is_being_restored(*catalog_.topic(where.topic)))
     return here;
   Replica* follower = replicas_.fullest(catalog_.partition(where)->group);
-  return follower && follower->is_caught_up() ? Located{follower, {}} : here;
+  if (!follower || !follower->is_caught_up() || follower->is_stalled(turn_.now)) return here;
+  const wire::LeaderNotice* notice = leaders_.find(follower->spec.group);
+  const bool is_in_sync =
+      !notice || std::ranges::count(notice->out_of_sync, follower->spec.uid) == 0;
+  return is_in_sync ? Located{follower, {}} : here;
 }
 
 const wire::BrokerAddress* PartitionLocator::follower_in(const Replica& leader,
                                                          const std::string& rack) const {
   if (rack.empty() || rack == self_.software.rack) return nullptr;
-  for (const raft::Member& follower : replicas_.caught_up_followers(leader)) {
+  for (const raft::Member& follower : replicas_.readable_followers(leader)) {
     if (catalog_.rack(follower.broker) == rack &&
         catalog_.wanted(follower.broker) == wire::Wanted::kActive &&
         !catalog_.is_lost({follower.uid, follower.broker, follower.store}))

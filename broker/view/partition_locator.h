@@ -39,7 +39,7 @@ class PartitionLocator {
   Located leading_for_marker(const wire::TopicPartition& where) const;
   /// Like leading(), but also finds a follower. Of two local replicas, it finds the longer one.
   Located holding(const wire::TopicPartition& where) const;
-  /// Like leading(), but also finds a follower that is caught up, if this broker is in `rack`.
+  /// Like leading(), but also finds a follower that is in sync, if this broker is in `rack`.
   Located serving(const wire::TopicPartition& where, const std::string& rack) const;
   /// For a local leader: a broker in `rack` whose replica is in sync. Null if there is none, or if
   /// this broker is in that rack itself.

@@ -39,6 +39,46 @@ Violations a_follower_on_a_full_disk(bool among_records) {
   return story.end();
 }
 
+// The follower is far fewer than kMaxLagEntries behind, and stays reachable.
+TEST(FullDisk, AFollowerThatCannotStoreRecordsGetsNoReaders) {
+  tell([] {
+    Story story(3, Story::small_files(), 3);
+    story.send(0, 5);
+    story.wait_ms(2000);
+    const size_t leader = story.leader(0), full = story.followers(0).first;
+    wire::FetchRequest request{.max_wait_ms = 0,
+                               .items = {{{story.replica(leader, 0).spec.topic, 0}, Offset{5}}},
+                               .rack = story.cluster.broker(full).config().rack};
+    const auto fetch_from = [&](size_t broker) {
+      const std::string address = story.cluster.broker(broker).config().listen;
+      return std::get<wire::FetchAnswer>(
+                 story.cluster.port().call(address, request, 3000).answer.body)
+          .items.at(0);
+    };
+    const auto follower_serves = [&] {
+      return fetch_from(leader).follower == BrokerId{full} && !fetch_from(full).error;
+    };
+    story.expect(follower_serves(), "a healthy follower gets no readers");
+
+    story.disk(full).leave_free(0);
+    story.wait_ms(2000);
+    story.send(0, 10);
+    for (const int64_t later_ms : {4000, 40'000}) {  // before and after it leaves the ISR
+      story.wait_ms(later_ms);
+      story.expect(story.replica(full, 0).next_offset < Offset{15}, "the disk is not full");
+      story.expect(fetch_from(leader).frames > 0, "the leader sends readers to the follower");
+      const auto refusal = fetch_from(full).error;
+      story.expect(refusal && refusal->code == Code::kNotLeader, "the follower keeps its readers");
+    }
+    story.disk(full).set_capacity(store::FakeDisk::kAmple);
+    story.expect_soon([&] { return story.replica(full, 0).next_offset == Offset{15}; },
+                      "the follower does not catch up");
+    story.wait_ms(3000);
+    story.expect(follower_serves(), "the follower gets no readers again");
+    return story.end();
+  });
+}
+
 // Few of the records are live, but they hold nearly all of the bytes.
 TEST(FullDisk, CompactionBeginsOnlyACopyThatFits) {
   tell([] {
