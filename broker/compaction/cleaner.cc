@@ -230,12 +230,15 @@ Result<void> Cleaner::copy(const EntryView& entry, const Part* part) {
   Result<void> added;
   ASSIGN(const bool is_decodable,
          keys_->visit(entry, part, [&](const RecordView& record, bool is_superseded) {
-           if (is_superseded || record.offset < keys_->floor() ||
-               (drops_tombstones && record.key && !record.value)) {
+           const bool has_expired = drops_tombstones && record.key && !record.value;
+           const bool is_last = record.offset.plus(1) == keys_->input().stable_end;
+           if (is_superseded || record.offset < keys_->floor() || (has_expired && !is_last)) {
              ++removed_records_;
              return true;
            }
-           added = builder_.add(record, origin);
+           // In a part of its own, it makes no further pass due until a record follows it.
+           if (has_expired) added = builder_.finish(record.offset, origin.appended_ms);
+           if (added.ok()) added = builder_.add(record, origin);
            add_to_plan();
            return added.ok();
          }));

@@ -23,6 +23,8 @@ struct PassInput {
   store::SharedPrefix prefix;
   Index last;
   Offset end;  ///< records below it may supersede others; at most the offset after entry `last`
+  /// The last stable offset when the pass began. The record just below it is never removed.
+  Offset stable_end = {};
   /// `last` and `end` are those of the prefix's unfinished pass.
   bool continues = false;
   /// False below kLevelCompactionSteps: one step rewrites every part, and moves no dirty record.

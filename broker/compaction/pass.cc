@@ -32,6 +32,7 @@ std::unique_ptr<CompactionPass> CompactionPass::begin(const CompactionContext& c
                   .prefix = log.prefix,
                   .last = stable.last,
                   .end = stable.end,
+                  .stable_end = stable.end,
                   .has_steps = context.catalog.feature_level() >= kLevelCompactionSteps ||
                                (log.prefix && !log.prefix->fits_format_7()),
                   .min_last = log.start.index,

@@ -15,16 +15,20 @@ constexpr int64_t kMaxCatchUpWaitMs = 3'600'000;
 
 // A pass rewrites the whole prefix. Without the delays, steady expiry would keep passes running.
 bool has_expired_parts(const CompactionRule& rule, const store::CompactedPrefix& prefix,
-                       int64_t now_ms) {
+                       Offset stable_end, int64_t now_ms) {
   const int64_t age_ms = now_ms - prefix.parts.front().appended_ms;
   if (rule.retention_ms >= 0 && age_ms - rule.retention_ms / 4 > rule.retention_ms &&
       prefix.parts.front().end <= rule.ages_below)
     return true;
   const auto delay_ms = static_cast<int64_t>(prefix.bytes() / kPrefixBytesPerDelayMs);
-  return std::any_of(prefix.parts.begin(), prefix.parts.end(), [&](const auto& part) {
-    return part.tombstones_ms != 0 &&
-           now_ms - part.tombstones_ms - delay_ms >= rule.policy.delete_retention_ms;
-  });
+  // A pass would keep the log's last record.
+  const bool ends_with_it = prefix.parts.back().end == stable_end &&
+                            prefix.begin_of(prefix.parts.size() - 1).plus(1) == stable_end;
+  return std::any_of(
+      prefix.parts.begin(), prefix.parts.end() - (ends_with_it ? 1 : 0), [&](const auto& part) {
+        return part.tombstones_ms != 0 &&
+               now_ms - part.tombstones_ms - delay_ms >= rule.policy.delete_retention_ms;
+      });
 }
 
 }  // namespace
@@ -55,7 +59,7 @@ bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& lo
   if (log.prefix && log.prefix->replaced.size() >= kMaxReplacedPrefixes && is_dirty &&
       age_ms - policy.min_lag_ms < policy.min_lag_ms / 2)
     return false;
-  if (log.prefix && has_expired_parts(rule, *log.prefix, now_ms)) return true;
+  if (log.prefix && has_expired_parts(rule, *log.prefix, stable_end, now_ms)) return true;
   if (log.prefix &&
       log.prefix->bytes_below(first_retained(rule, *log.prefix)) > log.prefix->bytes() / 4)
     return true;

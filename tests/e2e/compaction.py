@@ -112,7 +112,9 @@ def stale_wiped_and_corrupt_replicas_heal():
         k.dev("kill", 3)
         write(k, 1)
         delete(k, range(0, KEYS, 2))
+        write(k, 1, [KEYS])  # a tombstone at the end of the log would stay
         latest = [f"{KEYS + key} k{key} {value(key, 1)}" for key in range(1, KEYS, 2)]
+        latest.append(f"{2 * KEYS + KEYS // 2} k{KEYS} {value(KEYS, 1)}")
         c.wait_for("the tombstones are gone", lambda: read(k) == latest)
         k.dev("start", 3)
         c.require(read_from(k, 3) == latest, "the stale replica differs")

@@ -61,8 +61,8 @@ def a_response_in_a_hole_has_the_next_record():
         web.produce(k, "t", b"first:1\n" + b"dead:1\n" * 1000, "-K:", "-znone")
         produce(connection, [0], batch(None, key=b"dead"))
         k.on_cluster("topic", "compact", "t")
-        c.wait_for("the tombstone is gone", lambda: k.on_cluster("cat", "t", "-f", "%k").stdout == b"first")
         web.produce(k, "t", b"next:1\n", "-K:", "-znone")
+        c.wait_for("the tombstone is gone", lambda: k.on_cluster("cat", "t", "-f%k").stdout == b"firstnext")
         fetched = table.call(connection, "Fetch", **request([0], offset=1, limit=1))
         records, keys = MemoryRecords(fetched["topics"][0]["partitions"][0]["records"]), []
         while records.has_next():

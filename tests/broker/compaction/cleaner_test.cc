@@ -53,6 +53,7 @@ class CleanedLog {
   /// Scans the keys as a new leader does: for the unfinished pass, or else for a new one.
   void begin_pass() {
     PassInput pass = input;
+    pass.stable_end = input.end;
     pass.aborted = transactions_.aborted_in({}, input.end);
     pass.min_last = input.start.index;
     for (size_t i = 0; input.has_steps && input.prefix && i < input.prefix->parts.size(); ++i)
@@ -236,7 +237,7 @@ TEST(Cleaner, EveryStepLeavesTheSameTable) {
     log.input.rule.policy.min_lag_ms = dice.percent(50) ? 0 : dice.between(1, 500);
     const uint64_t keys = 1 + dice.below(200);
     std::map<std::string, std::string> expected;
-    bool has_pass = false;
+    bool has_pass = false, ends_with_tombstone = false;
     for (int turn = 0; turn < 150; ++turn) {
       log.input.now_ms += dice.between(0, 30);
       for (uint64_t batches = dice.below(3); batches > 0; --batches) {
@@ -247,6 +248,7 @@ TEST(Cleaner, EveryStepLeavesTheSameTable) {
           if (dice.percent(80)) record.value = expected[record.key] = std::to_string(dice.next());
         }
         log.produce(records, dice.pick<Codec>({Codec::kNone, Codec::kLz4}));
+        ends_with_tombstone = !records.back().value;
       }
       if (!has_pass || dice.percent(15)) log.begin_pass();
       has_pass = log.step(dice.percent(10));
@@ -257,7 +259,8 @@ TEST(Cleaner, EveryStepLeavesTheSameTable) {
       while (!log.compact()) continue;
     }
     ASSERT_EQ(log.table(), expected) << "seed " << seed;
-    ASSERT_EQ(log.compacted_records().size(), expected.size()) << "seed " << seed;
+    ASSERT_EQ(log.compacted_records().size(), expected.size() + (ends_with_tombstone ? 1 : 0))
+        << "seed " << seed;
   }
 }
 
@@ -305,8 +308,8 @@ TEST(Cleaner, ATombstoneAgesFromTheEndOfItsPass) {
 TEST(Cleaner, ATombstoneStaysForDeleteRetentionAfterItsFirstPass) {
   CleanedLog log;
   log.input.rule.policy.delete_retention_ms = 8000;
-  log.produce({{"a", "1"}, {"b", "2"}, {"a", {}}});
-  const RecordsByOffset with_tombstone{{1, {"b", "2"}}, {2, {"a", {}}}};
+  log.produce({{"a", "1"}, {"a", {}}, {"b", "2"}});
+  const RecordsByOffset with_tombstone{{1, {"a", {}}}, {2, {"b", "2"}}};
   for (const int64_t later_ms : {100'000, 7999}) {
     log.input.now_ms += later_ms;
     log.compact();
@@ -314,7 +317,19 @@ TEST(Cleaner, ATombstoneStaysForDeleteRetentionAfterItsFirstPass) {
   }
   log.input.now_ms += 1001;
   log.compact();
-  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{1, {"b", "2"}}}));
+  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{2, {"b", "2"}}}));
+}
+
+TEST(Cleaner, TheLastTombstoneSupersedesAndStaysUntilARecordFollows) {
+  CleanedLog log;
+  log.input.rule.policy.delete_retention_ms = 8000;
+  log.produce({{"a", "1"}, {"b", "2"}, {"c", {}}, {"a", {}}});
+  for (int pass = 0; pass < 3; ++pass, log.input.now_ms += 100'000) log.compact();
+  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{1, {"b", "2"}}, {3, {"a", {}}}}));
+  EXPECT_EQ(log.input.prefix->begin_of(log.input.prefix->parts.size() - 1), Offset{3});
+  log.produce({{"d", "3"}});
+  log.compact();
+  EXPECT_EQ(log.compacted_records(), (RecordsByOffset{{1, {"b", "2"}}, {4, {"d", "3"}}}));
 }
 
 TEST(Cleaner, AnAbortedRecordNeitherStaysNorSupersedes) {

@@ -61,6 +61,15 @@ TEST_F(CompactionSchedule, AnExpiredTombstoneNeedsNoDirtyRecords) {
   EXPECT_TRUE(is_due(300'000, 100));
 }
 
+TEST_F(CompactionSchedule, ATombstoneAtTheEndOfTheLogCausesNoPass) {
+  rule_.policy.delete_retention_ms = 40;
+  rule_.policy.min_dirty_ratio = 0.9;
+  prefix_.parts[0].end = Offset{99};
+  prefix_.parts[1].tombstones_ms = 10;
+  EXPECT_FALSE(is_due(300'000, 100));
+  EXPECT_TRUE(is_due(300'000, 101));
+}
+
 TEST_F(CompactionSchedule, APassForExpiryWaitsUntilItFreesMuch) {
   rule_.retention_ms = 800;
   EXPECT_FALSE(is_due(1000, 100));
