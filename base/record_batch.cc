@@ -471,6 +471,13 @@ std::vector<uint8_t> with_max_timestamp(ByteView batch, int64_t timestamp_ms, bo
   return out;
 }
 
+std::vector<uint8_t> without_last_offset(ByteView batch) {
+  std::vector<uint8_t> out(batch.begin(), batch.end());
+  store_i32(out.data() + kAtLastOffsetDelta, load_i32(out.data() + kAtLastOffsetDelta) - 1);
+  store_be<uint32_t>(out.data() + kAtCrc, crc32c(ByteView(out).subspan(kBatchCrcBegin)));
+  return out;
+}
+
 std::vector<uint8_t> batch_with_records(ByteView batch, const std::vector<ByteView>& runs,
                                         uint32_t count) {
   std::vector<uint8_t> out(batch.begin(), batch.begin() + kBatchHeaderBytes);

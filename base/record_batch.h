@@ -145,6 +145,9 @@ std::vector<uint8_t> empty_batch(Offset base, int32_t count);
 std::vector<uint8_t> batch_with_records(ByteView batch, const std::vector<ByteView>& runs,
                                         uint32_t count);
 
+/// The same batch without its last offset, which must have no record. It must span at least two.
+std::vector<uint8_t> without_last_offset(ByteView batch);
+
 /// Gives a built batch its base offset, which its CRC does not cover.
 void set_base_offset(MutableByteView batch, Offset base);
 

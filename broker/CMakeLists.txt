@@ -154,6 +154,7 @@ strandlog_library(broker
     kafka/membership_api.cc
     kafka/offsets_api.cc
     kafka/produce_api.cc
+    kafka/served_batches.cc
     kafka/share/share_admin_api.cc
     kafka/share/share_fetch_api.cc
     kafka/share_sessions.cc

@@ -7,6 +7,7 @@
 #include "broker/coordinator/offset_records.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/served_batches.h"
 
 namespace strandlog::broker {
 namespace {
@@ -222,6 +223,8 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
                                          *hole_end, limit - total_bytes(answered.records.pieces));
       co_await appending;
     }
+    if (total_bytes(answered.records.pieces) <= limit)
+      mark_empty_end(answered.records, item.stable_end);
     if (total_bytes(answered.records.pieces) > limit) {
       answered.records.pieces.clear();
       answered.aborted.clear();

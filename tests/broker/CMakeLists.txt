@@ -48,6 +48,7 @@ strandlog_test(broker_test
     ${PROJECT_SOURCE_DIR}/broker/daemon/heap_trimmer.cc
     kafka/fetch_session_test.cc
     kafka/late_requests_test.cc
+    kafka/served_batches_test.cc
     link/copy_test.cc
     partition/batch_scan_test.cc
     partition/disk_budget_test.cc

@@ -86,6 +86,39 @@ def both_protocols_read_the_latest_records():
         c.require(read(k)[:-1] == latest, "the records differ after a restart")
 
 
+def a_librdkafka_consumer_reaches_the_end_offset():
+    """Stream processors restore their state until it does."""
+
+    def restores(keys):
+        consumer = confluent_kafka.Consumer(config | {"group.id": "g", "enable.partition.eof": True})
+        where = confluent_kafka.TopicPartition("t", 0, confluent_kafka.OFFSET_BEGINNING)
+        end, seen = consumer.get_watermark_offsets(where, c.DEADLINE)[1], []
+        consumer.assign([where])
+        while not (record := consumer.poll(c.DEADLINE)).error():
+            seen.append(record.key())
+        position = consumer.position([where])[0].offset
+        consumer.close()
+        c.require(position == end, f"the position is {position}, and the end {end}")
+        return seen == keys
+
+    with c.Cluster(1, {"log.cleaner.backoff.ms": "100"}) as k:
+        config = {"bootstrap.servers": k.kafka_servers, "log_level": 0, "check.crcs": True}
+        create(k, "delete.retention.ms=0")
+        producer = confluent_kafka.Producer(config | {"transactional.id": "app"})
+        producer.init_transactions(c.DEADLINE)
+        for end in (producer.commit_transaction, producer.abort_transaction):
+            producer.begin_transaction()
+            producer.produce("t", "value", "a")
+            c.require(producer.flush(c.DEADLINE) == 0, "the record was not delivered")
+            end(c.DEADLINE)
+            c.wait_for("the marker is written", lambda: not k.json("txn", "list", "--open"))
+            k.on_cluster("topic", "compact", "t")
+            c.require(restores([b"a"]), "the records differ")
+        delete(k, [1, 2])
+        k.on_cluster("topic", "compact", "t")
+        c.wait_for("only the last tombstone is left", lambda: restores([b"a", b"k2"]))
+
+
 def bad_requests_are_refused():
     with c.Cluster(1) as k:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": k.kafka_servers, "log_level": 0})
@@ -224,6 +257,7 @@ def frequent_passes_let_a_rebuild_finish():
 if __name__ == "__main__":
     rows = (
         both_protocols_read_the_latest_records,
+        a_librdkafka_consumer_reaches_the_end_offset,
         bad_requests_are_refused,
         stale_wiped_and_corrupt_replicas_heal,
         the_disk_budget_keeps_live_keys,

@@ -107,6 +107,9 @@ int64_t KafkaConsumers::take(const kafka::Records& records, const Place& where, 
       const ByteView batch =
           rest.first(kBytesBeforeLength + load_be<uint32_t>(rest.data() + sizeof(int64_t)));
       rest = rest.subspan(batch.size());
+      if (const auto header = decode_batch_header(batch);
+          header.ok() && (header->attributes & BatchHeader::kControl) != 0)
+        continue;
       const auto visited = visit_records(batch, 64u << 20, scratch, [&](const RecordView& record) {
         const auto at = static_cast<int64_t>(record.offset.value);
         if (at < offset) return true;
