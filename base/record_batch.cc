@@ -347,6 +347,12 @@ void stamp_batch(MutableByteView batch, Offset base, Term leader_epoch) {
             static_cast<int32_t>(std::min<uint64_t>(leader_epoch.value, kMaxInt32)));
 }
 
+void set_leader_epoch(MutableByteView batch, int32_t epoch) {
+  static_assert(kAtLeaderEpoch + sizeof epoch == kBatchLeaderEpochEnd);
+  CHECK(batch.size() >= kBatchLeaderEpochEnd);
+  store_i32(batch.data() + kAtLeaderEpoch, epoch);
+}
+
 void set_base_offset(MutableByteView batch, Offset base) {
   CHECK(batch.size() >= kBatchHeaderBytes);
   store_be<uint64_t>(batch.data() + kAtBaseOffset, base.value);

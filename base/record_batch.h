@@ -95,6 +95,11 @@ Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
 /// A term beyond the field's 31 bits is stored as 2^31 - 1.
 void stamp_batch(MutableByteView batch, Offset base, Term leader_epoch);
 
+/// The leader epoch ends at this byte of a batch.
+constexpr size_t kBatchLeaderEpochEnd = 16;
+/// Needs only that many bytes.
+void set_leader_epoch(MutableByteView batch, int32_t epoch);
+
 /// The CRC32C of all bytes of a batch whose own CRC was found valid, without reading its records.
 /// Needs a whole header.
 uint32_t stored_body_crc(ByteView stamped_batch);

@@ -63,7 +63,9 @@ constexpr uint32_t kLevelArchiveIdentity = 16;
 constexpr uint32_t kLevelExternalNames = 16;
 /// Links: their rows and topic configs, gap markers, thinned batches and copied group offsets.
 constexpr uint32_t kLevelLinks = 17;
-constexpr uint32_t kSupportedFeatureLevel = 17;
+/// The catalog stores the bases of leader epochs, and fetched batches carry those epochs.
+constexpr uint32_t kLevelEpochBases = 18;
+constexpr uint32_t kSupportedFeatureLevel = 18;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

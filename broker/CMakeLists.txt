@@ -53,6 +53,7 @@ strandlog_library(broker
     catalog/catalog_tables.cc
     catalog/dynamic_configs.cc
     catalog/feature_level.cc
+    catalog/leader_epochs.cc
     catalog/link_rows.cc
     catalog/queue_registry.cc
     catalog/state_tables.cc

@@ -41,6 +41,7 @@ struct CreateTopic {
   };
   std::vector<Partition> partitions;
   int64_t created_ms = 0;
+  uint64_t epoch_base = 0;  ///< from feature level 18; see broker/catalog/leader_epochs.h
   bool operator==(const CreateTopic&) const = default;
 };
 struct ReplicaCreated {
@@ -51,6 +52,7 @@ struct ReplicaCreated {
 };
 struct DeleteTopic {
   TopicId topic;
+  uint64_t next_epoch_base = 0;  ///< from feature level 18: above all leader epochs of the topic
   bool operator==(const DeleteTopic&) const = default;
 };
 struct ReplicaDestroyed {
@@ -153,6 +155,8 @@ struct ChangeDeletion {
   TopicId topic;
   Step step = Step::kDelete;
   Index deletion = {};  ///< of the kDelete that the other steps refer to
+  /// From feature level 18: above all leader epochs that the name has had. 0 for kPurge.
+  uint64_t next_epoch_base = 0;
   bool operator==(const ChangeDeletion&) const = default;
 };
 
@@ -188,6 +192,7 @@ struct TableHead {
   uint64_t chain = 0;  ///< of the last entry applied (base/entry.h); 0: not known
   uint32_t feature_level = kFirstFeatureLevel;
   bool is_balancing_paused = false;
+  uint64_t next_epoch_base = 0;
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {
@@ -205,6 +210,7 @@ struct TopicRow {
   uint32_t partitions = 0;  ///< so many PartitionRows, numbered from 0
   int64_t created_ms = 0;
   Index deletion = {};  ///< from feature level 10; not 0: this entry has deleted it
+  uint64_t epoch_base = 0;
   bool operator==(const TopicRow&) const = default;
 };
 struct PartitionRow {

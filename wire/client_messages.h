@@ -426,6 +426,9 @@ struct FetchAnswer {
     bool is_compacted = false;  ///< the frames hold entries of kind kCompacted, and they count
     std::vector<TransactionRange> aborted = {};  ///< that overlap the frames
     bool is_parked = false;  ///< requests need not name it until a response does
+    // Only for a request with `is_for_kafka`, and never encoded:
+    Offset local_start = {};
+    Term local_start_term = {};  ///< of the last entry before that offset
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

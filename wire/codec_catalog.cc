@@ -57,6 +57,7 @@ struct PutCatalogCommand {
     put(command.settings, builder.initSettings(count_of(command.settings)));
     put(command.partitions, builder.initPartitions(count_of(command.partitions)));
     builder.setCreatedMs(command.created_ms);
+    builder.setEpochBase(command.epoch_base);
   }
   void operator()(const catalog::ReplicaCreated& command) {
     auto builder = body.initReplicaCreated();
@@ -65,7 +66,9 @@ struct PutCatalogCommand {
     builder.setCreation(command.creation);
   }
   void operator()(const catalog::DeleteTopic& command) {
-    put_uuid(command.topic, body.initDeleteTopic().getTopic());
+    auto builder = body.initDeleteTopic();
+    put_uuid(command.topic, builder.getTopic());
+    builder.setNextEpochBase(command.next_epoch_base);
   }
   void operator()(const catalog::RestartCreation& command) {
     auto builder = body.initRestartCreation();
@@ -116,6 +119,7 @@ struct PutCatalogCommand {
     put_uuid(command.topic, builder.getTopic());
     builder.setStep(static_cast<schema::ChangeDeletion::Step>(command.step));
     builder.setDeletion(command.deletion.value);
+    builder.setNextEpochBase(command.next_epoch_base);
   }
   void operator()(const catalog::PauseBalancing& command) {
     body.setPauseBalancing(command.is_paused);
@@ -157,6 +161,7 @@ static catalog::CreateTopic get(schema::CreateTopic::Reader reader, Reading& rea
   command.settings = get(reader.getSettings(), reading);
   command.partitions = reading.all(reader.getPartitions());
   command.created_ms = reader.getCreatedMs();
+  command.epoch_base = reader.getEpochBase();
   return command;
 }
 
@@ -205,7 +210,8 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
     case Which::REPLICA_CREATED:
       return get(body.getReplicaCreated(), reading);
     case Which::DELETE_TOPIC:
-      return catalog::DeleteTopic{get_uuid<TopicId>(body.getDeleteTopic().getTopic())};
+      return catalog::DeleteTopic{get_uuid<TopicId>(body.getDeleteTopic().getTopic()),
+                                  body.getDeleteTopic().getNextEpochBase()};
     case Which::REPLICA_DESTROYED: {
       auto reader = body.getReplicaDestroyed();
       return catalog::ReplicaDestroyed{{reader.getUid()}, get_uuid<StoreId>(reader.getStore())};
@@ -243,7 +249,8 @@ static catalog::Command get_body(schema::Command::Body::Reader body, Reading& re
       return catalog::ChangeDeletion{
           get_uuid<TopicId>(reader.getTopic()),
           reading.choice(reader.getStep(), Step::kDelete, Step::kPurge, "step of a deletion"),
-          {reader.getDeletion()}};
+          {reader.getDeletion()},
+          reader.getNextEpochBase()};
     }
     case Which::PAUSE_BALANCING:
       return catalog::PauseBalancing{body.getPauseBalancing()};

@@ -48,6 +48,7 @@ struct PutRow {
     builder.setChain(row.chain);
     builder.setFeatureLevel(row.feature_level);
     builder.setBalancingPaused(row.is_balancing_paused);
+    builder.setNextEpochBase(row.next_epoch_base);
   }
   void operator()(const security::User& row) { put(row, body.initUser()); }
   void operator()(const security::Acl& row) { put(row, body.initAcl()); }
@@ -73,6 +74,7 @@ struct PutRow {
     builder.setPartitions(row.partitions);
     builder.setCreatedMs(row.created_ms);
     builder.setDeletion(row.deletion.value);
+    builder.setEpochBase(row.epoch_base);
   }
   void operator()(const catalog::PartitionRow& row) {
     auto builder = body.initPartition();
@@ -113,6 +115,7 @@ catalog::TableHead get_row(schema::TableHead::Reader reader, Reading& reading) {
   row.chain = reader.getChain();
   row.feature_level = reader.getFeatureLevel();
   row.is_balancing_paused = reader.getBalancingPaused();
+  row.next_epoch_base = reader.getNextEpochBase();
   return row;
 }
 
@@ -132,6 +135,7 @@ catalog::TopicRow get_row(schema::TopicRow::Reader reader, Reading& reading) {
   row.partitions = reader.getPartitions();
   row.created_ms = reader.getCreatedMs();
   row.deletion = {reader.getDeletion()};
+  row.epoch_base = reader.getEpochBase();
   return row;
 }
 

@@ -61,6 +61,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.written_off_ = std::move(state.written_off);
   catalog.next_uid_ = state.next_uid;
   catalog.next_creation_ = state.next_creation;
+  catalog.next_epoch_base_ = state.next_epoch_base;
   catalog.chain_ = state.chain;
   catalog.feature_level_ = state.feature_level;
   catalog.is_balancing_paused_ = state.is_balancing_paused;
@@ -202,6 +203,7 @@ void Catalog::apply_one(const wire::catalog::CreateTopic& command) {
   if (by_name_.contains(command.name) || topics_.contains(command.topic)) return;
   if (!have_fresh_numbers(command.partitions)) return;  // the proposer plans again
   CatalogTopic topic{command.topic, command.name, command.settings, {}, command.created_ms};
+  raise_epoch_base(topic, command.epoch_base);
   changes_.topics.insert(command.topic);
   add_partitions(topic, command.partitions);
   by_name_[command.name] = command.topic;

@@ -75,7 +75,8 @@ struct CatalogTopic {
   std::map<std::string, std::string> settings;
   std::vector<CatalogPartition> partitions;
   int64_t created_ms = 0;
-  Index deletion = {};  ///< not 0: this entry has deleted it, and it is not purged yet
+  Index deletion = {};      ///< not 0: this entry has deleted it, and it is not purged yet
+  uint64_t epoch_base = 0;  ///< 0 if it took its name below kLevelEpochBases; see LeaderEpochs
   bool operator==(const CatalogTopic&) const = default;
 };
 
@@ -112,6 +113,7 @@ struct CatalogState {
   bool is_balancing_paused = false;
   AccessTables access;
   DynamicConfigs::Rows configs;
+  uint64_t next_epoch_base = 0;
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -199,6 +201,8 @@ class Catalog {
   /// The first uid never handed out.
   Uid next_uid() const { return next_uid_; }
   uint64_t next_creation() const { return next_creation_; }
+  /// Above the leader epochs of all topics that were deleted from kLevelEpochBases on.
+  uint64_t next_epoch_base() const { return next_epoch_base_; }
   /// Since the beginning, or forget_changes().
   const CatalogChanges& changes() const { return changes_; }
   void forget_changes() { changes_ = {}; }
@@ -231,8 +235,9 @@ class Catalog {
   void apply_one(const wire::ChangeAccess& command);
   void apply_one(const wire::ChangeConfigs& command);
   void apply_one(const wire::catalog::ChangeDeletion& command);
-  void hide_topic(const TopicId& id);
-  void undelete_topic(const TopicId& id);
+  void hide_topic(const TopicId& id, uint64_t next_epoch_base);
+  void undelete_topic(const TopicId& id, uint64_t epoch_base);
+  void raise_epoch_base(CatalogTopic& topic, uint64_t planned) const;
   void purge_topic(const TopicId& id);
   void reassign(const wire::Reassignment& item, CatalogPartition& partition);
   void drop_assignments_to(BrokerId broker);
@@ -268,6 +273,7 @@ class Catalog {
   std::set<StoreId> written_off_;
   Uid next_uid_{1};
   uint64_t next_creation_ = 1;
+  uint64_t next_epoch_base_ = 0;
   uint64_t chain_ = 0;
   uint32_t feature_level_ = kFirstFeatureLevel;
   bool is_balancing_paused_ = false;

@@ -8,14 +8,16 @@ namespace strandlog::broker {
 
 void Catalog::apply_one(const wire::catalog::DeleteTopic& command) {
   if (!topics_.contains(command.topic)) return;
-  hide_topic(command.topic);
+  hide_topic(command.topic, command.next_epoch_base);
   purge_topic(command.topic);
 }
 
 void Catalog::apply_one(const wire::catalog::ChangeDeletion& command) {
   using Step = wire::catalog::ChangeDeletion::Step;
-  if (command.step == Step::kDelete && topics_.contains(command.topic)) hide_topic(command.topic);
-  if (command.step == Step::kUndelete && subject_of(command)) undelete_topic(command.topic);
+  if (command.step == Step::kDelete && topics_.contains(command.topic))
+    hide_topic(command.topic, command.next_epoch_base);
+  if (command.step == Step::kUndelete && subject_of(command))
+    undelete_topic(command.topic, command.next_epoch_base);
   if (command.step == Step::kPurge && subject_of(command)) purge_topic(command.topic);
 }
 
@@ -27,7 +29,8 @@ const CatalogTopic* Catalog::subject_of(const wire::catalog::ChangeDeletion& com
 }
 
 // A move stays in its partition, because its new replica may vote already.
-void Catalog::hide_topic(const TopicId& id) {
+void Catalog::hide_topic(const TopicId& id, uint64_t next_epoch_base) {
+  next_epoch_base_ = std::max(next_epoch_base_, next_epoch_base);
   CatalogTopic& topic = deleted_topics_.insert(topics_.extract(id)).position->second;
   topic.deletion = applied_;
   by_name_.erase(topic.name);
@@ -41,10 +44,16 @@ void Catalog::hide_topic(const TopicId& id) {
   }
 }
 
+// A deletion may have been applied since the controller planned the base.
+void Catalog::raise_epoch_base(CatalogTopic& topic, uint64_t planned) const {
+  if (planned != 0) topic.epoch_base = std::max(planned, next_epoch_base_);
+}
+
 // Brokers may have lost their disks or been removed since the deletion.
-void Catalog::undelete_topic(const TopicId& id) {
+void Catalog::undelete_topic(const TopicId& id, uint64_t epoch_base) {
   CatalogTopic& topic = topics_.insert(deleted_topics_.extract(id)).position->second;
   topic.deletion = {};
+  raise_epoch_base(topic, epoch_base);
   by_name_[topic.name] = id;
   changes_.topics.insert(id);
   const auto is_removed = [this](BrokerId broker) { return !brokers_.contains(broker); };

@@ -108,8 +108,8 @@ class Reader {
   }
   void operator()(wire::catalog::TopicRow row) {
     sizes_[row.topic] = row.partitions;
-    state_.topics[row.topic] = {row.topic, std::move(row.name), std::move(row.settings),
-                                {},        row.created_ms,      row.deletion};
+    state_.topics[row.topic] = {row.topic,      std::move(row.name), std::move(row.settings), {},
+                                row.created_ms, row.deletion,        row.epoch_base};
   }
   void operator()(wire::catalog::PartitionRow row) {
     CatalogPartition partition{row.group,
@@ -167,6 +167,7 @@ class Reader {
     state_.is_balancing_paused = head->is_balancing_paused;
     state_.next_uid = head->next_uid;
     state_.next_creation = head->next_creation;
+    state_.next_epoch_base = head->next_epoch_base;
     return Catalog::from(std::move(state_));
   }
 
@@ -318,7 +319,8 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                {catalog.written_off().begin(), catalog.written_off().end()},
                                catalog.chain(),
                                catalog.feature_level(),
-                               catalog.is_balancing_paused()});
+                               catalog.is_balancing_paused(),
+                               catalog.next_epoch_base()});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {
@@ -333,7 +335,7 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
     if (const CatalogTopic* topic = catalog.stored_topic(id)) {
       put(wire::catalog::TopicRow{id, topic->name, topic->settings,
                                   static_cast<uint32_t>(topic->partitions.size()),
-                                  topic->created_ms, topic->deletion});
+                                  topic->created_ms, topic->deletion, topic->epoch_base});
     } else {
       batch.erase(topic_key(id));
     }

@@ -48,6 +48,11 @@ class Leaders {
     auto found = known_.find(group);
     return found == known_.end() || found->second.leader == Uid{} ? nullptr : &found->second;
   }
+  /// The highest that was heard of, even if its leader has stepped down.
+  Term term_of(const GroupId& group) const {
+    auto found = known_.find(group);
+    return found == known_.end() ? Term{} : found->second.term;
+  }
   const std::map<GroupId, wire::LeaderNotice>& all() const { return known_; }
 
   /// Time for keep_only(): kMostNew groups have come.

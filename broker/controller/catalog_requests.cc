@@ -5,6 +5,7 @@
 
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_settings.h"
@@ -199,6 +200,7 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   command.name = request.name;
   command.settings = request.settings;
   command.created_ms = turn_.wall_ms;
+  command.epoch_base = epoch_base_for(catalog_, leaders_, request.name, turn_.wall_ms);
   if (request.assignments.empty()) {
     ASSIGN(command.partitions, planner_.plan_partitions(request.partitions, copies, at_first));
   } else {
@@ -261,8 +263,10 @@ void TopicRequests::remove(const ReplyTo& to, const std::string& name, Time dead
     return to.fail(allowed.error().code, allowed.error().text);
   if (!deletions_.contains(topic->id)) {
     const bool is_kept = config_.delete_grace_ms > 0 && catalog_.feature_level() >= kLevelUndelete;
-    auto proposed = is_kept ? writer_.propose(wire::catalog::ChangeDeletion{topic->id})
-                            : writer_.propose(wire::catalog::DeleteTopic{topic->id});
+    const uint64_t base = epoch_base_after(catalog_, leaders_, *topic);
+    auto proposed = is_kept ? writer_.propose(wire::catalog::ChangeDeletion{
+                                  .topic = topic->id, .next_epoch_base = base})
+                            : writer_.propose(wire::catalog::DeleteTopic{topic->id, base});
     if (!proposed.ok()) {
       to.fail(proposed.error().code, proposed.error().text);
       return;
@@ -282,7 +286,8 @@ void TopicRequests::handle(const ReplyTo& to, const wire::UndeleteTopicRequest& 
 }
 
 Result<wire::catalog::Command> TopicRequests::plan(const wire::UndeleteTopicRequest& request) {
-  ASSIGN(const auto command, plan_undeletion(catalog_, request));
+  ASSIGN(auto command, plan_undeletion(catalog_, request));
+  command.next_epoch_base = epoch_base_for(catalog_, leaders_, request.name, turn_.wall_ms);
   return wire::catalog::Command(command);
 }
 

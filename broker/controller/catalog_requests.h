@@ -9,6 +9,7 @@
 
 #include "base/env.h"
 #include "broker/catalog/catalog.h"
+#include "broker/catalog/leaders.h"
 #include "broker/cluster/duty_timer.h"
 #include "broker/common/config.h"
 #include "broker/common/turn.h"
@@ -23,12 +24,13 @@ namespace strandlog::broker {
 class TopicRequests {
  public:
   TopicRequests(const BrokerConfig& config, const Turn& turn, Random& random,
-                const Catalog& catalog, DutyTimer& duty, CatalogWriter& writer,
-                ConfirmedReads& confirmed, PartitionPlanner& planner)
+                const Catalog& catalog, const Leaders& leaders, DutyTimer& duty,
+                CatalogWriter& writer, ConfirmedReads& confirmed, PartitionPlanner& planner)
       : config_(config),
         turn_(turn),
         random_(random),
         catalog_(catalog),
+        leaders_(leaders),
         duty_(duty),
         writer_(writer),
         confirmed_(confirmed),
@@ -74,6 +76,7 @@ class TopicRequests {
   const Turn& turn_;
   Random& random_;
   const Catalog& catalog_;
+  const Leaders& leaders_;
   DutyTimer& duty_;
   CatalogWriter& writer_;
   ConfirmedReads& confirmed_;

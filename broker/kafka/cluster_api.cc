@@ -1,6 +1,7 @@
 // ApiVersions, Metadata, FindCoordinator and the requests that describe the cluster.
 #include "base/conditions/kinds.h"
 #include "broker/catalog/kafka_features.h"
+#include "broker/catalog/leader_epochs.h"
 #include "broker/common/counters.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
@@ -85,19 +86,8 @@ ErrorCode topic_error(Code code) {
   return code == Code::kInvalidArgument ? ErrorCode::kInvalidTopic : ErrorCode::kLeaderNotAvailable;
 }
 
-// Clients ignore metadata whose leader epoch is below the one that they know, even if the topic was
-// recreated. So a topic's epochs count from the second of its creation. They must not fall after a
-// rollback either, and no release before this feature level adds that.
-uint64_t first_leader_epoch(const Catalog& catalog, const TopicId& id) {
-  constexpr int64_t kStartOf2026 = 1'767'225'600, kHighest = 2'000'000'000;
-  const CatalogTopic* topic = catalog.topic(id);
-  if (topic == nullptr || catalog.feature_level() < kLevelLinks) return 0;
-  return static_cast<uint64_t>(
-      std::clamp<int64_t>(topic->created_ms / 1000 - kStartOf2026, 0, kHighest));
-}
-
 kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::Partition& partition,
-                                                   uint64_t first_epoch,
+                                                   const LeaderEpochs& epochs,
                                                    const std::map<int32_t, KafkaNode>& nodes,
                                                    const std::set<BrokerId>& alive) {
   kafka::MetadataResponse::Partition described;
@@ -119,8 +109,7 @@ kafka::MetadataResponse::Partition kafka_partition(const wire::MetadataAnswer::P
     return described;
   }
   described.leader = leader;
-  described.leader_epoch =
-      static_cast<int32_t>(std::min<uint64_t>(first_epoch + partition.term.value, INT32_MAX));
+  described.leader_epoch = epochs.of(partition.term);
   return described;
 }
 
@@ -311,9 +300,9 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
     if (request.include_topic_operations)
       described.operations =
           topic_operations(backend.security().authorizer, backend.principal(), topic.name);
-    const uint64_t first_epoch = first_leader_epoch(backend.catalog(), topic.id);
+    const LeaderEpochs epochs(backend.catalog(), topic.id);
     for (const auto& partition : topic.partitions)
-      described.partitions.push_back(kafka_partition(partition, first_epoch, nodes, alive));
+      described.partitions.push_back(kafka_partition(partition, epochs, nodes, alive));
   }
   if (std::ranges::any_of(response.topics, lacks_leader)) send_elsewhere_if_cut_off(call);
   co_return response;
@@ -349,9 +338,9 @@ Task<kafka::DescribeTopicPartitionsResponse> serve(const KafkaCall& call,
                                topic_operations(call.backend.security().authorizer,
                                                 call.backend.principal(), topic.name)});
     if (topic.partitions.empty()) --left;
-    const uint64_t first_epoch = first_leader_epoch(call.backend.catalog(), topic.id);
+    const LeaderEpochs epochs(call.backend.catalog(), topic.id);
     for (; next < topic.partitions.size() && left > 0; ++next, --left) {
-      auto one = kafka_partition(topic.partitions[next], first_epoch, nodes, alive);
+      auto one = kafka_partition(topic.partitions[next], epochs, nodes, alive);
       response.topics.back().partitions.push_back({ErrorCode::kNone,
                                                    one.index,
                                                    one.leader,

@@ -230,6 +230,9 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
       answered.aborted.clear();
     }
     const size_t bytes = total_bytes(answered.records.pieces);
+    if (bytes > 0)
+      stamp_leader_epochs(answered.records, LeaderEpochs(call.backend.catalog(), item.where.topic),
+                          item.local_start, item.local_start_term);
     bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));
     has_records |= bytes > 0;
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "broker/catalog/leader_epochs.h"
 #include "wire/kafka/types.h"
 
 namespace strandlog::broker {
@@ -10,5 +11,11 @@ namespace strandlog::broker {
 /// reach the end offset. So if the batches reach `end` without either at their last offset, that
 /// offset becomes a marker of no transaction. Each piece must be one batch.
 void mark_empty_end(kafka::Records& records, Offset end);
+
+/// Replaces the terms in the batches by the epochs that Metadata reports. Batches below the local
+/// start were repacked, or may come from another log, so they count as of `local_start_term` at
+/// the latest. Each piece must be one batch, and is no longer afterwards.
+void stamp_leader_epochs(kafka::Records& records, const LeaderEpochs& epochs,
+                         Offset local_start = {}, Term local_start_term = {});
 
 }  // namespace strandlog::broker

@@ -57,6 +57,10 @@ wire::FetchAnswer::Item Fetch::describe(const wire::FetchRequest& request, const
     out.high_watermark = replica->high_watermark;
     out.stable_end = replica->stable().end;
     out.log_start = item.lost_until.value_or(replicas_.log_start(*replica));
+    if (request.is_for_kafka) {
+      out.local_start = replica->stored->start.offset;
+      out.local_start_term = replica->stored->start.term;
+    }
     // A deposed leader may have been given a log start whose compacted prefix it lacks so far.
     if (!out.error && !replica->leads() && out.log_start >= item.asked.from) {
       if (const auto located = locate(request, item); !located.replica) out.error = located.error;

@@ -8,6 +8,7 @@ strandlog_test(broker_test
     catalog/catalog_moves_test.cc
     catalog/catalog_tables_test.cc
     catalog/catalog_test.cc
+    catalog/leader_epochs_test.cc
     catalog/leaders_test.cc
     catalog/state_tables_test.cc
     cluster/group_changes_test.cc

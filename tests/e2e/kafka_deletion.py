@@ -2,10 +2,10 @@
 """Topics that must not be deleted, and topics that were deleted by mistake."""
 
 import re
-import time
 
 import cluster as c
 import confluent_kafka
+import kafka_fetch
 import kafka_table as table
 import kafka_wire as wire
 import web
@@ -99,23 +99,30 @@ def a_broker_over_its_budget_gets_the_space_of_any_deleted_topic():
 
 
 def a_recreated_topic_has_no_lower_leader_epoch():
+    """Nor has an undeleted one. A new record has the epoch of its leader."""
     with c.Cluster(1) as k:
 
         def epoch():
+            web.produce(k, "t", b"new")
+            last = k.partitions("t")[0]["end"] - 1
             with wire.Connection(k, 1) as connection:
                 (topic,) = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"]
-            return topic["partitions"][0]["leader_epoch"]
+                (fetched,) = table.call(connection, "Fetch", **kafka_fetch.request([0], last))["topics"]
+            of_leader = topic["partitions"][0]["leader_epoch"]
+            of_record = int.from_bytes(fetched["partitions"][0]["records"][12:16], "big", signed=True)
+            c.require(of_record == of_leader, f"a record has epoch {of_record}, and its leader {of_leader}")
+            return of_leader
 
         k.on_cluster("topic", "create", "t")
-        first = epoch()
+        first_id, epochs = web.api(k, 1, "topics/t")["id"], [epoch()]
         k.dev("stop", 1)
         k.dev("start", 1)
-        c.wait_for("an election", lambda: epoch() > first)
-        last = epoch()
-        time.sleep(last - first)  # a topic has fewer elections than seconds
-        k.on_cluster("topic", "delete", "t")
-        k.on_cluster("topic", "create", "t")
-        c.require(epoch() >= last, "running clients would ignore the new topic's leaders")
+        epochs.append(epoch())
+        for words in (("create", "t"), ("undelete", "t", "--id", first_id)):
+            k.on_cluster("topic", "delete", "t")
+            k.on_cluster("topic", *words)
+            epochs.append(epoch())
+        c.require(epochs == sorted(set(epochs)), f"running clients would ignore a leader: {epochs}")
 
 
 if __name__ == "__main__":

@@ -354,6 +354,17 @@ def check_link(k):
     c.require(k.json("offsets", "get", "moved")[0]["offset"] == 3, "the copied offset differs")
 
 
+def check_epoch_base(k):
+    """Feature level 18: stored batches have bare terms, and fetched ones add the topic's epoch base."""
+    with wire.Connection(k, 1) as connection:
+        (topic,) = table.call(connection, "Metadata", topics=[{"name": "large"}])["topics"]
+        request = {"name": "large", "partitions": [{"index": 0, "offset": 0, "max_bytes": 1}]}
+        (fetched,) = table.call(connection, "Fetch", max_bytes=1, topics=[request])["topics"]
+    base = topic["partitions"][0]["leader_epoch"] - k.partitions("large")[0]["term"]
+    (of_record,) = struct.unpack_from(">i", fetched["partitions"][0]["records"], 12)
+    c.require(base > 0 and of_record == base + 1, f"the base is {base}, and a record has {of_record}")
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -420,6 +431,8 @@ def check_contents(k, appended, level):
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 18:
+        check_epoch_base(k)
     if level >= 17:
         check_link(k)
     if level >= 15:

@@ -8,6 +8,7 @@
 
 #include "client/admin/admin_core.h"
 #include "tests/sim/client.h"
+#include "tests/sim/epoch_checker.h"
 #include "tests/sim/logs.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/member.h"
@@ -251,6 +252,7 @@ class SimCluster {
   std::map<std::string, std::string> gone_;  ///< id → name, of topics whose deletion was confirmed
   std::vector<std::string> violations_;
   Figures figures_;
+  EpochChecker epochs_;
   std::map<std::string, size_t> most_replicas_;  ///< by host
   std::function<void(SimBroker&)> supervisor_;
   bool was_read_ = false;  ///< whole, in the end

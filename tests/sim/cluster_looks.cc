@@ -270,6 +270,8 @@ void SimCluster::look_at_brokers() {
   for (const auto& broker : brokers_) {
     if (!broker->is_up()) continue;
     catalogs_.saw(broker->host(), broker->state());
+    if (const auto fall = epochs_.look_at(broker->shard().catalog(), broker->store()))
+      violated(*fall);
     for (const auto& other : brokers_) {
       if (broker->shard().feature_level() <= other->config().supported_feature_level) continue;
       violated("I26: " + broker->host() + " is at a feature level that " + other->host() +

@@ -88,6 +88,41 @@ Violations two_of_three_are_wiped() {
 
 TEST(Losses, TwoOfThreeDisksAreGoneAndNothingIsLostThatIsLeft) { tell(two_of_three_are_wiped); }
 
+// A forced recovery adds a million terms, which no clock makes up for.
+Violations a_name_changes_hands(int64_t grace_ms) {
+  broker::BrokerConfig config = Story::small_files();
+  config.delete_grace_ms = grace_ms;
+  config.catalog_entries = 6;
+  Story story(3, config);
+  const auto then_look = [&](bool is_done) {
+    story.expect(is_done, "a topic was not changed");
+    story.wait_ms(3'000);
+    story.cluster.look_at_brokers();
+  };
+  story.send(0, 5);
+  story.wait_ms(2'000);
+  for (size_t broker : {1, 2}) wipe_and_start(story, broker);
+  story.wait_ms(5'000);
+  go_on(story);
+  expect_three_replicas(story);
+  const std::string first = story.replica(3, 0).spec.topic.text();
+  then_look(story.replica(3, 0).end().term > Term{1'000'000});
+  then_look(story.cluster.admin().delete_topic("t").ok());
+  for (size_t broker : {1, 2, 3}) {
+    story.kill(broker);
+    story.start(broker);
+    story.wait_ms(3'000);
+  }
+  then_look(story.cluster.admin().create_topic({"t", 1, 3, {}}).ok());
+  then_look(story.cluster.admin().delete_topic("t").ok());
+  if (grace_ms > 0) then_look(story.cluster.admin().undelete_topic("t", first).ok());
+  return story.cluster.violations();
+}
+
+TEST(Losses, TheLeaderEpochsOfANameNeverFall) {
+  for (const int64_t grace_ms : {0, 600'000}) tell([&] { return a_name_changes_hands(grace_ms); });
+}
+
 // What is left had been away when the last records came: they are gone, and their offsets too.
 Violations the_one_that_is_left_lags() {
   Story story;

@@ -1,5 +1,6 @@
 // DescribeQuorum, UpdateFeatures and UnregisterBroker: the catalog's Raft group and the cluster.
 #include "broker/catalog/kafka_features.h"
+#include "broker/catalog/leader_epochs.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/partitions.h"
 #include "broker/kafka/topics.h"
@@ -29,7 +30,7 @@ void add_voters(const Backend& backend, const wire::DescribePartitionsAnswer::It
   }
   std::ranges::sort(ends, std::greater());
   if (!ends.empty()) quorum.high_watermark = ends[ends.size() / 2];
-  quorum.leader_epoch = static_cast<int32_t>(std::min<uint64_t>(catalog.term.value, INT32_MAX));
+  quorum.leader_epoch = LeaderEpochs(backend.catalog(), kCatalogPartition.topic).of(catalog.term);
 }
 
 Task<Quorum::Replica> describe_observer(Backend& backend, BrokerId broker, Time deadline) {

@@ -3,6 +3,7 @@
 #include "broker/kafka/apis.h"
 #include "broker/kafka/group_lookup.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/served_batches.h"
 #include "broker/kafka/topics.h"
 
 namespace strandlog::broker {
@@ -147,6 +148,7 @@ Task<kafka::ShareFetchResponse> serve_share_request(const KafkaCall& call, Share
     }
     answered.records.pieces.assign(batch, batch + item.frames);
     batch += item.frames;
+    stamp_leader_epochs(answered.records, LeaderEpochs(call.backend.catalog(), item.where.topic));
     for (const auto& [first, count, deliveries] : item.acquired) {
       answered.acquired.push_back(
           {kafka_offset(first), kafka_offset(first) + count - 1, static_cast<int16_t>(deliveries)});

@@ -1,0 +1,54 @@
+#include "broker/catalog/leader_epochs.h"
+
+#include <algorithm>
+
+namespace strandlog::broker {
+namespace {
+
+// For elections that the controller has not heard of when it plans a command.
+constexpr uint64_t kUnheardTerms = 100;
+
+uint64_t epoch_base_at(int64_t time_ms) {
+  constexpr int64_t kStartOf2026 = 1'767'225'600, kHighest = 2'000'000'000;
+  return static_cast<uint64_t>(std::clamp<int64_t>(time_ms / 1000 - kStartOf2026, 0, kHighest));
+}
+
+}  // namespace
+
+// At kLevelLinks, a broker of 0.4.0 may lead next. It adds the creation time in Metadata, but sends
+// batches with bare terms.
+LeaderEpochs::LeaderEpochs(const Catalog& catalog, const TopicId& topic) {
+  const CatalogTopic* stored = catalog.stored_topic(topic);
+  if (stored == nullptr) return;
+  has_batch_epochs_ = catalog.feature_level() != kLevelLinks;
+  if (catalog.feature_level() >= kLevelLinks)
+    base_ = stored->epoch_base != 0 ? stored->epoch_base : epoch_base_at(stored->created_ms);
+}
+
+// Clients accept an epoch that stays the same, so reaching the limit does no harm.
+int32_t LeaderEpochs::of(Term term) const {
+  return static_cast<int32_t>(std::min<uint64_t>(base_ + term.value, INT32_MAX));
+}
+
+uint64_t epoch_base_after(const Catalog& catalog, const Leaders& leaders,
+                          const CatalogTopic& topic) {
+  if (catalog.feature_level() < kLevelEpochBases) return 0;
+  Term highest;
+  for (const CatalogPartition& partition : topic.partitions)
+    highest = std::max(highest, leaders.term_of(partition.group));
+  return LeaderEpochs(catalog, topic.id).base() + highest.value + kUnheardTerms;
+}
+
+// The clock and the deleted topics stand in for deletions that have recorded nothing: those below
+// the feature level, those that a forced recovery has lost, and those of another cluster.
+uint64_t epoch_base_for(const Catalog& catalog, const Leaders& leaders, const std::string& name,
+                        int64_t now_ms) {
+  if (catalog.feature_level() < kLevelEpochBases) return 0;
+  uint64_t base = std::max(catalog.next_epoch_base(), epoch_base_at(now_ms) + kUnheardTerms);
+  for (const auto& [id, topic] : catalog.deleted_topics()) {
+    if (topic.name == name) base = std::max(base, epoch_base_after(catalog, leaders, topic));
+  }
+  return base;
+}
+
+}  // namespace strandlog::broker
