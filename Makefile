@@ -80,6 +80,7 @@ mutants: build-mutants
 	build-mutants/sim_test
 	python3 tests/sim/shrink_test.py build-mutants/strandlog-sim
 	build-mutants/strandlog-sim mutants --jobs $$(nproc) --seeds 1..5000
+	tests/mutants/run
 
 clean:
 	rm -rf build build-dev build-tsan build-fuzz build-mutants build-alone build-lint \
