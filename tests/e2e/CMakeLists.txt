@@ -20,7 +20,7 @@ else()
     kafka_deletion kafka_threads kafka_lag security_certificates security_listeners security_logins security_oauth
     http_actions queues queue_flow kafka_share backups backup_s3 tiering kafka_startup conditions dead_state
     progress large_groups readers queue_defaults archives archive_recovery archive_costs embedded_broker
-    command_records decoding console_views links queue_incidents)
+    command_records decoding console_views links queue_incidents interface)
   add_executable(largest_requests largest_requests.cc)
   target_link_libraries(largest_requests PRIVATE strandlog_flags strandlog_base strandlog_wire_schema)
 endif()

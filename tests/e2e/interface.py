@@ -1,0 +1,65 @@
+#!/usr/bin/python3
+"""What programs can rely on may only grow. interface.txt lists it.
+
+interface.py                    compares the programs with the list
+interface.py --add [SOURCE]     adds their new facts to the list, and never removes one
+interface.py --print [SOURCE]   prints their facts
+
+SOURCE is the tree from which the programs in STRANDLOG_BIN were built, if that is not this one.
+"""
+
+import contextlib
+import pathlib
+import sys
+import tempfile
+
+import cluster as c
+import expected_differences
+import interface_facts
+
+LIST = pathlib.Path(__file__).with_name("interface.txt")
+
+
+def listed():
+    return set(LIST.read_text().splitlines())
+
+
+def require_kept(promised, facts):
+    excused = set(expected_differences.of("interface"))
+    lost = sorted(promised - facts - excused)
+    c.require(not lost, "programs rely on these, which no longer hold:\n" + "\n".join(lost))
+
+
+def the_interface_only_grows():
+    facts = interface_facts.facts(c.ROOT)
+    require_kept(listed(), facts)
+    # A busy broker can show more, such as the fields of a condition.
+    new = sorted(fact for fact in facts - listed() if not fact.startswith(("run ", "http ")))
+    c.require(not new, "run tests/e2e/interface.py --add to promise these too:\n" + "\n".join(new))
+
+
+def a_moved_column_is_noticed_and_an_appended_one_is_not():
+    def headers(columns):
+        (tree / "tools/cli/a.cc").write_text(f"Table table({{{columns}}});")
+        return set(interface_facts.of_table_headers())
+
+    with tempfile.TemporaryDirectory() as directory:
+        tree = interface_facts.reference_sources.ROOT = pathlib.Path(directory)
+        (tree / "tools/cli").mkdir(parents=True)
+        released = headers('"TOPIC", "LAST RECORD", "STATE"')
+        c.require(released < headers('"TOPIC", "LAST RECORD", "STATE",\n "ARCHIVE"'), "it cannot grow")
+        for changed in ('"TOPIC", "LAST RECORD", "ARCHIVE", "STATE"', '"LAST RECORD", "TOPIC", "STATE"'):
+            c.require(released - headers(changed), f"{changed} passes")
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] in (["--add"], ["--print"]):
+        with contextlib.redirect_stdout(sys.stderr):
+            found = interface_facts.facts(sys.argv[2] if sys.argv[2:] else c.ROOT)
+        if sys.argv[1] == "--add":
+            LIST.write_text("".join(f"{fact}\n" for fact in sorted(found | listed())))
+        else:
+            print(*sorted(found), sep="\n")
+    else:
+        CASES = (the_interface_only_grows, a_moved_column_is_noticed_and_an_appended_one_is_not)
+        c.main({case.__name__: case for case in CASES})
