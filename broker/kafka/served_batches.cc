@@ -51,7 +51,8 @@ void mark_empty_end(kafka::Records& records, Offset end) {
   records.pieces.pop_back();
   if (last > header->base_offset) records.pieces.push_back(Bytes::take(without_last_offset(batch)));
   constexpr store::Marker kGap{.producer = store::Marker::kGapProducer, .commits = true};
-  std::vector<uint8_t> marker = kGap.encode(header->max_timestamp_ms);
+  // A link compares markers by their timestamps, unless one has none.
+  std::vector<uint8_t> marker = kGap.encode(-1);
   set_base_offset(marker, last);
   set_leader_epoch(marker, header->leader_epoch);
   records.pieces.push_back(Bytes::take(std::move(marker)));

@@ -308,6 +308,19 @@ def the_newest_page_of_large_records_has_the_newest():
         same(offsets, list(range(100 - len(offsets), 100)))
 
 
+def a_source_that_compacts_its_last_marker_away_has_not_diverged():
+    with c.Cluster(1) as old, with_sources(1) as new:
+        old.on_cluster("topic", "create", "t", "--config=cleanup.policy=compact")
+        log = Log(old, "t", {}).produce("aab", in_transaction=True)
+        add_source(new, "old", old.kafka_servers)
+        new.on_cluster("link", "create", "old")
+        c.wait_for("the marker is copied", lambda: new.partitions("t")[0]["end"] == log.end())
+        new.dev("stop", 1)
+        log.compact(1)
+        new.dev("start", 1)
+        new.on_cluster("link", "promote", "old", "--yes")
+
+
 if __name__ == "__main__":
     ROWS = (
         local_and_compacted_ranges,
@@ -315,5 +328,6 @@ if __name__ == "__main__":
         copied_ranges,
         lost_ranges,
         the_newest_page_of_large_records_has_the_newest,
+        a_source_that_compacts_its_last_marker_away_has_not_diverged,
     )
     c.main({row.__name__: row for row in ROWS})
