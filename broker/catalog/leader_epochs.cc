@@ -13,21 +13,32 @@ uint64_t epoch_base_at(int64_t time_ms) {
   return static_cast<uint64_t>(std::clamp<int64_t>(time_ms / 1000 - kStartOf2026, 0, kHighest));
 }
 
+// Clients accept an epoch that stays the same, so reaching the limit does no harm.
+int32_t leader_epoch(uint64_t base, Term term) {
+  return static_cast<int32_t>(std::min<uint64_t>(base + term.value, INT32_MAX));
+}
+
 }  // namespace
 
 // At kLevelLinks, a broker of 0.4.0 may lead next. It adds the creation time in Metadata, but sends
-// batches with bare terms.
-LeaderEpochs::LeaderEpochs(const Catalog& catalog, const TopicId& topic) {
+// batches with bare terms. So a batch has no epoch there, unless its client would take that for a
+// fall.
+LeaderEpochs::LeaderEpochs(const Catalog& catalog, const TopicId& topic, bool is_for_old_client) {
   const CatalogTopic* stored = catalog.stored_topic(topic);
   if (stored == nullptr) return;
-  has_batch_epochs_ = catalog.feature_level() != kLevelLinks;
   if (catalog.feature_level() >= kLevelLinks)
     base_ = stored->epoch_base != 0 ? stored->epoch_base : epoch_base_at(stored->created_ms);
+  if (catalog.feature_level() != kLevelLinks) {
+    batch_base_ = base_;
+  } else if (is_for_old_client) {
+    batch_base_ = 0;
+  }
 }
 
-// Clients accept an epoch that stays the same, so reaching the limit does no harm.
-int32_t LeaderEpochs::of(Term term) const {
-  return static_cast<int32_t>(std::min<uint64_t>(base_ + term.value, INT32_MAX));
+int32_t LeaderEpochs::of(Term term) const { return leader_epoch(base_, term); }
+
+int32_t LeaderEpochs::of_batch(Term term) const {
+  return batch_base_ ? leader_epoch(*batch_base_, term) : kNone;
 }
 
 uint64_t epoch_base_after(const Catalog& catalog, const Leaders& leaders,

@@ -12,17 +12,18 @@ class LeaderEpochs {
  public:
   static constexpr int32_t kNone = -1;
 
-  /// Of the catalog's own partition, and of a topic that is gone, the base is 0.
-  LeaderEpochs(const Catalog& catalog, const TopicId& topic);
+  /// Of the catalog's own partition, and of a topic that is gone, the base is 0. For an old client,
+  /// kNone is lower than any epoch.
+  LeaderEpochs(const Catalog& catalog, const TopicId& topic, bool is_for_old_client = false);
 
   int32_t of(Term term) const;
-  /// The same for a batch, or kNone where a broker of an earlier release could send a lower one.
-  int32_t of_batch(Term term) const { return has_batch_epochs_ ? of(term) : kNone; }
+  /// The same for a batch, except where a broker of an earlier release could send a lower one.
+  int32_t of_batch(Term term) const;
   uint64_t base() const { return base_; }
 
  private:
   uint64_t base_ = 0;
-  bool has_batch_epochs_ = false;
+  std::optional<uint64_t> batch_base_;
 };
 
 // For the controller's commands. Both give 0 below kLevelEpochBases.

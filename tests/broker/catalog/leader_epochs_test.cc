@@ -42,6 +42,8 @@ TEST_F(EpochsOfAName, NoFeatureLevelLowersOneOrLetsABatchDifferFromMetadata) {
     EXPECT_GE(epochs.of(Term{3}), before);
     before = epochs.of(Term{3});
     EXPECT_EQ(epochs.of_batch(Term{3}), level == kLevelLinks ? LeaderEpochs::kNone : before);
+    EXPECT_EQ(LeaderEpochs(catalog_, id, true).of_batch(Term{3}),
+              level == kLevelLinks ? 3 : before);
     EXPECT_EQ(planned_base() != 0, level == kLevelEpochBases);
   }
 }
