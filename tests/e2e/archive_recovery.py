@@ -7,6 +7,7 @@ import time
 
 import cluster as c
 import confluent_kafka
+import secure
 import web
 from backups import directory, read, restore
 from daemons import Daemons
@@ -219,6 +220,22 @@ def a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition()
         same(kcat(k, "live"), [b"after"])
 
 
+def a_user_who_cannot_see_a_live_transaction_does_not_abort_it():
+    with c.Cluster(1, secure=True) as k:
+        k.on_cluster("topic", "create", "t")
+        key = secure.create_user(k, "operator", "all --cluster", "all --topic=*", "all --group=*")
+        secure.create_user(k, "app", "write --topic=t", "write --transactional-id=app")
+        producer = confluent_kafka.Producer(secure.kafka_settings(k, "app") | {"transactional.id": "app"})
+        producer.init_transactions(c.DEADLINE)
+        producer.begin_transaction()
+        producer.produce("t", b"committed")
+        same(producer.flush(c.DEADLINE), 0)
+        for user in ((), ("--key-file", key)):
+            k.on_cluster(*user, "restore", "force", "--yes")
+        producer.commit_transaction(c.DEADLINE)
+        c.wait_for("the record is read", lambda: k.on_cluster("cat", "t").stdout == b"committed\n")
+
+
 def a_restored_topic_brings_its_offsets_to_a_running_group():
     with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
         for topic in ("t", "other"):
@@ -267,6 +284,7 @@ if __name__ == "__main__":
         a_lost_abort_marker_exposes_no_records,
         commits_after_a_recovery_from_a_lagging_survivor_are_stored,
         a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition,
+        a_user_who_cannot_see_a_live_transaction_does_not_abort_it,
         recoveries_of_a_restored_topic_use_no_offset_twice,
         a_restored_topic_brings_its_offsets_to_a_running_group,
         a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump,
