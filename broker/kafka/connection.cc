@@ -261,7 +261,9 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
     decoded_bytes_ = bytes + elements * kDecodedBytesPerElement;
   has_fetched_last_ = raw.header.key == kafka::FetchRequest::kApi.key;
   if (has_fetched_last_) elements = std::max(elements, session_.active());
-  may_be_stuck_ = is_add_offsets_of_librdkafka(raw.header);
+  // The client's other thread still adds the partitions of the records that it has queued.
+  if (raw.header.key != kafka::AddPartitionsToTxnRequest::kApi.key)
+    may_be_stuck_ = is_add_offsets_of_librdkafka(raw.header);
   in_flight_.push_back({bytes, is_produce, std::move(response)});
   in_flight_bytes_ += bytes;
   return {bytes + elements * kTurnBytesPerElement};

@@ -314,6 +314,14 @@ def the_highest_timestamp_is_a_records():
             c.require((found["offset"], found["timestamp"]) == (0, 1000), found)
 
 
+def added_partitions_do_not_count_as_progress_after_add_offsets():
+    with c.Cluster(1) as k, wire.Connection(k, 1) as stuck:
+        producer = BareProducer(k, stuck)
+        table.call(stuck, "AddOffsetsToTxn", 0, group="g", **producer.ids)
+        table.call(stuck, "AddPartitionsToTxn", 0, topics=[{"name": "t", "partitions": [0]}], **producer.ids)
+        c.require(stuck.is_closed_by_broker(), "librdkafka would not wake up")
+
+
 def silence_after_add_offsets_closes_only_that_connection():
     with c.Cluster(1) as k, wire.Connection(k, 1) as stuck, wire.Connection(k, 1) as newer:
         producer = BareProducer(k, stuck)
@@ -424,6 +432,7 @@ if __name__ == "__main__":
         a_replaced_connection_cannot_end_a_transaction,
         an_operator_finds_and_aborts_a_transaction,
         the_highest_timestamp_is_a_records,
+        added_partitions_do_not_count_as_progress_after_add_offsets,
         silence_after_add_offsets_closes_only_that_connection,
         metadata_lists_a_broker_that_has_just_died,
         send_offsets_outlasts_a_leaderless_coordinator,
