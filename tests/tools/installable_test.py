@@ -36,8 +36,9 @@ class Installable(unittest.TestCase):
             self.assertLessEqual({"strandlogd", "broker/embedded/libstrandlog-broker.so"}, unbuilt)
             for goal in ("all", "install", "packages"):
                 (targets,) = re.findall(r"tools/build release (.*)", output_of("make", "-nC", ROOT, goal))
-                graph = output_of("ninja", "-C", build, "-t", "graph", *targets.split())
-                self.assertEqual(unbuilt - set(re.findall(r'label="([^"]+)"', graph)), set(), goal)
+                commands = output_of("ninja", "-C", build, "-t", "commands", *targets.split())
+                outputs = re.findall(r" -o (\S+)|cmake_symlink_library ([^&]+)", commands)
+                self.assertEqual(unbuilt - set(" ".join(map("".join, outputs)).split()), set(), goal)
 
     def test_installed_files_do_not_refer_to_the_checkout(self):
         with tempfile.TemporaryDirectory() as prefix:
