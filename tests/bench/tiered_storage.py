@@ -15,6 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
 import archiving
 import backup_servers
 import backups
+import cluster
 import cluster as c
 import tiering
 
@@ -37,7 +38,7 @@ def rebuild_seconds(k):
     began = time.monotonic()
     k.dev("start", 2)
     c.wait_for("in sync", lambda: k.in_sync("t", 2), quietly=True)
-    tiering.await_health(k)
+    cluster.await_health(k)
     return time.monotonic() - began
 
 
@@ -49,7 +50,7 @@ def print_memory(k, objects):
     """The peak of a new process that serves all records."""
     k.dev("stop", "all")
     k.dev("start", "all")
-    tiering.await_health(k)
+    cluster.await_health(k)
     read = k.json("bench", "consume", "-t", "t", "--duration=600")["records"]
     c.require(read == total(k, "end"), "records are missing")
     statuses = [pathlib.Path(f"/proc/{k.pid(broker)}/status").read_text() for broker in (1, 2, 3)]

@@ -23,9 +23,8 @@ import confluent_kafka.admin
 import kafka_wire as wire
 import peer_systems
 import pki
+from cluster import await_health, same
 from links import add_source, dump, says, with_sources
-from queues import same
-from tiering import await_health
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 TOPICS = {

@@ -12,7 +12,7 @@ import cluster as c
 import confluent_kafka
 import web
 from backups import directory
-from queues import same
+from cluster import same
 
 PARTITIONS = int(os.environ.get("E2E_PARTITIONS", "100"))
 HOURS = int(os.environ.get("E2E_HOURS", "2"))

@@ -10,9 +10,10 @@ import confluent_kafka
 import secure
 import web
 from backups import directory, read, restore
+from cluster import await_health, same
 from daemons import Daemons
-from queues import same, work
-from tiering import FAST, await_eviction, await_health, create_tiered, kcat
+from queue_steps import work
+from tiering import FAST, await_eviction, create_tiered, kcat
 
 TOPICS = ("plain", "tiered", "compacted")
 

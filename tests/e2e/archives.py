@@ -7,8 +7,8 @@ import subprocess
 import cluster as c
 import web
 from backups import directory, read, restore
-from queues import same
-from tiering import FAST, await_eviction, await_health, create_tiered
+from cluster import await_health, same
+from tiering import FAST, await_eviction, create_tiered
 
 EXPIRING = FAST | {"backup.interval": "1s", "backup.retention": "2s"}
 

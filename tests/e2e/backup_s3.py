@@ -19,7 +19,7 @@ import cluster as c
 import secure
 import tiering
 import web
-from queues import same
+from cluster import same
 
 SECRET, TOKEN = "very-secret", "session-token"
 CLOCK_AHEAD = 3600

@@ -12,7 +12,8 @@ import bank
 import cluster as c
 import secure
 import web
-from queues import same, work
+from cluster import same
+from queue_steps import work
 
 
 @contextlib.contextmanager

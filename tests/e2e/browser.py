@@ -8,6 +8,8 @@ from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 
+MARKUP = "<script>document.title='hacked'</script><img src=x onerror=alert(1)>"
+
 
 class Browser:
     def __init__(self, k):

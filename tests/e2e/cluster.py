@@ -44,6 +44,10 @@ def require(condition, text):
         raise Failed(text)
 
 
+def same(got, wanted, text=""):
+    require(got == wanted, f"got {got!r:.500}, wanted {wanted!r:.500} {text}".rstrip())
+
+
 def note(**line):
     """Adds a line to the file that tools/accept reads, when it runs this."""
     if "E2E_REPORT" in os.environ:
@@ -339,6 +343,10 @@ class Cluster:
             self.on_cluster("consume", topic, "--from", "start", "--to", "end", *where, stdout=out,
                             code=code)
         return name
+
+
+def await_health(k):
+    wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0, quietly=True)
 
 
 def numbers(path):

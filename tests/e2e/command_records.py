@@ -8,7 +8,7 @@ import random
 import cluster as c
 import kafka_wire as wire
 import web
-from queues import same
+from cluster import same
 from transactions import begin_with, new_producer
 
 

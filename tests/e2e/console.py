@@ -12,9 +12,8 @@ import cluster as c
 import confluent_kafka
 import secure
 import web
-from browser import Browser
+from browser import MARKUP, Browser
 
-MARKUP = "<script>document.title='hacked'</script><img src=x onerror=alert(1)>"
 GROUP = "<b>billing</b>"
 
 

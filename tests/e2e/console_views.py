@@ -11,10 +11,9 @@ import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 import web
-from browser import Browser
-from console import MARKUP
+from browser import MARKUP, Browser
+from cluster import same
 from issuer import Issuer
-from kafka_clients import same
 from registry import Registry, avro_record, avro_string, produce, varint
 
 

@@ -9,9 +9,10 @@ import subprocess
 import tempfile
 import threading
 
+import cluster
 import cluster as c
 import confluent_kafka
-import queues
+import queue_steps
 import secure
 import web
 from browser import Browser
@@ -215,9 +216,9 @@ def a_foreign_page_changes_nothing():
 
 def a_queue_is_paused_redriven_and_purged():
     with c.Cluster(1, {"http.anonymous.writes": "true"}) as k, contextlib.closing(Browser(k)) as browser:
-        queues.create(k, "mail", "--max-deliveries=1")
+        queue_steps.create(k, "mail", "--max-deliveries=1")
         web.produce(k, "mail", b"bad\ngood\nbad\n")
-        queues.work(k, "mail", "grep good")
+        queue_steps.work(k, "mail", "grep good")
         web.produce(k, "mail", b"later\n" * 3, "--delay=1d")
 
         def act(button, result):
@@ -238,7 +239,7 @@ def a_queue_is_paused_redriven_and_purged():
         act("Purge", "Jobs purged: 4.")
         act("Redrive all", "Jobs returned to the queue: 1.")
         act("Resume", "Resumed.")
-        queues.same(queues.work(k, "mail"), [b"bad"])
+        cluster.same(queue_steps.work(k, "mail"), [b"bad"])
         browser.require_no_complaints()
 
 

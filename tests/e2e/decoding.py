@@ -8,7 +8,7 @@ import tempfile
 
 import cluster as c
 import web
-from kafka_clients import same
+from cluster import same
 from registry import Registry, avro_record, avro_string, produce, varint
 
 CITY = '{"city":"Köln"}'

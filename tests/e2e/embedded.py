@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import cluster as c
-from installed import run
+from outside_projects import commit_working_tree, run
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(outside CXX)
@@ -23,16 +23,6 @@ FetchContent_MakeAvailable(strandlog)
 add_executable(produce produce.cc)
 target_link_libraries(produce PRIVATE strandlog::client)
 """
-
-
-def commit_working_tree(repository):
-    """So that the test sees uncommitted changes, too."""
-    for name in ("base", "wire", "client", "cmake", "broker", "store", "raft", "tools", "docs"):
-        shutil.copytree(os.path.join(c.ROOT, name), os.path.join(repository, name))
-    shutil.copy(os.path.join(c.ROOT, "CMakeLists.txt"), repository)
-    for words in (("init", "-b", "main"), ("add", "."),
-                  ("-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-m", "all")):
-        run("git", *words, cwd=repository)
 
 
 def fetch_content_gives_the_client_alone():

@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 
 import cluster as c
-from embedded import commit_working_tree
-from installed import EXAMPLES, run, same
+from cluster import same
+from outside_projects import EXAMPLES, commit_working_tree, run
 
 
 def build_examples(folder, option):

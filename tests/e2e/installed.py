@@ -6,8 +6,9 @@ import signal
 import subprocess
 
 import cluster as c
+from cluster import same
+from outside_projects import EXAMPLES, run
 
-EXAMPLES = os.path.join(c.ROOT, "examples")
 WRITTEN_FOR_030 = b"""
 #include <strandlog/admin.h>
 #include <strandlog/producer.h>
@@ -26,13 +27,6 @@ int packs(Compression codec) {
 }
 #endif
 """
-
-
-def run(*words, **more):
-    done = subprocess.run(words, capture_output=True, timeout=c.DEADLINE * 5, **more)
-    c.require(done.returncode == 0, f"{' '.join(words)}: exit {done.returncode}\n"
-              + (done.stdout + done.stderr).decode(errors="replace")[-3000:])
-    return done.stdout.decode()
 
 
 class Installed:
@@ -60,10 +54,6 @@ class Installed:
     def example(self, name, *words):
         return run(os.path.join(self.build, name), self.first, *words, env=self.env,
                    stdin=subprocess.DEVNULL)
-
-
-def same(got, wanted, text=""):
-    c.require(got == wanted, f"{got!r} is not {wanted!r} {text}")
 
 
 def produce_lines(k, topic, lines):

@@ -4,7 +4,8 @@
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
-from kafka_clients import kcat, same
+from cluster import same
+from kafka_clients import kcat
 
 
 def the_quorum_and_the_features_are_described():

@@ -9,10 +9,7 @@ import confluent_kafka
 import kafka
 import kafka.admin
 import kafka_wire
-
-
-def same(got, wanted):
-    c.require(got == wanted, f"got {got!r:.300}, wanted {wanted!r:.300}")
+from cluster import same
 
 
 def kcat(k, *words, stdin=b""):

@@ -6,7 +6,8 @@ import time
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
-from kafka_clients import kcat, same
+from cluster import same
+from kafka_clients import kcat
 from kafka_groups import heartbeat, prepare
 from kafka_limits import batch
 from kafka_topics import BROKER, DEFAULT, DELETE, SET, TOPIC, create, described, produce

@@ -9,7 +9,8 @@ import kafka_fetch
 import kafka_table as table
 import kafka_wire as wire
 import web
-from kafka_clients import kcat, same
+from cluster import same
+from kafka_clients import kcat
 from kafka_topics import create
 
 DELETION_DISABLED = 73

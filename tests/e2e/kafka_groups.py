@@ -7,8 +7,8 @@ import cluster as c
 import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
+from cluster import same
 from kafka.record import MemoryRecords
-from kafka_clients import same
 
 OFFSETS = "__consumer_offsets"
 

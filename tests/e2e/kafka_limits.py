@@ -9,8 +9,9 @@ import time
 
 import cluster as c
 import kafka_wire
+from cluster import same
 from kafka.record.default_records import DefaultRecordBatchBuilder
-from kafka_clients import kcat, same
+from kafka_clients import kcat
 
 OFFSETS = int(os.environ.get("E2E_OFFSETS", "100000"))
 API_VERSIONS = kafka_wire.frame(18, 0, b"")

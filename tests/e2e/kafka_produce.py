@@ -6,7 +6,8 @@ import pathlib
 
 import cluster as c
 import kafka_wire as wire
-from kafka_clients import kcat, same
+from cluster import same
+from kafka_clients import kcat
 from kafka_limits import batch
 
 TOO_LARGE, RETRY, OUT_OF_ORDER, UNKNOWN_PRODUCER = 10, 19, 45, 59

@@ -5,8 +5,8 @@ import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 import web
+from cluster import same
 from kafka.record import MemoryRecords
-from kafka_clients import same
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 TOPIC_DENIED = 29

@@ -7,8 +7,8 @@ import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 import web
+from cluster import same
 from kafka.record.default_records import DefaultRecordBatchBuilder
-from kafka_clients import same
 from kafka_limits import batch
 
 TOPIC, BROKER = 2, 4

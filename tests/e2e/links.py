@@ -14,8 +14,8 @@ import pki
 import secure
 import web
 from browser import Browser
-from queues import same, work
-from tiering import await_health
+from cluster import await_health, same
+from queue_steps import work
 
 CONFLICT, POLICY_VIOLATION = 6, 44
 

@@ -12,7 +12,8 @@ import time
 import cluster as c
 import web
 from backups import directory
-from queues import create, same, work
+from cluster import same
+from queue_steps import await_condition, counts, create, work
 from tiering import FAST, TIERED, await_eviction
 
 
@@ -25,14 +26,6 @@ def start_worker(k, name, script, *flags):
 def lines(k, name):
     path = pathlib.Path(k.path(name))
     return path.read_text().split() if path.exists() else []
-
-
-def counts(k, name="q"):
-    return k.json("queue", "describe", name)
-
-
-def await_condition(k, text):
-    c.wait_for(f"health shows: {text}", lambda: text in k.on_cluster("health", code=None).stdout.decode())
 
 
 def an_outage_delays_the_backlog_and_kills_none_of_it():

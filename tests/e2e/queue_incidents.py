@@ -10,8 +10,8 @@ import subprocess
 import cluster as c
 import confluent_kafka
 import web
-from queue_defaults import await_condition, counts
-from queues import create, same, work
+from cluster import same
+from queue_steps import await_condition, counts, create, work
 
 
 def a_purge_ends_the_jobs_behind_an_open_transaction():

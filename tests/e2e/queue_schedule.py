@@ -12,7 +12,7 @@ import time
 import cluster as c
 import confluent_kafka
 import processes
-from queue_flow import Workers
+from queue_workload import Workers
 
 JOBS = int(os.environ.get("E2E_JOBS", "10000000"))
 MONTH_MS = 30 * 86_400_000

@@ -11,21 +11,8 @@ import time
 
 import cluster as c
 import web
-
-
-def same(found, expected):
-    c.require(found == expected, f"got {found!r:.500}, expected {expected!r:.500}")
-
-
-def create(k, name, *flags, partitions=1):
-    k.on_cluster("topic", "create", name, "-p", str(partitions))
-    k.on_cluster("queue", "create", name, "--topic", name, *flags)
-
-
-def work(k, name, script="cat; echo", *flags):
-    return k.on_cluster(
-        "queue", "work", name, "--until-empty", *flags, "--", "sh", "-c", script
-    ).stdout.split()
+from cluster import same
+from queue_steps import create, work
 
 
 def failed_jobs_are_retried_and_die_and_return():

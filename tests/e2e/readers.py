@@ -14,9 +14,10 @@ import kafka_table as table
 import kafka_wire as wire
 import web
 from backups import directory
+from cluster import await_health, same
 from links import add_source, with_sources
-from queues import same, work
-from tiering import FAST, TIERED, await_eviction, await_health
+from queue_steps import work
+from tiering import FAST, TIERED, await_eviction
 
 EARLIEST, LATEST, MAX_TIMESTAMP = -2, -1, -3
 

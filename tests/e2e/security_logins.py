@@ -13,7 +13,7 @@ import cluster as c
 import confluent_kafka
 import kafka_wire as wire
 import secure
-from kafka_clients import same
+from cluster import same
 from kafka_limits import batch
 from kafka_table import Codec, call
 

@@ -14,8 +14,8 @@ import imitated_tokens
 import kafka_table as table
 import kafka_wire as wire
 import secure
+from cluster import same
 from issuer import Issuer, Key, encoded, signed_part
-from kafka_clients import same
 from kafka_topics import create
 
 DENIED, AUTHENTICATION_FAILED = 29, 58

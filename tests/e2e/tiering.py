@@ -13,8 +13,9 @@ import kafka_table as table
 import kafka_wire as wire
 import web
 from backups import directory, restore
+from cluster import await_health, same
 from kafka_topics import create
-from queues import same, work
+from queue_steps import work
 
 FAST = {"retention.check.interval": "200ms", "delete.grace": "0"}
 TIERED = ("remote.storage.enable=true", "local.retention.ms=0")
@@ -31,10 +32,6 @@ def await_eviction(k, topic):
         return logs and all(one["local_start"] == one["end"] > 0 for one in logs)
 
     c.wait_for(f"{topic} is only in the archive", is_remote, quietly=True)
-
-
-def await_health(k):
-    c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0, quietly=True)
 
 
 def kcat(k, topic):

@@ -3,7 +3,7 @@
 import itertools
 
 import cluster as c
-from queues import same
+from cluster import same
 
 TOPIC, PARTITIONS = "probe", 10
 

@@ -4,10 +4,10 @@ import apart
 import cluster as c
 import kafka_load
 import secure
+from cluster import same
 from daemons import Daemons
 from links import add_source
 from model import EVENTS, INBOUND, TIERED
-from queues import same
 from testbed import KAFKA_PORT
 from workloads import check_logs, create, offsets
 

@@ -11,9 +11,9 @@ import time
 import bank
 import cluster as c
 import kafka_load
-import queue_flow
+import queue_workload
+from cluster import same
 from model import COMPACTED, EVENTS, JOB_KEYS, TIERED, TOPICS, transfer
-from queues import same
 
 
 def create(k, topic, partitions, configs):
@@ -70,7 +70,7 @@ class Workloads:
         self.feeder, self.group = kafka_load.Feeder(k.kafka_login), kafka_load.Group()
         self.replayer = kafka_load.Replayer(k.kafka_login, self.feeder)
         self.readers = [self.replayer, *(kafka_load.Member(k.kafka_login, self.group) for _ in range(2))]
-        self.bank, self.queue = bank.Workers(k), queue_flow.Workers(k, 3, 20)
+        self.bank, self.queue = bank.Workers(k), queue_workload.Workers(k, 3, 20)
 
     def poll(self):
         for client in (self.feeder, *self.readers):
@@ -150,7 +150,7 @@ class Workloads:
         check_logs(k, ends, ends)
         print(f"   {sent.total()} Kafka records are as sent; {self.replayer.records} were replayed meanwhile")
         bank.check(k, [transfer(number) for number in range(sent["transfers"])])
-        queue_flow.check(k, self.queue, True, sent["jobs"], JOB_KEYS)
+        queue_workload.check(k, self.queue, True, sent["jobs"], JOB_KEYS)
         self.check_that_features_ran()
 
     def check_that_features_ran(self):
@@ -175,7 +175,7 @@ class Workloads:
         print(f"   the restore point of {backup.point['time']} has {sum(ends.values())} Kafka records")
 
     def check_restored_queue(self, backup, ends):
-        workers, stored = queue_flow.Workers(self.k, 1, 20), numbers(TOPICS["jobs"], ends)
+        workers, stored = queue_workload.Workers(self.k, 1, 20), numbers(TOPICS["jobs"], ends)
         workers.run_until(0)
         workers.running[0].kill()
         again = {job for _, _, *jobs in workers.lines("got") for job in jobs}
