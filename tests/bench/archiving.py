@@ -3,6 +3,7 @@
 import argparse
 import os
 import pathlib
+import random
 import statistics
 import subprocess
 import sys
@@ -11,10 +12,10 @@ import urllib.parse
 from xml.etree import ElementTree
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
-import backup_servers
-import backups
-import bank
+import archive_steps
+import bank_workload
 import cluster as c
+import s3_servers
 import web
 
 
@@ -60,11 +61,11 @@ def create_topics(k, count):
 
 
 def pause(turns):
-    with backups.directory() as (_, settings), c.Cluster(settings=settings) as k:
+    with archive_steps.directory() as (_, settings), c.Cluster(settings=settings) as k:
         create_topics(k, 1)
-        bank.TRANSFERS = 200_000
-        bank.create_bank(k, bank.random.Random(1))
-        bank.Workers(k).run_until(500)
+        bank_workload.TRANSFERS = 200_000
+        bank_workload.create_bank(k, random.Random(1))
+        bank_workload.Workers(k).run_until(500)
         pauses = []
         for _ in range(5 * turns):
             time.sleep(1)
@@ -74,7 +75,7 @@ def pause(turns):
 
 
 def idle(turns):
-    with backups.directory() as (path, settings), c.Cluster(settings=settings) as k:
+    with archive_steps.directory() as (path, settings), c.Cluster(settings=settings) as k:
         create_topics(k, 10)
         k.on_cluster("backup", "create")
         before = sum(counted(k, "archive_uploads_total"))
@@ -88,14 +89,14 @@ def idle(turns):
 def objects_in(settings):
     """The URLs of at most 1,000, and their megabytes."""
     bucket = settings["archive.s3.endpoint"] + "/backups"
-    listing = ElementTree.fromstring(subprocess.check_output([*backup_servers.CURL, bucket]))
+    listing = ElementTree.fromstring(subprocess.check_output([*s3_servers.CURL, bucket]))
     urls = [f"{bucket}/{urllib.parse.quote(key.text)}" for key in listing.iterfind(".//{*}Key")]
     return urls, sum(int(size.text) for size in listing.iterfind(".//{*}Size")) / 1e6
 
 
 def restore(turns):
     os.environ["PATH"] += f":{c.ROOT}/build-compat/s3/bin"  # from tools/test-s3
-    with backup_servers.serving(backup_servers.minio) as (settings, _):
+    with s3_servers.serving(s3_servers.minio) as (settings, _):
         with c.Cluster(settings=settings) as k:
             k.on_cluster("topic", "create", "t", "-p", "6")
             while sum(one["end"] for one in k.partitions("t")) < 2_000_000:
@@ -104,7 +105,7 @@ def restore(turns):
         urls, megabytes = objects_in(settings)
 
         def download(copies):
-            with backups.directory() as (path, _):
+            with archive_steps.directory() as (path, _):
                 began = time.monotonic()
                 for copy in range(copies):
                     saving = (
@@ -116,14 +117,14 @@ def restore(turns):
                         "--create-dirs",
                         "--output-dir",
                     )
-                    subprocess.check_call([*backup_servers.CURL, *saving, path / str(copy), *urls])
+                    subprocess.check_call([*s3_servers.CURL, *saving, path / str(copy), *urls])
                 subprocess.check_call(["sync", "-f", path])
                 return megabytes / (time.monotonic() - began)
 
         def restore_to(brokers):
             with c.Cluster(brokers, settings | {"archive.url": ""}) as k:
                 began = time.monotonic()
-                backups.restore(k, settings)
+                archive_steps.restore(k, settings)
                 return megabytes / (time.monotonic() - began)
 
         compare("one copy", turns, download=lambda: download(1), restore=lambda: restore_to(1))

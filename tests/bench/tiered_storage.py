@@ -12,12 +12,11 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
+import archive_steps
 import archiving
-import backup_servers
-import backups
 import cluster
 import cluster as c
-import tiering
+import s3_servers
 
 PARTITIONS, LOCAL_BYTES, SEGMENT_BYTES = 6, 500_000_000, 16 << 20
 CLONE_NEWNET = 0x40000000
@@ -61,7 +60,7 @@ def print_memory(k, objects):
 def rebuild(turns):
     kept = LOCAL_BYTES // PARTITIONS - SEGMENT_BYTES // 2
     create = ("topic", "create", "t", f"-p{PARTITIONS}", f"--config=segment.bytes={SEGMENT_BYTES}")
-    with backups.directory() as (path, settings), c.Cluster() as small, c.Cluster(settings=settings) as large:
+    with archive_steps.directory() as (path, settings), c.Cluster() as small, c.Cluster(settings=settings) as large:
         small.on_cluster(*create, f"--config=retention.bytes={kept}")
         fill_to(small, LOCAL_BYTES)
         settle(small)
@@ -109,7 +108,7 @@ def enter_own_network():
     c.require(ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0, "a network namespace needs root")
     subprocess.check_call(["/sbin/ip", "link", "set", "lo", "up"])
     tc("qdisc add dev lo root handle 1: htb")
-    tc(f"filter add dev lo parent 1: protocol ip u32 match ip sport {backup_servers.PORT} 0xffff flowid 1:1")
+    tc(f"filter add dev lo parent 1: protocol ip u32 match ip sport {s3_servers.PORT} 0xffff flowid 1:1")
 
 
 def compare_reads(k, settings, link, turns):
@@ -118,7 +117,7 @@ def compare_reads(k, settings, link, turns):
     def download():
         began = time.monotonic()
         parallel = ("--no-progress-meter", "-Z", "--parallel-max", "8")
-        subprocess.check_call([*backup_servers.CURL, *parallel, *urls], stdout=subprocess.DEVNULL)
+        subprocess.check_call([*s3_servers.CURL, *parallel, *urls], stdout=subprocess.DEVNULL)
         return megabytes / (time.monotonic() - began)
 
     def consume():
@@ -139,11 +138,11 @@ def compare_reads(k, settings, link, turns):
 def read(turns):
     enter_own_network()
     os.environ["PATH"] += f":{c.ROOT}/build-compat/s3/bin"  # from tools/test-s3
-    with backup_servers.serving(backup_servers.minio) as (settings, _), c.Cluster(settings=settings) as k:
-        tiering.create_tiered(k, "t", f"-p{PARTITIONS}")
+    with s3_servers.serving(s3_servers.minio) as (settings, _), c.Cluster(settings=settings) as k:
+        archive_steps.create_tiered(k, "t", f"-p{PARTITIONS}")
         k.on_cluster("topic", "create", "local", "--config=archive.enable=false")
         fill_to(k, 1.3e9)
-        tiering.await_eviction(k, "t")
+        archive_steps.await_eviction(k, "t")
         compare_reads(k, settings, "loopback", turns)
         tc("class add dev lo parent 1: classid 1:1 htb rate 2gbit burst 1m cburst 1m quantum 65536")
         compare_reads(k, settings, "2 Gbit/s", turns)

@@ -11,7 +11,7 @@ import os
 import cluster as c
 import confluent_kafka
 import web
-from backups import directory
+from archive_steps import directory
 from cluster import same
 
 PARTITIONS = int(os.environ.get("E2E_PARTITIONS", "100"))

@@ -9,11 +9,10 @@ import cluster as c
 import confluent_kafka
 import secure
 import web
-from backups import directory, read, restore
+from archive_steps import FAST, await_eviction, create_tiered, directory, kcat, read, restore
 from cluster import await_health, same
 from daemons import Daemons
 from queue_steps import work
-from tiering import FAST, await_eviction, create_tiered, kcat
 
 TOPICS = ("plain", "tiered", "compacted")
 

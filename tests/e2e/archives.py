@@ -6,9 +6,8 @@ import subprocess
 
 import cluster as c
 import web
-from backups import directory, read, restore
+from archive_steps import FAST, await_eviction, create_tiered, directory, read, restore
 from cluster import await_health, same
-from tiering import FAST, await_eviction, create_tiered
 
 EXPIRING = FAST | {"backup.interval": "1s", "backup.retention": "2s"}
 

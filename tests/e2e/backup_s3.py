@@ -14,10 +14,9 @@ import threading
 import time
 import urllib.parse
 
-import backups
+import archive_steps
 import cluster as c
 import secure
-import tiering
 import web
 from cluster import same
 
@@ -150,7 +149,7 @@ def backups_outlast_errors_and_a_new_key():
             write_credentials(server)
             k.on_cluster("backup", "create")
             k.on_cluster("backup", "restore-topic", "t", "--as=u")
-            same(backups.read(k, "u"), ["0:a", "1:b"])
+            same(archive_steps.read(k, "u"), ["0:a", "1:b"])
 
             server.is_awake.clear()
             k.on_cluster("backup", "create", "--wait-timeout=1s", code=4)
@@ -164,7 +163,7 @@ def a_strict_bucket_is_checked_and_restored_with_read_only_keys():
     with mock() as server:
         write_credentials(server)
         access = {"archive.s3.endpoint": server.url, "archive.s3.credentials.file": str(server.file)}
-        settings = access | tiering.FAST | {"archive.url": "s3://b", "archive.s3.encryption": "AES256"}
+        settings = access | archive_steps.FAST | {"archive.url": "s3://b", "archive.s3.encryption": "AES256"}
 
         def is_against_policy(request, key):
             if request.command == "PUT":
@@ -178,14 +177,14 @@ def a_strict_bucket_is_checked_and_restored_with_read_only_keys():
             c.require(b"archive.s3.encryption" in printed, printed)
             same({one["problem"] for one in k.json("backup", "check")}, {None})
             same(server.objects, {})
-            tiering.create_tiered(k, "t")
+            archive_steps.create_tiered(k, "t")
             web.produce(k, "t", b"a")
-            tiering.await_eviction(k, "t")
+            archive_steps.await_eviction(k, "t")
             k.on_cluster("backup", "create")
         server.denies = lambda request, _: request.command != "GET"
         with c.Cluster(1, access) as k:
-            c.require(b"has no pins" in backups.restore(k, settings).stderr, "no warning")
-            same(backups.read(k, "t"), ["0:a"])
+            c.require(b"has no pins" in archive_steps.restore(k, settings).stderr, "no warning")
+            same(archive_steps.read(k, "t"), ["0:a"])
 
 
 def credentials_come_from_each_source():

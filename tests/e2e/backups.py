@@ -1,59 +1,16 @@
 #!/usr/bin/python3
 """Backups to a directory, and restores from it."""
 
-import contextlib
-import pathlib
-import random
 import subprocess
-import tempfile
 import time
 
-import bank
 import cluster as c
 import secure
 import web
+from archive_steps import directory, read, restore
+from bank_archives import restore_the_bank
 from cluster import same
 from queue_steps import work
-
-
-@contextlib.contextmanager
-def directory():
-    with tempfile.TemporaryDirectory(dir="/var/tmp") as path:
-        yield pathlib.Path(path), {"archive.url": f"file://{path}"}
-
-
-def restore(k, settings, *flags, code=0):
-    return k.on_cluster("cluster", "init", "--from-backup", settings["archive.url"], *flags, code=code)
-
-
-def read(k, topic, *flags):
-    return k.on_cluster("cat", topic, "-f", r"%o:%v\n", *flags).stdout.decode().split()
-
-
-def restore_the_bank(settings):
-    settings = settings | {"backup.interval": "1s", "backup.retention": "2s", "log.cleaner.backoff.ms": "500"}
-    with c.Cluster(settings=settings) as k:
-        transfers = bank.create_bank(k, random.Random(1))
-        workers = bank.Workers(k)
-        for broker in (1, 2):
-            workers.run_until(len(transfers) * broker // 10)
-            k.dev("kill", broker)
-            k.dev("start", broker)
-        workers.run_until(len(transfers) * 3 // 10)
-        k.on_cluster("backup", "create")
-        k.dev("kill", "all")
-    with c.Cluster(4, settings) as k:
-        flags = [f"--{name}={value}" for name, value in settings.items() if name.startswith("archive.s3")]
-        k.run("backup", "verify", "--url", settings["archive.url"], *flags)
-        restore(k, settings)
-        offsets = {one["partition"]: one["offset"] for one in k.json("offsets", "get", "bank")}
-        done = sorted(one[0] for n, end in offsets.items() for one in transfers[n :: bank.WORKERS][:end])
-        c.report("transfers in the restore point", len(done), "")
-        c.require(len(done) >= len(transfers) * 3 // 10, "it lacks committed transfers")
-        ledger = [line.split() for line in k.on_cluster("cat", "ledger").stdout.splitlines()]
-        same(sorted(int(line[0]) for line in ledger), sorted(2 * done))
-        bank.Workers(k).run_until(len(transfers))
-        bank.check(k, transfers)
 
 
 def the_bank_continues_after_all_disks_are_lost():

@@ -11,10 +11,9 @@ import time
 
 import cluster as c
 import web
-from backups import directory
+from archive_steps import FAST, TIERED, await_eviction, directory
 from cluster import same
 from queue_steps import await_condition, counts, create, work
-from tiering import FAST, TIERED, await_eviction
 
 
 def start_worker(k, name, script, *flags):

@@ -13,11 +13,10 @@ import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
 import web
-from backups import directory
+from archive_steps import FAST, TIERED, await_eviction, directory
 from cluster import await_health, same
 from links import add_source, with_sources
 from queue_steps import work
-from tiering import FAST, TIERED, await_eviction
 
 EARLIEST, LATEST, MAX_TIMESTAMP = -2, -1, -3
 

@@ -2,77 +2,20 @@
 """Tiered topics with a directory as their archive."""
 
 import contextlib
-import random
-import subprocess
 import time
 
-import bank
 import cluster as c
 import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
 import web
-from backups import directory, restore
-from cluster import await_health, same
+from archive_steps import FAST, TIERED, await_eviction, create_tiered, directory, kcat, restore
+from bank_archives import tier_the_bank
+from cluster import same
 from kafka_topics import create
 from queue_steps import work
 
-FAST = {"retention.check.interval": "200ms", "delete.grace": "0"}
-TIERED = ("remote.storage.enable=true", "local.retention.ms=0")
 INVALID_CONFIG = 40
-
-
-def create_tiered(k, topic, *flags):
-    k.on_cluster("topic", "create", topic, *(f"--config={one}" for one in TIERED), *flags)
-
-
-def await_eviction(k, topic):
-    def is_remote():
-        logs = k.partitions(topic)
-        return logs and all(one["local_start"] == one["end"] > 0 for one in logs)
-
-    c.wait_for(f"{topic} is only in the archive", is_remote, quietly=True)
-
-
-def kcat(k, topic):
-    words = ["kcat", "-C", "-e", "-q", "-b", k.kafka_servers, "-X", "check.crcs=true", "-t", topic]
-    return subprocess.check_output(words, timeout=c.DEADLINE).split()
-
-
-def tier_the_bank(settings, outages):
-    """`outages` are context managers. The workers read their input from the archive."""
-    settings = settings | FAST | {"backup.interval": "1s", "backup.retention": "2s"}
-    with c.Cluster(settings=settings) as k:
-        transfers = bank.create_bank(k, random.Random(1))
-        for topic in ("transfers", "ledger"):
-            k.on_cluster("topic", "set", topic, *TIERED)
-        await_eviction(k, "transfers")
-        k.run("dev", "backup", "2", k.path("stale"), "--dir", k.dir)
-        workers = bank.Workers(k)
-        for broker, outage in enumerate(outages, 1):
-            workers.run_until(len(transfers) * broker // 5)
-            with outage():
-                workers.kill(broker)
-                k.dev("kill", broker)
-                if broker == 1:
-                    k.dev("wipe", broker)
-                else:
-                    k.run("dev", "restore-backup", "2", k.path("stale"), "--dir", k.dir)
-                k.dev("start", broker)
-                k.on_cluster("topic", "set", "ledger", f"local.retention.ms={200 * broker}")
-                time.sleep(3)
-            await_health(k)
-        workers.run_until(len(transfers))
-        await_eviction(k, "ledger")
-        k.on_cluster("backup", "create")
-        bank.check(k, transfers)
-        k.dev("kill", "all")
-    with c.Cluster(1, settings) as k:
-        flags = [f"--{name}={value}" for name, value in settings.items() if name.startswith("archive.s3")]
-        k.run("backup", "verify", "--url", settings["archive.url"], *flags)
-        restore(k, settings)
-        c.require(all(one["bytes"] < one["remote_bytes"] for one in k.partitions("ledger")), "it was copied")
-        bank.check(k, transfers)
 
 
 def the_bank_runs_from_the_archive():

@@ -15,13 +15,13 @@ import subprocess
 import sys
 import tarfile
 
+import archive_steps
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 import large_groups
 import links
 import secure
-import tiering
 from daemons import Daemons
 from kafka_configs import GROUP, alter
 from kafka_groups import fetch_offsets
@@ -286,9 +286,9 @@ def add_backup(k, programs):
     k.stop()
     start(k, f"--archive.url=file://{k.path('archive')}", programs=programs)
     k.wait_healthy()
-    tiering.create_tiered(k, "tiered")  # feature level 13
+    archive_steps.create_tiered(k, "tiered")  # feature level 13
     k.produce("tiered", b"\n".join(KEYED))
-    tiering.await_eviction(k, "tiered")
+    archive_steps.await_eviction(k, "tiered")
     k.on_cluster("backup", "create")
     k.on_cluster("backup", "restore-topic", "jobs", "--as=restored")
     shutil.copytree(k.path("archive"), os.path.join(k.data(1), "archive"))

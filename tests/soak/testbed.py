@@ -6,8 +6,8 @@ import pathlib
 import shutil
 
 import apart
-import backup_servers
 import cluster as c
+import s3_servers
 import secure
 import volume
 
@@ -74,7 +74,7 @@ class Testbed(apart.Apart):
             on_error.push(self.__exit__)
             self.undo.enter_context(self.net)
             self.undo.enter_context(inside(self.net.name(apart.CLIENTS)))
-            bucket = backup_servers.serving(backup_servers.minio, self.net.address(apart.CLIENTS))
+            bucket = s3_servers.serving(s3_servers.minio, self.net.address(apart.CLIENTS))
             self.archive, self.bucket = self.undo.enter_context(bucket)
             pathlib.Path(self.dir).mkdir()
             for broker in self.all():

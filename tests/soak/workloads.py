@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-import bank
+import bank_workload
 import cluster as c
 import kafka_load
 import queue_workload
@@ -60,17 +60,17 @@ class Workloads:
         self.k, self.chance = k, random.Random(seed)
         for topic in TOPICS.values():
             create(k, topic.name, topic.partitions, topic.configs)
-        create(k, "ledger", bank.LEDGER_PARTITIONS, TIERED)
-        create(k, "totals", bank.WORKERS, COMPACTED)
+        create(k, "ledger", bank_workload.LEDGER_PARTITIONS, TIERED)
+        create(k, "totals", bank_workload.WORKERS, COMPACTED)
         rules = (
             "--ordered --max-deliveries=10 --retry-delays=300ms --lock-timeout=5s --dead-letter-topic=dead"
         )
         k.on_cluster("queue", "create", "q", "--topic=jobs", *rules.split())
-        k.env[bank.LOGIN] = json.dumps(k.kafka_login)
+        k.env[bank_workload.LOGIN] = json.dumps(k.kafka_login)
         self.feeder, self.group = kafka_load.Feeder(k.kafka_login), kafka_load.Group()
         self.replayer = kafka_load.Replayer(k.kafka_login, self.feeder)
         self.readers = [self.replayer, *(kafka_load.Member(k.kafka_login, self.group) for _ in range(2))]
-        self.bank, self.queue = bank.Workers(k), queue_workload.Workers(k, 3, 20)
+        self.bank, self.queue = bank_workload.Workers(k), queue_workload.Workers(k, 3, 20)
 
     def poll(self):
         for client in (self.feeder, *self.readers):
@@ -79,7 +79,7 @@ class Workloads:
         c.require(all(one.poll() is None for one in self.queue.running), "a queue worker has exited")
 
     def kill_workers(self):
-        self.bank.kill(self.chance.randrange(bank.WORKERS))
+        self.bank.kill(self.chance.randrange(bank_workload.WORKERS))
         self.queue.kill(self.chance.randrange(len(self.queue.running)))
         self.abandon_jobs()
 
@@ -119,7 +119,7 @@ class Workloads:
 
         def has_transferred():
             self.poll()
-            return min(offsets(self.k, "bank", bank.WORKERS)) >= sent["transfers"] // bank.WORKERS
+            return min(offsets(self.k, "bank", bank_workload.WORKERS)) >= sent["transfers"] // bank_workload.WORKERS
 
         c.wait_for("the Kafka producer and group catch up", has_caught_up, quietly=True)
         c.wait_for("every bank worker catches up", has_transferred, quietly=True)
@@ -129,7 +129,7 @@ class Workloads:
         return Backup(
             dict(self.feeder.ends),
             list(self.group.committed),
-            offsets(self.k, "bank", bank.WORKERS),
+            offsets(self.k, "bank", bank_workload.WORKERS),
             {job for _, *jobs in self.queue.lines("done") for job in jobs},
             self.k.json("backup", "create"),
             {job for _, _, *jobs in self.queue.lines("got") for job in jobs},
@@ -149,7 +149,7 @@ class Workloads:
             worker.kill()
         check_logs(k, ends, ends)
         print(f"   {sent.total()} Kafka records are as sent; {self.replayer.records} were replayed meanwhile")
-        bank.check(k, [transfer(number) for number in range(sent["transfers"])])
+        bank_workload.check(k, [transfer(number) for number in range(sent["transfers"])])
         queue_workload.check(k, self.queue, True, sent["jobs"], JOB_KEYS)
         self.check_that_features_ran()
 
@@ -170,7 +170,7 @@ class Workloads:
         ):
             for n, offset in enumerate(offsets(k, group, len(confirmed))):
                 c.require(confirmed[n] <= offset <= ends[topic, n], f"{group} is at {offset} in {topic}/{n}")
-        bank.check(k, list(map(transfer, numbers(TOPICS["transfers"], offsets(k, "bank", bank.WORKERS)))))
+        bank_workload.check(k, list(map(transfer, numbers(TOPICS["transfers"], offsets(k, "bank", bank_workload.WORKERS)))))
         self.check_restored_queue(backup, [end for (topic, _), end in ends.items() if topic == "jobs"])
         print(f"   the restore point of {backup.point['time']} has {sum(ends.values())} Kafka records")
 
