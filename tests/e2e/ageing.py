@@ -18,9 +18,9 @@ import cluster as c
 import kafka_wire
 import large_groups as groups
 from daemons import Daemons
+from group_requests import GROUP, request
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from kafka_table import Codec
-from large_groups import GROUP, request
 
 # A cycle writes about 150 MB. That fills the journal and the cache, which would otherwise count as growth.
 STEPS = int(100 * float(os.environ.get("E2E_CHURN", "1")))

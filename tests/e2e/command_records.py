@@ -9,7 +9,7 @@ import cluster as c
 import kafka_wire as wire
 import web
 from cluster import same
-from transactions import begin_with, new_producer
+from kafka_programs import begin_with, new_producer
 
 
 def large_records_pass_through_every_command():

@@ -11,9 +11,8 @@ import large_groups as groups
 import web
 from daemons import Daemons
 from issuer import Issuer
-from kafka_configs import alter
+from kafka_requests import BROKER, alter
 from kafka_table import call
-from kafka_topics import BROKER
 
 
 def wait_for_reason(k, *words):

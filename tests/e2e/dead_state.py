@@ -5,7 +5,7 @@ import cluster as c
 import confluent_kafka
 import large_groups as groups
 import web
-from large_groups import request
+from group_requests import request
 from zmtp import crc32c
 
 

@@ -5,7 +5,7 @@ import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 from cluster import same
-from kafka_clients import kcat
+from kafka_programs import kcat
 
 
 def the_quorum_and_the_features_are_described():

@@ -1,7 +1,6 @@
 """Debian's kcat, kafka-python and librdkafka against three brokers, beside the native command."""
 
 import os
-import subprocess
 import time
 
 import cluster as c
@@ -10,18 +9,7 @@ import kafka
 import kafka.admin
 import kafka_wire
 from cluster import same
-
-
-def kcat(k, *words, stdin=b""):
-    done = subprocess.run(
-        ["kcat", "-F", "/dev/null", "-q", "-b", k.kafka_servers, *words],
-        input=stdin,
-        capture_output=True,
-        timeout=c.DEADLINE,
-        check=False,
-    )
-    c.require(done.returncode == 0, f"kcat {' '.join(words)}: {done.stderr.decode()}")
-    return done.stdout.decode()
+from kafka_programs import kcat
 
 
 def native_produce(k, topic, lines, *words):

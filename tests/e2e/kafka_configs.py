@@ -7,20 +7,22 @@ import cluster as c
 import kafka_table as table
 import kafka_wire as wire
 from cluster import same
-from kafka_clients import kcat
-from kafka_groups import heartbeat, prepare
-from kafka_limits import batch
-from kafka_topics import BROKER, DEFAULT, DELETE, SET, TOPIC, create, described, produce
+from kafka_programs import kcat
+from kafka_requests import (
+    BROKER,
+    DEFAULT,
+    GROUP,
+    TOPIC,
+    alter,
+    batch,
+    create,
+    described,
+    heartbeat,
+    prepare,
+    produce,
+)
 
-GROUP = 32
 OF_BROKER, OF_CLUSTER, OF_GROUP = 2, 3, 8
-
-
-def alter(connection, kind, name, key, value=None):
-    """Without a value, it deletes the config. Returns the error code."""
-    configs = [{"name": key, "operation": DELETE if value is None else SET, "value": value}]
-    resources = [{"type": kind, "name": name, "configs": configs}]
-    return table.call(connection, "IncrementalAlterConfigs", resources=resources)["resources"][0]["error"]
 
 
 def broker_configs_are_defaults_for_topics():

@@ -5,13 +5,13 @@ import re
 
 import cluster as c
 import confluent_kafka
-import kafka_fetch
+import kafka_requests
 import kafka_table as table
 import kafka_wire as wire
 import web
 from cluster import same
-from kafka_clients import kcat
-from kafka_topics import create
+from kafka_programs import kcat
+from kafka_requests import create
 
 DELETION_DISABLED = 73
 
@@ -108,7 +108,7 @@ def a_recreated_topic_has_no_lower_leader_epoch():
             last = k.partitions("t")[0]["end"] - 1
             with wire.Connection(k, 1) as connection:
                 (topic,) = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"]
-                (fetched,) = table.call(connection, "Fetch", **kafka_fetch.request([0], last))["topics"]
+                (fetched,) = table.call(connection, "Fetch", **kafka_requests.fetch_request([0], last))["topics"]
             of_leader = topic["partitions"][0]["leader_epoch"]
             of_record = int.from_bytes(fetched["partitions"][0]["records"][12:16], "big", signed=True)
             c.require(of_record == of_leader, f"a record has epoch {of_record}, and its leader {of_leader}")

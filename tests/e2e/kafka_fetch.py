@@ -10,14 +10,9 @@ import kafka_table as table
 import kafka_wire as wire
 import web
 from kafka.record.memory_records import MemoryRecords
-from kafka_limits import batch
+from kafka_requests import batch, fetch_request
 
 LONG_WAIT_MS = 60_000
-
-
-def request(partitions, offset=0, limit=1 << 20, **more):
-    items = [{"index": index, "offset": offset, "max_bytes": limit} for index in partitions]
-    return {"max_bytes": 50 << 20, "min_bytes": 1, "topics": [{"name": "t", "partitions": items}], **more}
 
 
 def produce(connection, partitions, data):
@@ -32,14 +27,14 @@ def a_full_response_does_not_wait_for_min_bytes():
         for _ in range(3):
             produce(connection, [0], batch(bytes(600_000)))
         began = time.monotonic()
-        table.call(connection, "Fetch", **request([0], min_bytes=1 << 20, max_wait_ms=LONG_WAIT_MS))
+        table.call(connection, "Fetch", **fetch_request([0], min_bytes=1 << 20, max_wait_ms=LONG_WAIT_MS))
         c.require(time.monotonic() - began < LONG_WAIT_MS / 2000, "the fetch waited")
 
 
 def any_partition_wakes_a_wide_fetch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as consumer, wire.Connection(k, 1) as producer:
         k.on_cluster("topic", "create", "t", "-p", "4100")
-        consumer.socket.sendall(table.Codec("Fetch").frame(request(range(4100), max_wait_ms=LONG_WAIT_MS)))
+        consumer.socket.sendall(table.Codec("Fetch").frame(fetch_request(range(4100), max_wait_ms=LONG_WAIT_MS)))
         c.wait_for("the fetch waits", lambda: k.counters(1)["pending_fetches"] == 1, quietly=True)
         produce(producer, [0], batch(b"wake up"))
         c.require(b"wake up" in consumer.response()[1], "the fetch missed the record")
@@ -49,7 +44,7 @@ def a_small_limit_reads_one_large_batch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t", "-p", "10")
         produce(connection, range(10), batch(os.urandom(500_000)))
-        table.call(connection, "Fetch", **request(range(10), limit=1024))
+        table.call(connection, "Fetch", **fetch_request(range(10), limit=1024))
         c.require(k.counters(1)["fetch_bytes_total"] < 600_000, "the broker read batches that it discarded")
 
 
@@ -63,7 +58,7 @@ def a_response_in_a_hole_has_the_next_record():
         k.on_cluster("topic", "compact", "t")
         web.produce(k, "t", b"next:1\n", "-K:", "-znone")
         c.wait_for("the tombstone is gone", lambda: k.on_cluster("cat", "t", "-f%k").stdout == b"firstnext")
-        fetched = table.call(connection, "Fetch", **request([0], offset=1, limit=1))
+        fetched = table.call(connection, "Fetch", **fetch_request([0], offset=1, limit=1))
         records, keys = MemoryRecords(fetched["topics"][0]["partitions"][0]["records"]), []
         while records.has_next():
             keys += [record.key for record in records.next_batch()]
@@ -104,11 +99,11 @@ def a_session_returns_only_what_has_changed():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t", "-p", "3")
         produce(connection, range(3), batch(b"old"))
-        session = table.call(connection, "Fetch", **request(range(3), offset=1, session_epoch=0))[
+        session = table.call(connection, "Fetch", **fetch_request(range(3), offset=1, session_epoch=0))[
             "session_id"
         ]
         produce(connection, [2], batch(b"new"))
-        changed = table.call(connection, "Fetch", **request([], session_id=session, session_epoch=1))
+        changed = table.call(connection, "Fetch", **fetch_request([], session_id=session, session_epoch=1))
         (partition,) = changed["topics"][0]["partitions"]
         c.require(partition["index"] == 2 and b"new" in partition["records"], partition)
 
@@ -118,7 +113,7 @@ def a_session_agrees_with_complete_fetches():
 
     def fetch(connection, offsets, **session):
         items = [{"index": index, "offset": at, "max_bytes": 1 << 20} for index, at in offsets.items()]
-        asked = request([], topics=[{"name": name, "partitions": items}], **session)
+        asked = fetch_request([], topics=[{"name": name, "partitions": items}], **session)
         response = table.call(connection, "Fetch", version, **asked)
         c.require(response["error"] == 0, response)
         partitions = [one for topic in response["topics"] for one in topic["partitions"]]

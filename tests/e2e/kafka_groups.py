@@ -9,33 +9,15 @@ import kafka_table as table
 import kafka_wire as wire
 from cluster import same
 from kafka.record import MemoryRecords
+from kafka_requests import fetch_offsets, heartbeat, prepare
 
 OFFSETS = "__consumer_offsets"
-
-
-def prepare(k, connection):
-    """Creates the topic "t", and waits for the coordinator of the group "g"."""
-    k.on_cluster("topic", "create", "t")
-    table.call(connection, "FindCoordinator", keys=["g"])
-    c.wait_for("the coordinator", lambda: fetch_offsets(connection)["error"] == 0, quietly=True)
-
-
-def fetch_offsets(connection):
-    return table.call(connection, "OffsetFetch", groups=[{"group": "g"}])["groups"][0]
 
 
 def commit(connection, member, **offset):
     topics = [{"name": "t", "partitions": [offset]}]
     response = table.call(connection, "OffsetCommit", group="g", member_id=member, topics=topics)
     return response["topics"][0]["partitions"][0]["error"]
-
-
-def heartbeat(connection, member, epoch=0, **fields):
-    if epoch == 0:
-        fields |= {"topic_names": ["t"], "rebalance_timeout_ms": 60_000, "owned": []}
-    return table.call(
-        connection, "ConsumerGroupHeartbeat", group="g", member_id=member, member_epoch=epoch, **fields
-    )
 
 
 def a_consumer_that_has_not_joined_commits_to_an_empty_group():

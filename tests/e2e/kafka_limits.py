@@ -10,17 +10,11 @@ import time
 import cluster as c
 import kafka_wire
 from cluster import same
-from kafka.record.default_records import DefaultRecordBatchBuilder
-from kafka_clients import kcat
+from kafka_programs import kcat
+from kafka_requests import batch
 
 OFFSETS = int(os.environ.get("E2E_OFFSETS", "100000"))
 API_VERSIONS = kafka_wire.frame(18, 0, b"")
-
-
-def batch(value, producer=-1, sequence=-1, key=None):
-    builder = DefaultRecordBatchBuilder(2, 0, 0, producer, 0 if producer >= 0 else -1, sequence, 1 << 21)
-    builder.append(0, 1, key, value, [])
-    return bytes(builder.build())
 
 
 def resident_mib(k, broker):

@@ -7,8 +7,8 @@ import pathlib
 import cluster as c
 import kafka_wire as wire
 from cluster import same
-from kafka_clients import kcat
-from kafka_limits import batch
+from kafka_programs import kcat
+from kafka_requests import batch
 
 TOO_LARGE, RETRY, OUT_OF_ORDER, UNKNOWN_PRODUCER = 10, 19, 45, 59
 

@@ -9,38 +9,26 @@ import kafka_wire as wire
 import web
 from cluster import same
 from kafka.record.default_records import DefaultRecordBatchBuilder
-from kafka_limits import batch
-
-TOPIC, BROKER = 2, 4
-OWN, STATIC, DEFAULT = 1, 4, 5
-SET, DELETE, APPEND, SUBTRACT = range(4)
-
-
-def create(connection, name, configs=None, **fields):
-    """The error code."""
-    topic = {"name": name, "partitions": 1, "replication_factor": -1} | fields
-    topic["configs"] = [{"name": key, "value": value} for key, value in (configs or {}).items()]
-    return table.call(connection, "CreateTopics", topics=[topic], timeout_ms=20_000)["topics"][0]["error"]
-
-
-def described(connection, name, kind=TOPIC):
-    resources = [{"type": kind, "name": name}]
-    response = table.call(connection, "DescribeConfigs", resources=resources, include_synonyms=True)
-    return {one["name"].decode(): one for one in response["resources"][0]["configs"]}
+from kafka_requests import (
+    APPEND,
+    BROKER,
+    DEFAULT,
+    DELETE,
+    OWN,
+    STATIC,
+    SUBTRACT,
+    TOPIC,
+    batch,
+    create,
+    described,
+    produce,
+)
 
 
 def alter(connection, name, operation, key, value=None):
     configs = [{"name": key, "operation": operation, "value": value}]
     resources = [{"type": TOPIC, "name": name, "configs": configs}]
     return table.call(connection, "IncrementalAlterConfigs", resources=resources)["resources"][0]["error"]
-
-
-def produce(k, topic, records, acks=-1):
-    """The partition's response."""
-    topics = [{"name": topic, "partitions": [{"records": records}]}]
-    with wire.Connection(k, k.leader(topic)) as connection:
-        response = table.call(connection, "Produce", acks=acks, timeout_ms=1000, topics=topics)
-    return response["topics"][0]["partitions"][0]
 
 
 def configs_read_back_with_their_source():

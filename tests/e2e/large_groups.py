@@ -9,12 +9,28 @@ import os
 import resource
 import select
 import shutil
-import struct
 import subprocess
 
 import cluster as c
 import kafka_wire
 from daemons import Daemons
+from group_requests import (
+    COORDINATOR_ERRORS,
+    GROUP,
+    check,
+    commit,
+    committed,
+    connect_to_coordinator,
+    create_topics,
+    decode,
+    encode_assignment,
+    errors_in,
+    join_request,
+    partitions_of,
+    request,
+    start,
+    topic_names,
+)
 from kafka_table import Codec, call
 
 MEMBERS = int(os.environ.get("E2E_MEMBERS", "2000"))
@@ -22,15 +38,8 @@ PATTERN_TOPICS = int(os.environ.get("E2E_PATTERN_TOPICS", "10100"))
 SUBSCRIBED_TOPICS = 50
 PARTITIONS = -(-MEMBERS // SUBSCRIBED_TOPICS)  # of each subscribed topic, so that no member is idle
 PATTERN = "^company[.].*"
-GROUP = "g"
-COORDINATOR_ERRORS = (14, 15, 16)  # loading, not available, moved: clients retry these
 REBALANCE_IN_PROGRESS = 27
 MEMBER_ID_REQUIRED = 79
-
-
-def start(k, broker=1, env=None):
-    kafka, http = k.kafka_servers.split(",")[broker - 1], k.http(broker).removeprefix("http://")
-    k.start(broker, "--listen.kafka", kafka, "--listen.http", http, env=env)
 
 
 @contextlib.contextmanager
@@ -41,79 +50,12 @@ def one_broker():
         yield k
 
 
-def errors_in(value):
-    """The error codes at any depth of a response."""
-    if isinstance(value, list):
-        return set().union(*map(errors_in, value))
-    if isinstance(value, dict):
-        return ({value.get("error", 0)} - {0}) | errors_in(list(value.values()))
-    return set()
-
-
-def check(name, response, allowed=()):
-    errors = errors_in(response) - set(allowed)
-    c.require(not errors, f"{name}: error {sorted(errors)} {response.get('message') or ''}")
-    return response
-
-
-def request(connection, name, version=None, /, retry=COORDINATOR_ERRORS, **values):
-    """Repeats a request while it gets an error in `retry`. Any other error fails the test."""
-
-    def attempt():
-        response = check(name, call(connection, name, version, **values), retry)
-        return None if errors_in(response) else response
-
-    return c.wait_for(f"{name} succeeds", attempt, quietly=True)
-
-
 def send(connection, name, /, **values):
     connection.socket.sendall(Codec(name).frame(values))
 
 
 def receive(connection, name, allowed=()):
     return decode(name, connection.response()[1], allowed)
-
-
-def decode(name, response, allowed=()):
-    codec = Codec(name)
-    codec.data, codec.at = response, int(codec.is_flexible)
-    return check(name, codec.read(""), allowed)
-
-
-def connect_to_coordinator(k, group=GROUP, bootstrap=1):
-    with kafka_wire.Connection(k, bootstrap) as connection:
-        return kafka_wire.Connection(k, request(connection, "FindCoordinator", 3, key=group)["node_id"])
-
-
-def topic_names(count):
-    return [f"company.department.service.events.{number:011}" for number in range(count)]  # 45 characters
-
-
-def create_topics(connection, names, partitions):
-    """Returns their names by topic ID."""
-    created = {}
-    for first in range(0, len(names), 500):
-        topics = [
-            {"name": name, "partitions": partitions, "replication_factor": -1}
-            for name in names[first : first + 500]
-        ]
-        response = request(connection, "CreateTopics", topics=topics, timeout_ms=100_000)
-        created |= {topic["id"]: topic["name"].decode() for topic in response["topics"]}
-    return created
-
-
-def partitions_of(names, count):
-    return [(name, index) for name in names for index in range(count)]
-
-
-def commit(connection, partitions, offset, group=GROUP, **member):
-    topics = [{"name": name, "partitions": [{"index": i, "offset": offset}]} for name, i in partitions]
-    request(connection, "OffsetCommit", group=group, topics=topics, **member)
-
-
-def committed(connection, group=GROUP):
-    topics = request(connection, "OffsetFetch", 7, group=group)["topics"]
-    return {(t["name"].decode(), p["index"]): p["offset"] for t in topics for p in t["partitions"]}
 
 
 def check_offsets(connection, partitions, offset):
@@ -139,23 +81,6 @@ def allow_a_connection_per_member():
     if hard < 3 * MEMBERS:  # a broker gives less than half of its limit to Kafka connections
         raise c.Skipped(f"the limit on open files is only {hard}")
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-
-
-def encode_assignment(partitions):
-    topics = [kafka_wire.string(name) + struct.pack(">ii", 1, index) for name, index in partitions]
-    return bytes(2) + kafka_wire.array(topics) + kafka_wire.blob(b"")
-
-
-def join_request(group, names):
-    """Offers the two assignors that Java's consumer offers by default."""
-    metadata = bytes(2) + kafka_wire.array(list(map(kafka_wire.string, names))) + kafka_wire.blob(b"")
-    return {
-        "group": group,
-        "session_timeout_ms": 300_000,
-        "rebalance_timeout_ms": 300_000,
-        "protocol_type": "consumer",
-        "protocols": [{"name": name, "metadata": metadata} for name in ("range", "cooperative-sticky")],
-    }
 
 
 def join_classic_group(connections, names):

@@ -21,7 +21,7 @@ import kafka_table as table
 import kafka_wire as wire
 import processes
 import zmtp
-from kafka_limits import batch
+from kafka_requests import batch
 
 SEED = int(os.environ.get("E2E_SEED", "1"))
 PARTITIONS, CONNECTIONS = 500, 4

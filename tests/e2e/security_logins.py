@@ -14,7 +14,7 @@ import confluent_kafka
 import kafka_wire as wire
 import secure
 from cluster import same
-from kafka_limits import batch
+from kafka_requests import batch
 from kafka_table import Codec, call
 
 

@@ -16,7 +16,7 @@ import kafka_wire as wire
 import secure
 from cluster import same
 from issuer import Issuer, Key, encoded, signed_part
-from kafka_topics import create
+from kafka_requests import create
 
 DENIED, AUTHENTICATION_FAILED = 29, 58
 LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"

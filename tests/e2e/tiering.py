@@ -12,7 +12,7 @@ import web
 from archive_steps import FAST, TIERED, await_eviction, create_tiered, directory, kcat, restore
 from bank_archives import tier_the_bank
 from cluster import same
-from kafka_topics import create
+from kafka_requests import create
 from queue_steps import work
 
 INVALID_CONFIG = 40

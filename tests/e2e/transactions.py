@@ -14,28 +14,10 @@ import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
 import web
+from kafka_programs import begin_with, new_producer
 
 COORDINATOR_LOAD_IN_PROGRESS, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, PRODUCER_FENCED = 14, 47, 48, 90
 CONCURRENT_TRANSACTIONS = 51
-
-
-def new_producer(k, name="p", timeout_ms=60_000):
-    producer = confluent_kafka.Producer(
-        {
-            "bootstrap.servers": k.kafka_servers,
-            "transactional.id": name,
-            "transaction.timeout.ms": timeout_ms,
-            "log_level": 0,
-        }
-    )
-    producer.init_transactions(c.DEADLINE)
-    return producer
-
-
-def begin_with(producer, value):
-    producer.begin_transaction()
-    producer.produce("t", value)
-    c.require(producer.flush(c.DEADLINE) == 0, "the record was not delivered")
 
 
 def read(k, *options, topic="t"):

@@ -17,16 +17,13 @@ import tarfile
 
 import archive_steps
 import cluster as c
+import group_requests
 import kafka_table as table
 import kafka_wire as wire
-import large_groups
 import links
 import secure
 from daemons import Daemons
-from kafka_configs import GROUP, alter
-from kafka_groups import fetch_offsets
-from kafka_limits import batch
-from kafka_topics import BROKER, create, described
+from kafka_requests import BROKER, GROUP, alter, batch, create, described, fetch_offsets
 from readers import Log
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
@@ -311,23 +308,23 @@ def check_backup(k, level):
 def add_large_group(k):
     """Feature level 14: a packed command, and the removal of a deleted topic's offset."""
     with wire.Connection(k, 1) as connection:
-        large_groups.create_topics(connection, ["dropped"], 1)
-        large_groups.commit(connection, [("dropped", 0), ("long", 0)], 3, "wide")
+        group_requests.create_topics(connection, ["dropped"], 1)
+        group_requests.commit(connection, [("dropped", 0), ("long", 0)], 3, "wide")
         k.on_cluster("topic", "delete", "dropped")
         join = {"group": "wide", "session_timeout_ms": 1_800_000, "protocol_type": "fixture"}
         protocols = [{"name": "own", "metadata": SUBSCRIPTION}]
-        joined = large_groups.request(connection, "JoinGroup", 0, protocols=protocols, **join)
+        joined = group_requests.request(connection, "JoinGroup", 0, protocols=protocols, **join)
         member = {"member_id": joined["member_id"].decode()}
         sync = {"generation": joined["generation"], "assignments": [member | {"assignment": SUBSCRIPTION}]}
-        large_groups.request(connection, "SyncGroup", 0, group="wide", **member, **sync)
+        group_requests.request(connection, "SyncGroup", 0, group="wide", **member, **sync)
 
 
 def check_large_group(k):
     with wire.Connection(k, 1) as connection:
         c.require(
-            large_groups.committed(connection, "wide") == {("long", 0): 3}, "the offsets of wide differ"
+            group_requests.committed(connection, "wide") == {("long", 0): 3}, "the offsets of wide differ"
         )
-        (member,) = large_groups.request(connection, "DescribeGroups", groups=["wide"])["groups"][0][
+        (member,) = group_requests.request(connection, "DescribeGroups", groups=["wide"])["groups"][0][
             "members"
         ]
     c.require(member["metadata"] == member["assignment"] == SUBSCRIPTION, "the member of wide differs")
