@@ -17,8 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
 import cluster as c
 import confluent_kafka
 import peer_systems
-from links import add_source, with_sources
-from mirror_maker import guide_settings
+from link_steps import add_source, guide_settings, with_sources
 
 PARTITIONS = 6
 # Its fastest mode: at least once, with large batches and without exact offsets for groups.

@@ -24,7 +24,7 @@ import kafka_wire as wire
 import peer_systems
 import pki
 from cluster import await_health, same
-from links import add_source, dump, says, with_sources
+from link_steps import add_source, dump, says, with_sources
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 TOPICS = {

@@ -5,7 +5,7 @@ import secrets
 import subprocess
 
 import cluster as c
-from deployment import output
+from helm_release import output
 
 ADDRESS = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": "6443"}
 SERVERS = (

@@ -12,7 +12,7 @@ import time
 
 import cluster as c
 from control_plane import ADDRESS, ControlPlane
-from deployment import CHART, Release
+from helm_release import CHART, Release
 
 
 class Kubelet:

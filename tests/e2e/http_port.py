@@ -12,7 +12,7 @@ import time
 import urllib.parse
 
 import cluster as c
-import links
+import link_steps
 import web
 
 ODD_GROUP = 'a/b "c"\\ <d>?'
@@ -82,9 +82,9 @@ def the_api_describes_the_cluster():
 
 
 def shipped_queries_name_real_metrics():
-    with links.with_sources(1) as k, c.Cluster(1) as source:
+    with link_steps.with_sources(1) as k, c.Cluster(1) as source:
         source.on_cluster("topic", "create", "copied")
-        links.add_source(k, "old", source.kafka_servers)
+        link_steps.add_source(k, "old", source.kafka_servers)
         k.on_cluster("link", "create", "old")
         c.wait_for("the link has metrics", lambda: any("link=" in name for name in web.metrics(k, 1)))
         for number in range(110):

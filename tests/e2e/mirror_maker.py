@@ -6,27 +6,19 @@ It needs Java, and Kafka's jars in KAFKA_LIBS or KAFKA_HOME/libs.
 
 import contextlib
 import pathlib
-import re
 import subprocess
 import sys
-import textwrap
 
 import cluster as c
 import confluent_kafka
 
 sys.path.insert(0, str(pathlib.Path(c.ROOT, "tests/bench")))
 import peer_systems
+from link_steps import guide_settings
 
 RECORDS, PARTITIONS = 30_000, 3
 # MirrorMaker translates exactly only near the end. Further back it may omit a partition.
 COMMITTED = RECORDS // PARTITIONS - 1
-
-
-def guide_settings(kafka, k):
-    guide = pathlib.Path(c.ROOT, "docs/KAFKA.md").read_text()
-    text = textwrap.dedent(re.search(r"```properties\n( *clusters = .*?) *```", guide, re.DOTALL)[1])
-    text = text.replace("kafka-1:9092", kafka.servers).replace("strandlog-1:9092", k.kafka_servers)
-    return text.replace("127.0.0.1:8083", kafka.address(1, 2)).splitlines()
 
 
 def produce(servers, numbers):

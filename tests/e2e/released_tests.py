@@ -13,7 +13,7 @@ import tempfile
 
 import cluster as c
 import expected_differences
-import interface
+import interface_list
 
 OLD_BIN = pathlib.Path(os.environ["STRANDLOG_OLD_BIN"])
 OLD = OLD_BIN.parent
@@ -85,10 +85,10 @@ def its_library_tests_pass():
 
 def its_interface_is_in_the_list():
     """So no line can be deleted from the list to make tools/test pass."""
-    words = ("/usr/bin/python3", interface.__file__, "--print", OLD)
+    words = ("/usr/bin/python3", f"{c.ROOT}/tests/e2e/interface.py", "--print", OLD)
     released = subprocess.check_output(words, text=True, env=os.environ | {"STRANDLOG_BIN": str(OLD_BIN)})
-    interface.require_kept(set(released.splitlines()), interface.listed())
-    interface.the_interface_only_grows()
+    interface_list.require_kept(set(released.splitlines()), interface_list.listed())
+    interface_list.require_only_grown()
 
 
 if __name__ == "__main__":

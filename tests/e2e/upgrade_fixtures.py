@@ -20,11 +20,11 @@ import cluster as c
 import group_requests
 import kafka_table as table
 import kafka_wire as wire
-import links
+import link_steps
 import secure
 from daemons import Daemons
 from kafka_requests import BROKER, GROUP, alter, batch, create, described, fetch_offsets
-from readers import Log
+from log_model import Log
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
 # The fixtures grow older, and must not expire.
@@ -339,9 +339,9 @@ def add_link(k, programs):
         Log(source, "linked").produce("abbc").compact(2).abort(3).produce("d")
         source.on_cluster("topic", "set", "linked", "cleanup.policy=delete", "retention.ms=-1")
         source.on_cluster("offsets", "set", "moved", "linked", "--to=3", "--yes")
-        links.add_source(k, "old", source.kafka_servers)
+        link_steps.add_source(k, "old", source.kafka_servers)
         k.on_cluster("link", "create", "old")
-        links.await_copy(source, k, "linked")
+        link_steps.await_copy(source, k, "linked")
         k.on_cluster("link", "promote", "old")  # without --yes, it only copies the offsets
 
 

@@ -12,8 +12,8 @@ import time
 
 import cluster as c
 from daemons import Daemons
-from links import add_source, with_sources
-from readers import Log
+from link_steps import add_source, with_sources
+from log_model import Log
 
 OLD = os.environ["STRANDLOG_OLD_BIN"]
 BROKERS = (1, 2, 3)

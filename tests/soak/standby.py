@@ -6,7 +6,7 @@ import kafka_load
 import secure
 from cluster import same
 from daemons import Daemons
-from links import add_source
+from link_steps import add_source
 from model import EVENTS, INBOUND, TIERED
 from testbed import KAFKA_PORT
 from workloads import check_logs, create, offsets
