@@ -60,7 +60,11 @@ def print_memory(k, objects):
 def rebuild(turns):
     kept = LOCAL_BYTES // PARTITIONS - SEGMENT_BYTES // 2
     create = ("topic", "create", "t", f"-p{PARTITIONS}", f"--config=segment.bytes={SEGMENT_BYTES}")
-    with archive_steps.directory() as (path, settings), c.Cluster() as small, c.Cluster(settings=settings) as large:
+    with (
+        archive_steps.directory() as (path, settings),
+        c.Cluster() as small,
+        c.Cluster(settings=settings) as large,
+    ):
         small.on_cluster(*create, f"--config=retention.bytes={kept}")
         fill_to(small, LOCAL_BYTES)
         settle(small)

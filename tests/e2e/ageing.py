@@ -15,8 +15,8 @@ import statistics
 import time
 
 import cluster as c
+import group_requests as groups
 import kafka_wire
-import large_groups as groups
 from daemons import Daemons
 from group_requests import GROUP, request
 from kafka.record.default_records import DefaultRecordBatchBuilder

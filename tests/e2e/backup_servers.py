@@ -5,9 +5,7 @@ import json
 
 import bank_archives
 import cluster as c
-from s3_servers import CURL, KEY, PORT, SECRET, minio, serving
-
-CURL += ["-Hx-amz-content-sha256: UNSIGNED-PAYLOAD"]
+from s3_servers import KEY, PORT, SECRET, minio, serving
 
 
 def seaweedfs(work, host):

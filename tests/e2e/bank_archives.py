@@ -26,7 +26,9 @@ def restore_the_bank(settings):
         k.run("backup", "verify", "--url", settings["archive.url"], *flags)
         restore(k, settings)
         offsets = {one["partition"]: one["offset"] for one in k.json("offsets", "get", "bank")}
-        done = sorted(one[0] for n, end in offsets.items() for one in transfers[n :: bank_workload.WORKERS][:end])
+        done = sorted(
+            one[0] for n, end in offsets.items() for one in transfers[n :: bank_workload.WORKERS][:end]
+        )
         c.report("transfers in the restore point", len(done), "")
         c.require(len(done) >= len(transfers) * 3 // 10, "it lacks committed transfers")
         ledger = [line.split() for line in k.on_cluster("cat", "ledger").stdout.splitlines()]

@@ -6,8 +6,8 @@ import os
 import subprocess
 
 import cluster as c
+import group_requests as groups
 import kafka_wire as wire
-import large_groups as groups
 import web
 from daemons import Daemons
 from issuer import Issuer

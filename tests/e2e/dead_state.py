@@ -3,7 +3,7 @@
 
 import cluster as c
 import confluent_kafka
-import large_groups as groups
+import group_requests as groups
 import web
 from group_requests import request
 from zmtp import crc32c

@@ -108,7 +108,9 @@ def a_recreated_topic_has_no_lower_leader_epoch():
             last = k.partitions("t")[0]["end"] - 1
             with wire.Connection(k, 1) as connection:
                 (topic,) = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"]
-                (fetched,) = table.call(connection, "Fetch", **kafka_requests.fetch_request([0], last))["topics"]
+                (fetched,) = table.call(connection, "Fetch", **kafka_requests.fetch_request([0], last))[
+                    "topics"
+                ]
             of_leader = topic["partitions"][0]["leader_epoch"]
             of_record = int.from_bytes(fetched["partitions"][0]["records"][12:16], "big", signed=True)
             c.require(of_record == of_leader, f"a record has epoch {of_record}, and its leader {of_leader}")

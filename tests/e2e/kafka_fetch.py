@@ -34,7 +34,9 @@ def a_full_response_does_not_wait_for_min_bytes():
 def any_partition_wakes_a_wide_fetch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as consumer, wire.Connection(k, 1) as producer:
         k.on_cluster("topic", "create", "t", "-p", "4100")
-        consumer.socket.sendall(table.Codec("Fetch").frame(fetch_request(range(4100), max_wait_ms=LONG_WAIT_MS)))
+        consumer.socket.sendall(
+            table.Codec("Fetch").frame(fetch_request(range(4100), max_wait_ms=LONG_WAIT_MS))
+        )
         c.wait_for("the fetch waits", lambda: k.counters(1)["pending_fetches"] == 1, quietly=True)
         produce(producer, [0], batch(b"wake up"))
         c.require(b"wake up" in consumer.response()[1], "the fetch missed the record")

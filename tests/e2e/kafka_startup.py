@@ -4,8 +4,8 @@
 import collections
 
 import cluster as c
+import group_requests as groups
 import kafka_wire as wire
-import large_groups as groups
 from kafka_table import Codec, call
 
 INVALID_GROUP_ID = 24

@@ -12,6 +12,7 @@ import cluster as c
 KEY, SECRET = "test-key", "test-secret"
 PORT = 11800
 CURL = ["curl", "-sf", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", f"-u{KEY}:{SECRET}"]
+CURL += ["-Hx-amz-content-sha256: UNSIGNED-PAYLOAD"]
 
 
 def minio(work, host):

@@ -119,7 +119,10 @@ class Workloads:
 
         def has_transferred():
             self.poll()
-            return min(offsets(self.k, "bank", bank_workload.WORKERS)) >= sent["transfers"] // bank_workload.WORKERS
+            return (
+                min(offsets(self.k, "bank", bank_workload.WORKERS))
+                >= sent["transfers"] // bank_workload.WORKERS
+            )
 
         c.wait_for("the Kafka producer and group catch up", has_caught_up, quietly=True)
         c.wait_for("every bank worker catches up", has_transferred, quietly=True)
@@ -170,7 +173,9 @@ class Workloads:
         ):
             for n, offset in enumerate(offsets(k, group, len(confirmed))):
                 c.require(confirmed[n] <= offset <= ends[topic, n], f"{group} is at {offset} in {topic}/{n}")
-        bank_workload.check(k, list(map(transfer, numbers(TOPICS["transfers"], offsets(k, "bank", bank_workload.WORKERS)))))
+        bank_workload.check(
+            k, list(map(transfer, numbers(TOPICS["transfers"], offsets(k, "bank", bank_workload.WORKERS))))
+        )
         self.check_restored_queue(backup, [end for (topic, _), end in ends.items() if topic == "jobs"])
         print(f"   the restore point of {backup.point['time']} has {sum(ends.values())} Kafka records")
 
