@@ -15,6 +15,7 @@ import tempfile
 import threading
 import time
 import traceback
+import unittest
 
 import corpus_cache
 import ports
@@ -35,11 +36,12 @@ class Failed(Exception):
     """A row does not hold."""
 
 
-class Skipped(Exception):
+class Skipped(unittest.SkipTest):
     """A row cannot be run here, and why."""
 
 
 def require(condition, text):
+    __tracebackhide__ = True  # pytest shows the caller
     if not condition:
         raise Failed(text)
 
@@ -131,8 +133,12 @@ class Cluster:
 
     def __enter__(self):
         began = time.monotonic()
-        self.run("dev", "up", "-n", str(self.brokers), "--dir", self.dir, "--port-base",
-                 str(self.base), *(["--secure"] if self.secure else []))
+        try:
+            self.run("dev", "up", "-n", str(self.brokers), "--dir", self.dir, "--port-base",
+                     str(self.base), *(["--secure"] if self.secure else []))
+        except BaseException as error:
+            self.__exit__(type(error), error, None)
+            raise
         if self.secure:  # also for programs that read no profile
             self.env["STRANDLOG_KEY_FILE"] = os.path.join(self.dir, "security", "admin.key")
         self.up_seconds = time.monotonic() - began
@@ -149,7 +155,7 @@ class Cluster:
         for process in self.started:
             process.kill()  # does nothing to who has ended
         ports.release(self.base)
-        interrupted = isinstance(error, (KeyboardInterrupt, SystemExit))  # nobody will look at it
+        interrupted = isinstance(error, (KeyboardInterrupt, SystemExit, Skipped))  # nobody will look at it
         if error is None:
             self.require_no_sanitizer_report()
         if error is None or interrupted:
