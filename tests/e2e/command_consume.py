@@ -5,9 +5,12 @@ import threading
 import time
 
 import cluster as c
+import pytest
 from command_line import end, holds, produce, records, run, same, start, topic, values
 
-def every_position():
+pytestmark = pytest.mark.usefixtures("command_cluster")
+
+def test_every_position():
     t = topic()
     produce(t, b"".join(b"%d\n" % i for i in range(100)))
     n = lambda *flags: list(map(int, values(t, *flags)))
@@ -40,7 +43,7 @@ def every_position():
         run("consume", t, f"--to={bad}", code=2)
 
 
-def positions_by_time():
+def test_positions_by_time():
     t = topic(2)
     moments = []
     for part in range(4):
@@ -67,7 +70,7 @@ def positions_by_time():
     same(n("--from", f"@{int(moments[1] * 1000)}", "-p", "1"), [1] * 50 + [2] * 50 + [3] * 50)
 
 
-def beyond_the_end_is_an_error():
+def test_beyond_the_end_is_an_error():
     t = topic(2)
     produce(t, b"a\nb\nc\n", "-p", "1")
     for more in ([], ["--to", "end"], ["-n", "1"]):
@@ -83,7 +86,7 @@ def beyond_the_end_is_an_error():
     holds("is at 3 of 9", done.err)
 
 
-def the_end_is_pinned():
+def test_the_end_is_pinned():
     t = topic()
     produce(t, b"".join(b"%d\n" % i for i in range(20000)))
     stop = threading.Event()
@@ -104,7 +107,7 @@ def the_end_is_pinned():
     c.require(more >= len(lines), "went back")
 
 
-def follows_and_tails():
+def test_follows_and_tails():
     t = topic(2)
     produce(t, b"".join(b"%d\n" % i for i in range(30)), "-p", "0")
     same(run("tail", t, "--follow=false").lines(), [b"%d" % i for i in range(20, 30)])
@@ -127,7 +130,7 @@ def follows_and_tails():
     end(silent, 130)
 
 
-def follows_a_topic_that_grows():
+def test_follows_a_topic_that_grows():
     """Of the new partition everything, though the others are read from their ends."""
     t = topic()
     produce(t, b"old\n" * 20)
@@ -142,7 +145,7 @@ def follows_a_topic_that_grows():
         end(reader, 130)
 
 
-def consume_forms():
+def test_consume_forms():
     t = topic()
     produce(t, b"a\nb\n", "-k", "K")
     same(run("cat", t, "-o", "table").out, b"a\nb\n")
@@ -154,7 +157,7 @@ def consume_forms():
     holds(f"{t}/0: from 0 to 2", run("cat", t, "-v").err)
 
 
-def filters_and_patterns():
+def test_filters_and_patterns():
     t = topic(2)
     produce(t, b"one\ntwo\nthree\n", "-k", "a", "-p", "1", "-H", "x=1")
     produce(t, b"two\nfour\n", "-p", "0")
@@ -165,7 +168,3 @@ def filters_and_patterns():
     same(shown, f"{t}/1@0\ta=one x=1 100%\n")
     for bad in (["-f", "%x"], ["-f", "%"], ["--grep", "("], ["-f", "%v", "-o", "json"]):
         run("cat", t, *bad, code=2)
-
-
-ROWS = (filters_and_patterns, every_position, positions_by_time, beyond_the_end_is_an_error,
-        the_end_is_pinned, follows_and_tails, follows_a_topic_that_grows, consume_forms)

@@ -7,7 +7,10 @@ import socket
 import subprocess
 
 import cluster as c
+import pytest
 from command_line import end, holds, k, run, same
+
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
 @contextlib.contextmanager
 def small(name, brokers=1, more=()):
@@ -24,7 +27,7 @@ def small(name, brokers=1, more=()):
         dev("down", "--wipe", code=None)
 
 
-def health_and_partial_answers():
+def test_health_and_partial_answers():
     with small("health", 3) as dev:
         ask = lambda *words, **more: run(*words, env=dev.env, servers=False, **more)
         ask("topic", "create", "t", "-p", "2")
@@ -56,7 +59,7 @@ def health_and_partial_answers():
     ask("-s", "127.0.0.1:1", "health", "--timeout", "200ms", code=4)
 
 
-def dev_up_is_ready_when_it_returns():
+def test_dev_up_is_ready_when_it_returns():
     with small("ready", 3) as dev:
         run("topic", "create", "at-once", "-r", "3", "--timeout", "10s", env=dev.env, servers=False)
         states = lambda: [b["state"] for b in dev("status", "-o", "json").json()]
@@ -92,13 +95,13 @@ def dev_up_is_ready_when_it_returns():
         dev("status", code=3)
 
 
-def five_found_a_cluster_of_six():
+def test_five_found_a_cluster_of_six():
     with c.Cluster(6) as k:
         brokers = k.json("broker", "list")
         c.require(len(brokers) == 6, f"{brokers}")
 
 
-def an_old_disk_comes_back():
+def test_an_old_disk_comes_back():
     with small("old", 3) as dev:
         ask = lambda *words, **more: run(*words, env=dev.env, servers=False, **more)
         ask("topic", "create", "t", "-r", "3")
@@ -119,7 +122,7 @@ def an_old_disk_comes_back():
         same(ask("cat", "t").out, b"since then\n")
 
 
-def a_clone_runs_beside_its_original():
+def test_a_clone_runs_beside_its_original():
     with small("cloned") as dev:
         run("produce", "t", "--create", stdin=b"both have it\n", env=dev.env, servers=False)
         made = dev("clone", 1, k.path("clone disk"), "-o", "json").json()
@@ -136,7 +139,7 @@ def a_clone_runs_beside_its_original():
             clone.wait()
 
 
-def two_dev_ups_at_once():
+def test_two_dev_ups_at_once():
     env = {**k.env, "XDG_CONFIG_HOME": k.path("twice.config")}
     base = c.free_port_base(1)
     words = ["dev", "up", "-n", "1", "--dir", k.path("twice"), "--port-base", str(base)]
@@ -149,7 +152,7 @@ def two_dev_ups_at_once():
         run("dev", "down", "--wipe", "--dir", k.path("twice"), env=env, servers=False, code=None)
 
 
-def dev_names_a_taken_port():
+def test_dev_names_a_taken_port():
     env = {**k.env, "XDG_CONFIG_HOME": k.path("taken.config")}
     base = c.free_port_base(2)
     for port, use in ((base + 10, "clients of broker 2"), (base + 100, "peers of broker 1")):
@@ -165,7 +168,7 @@ def dev_names_a_taken_port():
             run("dev", "status", "--dir", k.path("taken"), servers=False, code=3)
 
 
-def dev_and_odd_directories():
+def test_dev_and_odd_directories():
     with small("with blanks and 'quotes'") as dev:
         run("topic", "create", "t", env=dev.env, servers=False)
         holds('--dir "', dev("wipe", 1, code=6).err)
@@ -220,7 +223,7 @@ def dev_and_odd_directories():
         sleeper.wait()
 
 
-def dev_up_leaves_alone_what_is_not_its_own():
+def test_dev_up_leaves_alone_what_is_not_its_own():
     home, elsewhere = k.path("own.config"), k.path("elsewhere")
     profile = home + "/strandlog/profile"
     os.makedirs(os.path.dirname(profile))
@@ -241,7 +244,7 @@ def dev_up_leaves_alone_what_is_not_its_own():
         same(kept.read(), "server = other:7400\n")
 
 
-def dev_up_without_a_home_for_its_profile():
+def test_dev_up_without_a_home_for_its_profile():
     env = {**k.env, "XDG_CONFIG_HOME": "/proc/no/such"}
     base = str(c.free_port_base(1))
     try:
@@ -251,9 +254,3 @@ def dev_up_without_a_home_for_its_profile():
         run("-s", f"127.0.0.1:{base}", "topic", "list", servers=False)
     finally:
         run("dev", "down", "--wipe", "--dir", k.path("homeless"), env=env, servers=False, code=None)
-
-
-ROWS = (health_and_partial_answers, dev_up_is_ready_when_it_returns, five_found_a_cluster_of_six,
-        an_old_disk_comes_back, a_clone_runs_beside_its_original, two_dev_ups_at_once,
-        dev_names_a_taken_port, dev_and_odd_directories, dev_up_leaves_alone_what_is_not_its_own,
-        dev_up_without_a_home_for_its_profile)

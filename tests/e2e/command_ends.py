@@ -9,7 +9,10 @@ import termios
 import time
 
 import cluster as c
+import pytest
 from command_line import end, holds, k, produce, run, same, start, topic, values
+
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
 def has_begun(process):
     """Its own handlers are there, and the library's threads."""
@@ -38,7 +41,7 @@ def interrupted(process, what, most=1.0, ready=has_a_summary_to_print):
     return done
 
 
-def ctrl_c_ends_produce():
+def test_ctrl_c_ends_produce():
     t = topic()
     waits = start("produce", t, "-o", "json", stdin=subprocess.PIPE)
     waits.stdin.write(b"a\nb\n")
@@ -62,7 +65,7 @@ def ctrl_c_ends_produce():
     same(interrupted(nobody, "no broker there").summary()["records"], 0)
 
 
-def ctrl_c_ends_produce_when_brokers_fall_silent():
+def test_ctrl_c_ends_produce_when_brokers_fall_silent():
     t = topic(1, 3)
     source = subprocess.Popen(["yes", "x" * 1000], stdout=subprocess.PIPE)
     flood = start("produce", t, "-o", "json", "-z", "none", stdin=source.stdout)
@@ -82,7 +85,7 @@ def ctrl_c_ends_produce_when_brokers_fall_silent():
     c.require(len(values(t)) >= summary["acked"], "acknowledged records are missing")
 
 
-def ctrl_c_ends_whatever_waits():
+def test_ctrl_c_ends_whatever_waits():
     t = topic()
     produce(t, b"a\n")
     reader = start("consume", t, "-o", "json")
@@ -98,7 +101,7 @@ def ctrl_c_ends_whatever_waits():
     interrupted(bench, "bench").json()
 
 
-def one_signal_ends_whoever_writes_to_nobody():
+def test_one_signal_ends_whoever_writes_to_nobody():
     t = topic()
     produce(t, b"".join(b"%d\n" % i for i in range(50000)))
     reader = start("cat", t)  # its pipe takes 64 KiB, and nobody reads
@@ -113,7 +116,7 @@ def one_signal_ends_whoever_writes_to_nobody():
 # --------------------------------------------------------------------- descriptors and their ends
 
 
-def closed_pipe_ends_quietly():
+def test_closed_pipe_ends_quietly():
     t = topic()
     produce(t, b"".join(b"%d\n" % i for i in range(50000)))
     for words in (["consume", t, "--from", "start"], ["cat", t], ["tail", t, "-n", "40000"]):
@@ -133,7 +136,7 @@ def closed_pipe_ends_quietly():
     end(idle, 0)
 
 
-def full_and_closed_descriptors():
+def test_full_and_closed_descriptors():
     t = topic()
     produce(t, b"a\n")
     with open("/dev/full", "wb") as full:
@@ -151,8 +154,3 @@ def full_and_closed_descriptors():
     same(shell('"$1" -s "$2" cat "$3" 2>&-').stdout, b"a\n", "stderr closed")
     same(shell('printf "b\\n" | "$1" -s "$2" produce "$3" 2>/dev/full').returncode, 0)
     same(shell('"$1" -s "$2" produce "$3" < /').returncode, 1, "a directory as input")
-
-
-ROWS = (ctrl_c_ends_produce, ctrl_c_ends_produce_when_brokers_fall_silent,
-        ctrl_c_ends_whatever_waits, one_signal_ends_whoever_writes_to_nobody,
-        closed_pipe_ends_quietly, full_and_closed_descriptors)

@@ -6,10 +6,13 @@ import signal
 import subprocess
 
 import cluster as c
+import pytest
 from command_line import k, run, same
 
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
-def events_of_all_brokers_are_listed_once_by_time():
+
+def test_events_of_all_brokers_are_listed_once_by_time():
     events = run("events", "-o", "json").json()
     same(sorted(e["broker"] for e in events if e["event"] == "started"), [1, 2, 3])
     same([e["time"] for e in events], sorted(e["time"] for e in events))
@@ -21,7 +24,7 @@ def events_of_all_brokers_are_listed_once_by_time():
     run("events", "127.0.0.1:1", "--timeout", "200ms", code=4)
 
 
-def events_are_followed_through_a_wipe():
+def test_events_are_followed_through_a_wipe():
     with c.Cluster() as own, open(own.path("followed"), "wb") as out:
         own.on_cluster("topic", "create", "t", "-p", "2")
         follower = own.launch("-s", own.servers, "events", "--follow", "-o", "jsonl", stdout=out,
@@ -45,7 +48,7 @@ def events_are_followed_through_a_wipe():
         same(own.counters(2)["events_move_done_total"], 3)
 
 
-def every_event_is_documented():
+def test_every_event_is_documented():
     def names_in(path, pattern):
         with open(os.path.join(c.ROOT, path)) as text:
             return sorted(re.findall(pattern, text.read(), re.M))
@@ -54,7 +57,3 @@ def every_event_is_documented():
     c.require(kinds, "no kinds were found")
     same(names_in("docs/reference/events.md", r"^\| `([a-z-]+)` \| (\w+) "),
          [(name, level.lower()) for name, level in kinds])
-
-
-ROWS = (events_of_all_brokers_are_listed_once_by_time, events_are_followed_through_a_wipe,
-        every_event_is_documented)

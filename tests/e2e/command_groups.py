@@ -3,7 +3,10 @@ import signal
 import subprocess
 
 import cluster as c
+import pytest
 from command_line import end, holds, in_every_form, k, produce, run, same, start, topic, values
+
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
 
 def members_of(group):
@@ -12,7 +15,7 @@ def members_of(group):
     return told.json() if told.code == 0 else []
 
 
-def a_group_shows_who_reads_what():
+def test_a_group_shows_who_reads_what():
     t = topic(2)
     produce(t, b"a\nb\n", "-p", "1")
     reader = start("consume", t, "-g", "watched")
@@ -34,7 +37,7 @@ def a_group_shows_who_reads_what():
     same(members_of("watched"), [])
 
 
-def a_member_reads_what_is_left_and_ends():
+def test_a_member_reads_what_is_left_and_ends():
     t = topic(3)
     produce(t, b"a\nb\n", "-p", "1")
     left = lambda group, *flags: run("consume", t, "-g", group, *flags).lines()
@@ -56,7 +59,7 @@ def a_member_reads_what_is_left_and_ends():
     run("consume", "^t", "-g", "once", "--follow=false", code=2)
 
 
-def a_member_does_not_wait_for_ever():
+def test_a_member_does_not_wait_for_ever():
     t = topic()
     other = start("consume", t, "-g", "held")
     c.wait_for("it has the partition", lambda: [m["partitions"] for m in members_of("held")])
@@ -69,7 +72,7 @@ def a_member_does_not_wait_for_ever():
     end(other, 130)
 
 
-def a_member_that_saw_nothing_leaves_no_gap():
+def test_a_member_that_saw_nothing_leaves_no_gap():
     t = topic()
     produce(t, b"old\n")
     reader = start("consume", t, "-g", "gapless", "--from", "end")
@@ -82,7 +85,7 @@ def a_member_that_saw_nothing_leaves_no_gap():
     same(run("consume", t, "-g", "gapless", "--from", "end", "-n", "1").lines(), [b"new"])
 
 
-def offsets_in_every_form():
+def test_offsets_in_every_form():
     t = topic()
     produce(t, b"a\nb\n")
     groups = [f"form.{form}" for form in ("table", "json", "jsonl", "names")]
@@ -103,7 +106,7 @@ def offsets_in_every_form():
     run("group", "members", groups[0], code=3)
 
 
-def offsets_are_kept_and_put_back():
+def test_offsets_are_kept_and_put_back():
     t = topic(2)
     produce(t, b"a\nb\nc\n", "-p", "1")
     same(len(run("consume", t, "-g", "kept", "-n", "3").lines()), 3)
@@ -123,7 +126,7 @@ def offsets_are_kept_and_put_back():
     run("offsets", "get", "nobody", code=3)
 
 
-def a_group_that_expired_says_so():
+def test_a_group_that_expired_says_so():
     with c.Cluster(1, settings={"offsets.retention": "2s"}) as own:
         own.on_cluster("topic", "create", "t")
         own.produced(own.start_produce("t", own.corpus(1)))
@@ -135,8 +138,3 @@ def a_group_that_expired_says_so():
         said = own.on_cluster("consume", "t", "-g", "idle", "-n", "1").stderr.decode()
         holds("reset: t/0: the group's offsets expired", said)
         holds("at offset 0", said)
-
-
-ROWS = (a_group_shows_who_reads_what, a_member_reads_what_is_left_and_ends,
-        a_member_does_not_wait_for_ever, a_member_that_saw_nothing_leaves_no_gap, offsets_in_every_form,
-        offsets_are_kept_and_put_back, a_group_that_expired_says_so)

@@ -3,7 +3,10 @@ import os
 import subprocess
 
 import cluster as c
+import pytest
 from command_line import end, holds, k, records, run, same, start, topic, values
+
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
 
 def saved_forms(text):
@@ -23,7 +26,7 @@ def pairs(name):
     return [(record["key"], record["value"]) for record in records(name)]
 
 
-def keyed_lines_are_read_as_text_or_warned_of():
+def test_keyed_lines_are_read_as_text_or_warned_of():
     for number, data in enumerate(saved_forms("anna:größe\nbob:\n")):
         name = topic()
         done = run("produce", name, "-K", ":", "--tombstone", "--text", stdin=data)
@@ -32,21 +35,21 @@ def keyed_lines_are_read_as_text_or_warned_of():
         same("warning: line 1" in warned and "--text" in warned, number > 0, warned)
 
 
-def json_lines_are_read_as_text():
+def test_json_lines_are_read_as_text():
     for data in saved_forms('# export\n{"key":"k","value":"ö"}\n  \n{"value":"2"}\n'):
         name = topic()
         run("produce", name, "--format", "jsonl", stdin=data)
         same(pairs(name), [("k", "ö"), (None, "2")])
 
 
-def separators_are_found_or_warned_of():
+def test_separators_are_found_or_warned_of():
     name = topic()
     run("produce", name, "-K", r"\x1f", stdin=b"k\x1fv\n")
     same(pairs(name), [("k", "v")])
     holds("line 2 has no separator", run("produce", name, "-K", ",", stdin=b"a,b\nc;d\n").err)
 
 
-def copied_partition_numbers_are_warned_of():
+def test_copied_partition_numbers_are_warned_of():
     source, target = topic(2), topic(6)
     keys = b"".join(b"k%d:v\n" % i for i in range(12))
     run("produce", source, "-K", ":", stdin=keys)
@@ -58,14 +61,14 @@ def copied_partition_numbers_are_warned_of():
     same(len({(record["key"], record["partition"]) for record in records(target)}), 12)
 
 
-def failed_lines_are_named():
+def test_failed_lines_are_named():
     name = topic()
     run("topic", "set", name, "max.message.bytes=2KiB")
     lines = b"a\nb\n" + os.urandom(4000).hex().encode() + b"\nd\n"
     holds("not acknowledged: line 3\n", run("produce", name, stdin=lines, code=None).err)
 
 
-def offsets_files_are_read_as_text():
+def test_offsets_files_are_read_as_text():
     name = topic()
     run("produce", name, stdin=b"a\nb\n")
     line = f'{{"topic":"{name}","partition":0,"offset":1}}\n'
@@ -79,7 +82,7 @@ def offsets_files_are_read_as_text():
     holds("Is a directory", run("offsets", "import", name, k.work, code=2).err)
 
 
-def profiles_are_read_as_text():
+def test_profiles_are_read_as_text():
     os.makedirs(k.path("home/strandlog"))
     for data in saved_forms(f"; mine\nServer = '{k.servers}'\n"):
         write("home/strandlog/profile", data)
@@ -92,7 +95,7 @@ def check_config(data, *more):
                           cwd=k.work, check=False)
 
 
-def broker_configurations_are_read_as_text():
+def test_broker_configurations_are_read_as_text():
     text = "broker.id = 1\ndata.dir = d\t# fast\nretention.ms = 7d\nlog.level = WARN\n"
     printed = {check_config(data, "--print-config", "effective").stdout for data in saved_forms(text)}
     same(len(printed), 1)
@@ -101,7 +104,7 @@ def broker_configurations_are_read_as_text():
           check_config((text + "offsets.retention = 10080\n").encode()).stderr)
 
 
-def check_config_rejects_what_a_start_would():
+def test_check_config_rejects_what_a_start_would():
     for line in ("advertise = PLAINTEXT://a:1", "advertise = a:1,b:2", "seeds = a:1 ; b:2",
                  "listen.peer = localhost:7400", "accept-copied-directory = true"):
         done = check_config(f"broker.id = 1\ndata.dir = d\n{line}\n".encode())
@@ -111,7 +114,7 @@ def check_config_rejects_what_a_start_would():
         same(check_config(f"broker.id = 1\ndata.dir = {path}\n".encode()).returncode, 2, path)
 
 
-def compact_dates_trim_nothing_new():
+def test_compact_dates_trim_nothing_new():
     name = topic()
     run("produce", name, stdin=b"a\n")
     run("topic", "trim", name, "--before", "@20200101000000", "--yes")
@@ -119,7 +122,7 @@ def compact_dates_trim_nothing_new():
     same(values(name), [b"a"])
 
 
-def unread_output_is_not_committed():
+def test_unread_output_is_not_committed():
     name = topic()
     run("produce", name, stdin=b"".join(b"%d\n" % i for i in range(100)))
     for words in (("consume", name, "-g", name, "--follow=false"), ("replay", name, "--name", name)):
@@ -137,13 +140,13 @@ def unread_output_is_not_committed():
         same(run(*words).lines(), [])
 
 
-def an_offset_beyond_a_short_partition_ends_the_read():
+def test_an_offset_beyond_a_short_partition_ends_the_read():
     name = topic(3)
     run("produce", name, "-p", 0, stdin=b"a\nb\nc\n")
     same(run("consume", name, "--from", 0, "--to", 2).lines(), [b"a", b"b"])
 
 
-def grep_matches_characters():
+def test_grep_matches_characters():
     name = topic()
     run("produce", name, stdin="Größe\ncafé\n".encode())
     for pattern in ("^Gr..e$", "[äöü]"):
@@ -151,7 +154,7 @@ def grep_matches_characters():
         same(found.out.decode(), "Größe\n")
 
 
-def names_stay_text():
+def test_names_stay_text():
     name, group = topic(), "a\x1b[31m\nforged"
     run("produce", name, stdin=b"v\n")
     run("consume", name, "-g", group, "-n", 1)
@@ -161,7 +164,7 @@ def names_stay_text():
     c.require("\nerror[forged]" not in refused.err, refused.err)
 
 
-def dev_up_takes_settings():
+def test_dev_up_takes_settings():
     dev = c.Cluster(brokers=1)
     up = ("dev", "up", "-n", "1", "--dir", dev.dir, "--port-base", str(dev.base))
     holds(b"max.message.bytes", dev.run(*up, "--set", "max.mesage.bytes=2KiB", code=2).stderr)
@@ -169,12 +172,3 @@ def dev_up_takes_settings():
     with dev:
         same([(b["feature_level_allowed"], b["cluster_feature_level"])
               for b in dev.json("broker", "list")], [(1, 1)])
-
-
-ROWS = (keyed_lines_are_read_as_text_or_warned_of, json_lines_are_read_as_text,
-        separators_are_found_or_warned_of, copied_partition_numbers_are_warned_of,
-        failed_lines_are_named, offsets_files_are_read_as_text, profiles_are_read_as_text,
-        broker_configurations_are_read_as_text, check_config_rejects_what_a_start_would,
-        compact_dates_trim_nothing_new, unread_output_is_not_committed,
-        an_offset_beyond_a_short_partition_ends_the_read, grep_matches_characters, names_stay_text,
-        dev_up_takes_settings)

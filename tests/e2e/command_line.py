@@ -1,4 +1,4 @@
-"""The command, run on the one cluster that all rows of command.py share."""
+"""The command, run on the cluster of the fixture `command_cluster`."""
 import concurrent.futures
 import json
 import subprocess
@@ -10,7 +10,7 @@ topics = 0
 
 
 class Shared:
-    """The cluster of all rows, while it runs."""
+    """The cluster of the case that is running."""
     cluster = None
 
     def __getattr__(self, name):

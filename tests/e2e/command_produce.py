@@ -2,13 +2,16 @@
 import json
 
 import cluster as c
+import pytest
 from command_line import holds, produce, records, run, same, topic, values
+
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
 KEYS = ("records", "acked", "failed", "possible_duplicates", "bytes", "seconds", "records_per_s",
         "p50_us", "p99_us")
 
 
-def summary_has_every_figure():
+def test_summary_has_every_figure():
     t = topic()
     summary = produce(t, b"a\nb\nc\n")
     same(sorted(summary), sorted(KEYS))
@@ -20,7 +23,7 @@ def summary_has_every_figure():
     same(run("produce", t, "-q", stdin=b"e\n").err, "", "-q")
 
 
-def keys_and_headers():
+def test_keys_and_headers():
     t = topic(3)
     produce(t, b"a\nb\n", "-k", "key", "-H", "h=1", "-H", "h=2", "-H", "empty=", "-H", "a=b=c")
     got = records(t)
@@ -31,7 +34,7 @@ def keys_and_headers():
          [("h", "1"), ("h", "2"), ("empty", ""), ("a", "b=c")])
 
 
-def separator_splits_key_and_value():
+def test_separator_splits_key_and_value():
     t = topic()
     produce(t, b"k1:v1\nno separator\n:empty key\nk:a:b\nk2:\n", "-K", ":")
     same([(r["key"], r["value"]) for r in records(t)],
@@ -45,7 +48,7 @@ def separator_splits_key_and_value():
     same([r["value"] for r in records(v)], [None, "x"])
 
 
-def jsonl_round_trip():
+def test_jsonl_round_trip():
     t, u = topic(2), topic(2)
     lines = [
         {"value": "plain", "partition": 1},
@@ -90,14 +93,14 @@ def jsonl_round_trip():
         same(done.summary()["acked"], 0)
 
 
-def raw_is_one_record():
+def test_raw_is_one_record():
     t = topic()
     data = b"a\nb\x00\r\n\xff" * 1000
     same(produce(t, data, "--format", "raw")["records"], 1)
     same(run("cat", t).out, data + b"\n")
 
 
-def bytes_come_back():
+def test_bytes_come_back():
     t = topic()
     odd = b"\n\r\n\x00\x00\nplain\n\n\xff\xfe\nlast without its end"
     same(produce(t, odd)["records"], 7)
@@ -109,7 +112,7 @@ def bytes_come_back():
     same(produce(u, b"\n")["records"], 1, "one empty line")
 
 
-def codecs():
+def test_codecs():
     t = topic()
     data = b"".join(b"line %d of many alike\n" % i for i in range(2000))
     for codec in ("none", "lz4", "zstd"):
@@ -117,7 +120,7 @@ def codecs():
     same(run("cat", t).out, data * 3)
 
 
-def hundred_thousand_short_lines():
+def test_hundred_thousand_short_lines():
     t = topic(3, 3)
     data = b"".join(b"%d\n" % i for i in range(100000))
     same(produce(t, data)["acked"], 100000)
@@ -126,7 +129,7 @@ def hundred_thousand_short_lines():
     same((figures["records"], figures["bytes"]), (100000, len(data) - 100000))
 
 
-def long_line_fails_alone():
+def test_long_line_fails_alone():
     t = topic()
     done = run("produce", t, "-z", "none", "-o", "json", stdin=b"a\n" + b"x" * (2 << 20) + b"\nb\n", code=7)
     same((done.summary()["acked"], done.summary()["failed"]), (2, 1))
@@ -137,7 +140,7 @@ def long_line_fails_alone():
     same(produce(t, b"z" * 2600000 + b"\n", "-z", "none")["acked"], 1, "the topic takes longer ones now")
 
 
-def rate():
+def test_rate():
     t = topic()
     summary = produce(t, b"x\n" * 60, "--rate", "100/s")
     c.require(0.4 < summary["seconds"], f"60 records at 100/s: {summary}")
@@ -145,7 +148,7 @@ def rate():
     same(produce(t, b"x\n" * 10, "--rate", "1k")["acked"], 10)
 
 
-def acks():
+def test_acks():
     t = topic(2, 3)
     for level in ("0", "1", "all"):
         same(produce(t, b"a\nb\n", "--acks", level, "-p", "1")["acked"], 2, level)
@@ -153,7 +156,7 @@ def acks():
     same(len(values(t, "-p", "0")), 0)
 
 
-def partitions_and_create():
+def test_partitions_and_create():
     t = topic(3)
     for p in range(3):
         produce(t, b"%d\n" % p * (p + 1), "-p", p)
@@ -170,8 +173,3 @@ def partitions_and_create():
     same(produce("made", b"x\n", "--create")["acked"], 1, "the second time")
     same(len(run("topic", "describe", "made", "-o", "json").json()["partitions"][0]["replicas"]), 3)
     run("produce", "not a name", "--create", code=2)
-
-
-ROWS = (summary_has_every_figure, keys_and_headers, separator_splits_key_and_value,
-        jsonl_round_trip, raw_is_one_record, bytes_come_back, codecs,
-        hundred_thousand_short_lines, long_line_fails_alone, rate, acks, partitions_and_create)

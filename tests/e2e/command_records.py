@@ -5,6 +5,7 @@ import base64
 import json
 import random
 
+import cases
 import cluster as c
 import kafka_wire as wire
 import web
@@ -12,7 +13,7 @@ from cluster import same
 from kafka_programs import begin_with, new_producer
 
 
-def large_records_pass_through_every_command():
+def test_large_records_pass_through_every_command():
     large = base64.b64encode(random.Random(1).randbytes(15_000_000))
     with c.Cluster(1) as k:
         for name in ("source", "copy"):
@@ -23,7 +24,7 @@ def large_records_pass_through_every_command():
         c.require(k.on_cluster("cat", "copy").stdout.split() == [large] * 2, "the copy differs")
 
 
-def replay_pauses_partitions_that_are_ahead():
+def test_replay_pauses_partitions_that_are_ahead():
     """Each partition is older than the one before it, and together they exceed the read-ahead."""
     count, partitions = 12_000, 40
     lines = (
@@ -40,7 +41,7 @@ def replay_pauses_partitions_that_are_ahead():
         )
 
 
-def log_cat_prints_what_consumers_could_read():
+def test_log_cat_prints_what_consumers_could_read():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", b"deleted\nkept")
@@ -53,7 +54,7 @@ def log_cat_prints_what_consumers_could_read():
         same(k.run("log", "cat", k.data(1), "t", "--all").stdout, b"deleted\nkept\nopen\n")
 
 
-def a_move_shows_who_asked_for_it():
+def test_a_move_shows_who_asked_for_it():
     with c.Cluster(3, {"restore.max.bytes.per.second": "1MiB"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "1")
         web.produce(k, "t", base64.encodebytes(random.Random(1).randbytes(40_000_000)))
@@ -66,10 +67,4 @@ def a_move_shows_who_asked_for_it():
 
 
 if __name__ == "__main__":
-    rows = (
-        large_records_pass_through_every_command,
-        replay_pauses_partitions_that_are_ahead,
-        log_cat_prints_what_consumers_could_read,
-        a_move_shows_who_asked_for_it,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -6,7 +6,10 @@ import subprocess
 import time
 
 import cluster as c
+import pytest
 from command_line import end, holds, k, produce, records, run, same, start, topic, values
+
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
 
 def now_ms():
@@ -19,7 +22,7 @@ def timed(name, times, *flags):
             "--format", "jsonl", *flags)
 
 
-def a_range_is_replayed():
+def test_a_range_is_replayed():
     t, again = topic(3), topic(3)
     for i in range(6):  # a partition each in turn, so that only time tells their order
         produce(t, b"%d\n" % i, "-p", i % 3, "-k", f"k{i}", "-H", f"n={i}")
@@ -40,7 +43,7 @@ def a_range_is_replayed():
     same(sort(bare(again)), sort(bare(t)), "keys, headers, timestamps and places are kept")
 
 
-def a_time_is_met_exactly():
+def test_a_time_is_met_exactly():
     """By the clock of the log: what it took at that time is in, what it took before is not."""
     t = topic(2)
     began, ended = [], []
@@ -60,7 +63,7 @@ def a_time_is_met_exactly():
              [3 * ((i + 1) // 2), 3 * (i // 2)])
 
 
-def a_replay_takes_its_time_and_ends_where_the_topic_ended():
+def test_a_replay_takes_its_time_and_ends_where_the_topic_ended():
     t = topic(2)
     timed(t, [0], "-p", 0)
     timed(t, [1500], "-p", 1)
@@ -73,7 +76,7 @@ def a_replay_takes_its_time_and_ends_where_the_topic_ended():
     c.require(time.monotonic() - began >= 0.75, "faster than asked")
 
 
-def an_interrupted_replay_goes_on():
+def test_an_interrupted_replay_goes_on():
     """By its name: nothing is left out, and nothing comes twice but what a kill made it forget."""
     t, copy = topic(2), topic(2)
     timed(t, range(50_000))
@@ -99,7 +102,7 @@ def an_interrupted_replay_goes_on():
     c.require(len(all_) - 50_000 <= given - known, f"{len(all_)} records, {given - known} forgotten")
 
 
-def a_replay_that_is_interrupted_before_its_copies_arrive_says_so():
+def test_a_replay_that_is_interrupted_before_its_copies_arrive_says_so():
     t, copy = topic(1), topic(1, 3)
     timed(t, [0, 1000])
     others = {1, 2, 3} - {k.leader(t)}
@@ -116,7 +119,7 @@ def a_replay_that_is_interrupted_before_its_copies_arrive_says_so():
     c.wait_for("well again", lambda: run("health", code=None).code == 0)
 
 
-def a_name_counts_more_than_from():
+def test_a_name_counts_more_than_from():
     """What --from means has moved on by the second run: nothing in between is left out."""
     t = topic(2)
     more = lambda p, n: produce(t, b"".join(b"%d\n" % i for i in range(n)), "-p", p)
@@ -139,7 +142,7 @@ def a_name_counts_more_than_from():
     same(given("new"), 0)
 
 
-def a_replay_ends_at_a_record_that_is_refused():
+def test_a_replay_ends_at_a_record_that_is_refused():
     """What came before it is remembered, and not copied again."""
     t, narrow = topic(), topic()
     run("topic", "set", narrow, "max.message.bytes=2000")
@@ -159,7 +162,7 @@ def a_replay_ends_at_a_record_that_is_refused():
     same(values(narrow)[len(copied[0]):], values(t)[1000:], "it went on at that record")
 
 
-def two_replays_by_one_name_hear_of_it():
+def test_two_replays_by_one_name_hear_of_it():
     """Unless both are at the same offset whenever one looks."""
     t = topic()
     timed(t, range(0, 20_000, 10))
@@ -172,10 +175,3 @@ def two_replays_by_one_name_hear_of_it():
     ended = sorted((replay.wait(c.DEADLINE), replay.stderr.read()) for replay in both)
     c.require(ended[0][0] == 6, f"none ended with a conflict: {ended}")
     holds('changed the saved position of replay "both"', ended[0][1].decode())
-
-
-ROWS = (a_range_is_replayed, a_time_is_met_exactly,
-        a_replay_takes_its_time_and_ends_where_the_topic_ended, an_interrupted_replay_goes_on,
-        a_replay_that_is_interrupted_before_its_copies_arrive_says_so,
-        a_name_counts_more_than_from, a_replay_ends_at_a_record_that_is_refused,
-        two_replays_by_one_name_hear_of_it)

@@ -3,9 +3,12 @@ import json
 import os
 import socket
 
+import pytest
 from command_line import holds, k, run, same, topic
 
-def whom_to_ask():
+pytestmark = pytest.mark.usefixtures("command_cluster")
+
+def test_whom_to_ask():
     t = topic()
     first = k.servers.split(",")[0]
     silent = socket.socket()  # accepts and never says a word
@@ -31,7 +34,7 @@ def whom_to_ask():
     silent.close()
 
 
-def servers_from_environment_and_profile():
+def test_servers_from_environment_and_profile():
     t = topic()
     ask = lambda env, *words, code=0: run("topic", "list", "-o", "names", *words, env=env,
                                           servers=False, code=code)
@@ -60,6 +63,3 @@ def servers_from_environment_and_profile():
         done = ask(env, code=2)
         holds(f"{profile}:1", done.err)
         holds("fix or delete", done.err)
-
-
-ROWS = (whom_to_ask, servers_from_environment_and_profile)

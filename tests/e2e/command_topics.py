@@ -1,13 +1,16 @@
 """What an operator changes about a topic that is there: settings, partitions, where it begins."""
 import cluster as c
+import pytest
 from command_line import holds, k, produce, run, same, topic, values
+
+pytestmark = pytest.mark.usefixtures("command_cluster")
 
 
 def start_and_end(name):
     return [(p["start"], p["end"]) for p in k.partitions(name)]
 
 
-def settings_count_without_a_restart():
+def test_settings_count_without_a_restart():
     t = topic(1, 3)
     big = b"x" * 3000 + b"\n"
     same(produce(t, big, "-z", "none")["failed"], 0)
@@ -25,7 +28,7 @@ def settings_count_without_a_restart():
     c.wait_for("old records go", lambda: start_and_end(t)[0][0] >= 2)
 
 
-def wrong_changes_are_explained():
+def test_wrong_changes_are_explained():
     t = topic(2)
     for words, code, part in (
             (["set", t], 2, "nothing to set"),
@@ -48,7 +51,7 @@ def wrong_changes_are_explained():
     same(start_and_end(t), [(0, 0)] * 2)
 
 
-def partitions_are_added():
+def test_partitions_are_added():
     t = topic(1, 3)
     keys = b"".join(b"%d:%d\n" % (i, i) for i in range(100))
     produce(t, keys, "-K", ":")
@@ -68,7 +71,7 @@ def partitions_are_added():
     same(sorted(values(t)), sorted(2 * [b"%d" % i for i in range(100)]))
 
 
-def changes_outlive_the_catalogs_leader():
+def test_changes_outlive_the_catalogs_leader():
     t = topic(1, 3)
     leader = run("health", "-o", "json").json()["catalog_leader"]
     k.dev("kill", leader)
@@ -81,7 +84,7 @@ def changes_outlive_the_catalogs_leader():
     c.wait_for("healthy again", lambda: run("health", code=None).code == 0)
 
 
-def old_records_are_let_go():
+def test_old_records_are_let_go():
     t = topic(2, 3)
     for partition in (0, 1):
         produce(t, b"".join(b"%d\n" % i for i in range(50)), "-p", partition)
@@ -102,7 +105,3 @@ def old_records_are_let_go():
     produce(t, b"new\n", "-p", 0)
     run("topic", "trim", t, "--before", "-1", "-p", 0, "--yes")
     same(start_and_end(t)[0], (50, 51), "between two batches")
-
-
-ROWS = (settings_count_without_a_restart, wrong_changes_are_explained, partitions_are_added,
-        changes_outlive_the_catalogs_leader, old_records_are_let_go)

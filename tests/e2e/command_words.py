@@ -1,13 +1,15 @@
 """Every command in all its forms: what it prints, explains and refuses."""
 import json
-import os
 import re
 import subprocess
 
 import cluster as c
+import pytest
 from command_line import holds, in_every_form, k, produce, run, same, topic
 
-def every_form_of_every_command():
+pytestmark = pytest.mark.usefixtures("command_cluster")
+
+def test_every_form_of_every_command():
     t = topic(2)
     produce(t, b"a\n")
     first = k.servers.split(",")[0]
@@ -39,7 +41,7 @@ def every_form_of_every_command():
     same(run("topic", "delete", "form", "-o", "names").out, b"form\n")
 
 
-def described_as_documented():
+def test_described_as_documented():
     t = topic(2, 3)
     produce(t, b"a\nb\n", "-p", "1")
     one = run("topic", "describe", t, "-o", "json").json()
@@ -81,7 +83,7 @@ def described_as_documented():
         run(*words, code=code)
 
 
-def topic_defaults_and_conflicts():
+def test_topic_defaults_and_conflicts():
     run("topic", "create", "plain")
     one = run("topic", "describe", "plain", "-o", "json").json()
     same((len(one["partitions"]), len(one["partitions"][0]["replicas"])), (1, 3), "defaults")
@@ -102,7 +104,7 @@ def topic_defaults_and_conflicts():
     c.require("plain" not in run("topic", "list", "-o", "names").out.decode(), "still listed")
 
 
-def wrong_words_are_named():
+def test_wrong_words_are_named():
     for words, part in (
             (["tpoic", "list"], 'did you mean "topic"'), (["topic", "lst"], 'did you mean "list"'),
             (["topic"], "needs a subcommand"), (["topic", "create"], "needs TOPIC"),
@@ -146,7 +148,7 @@ def wrong_words_are_named():
         holds("list every initial broker", run("cluster", verb, servers=False, code=2).err)
 
 
-def no_control_character_reaches_a_terminal():
+def test_no_control_character_reaches_a_terminal():
     evil = "a\x1b]0;owned\x07\x9b31m\nb"
     for words in (["topic", "describe", evil], ["topic", "delete", evil], ["cat", evil],
                   ["produce", evil], ["topic", "create", evil], ["bench", "consume", "-t", evil],
@@ -161,7 +163,7 @@ def no_control_character_reaches_a_terminal():
             c.require(bad not in done.err, f"{words}: {done.err!r}")
 
 
-def help_explains_everything():
+def test_help_explains_everything():
     overview = run("help").out.decode()
     same(run().out.decode(), overview)
     for one in run("help", "-o", "json").json():
@@ -180,7 +182,7 @@ def help_explains_everything():
     same(run("help", "cluster", "found").out, run("help", "cluster", "init").out)
 
 
-def completion_completes():
+def test_completion_completes():
     script = run("completion", "bash").out.decode()
 
     def candidates(*line):
@@ -203,7 +205,7 @@ def completion_completes():
         subprocess.run([shell, "-n"], input=run("completion", shell).out, check=True)
 
 
-def log_verify_and_dump():
+def test_log_verify_and_dump():
     t = topic(1, 3)
     produce(t, b"a\nb\nc\n")
     holds("error[locked]", run("log", "verify", k.data(2), code=6).err)
@@ -229,8 +231,3 @@ def log_verify_and_dump():
     finally:
         k.dev("start", 2)
     c.wait_for("healthy again", lambda: run("health", code=None).code == 0)
-
-
-ROWS = (every_form_of_every_command, described_as_documented, topic_defaults_and_conflicts,
-        wrong_words_are_named, no_control_character_reaches_a_terminal, help_explains_everything,
-        completion_completes, log_verify_and_dump)

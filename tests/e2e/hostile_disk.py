@@ -10,10 +10,12 @@ import time
 import apart
 import cluster as c
 import flow
-import netns
 import processes
+import pytest
 import volume
 from meanwhile import Meanwhile, MIB
+
+pytestmark = pytest.mark.needs("mounts")
 
 class SmallDisk:
     """One broker, founded by itself, whose directory is a file system of 96 MiB."""
@@ -98,12 +100,6 @@ class SmallDisk:
 
 @contextlib.contextmanager
 def small_disk():
-    if os.getuid() != 0 or not shutil.which("mount") or not shutil.which("unshare"):
-        raise c.Skipped("mounting a small file system needs root, mount and unshare")
-    probe = subprocess.run(["unshare", "-m", "mount", "-t", "tmpfs", "none", "/mnt"],
-                           stderr=subprocess.PIPE)
-    if probe.returncode != 0:
-        raise c.Skipped(f"cannot mount: {probe.stderr.decode().strip()}")
     with c.Cluster(brokers=1) as k, Meanwhile(k), SmallDisk(k) as disk:
         try:
             yield disk
@@ -125,7 +121,7 @@ def same_as_the_source(disk, source, count):
     print(f"   {came} records read, as they were sent", flush=True)
 
 
-def full_disk_still_reads():
+def test_full_disk_still_reads():
     with small_disk() as disk:
         source, count = disk.fill()
         same_as_the_source(disk, source, count)
@@ -139,7 +135,7 @@ def full_disk_still_reads():
         c.require(cpu < 0.5, f"{cpu:.2f} s of CPU a second while it refuses")
 
 
-def full_disk_keeps_its_reserve():
+def test_full_disk_keeps_its_reserve():
     with small_disk() as disk:
         disk.fill()
         left = os.statvfs(disk.mount)
@@ -148,7 +144,7 @@ def full_disk_keeps_its_reserve():
         c.require(free >= 14 * MIB, f"{16 * MIB - free} bytes of the reserve are used")
 
 
-def full_disk_is_started_on():
+def test_full_disk_is_started_on():
     """Killed, killed again and stopped where not a byte is left: it starts there, serves, goes on."""
     with small_disk() as disk:
         source, count = disk.fill()
@@ -166,14 +162,14 @@ def full_disk_is_started_on():
         c.wait_for("writes go on", lambda: disk.end() > end, 15)
 
 
-def full_disk_is_not_healthy():
+def test_full_disk_is_not_healthy():
     with small_disk() as disk:
         disk.fill()
         health = disk.run("health", code=None)
         c.require(health.returncode in (10, 11), f"health: {health.returncode} {health.stdout!r}")
 
 
-def freed_disk_writes_again():
+def test_freed_disk_writes_again():
     with small_disk() as disk:
         disk.fill()
         count = disk.end()
@@ -199,11 +195,10 @@ def comes_to_rest(k, topic, last=0):
     return seen[0]
 
 
-def full_disks_are_made_room_on():
+@pytest.mark.long
+@pytest.mark.needs("namespaces")
+def test_full_disks_are_made_room_on():
     """Two of three disks are full: a trim and the deletion of a topic free space, and it goes on."""
-    reason = netns.missing()
-    if os.getuid() != 0 or reason:
-        raise c.Skipped(f"this needs root and network namespaces: {reason}")
     settings = {"disk.reserve.bytes": "16MiB", "journal.max.bytes": "24MiB",
                 "journal.file.bytes": "2MiB", "segment.bytes": "4MiB"}
     disks = {broker: (volume.Memory, 128 * MIB) for broker in (1, 2)}
@@ -220,11 +215,9 @@ def full_disks_are_made_room_on():
         c.require(producer.poll() is None, "the producer ended; nothing was refused")
 
 
-def one_full_disk_of_three_stops_nothing():
+@pytest.mark.needs("namespaces")
+def test_one_full_disk_of_three_stops_nothing():
     """Of the leader, then of a follower: others go on, and it has all again once there is space."""
-    reason = netns.missing()
-    if os.getuid() != 0 or reason:
-        raise c.Skipped(f"this needs root and network namespaces: {reason}")
     disks = {broker: (volume.Memory, 400 * MIB) for broker in (1, 2, 3)}
     with apart.Apart(3, {}, disks) as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
@@ -245,11 +238,9 @@ def one_full_disk_of_three_stops_nothing():
                 k.tells(full, "disk-full", "disk-has-room")
 
 
-def what_was_set_aside_makes_room():
+@pytest.mark.needs("namespaces")
+def test_what_was_set_aside_makes_room():
     """A disk has no room for both what its broker had and what it gets back."""
-    reason = netns.missing()
-    if os.getuid() != 0 or reason:
-        raise c.Skipped(f"this needs root and network namespaces: {reason}")
     settings = {"disk.reserve.bytes": "16MiB", "journal.max.bytes": "24MiB",
                 "journal.file.bytes": "2MiB", "segment.bytes": "4MiB"}
     with apart.Apart(3, settings, {3: (volume.Memory, 128 * MIB)}) as k:
@@ -264,7 +255,7 @@ def what_was_set_aside_makes_room():
         c.wait_for("all of it goes", lambda: not os.listdir(os.path.join(k.data(3), "lost")))
 
 
-def produce_can_be_interrupted():
+def test_produce_can_be_interrupted():
     """One interrupt ends a produce that only waits for answers, within the five seconds it has."""
     with small_disk() as disk:
         disk.fill()
@@ -288,9 +279,3 @@ def produce_can_be_interrupted():
             raise c.Failed("produce goes on 15 s after an interrupt") from None
         print(f"   ended after {time.monotonic() - began:.1f} s: {text.decode().strip()}")
         c.require(waiting.returncode == 130, f"exit {waiting.returncode}")
-
-
-ROWS = (full_disk_still_reads, full_disk_is_started_on, full_disk_keeps_its_reserve,
-        full_disk_is_not_healthy, freed_disk_writes_again, full_disks_are_made_room_on,
-        one_full_disk_of_three_stops_nothing,
-        what_was_set_aside_makes_room, produce_can_be_interrupted)

@@ -93,7 +93,7 @@ def attack(port, must_answer, noise):
         connection.close()
 
 
-def garbage_on_both_ports():
+def test_garbage_on_both_ports():
     seed = int(os.environ.get("E2E_SEED", random.randrange(1 << 32)))
     print(f"   E2E_SEED={seed}", flush=True)
     noise = random.Random(seed)
@@ -116,7 +116,7 @@ def open_files(soft):
         resource.setrlimit(resource.RLIMIT_NOFILE, (old, hard))
 
 
-def idle_connections():
+def test_idle_connections():
     """1000 of them: half say nothing, half have shaken hands. Brokers begin with usual limits."""
     with contextlib.ExitStack() as stack:
         with open_files(1024):
@@ -140,6 +140,3 @@ def idle_connections():
                 for connection in idle:
                     connection.close()
         still_serves(k, "after-idle-ones")
-
-
-ROWS = (garbage_on_both_ports, idle_connections)

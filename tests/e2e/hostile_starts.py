@@ -89,7 +89,7 @@ class Spoiled:
         shutil.rmtree(self.copy)
 
 
-def foreign_directories():
+def test_foreign_directories():
     with c.Cluster(brokers=1) as k:
         d = Spoiled(k)
         d.refused("not empty and not ours", 6, "wrong-identity", d.become_foreign)
@@ -123,7 +123,7 @@ def foreign_directories():
         c.require(out == b"one\ntwo\n", f"the original holds {out!r}")
 
 
-def wrong_settings():
+def test_wrong_settings():
     with c.Cluster(brokers=1) as k:
         fresh = k.path("fresh")
         me = ["--broker.id", "1", "--data.dir", fresh]
@@ -151,7 +151,7 @@ def wrong_settings():
         still_serves(k, "still-there")
 
 
-def blank_broker_waits():
+def test_blank_broker_waits():
     with c.Cluster(brokers=1) as k:
         nobody, here = f"127.0.0.1:{k.base + 107}", f"127.0.0.1:{k.base + 5}"
         log = k.path("blank.log")
@@ -181,6 +181,3 @@ def blank_broker_waits():
         c.require(code == 0, f"the blank broker ended with {code}")
         with open(log) as lines:
             c.require("blank" in lines.read(), "its log does not say that it waits")
-
-
-ROWS = (foreign_directories, wrong_settings, blank_broker_waits)

@@ -15,7 +15,7 @@ def expect(k, code, error, *words_, on_cluster=True):
     print(f"      {shown}: {code}, {first[:110]!r}", flush=True)
 
 
-def wrong_commands():
+def test_wrong_commands():
     with c.Cluster() as k, Meanwhile(k):
         k.on_cluster("topic", "create", "t", "-p", "2")
         produce(k, "t", b"one\ntwo\n", "-p", "0")
@@ -48,21 +48,21 @@ def wrong_commands():
         c.require(out == b"one\ntwo\n", f"t holds {out!r}")
 
 
-def offset_beyond_the_end():
+def test_offset_beyond_the_end():
     with c.Cluster(brokers=1) as k:
         k.on_cluster("topic", "create", "t")
         produce(k, "t", b"one\ntwo\n")
         expect(k, 3, "out-of-range", "consume", "t", "-p", "0", "--from", "1000", "--to", "end")
 
 
-def errors_show_no_control_characters():
+def test_errors_show_no_control_characters():
     with c.Cluster(brokers=1) as k:
         for verb in (["topic", "describe"], ["topic", "delete"], ["produce"], ["consume"]):
             done = k.on_cluster(*verb, "a\x1b[31mb", code=3)
             c.require(b"\x1b" not in done.stderr, f"{verb} prints {done.stderr!r}")
 
 
-def record_over_the_limit():
+def test_record_over_the_limit():
     with c.Cluster() as k, Meanwhile(k):
         k.on_cluster("topic", "create", "t")
         for codec in ("none", "lz4", "zstd"):
@@ -73,7 +73,3 @@ def record_over_the_limit():
         print(f"   {text.splitlines()[0]}", flush=True)
         out = k.on_cluster("consume", "t", "--from", "start", "--to", "end").stdout
         c.require(out == b"first\nlast\n" * 3, f"came back as {out[:100]!r}")
-
-
-ROWS = (wrong_commands, record_over_the_limit, offset_beyond_the_end,
-        errors_show_no_control_characters)
