@@ -5,11 +5,12 @@ import itertools
 import random
 import time
 
+import cases
 import cluster as c
 from bank_workload import TRANSFERS, WORKERS, Workers, check, create_bank
 
 
-def totals_hold_through_kills_and_a_wipe():
+def test_totals_hold_through_kills_and_a_wipe():
     chance = random.Random(1)
     with c.Cluster(settings={"log.cleaner.backoff.ms": "500"}) as k:
         transfers = create_bank(k, chance)
@@ -32,4 +33,4 @@ def totals_hold_through_kills_and_a_wipe():
 
 
 if __name__ == "__main__":
-    c.main({"totals_hold_through_kills_and_a_wipe": totals_hold_through_kills_and_a_wipe})
+    cases.main(__file__)

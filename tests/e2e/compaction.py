@@ -5,6 +5,7 @@ import signal
 import struct
 import subprocess
 
+import cases
 import cluster as c
 import confluent_kafka
 import confluent_kafka.admin
@@ -62,7 +63,7 @@ def read_from(k, broker):
     return read(k)
 
 
-def both_protocols_read_the_latest_records():
+def test_both_protocols_read_the_latest_records():
     with c.Cluster(1) as k:
         create(k)
         for version in range(3):
@@ -86,7 +87,7 @@ def both_protocols_read_the_latest_records():
         c.require(read(k)[:-1] == latest, "the records differ after a restart")
 
 
-def a_librdkafka_consumer_reaches_the_end_offset():
+def test_a_librdkafka_consumer_reaches_the_end_offset():
     """Stream processors restore their state until it does."""
 
     def restores(keys):
@@ -119,7 +120,7 @@ def a_librdkafka_consumer_reaches_the_end_offset():
         c.wait_for("only the last tombstone is left", lambda: restores([b"a", b"k2"]))
 
 
-def bad_requests_are_refused():
+def test_bad_requests_are_refused():
     with c.Cluster(1) as k:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": k.kafka_servers, "log_level": 0})
         topic = confluent_kafka.admin.NewTopic("t", 1, 1, config={"cleanup.policy": "compact"})
@@ -137,7 +138,7 @@ def bad_requests_are_refused():
         c.require(len(read(k)) == 1, "a refused request changed the topic")
 
 
-def stale_wiped_and_corrupt_replicas_heal():
+def test_stale_wiped_and_corrupt_replicas_heal():
     settings = {"log.cleaner.backoff.ms": "100", "segment.bytes": "1MiB", "balance.enable": "false"}
     with c.Cluster(settings=settings) as k:
         create(k, "delete.retention.ms=100", "max.compaction.lag.ms=200")
@@ -167,7 +168,7 @@ def stale_wiped_and_corrupt_replicas_heal():
         k.tells(2, "entries-mended")
 
 
-def the_disk_budget_keeps_live_keys():
+def test_the_disk_budget_keeps_live_keys():
     with c.Cluster(1, settings={"disk.budget": "16MiB", "segment.bytes": "1MiB"}) as k:
         create(k)
         write(k, 0, range(4 * KEYS))
@@ -178,7 +179,7 @@ def the_disk_budget_keeps_live_keys():
         c.require(len(read(k)) == 4 * KEYS, "the budget deleted live keys")
 
 
-def a_pass_hides_no_key_from_a_running_table():
+def test_a_pass_hides_no_key_from_a_running_table():
     with c.Cluster(1) as k:
         create(k)
         keys = range(100 * KEYS)
@@ -195,7 +196,7 @@ def a_pass_hides_no_key_from_a_running_table():
         c.require(len(table.split()) == len(keys), f"the table has {len(table.split())} keys: {errors}")
 
 
-def a_deleted_topic_keeps_its_records_for_the_grace_period():
+def test_a_deleted_topic_keeps_its_records_for_the_grace_period():
     with c.Cluster(1) as k:
         create(k)
         write(k, 0)
@@ -206,7 +207,7 @@ def a_deleted_topic_keeps_its_records_for_the_grace_period():
         c.require(len(k.run("log", "cat", k.data(1), "t").stdout.split()) == KEYS, "the records are gone")
 
 
-def retention_bytes_shrinks_a_quiet_partition():
+def test_retention_bytes_shrinks_a_quiet_partition():
     with c.Cluster(1, settings={"log.cleaner.backoff.ms": "100", "segment.bytes": "1MiB"}) as k:
         create(k)
         write(k, 0, range(10 * KEYS))
@@ -217,7 +218,7 @@ def retention_bytes_shrinks_a_quiet_partition():
         c.require(read(k)[-KEYS:] == newest, "retention deleted too much")
 
 
-def the_policy_is_a_list_for_kafka_clients():
+def test_the_policy_is_a_list_for_kafka_clients():
     append, subtract = b"\2", b"\3"
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
@@ -236,7 +237,7 @@ def the_policy_is_a_list_for_kafka_clients():
             c.require((error, policy) == wanted, (error, policy))
 
 
-def frequent_passes_let_a_rebuild_finish():
+def test_frequent_passes_let_a_rebuild_finish():
     settings = {"log.cleaner.backoff.ms": "1000", "restore.max.bytes.per.second": "4MiB"}
     with c.Cluster(settings=settings) as k:
         create(k, "max.compaction.lag.ms=1")
@@ -255,16 +256,4 @@ def frequent_passes_let_a_rebuild_finish():
 
 
 if __name__ == "__main__":
-    rows = (
-        both_protocols_read_the_latest_records,
-        a_librdkafka_consumer_reaches_the_end_offset,
-        bad_requests_are_refused,
-        stale_wiped_and_corrupt_replicas_heal,
-        the_disk_budget_keeps_live_keys,
-        a_pass_hides_no_key_from_a_running_table,
-        a_deleted_topic_keeps_its_records_for_the_grace_period,
-        retention_bytes_shrinks_a_quiet_partition,
-        the_policy_is_a_list_for_kafka_clients,
-        frequent_passes_let_a_rebuild_finish,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

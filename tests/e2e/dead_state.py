@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """State that nobody uses any more goes before live work is refused."""
 
+import cases
 import cluster as c
 import confluent_kafka
 import group_requests as groups
@@ -9,7 +10,7 @@ from group_requests import request
 from zmtp import crc32c
 
 
-def the_oldest_idle_transactional_id_makes_room():
+def test_the_oldest_idle_transactional_id_makes_room():
     with c.Cluster(1, {"max.transactional.ids": "2"}) as k, groups.connect_to_coordinator(k) as connection:
         k.on_cluster("topic", "create", "t")
         producer = confluent_kafka.Producer(
@@ -28,7 +29,7 @@ def the_oldest_idle_transactional_id_makes_room():
         producer.commit_transaction(c.DEADLINE)
 
 
-def offsets_of_a_deleted_topic_get_tombstones():
+def test_offsets_of_a_deleted_topic_get_tombstones():
     with c.Cluster(1) as k, groups.connect_to_coordinator(k) as connection:
         groups.create_topics(connection, ["gone", "kept"], 1)
         groups.commit(connection, [("gone", 0), ("kept", 0)], 5)
@@ -45,7 +46,7 @@ def offsets_of_a_deleted_topic_get_tombstones():
         c.require(groups.committed(connection) == {("kept", 0): 5}, "the other topic has lost its offset")
 
 
-def a_queue_outlives_a_thousand_topics():
+def test_a_queue_outlives_a_thousand_topics():
     with c.Cluster(1, {"delete.grace": "0"}) as k, groups.connect_to_coordinator(k) as connection:
         for month in range(3):
             names = [f"jobs-{month}-{number}" for number in range(400)]
@@ -59,7 +60,7 @@ def a_queue_outlives_a_thousand_topics():
             request(connection, "DeleteTopics", 5, names=names, timeout_ms=100_000)
 
 
-def an_open_transaction_is_listed_among_idle_ids():
+def test_an_open_transaction_is_listed_among_idle_ids():
     def of_one_coordinator(prefix, count):
         return [name for i in range(count * 16) if crc32c((name := f"{prefix}-{i}").encode()) % 16 == 0]
 
@@ -78,10 +79,4 @@ def an_open_transaction_is_listed_among_idle_ids():
 
 
 if __name__ == "__main__":
-    cases = (
-        the_oldest_idle_transactional_id_makes_room,
-        offsets_of_a_deleted_topic_get_tombstones,
-        a_queue_outlives_a_thousand_topics,
-        an_open_transaction_is_listed_among_idle_ids,
-    )
-    c.main({case.__name__: case for case in cases})
+    cases.main(__file__)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The requests behind Kafka's administration tools."""
 
+import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
@@ -8,7 +9,7 @@ from cluster import same
 from kafka_programs import kcat
 
 
-def the_quorum_and_the_features_are_described():
+def test_the_quorum_and_the_features_are_described():
     def quorum():
         topics = [{"name": "__cluster_metadata", "partitions": [{"index": 0}]}]
         return table.call(connection, "DescribeQuorum", topics=topics)["topics"][0]["partitions"][0]
@@ -28,7 +29,7 @@ def the_quorum_and_the_features_are_described():
         c.require(b"feature.level.max" in update(0)["message"], "the refusal names no other way")
 
 
-def pages_hold_every_partition_once():
+def test_pages_hold_every_partition_once():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         sizes = {"A": 3, "a": 7, "b": 2, "c": 1}
         for name, count in sizes.items():
@@ -48,7 +49,7 @@ def pages_hold_every_partition_once():
         same([one["name"].decode() for one in resources], [*sizes, "1"])
 
 
-def the_newest_versions_report_more():
+def test_the_newest_versions_report_more():
     def offset(timestamp, version=None):
         topics = [{"name": "t", "partitions": [{"timestamp": timestamp}]}]
         one = table.call(connection, "ListOffsets", version, topics=topics)["topics"][0]["partitions"][0]
@@ -82,7 +83,7 @@ def the_newest_versions_report_more():
         )
 
 
-def every_replica_describes_its_producers():
+def test_every_replica_describes_its_producers():
     def producers(broker):
         with wire.Connection(k, broker) as connection:
             response = table.call(connection, "DescribeProducers", topics=[{"name": "t", "partitions": [0]}])
@@ -95,14 +96,4 @@ def every_replica_describes_its_producers():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            row.__name__: row
-            for row in (
-                the_quorum_and_the_features_are_described,
-                pages_hold_every_partition_once,
-                the_newest_versions_report_more,
-                every_replica_describes_its_producers,
-            )
-        }
-    )
+    cases.main(__file__)

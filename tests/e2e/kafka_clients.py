@@ -3,6 +3,7 @@
 import os
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import kafka
@@ -23,7 +24,7 @@ def native_read(k, topic, pattern, *words):
     return k.on_cluster("consume", topic, "--to", "end", "-f", pattern, *words).stdout.decode()
 
 
-def both_protocols_read_the_same():
+def test_both_protocols_read_the_same():
     with c.Cluster() as k:
         status = k.run("dev", "status", "--dir", k.dir, "-o", "json").stdout.decode()
         c.require(all(address in status for address in k.kafka_servers.split(",")), status)
@@ -60,7 +61,7 @@ def both_protocols_read_the_same():
         same(native_read(k, "t", "%o %k %v %h\n").splitlines(), wanted)
 
 
-def a_large_batch_replicates_and_is_restored():
+def test_a_large_batch_replicates_and_is_restored():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
         k.on_cluster("topic", "set", "t", f"max.message.bytes={12 << 20}")
@@ -81,7 +82,7 @@ def a_large_batch_replicates_and_is_restored():
         c.require(kcat(k, "-C", "-t", "t", "-e", "-f", "%s") == value * 3, "kcat read something else")
 
 
-def any_broker_administers_topics():
+def test_any_broker_administers_topics():
     with c.Cluster() as k:
         for number, address in enumerate(k.kafka_servers.split(",")):
             name = f"t{number}"
@@ -116,7 +117,7 @@ def any_broker_administers_topics():
         admin.close()
 
 
-def groups_share_their_offsets():
+def test_groups_share_their_offsets():
     with c.Cluster() as k:
         native_produce(k, "t", b"0\n1\n2\n3\n4\n5\n", "--create")
         consumer = kafka.KafkaConsumer(
@@ -147,7 +148,7 @@ def groups_share_their_offsets():
         consumer.close()
 
 
-def time_and_trim_are_exact():
+def test_time_and_trim_are_exact():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
         base = 1_700_000_000_000
@@ -184,15 +185,4 @@ def time_and_trim_are_exact():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            f.__name__: f
-            for f in (
-                both_protocols_read_the_same,
-                a_large_batch_replicates_and_is_restored,
-                any_broker_administers_topics,
-                groups_share_their_offsets,
-                time_and_trim_are_exact,
-            )
-        }
-    )
+    cases.main(__file__)

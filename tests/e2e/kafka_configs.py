@@ -3,6 +3,7 @@
 
 import time
 
+import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
@@ -25,7 +26,7 @@ from kafka_requests import (
 OF_BROKER, OF_CLUSTER, OF_GROUP = 2, 3, 8
 
 
-def broker_configs_are_defaults_for_topics():
+def test_broker_configs_are_defaults_for_topics():
     def limit():
         one = described(connection, "t")["max.message.bytes"]
         return int(one["value"]), [synonym["source"] for synonym in one["synonyms"]]
@@ -56,7 +57,7 @@ def broker_configs_are_defaults_for_topics():
         c.require("secret" not in str(k.events(1)), "the audit log has a refused value")
 
 
-def a_group_has_its_own_timeouts():
+def test_a_group_has_its_own_timeouts():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         prepare(k, connection)
         same(alter(connection, GROUP, "g", "consumer.heartbeat.interval.ms", "7000"), 0)
@@ -68,7 +69,7 @@ def a_group_has_its_own_timeouts():
         same(read["consumer.session.timeout.ms"]["value"], b"45000")
 
 
-def a_throttle_slows_a_reassignment_until_it_is_removed():
+def test_a_throttle_slows_a_reassignment_until_it_is_removed():
     def brokers():
         topic = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"][0]
         return topic["partitions"][0]["replicas"]
@@ -92,7 +93,7 @@ def a_throttle_slows_a_reassignment_until_it_is_removed():
         c.wait_for("the replica has moved", lambda: brokers() == [2])
 
 
-def a_client_id_has_its_quota():
+def test_a_client_id_has_its_quota():
     def set_rate(entity, rate):
         entity = [{"type": kind, "name": name} for kind, name in entity.items()]
         changes = [{"key": "producer_byte_rate", "value": rate or 0, "removes": rate is None}]
@@ -126,14 +127,4 @@ def a_client_id_has_its_quota():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            f.__name__: f
-            for f in (
-                broker_configs_are_defaults_for_topics,
-                a_group_has_its_own_timeouts,
-                a_throttle_slows_a_reassignment_until_it_is_removed,
-                a_client_id_has_its_quota,
-            )
-        }
-    )
+    cases.main(__file__)

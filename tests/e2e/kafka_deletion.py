@@ -3,6 +3,7 @@
 
 import re
 
+import cases
 import cluster as c
 import confluent_kafka
 import kafka_requests
@@ -25,13 +26,13 @@ def require_refusal(k, reason):
     same(k.topics(1), ["t"])
 
 
-def a_setting_forbids_deletion():
+def test_a_setting_forbids_deletion():
     with c.Cluster(1, {"delete.topic.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t")
         require_refusal(k, "delete.topic.enable")
 
 
-def a_protected_topic_stays():
+def test_a_protected_topic_stays():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", "--config=deletion.protection=true")
         with wire.Connection(k, 1) as connection:
@@ -42,7 +43,7 @@ def a_protected_topic_stays():
         k.tells(1, "topic-deleted")
 
 
-def an_undeleted_topic_has_its_records_offsets_and_transactions():
+def test_an_undeleted_topic_has_its_records_offsets_and_transactions():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "--config=retention.ms=-1")
         web.produce(k, "t", b"read\nunread\n")
@@ -66,7 +67,7 @@ def an_undeleted_topic_has_its_records_offsets_and_transactions():
         same(k.json("topic", "describe", "t")["settings"], {"retention.ms": "-1"})
 
 
-def log_cat_tells_topics_of_one_name_apart():
+def test_log_cat_tells_topics_of_one_name_apart():
     with c.Cluster(1) as k:
         web.produce(k, "t", b"old\n", "--create")
         k.on_cluster("topic", "delete", "t")
@@ -78,7 +79,7 @@ def log_cat_tells_topics_of_one_name_apart():
         same(k.on_cluster("log", "cat", k.data(1), "t", "--id", earlier).stdout, b"old\n")
 
 
-def the_grace_period_ends():
+def test_the_grace_period_ends():
     with c.Cluster(1, {"delete.grace": "1s"}) as k:
         web.produce(k, "t", b"x\n", "--create")
         k.on_cluster("topic", "delete", "t")
@@ -87,7 +88,7 @@ def the_grace_period_ends():
         c.require(b"there is no deleted topic" in refusal, refusal)
 
 
-def a_broker_over_its_budget_gets_the_space_of_any_deleted_topic():
+def test_a_broker_over_its_budget_gets_the_space_of_any_deleted_topic():
     with c.Cluster(3, {"disk.budget": "16MiB", "segment.bytes": "1MiB"}) as k:
         with wire.Connection(k, 1) as connection:
             for name, broker in (("live", 1), ("t", 2)):
@@ -99,7 +100,7 @@ def a_broker_over_its_budget_gets_the_space_of_any_deleted_topic():
         k.tells(2, "topic-deleted", "topic-purged")
 
 
-def a_recreated_topic_has_no_lower_leader_epoch():
+def test_a_recreated_topic_has_no_lower_leader_epoch():
     """Nor has an undeleted one. A new record has the epoch of its leader."""
     with c.Cluster(1) as k:
 
@@ -129,13 +130,4 @@ def a_recreated_topic_has_no_lower_leader_epoch():
 
 
 if __name__ == "__main__":
-    CASES = (
-        a_setting_forbids_deletion,
-        a_protected_topic_stays,
-        an_undeleted_topic_has_its_records_offsets_and_transactions,
-        log_cat_tells_topics_of_one_name_apart,
-        the_grace_period_ends,
-        a_recreated_topic_has_no_lower_leader_epoch,
-        a_broker_over_its_budget_gets_the_space_of_any_deleted_topic,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

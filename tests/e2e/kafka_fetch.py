@@ -5,6 +5,7 @@ import os
 import random
 import time
 
+import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
@@ -21,7 +22,7 @@ def produce(connection, partitions, data):
     c.require(not any(one["error"] for one in response["topics"][0]["partitions"]), response)
 
 
-def a_full_response_does_not_wait_for_min_bytes():
+def test_a_full_response_does_not_wait_for_min_bytes():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         for _ in range(3):
@@ -31,7 +32,7 @@ def a_full_response_does_not_wait_for_min_bytes():
         c.require(time.monotonic() - began < LONG_WAIT_MS / 2000, "the fetch waited")
 
 
-def any_partition_wakes_a_wide_fetch():
+def test_any_partition_wakes_a_wide_fetch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as consumer, wire.Connection(k, 1) as producer:
         k.on_cluster("topic", "create", "t", "-p", "4100")
         consumer.socket.sendall(
@@ -42,7 +43,7 @@ def any_partition_wakes_a_wide_fetch():
         c.require(b"wake up" in consumer.response()[1], "the fetch missed the record")
 
 
-def a_small_limit_reads_one_large_batch():
+def test_a_small_limit_reads_one_large_batch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t", "-p", "10")
         produce(connection, range(10), batch(os.urandom(500_000)))
@@ -50,7 +51,7 @@ def a_small_limit_reads_one_large_batch():
         c.require(k.counters(1)["fetch_bytes_total"] < 600_000, "the broker read batches that it discarded")
 
 
-def a_response_in_a_hole_has_the_next_record():
+def test_a_response_in_a_hole_has_the_next_record():
     with c.Cluster(1, {"log.cleaner.backoff.ms": "200ms"}) as k, wire.Connection(k, 1) as connection:
         k.on_cluster(
             "topic", "create", "t", "--config=cleanup.policy=compact", "--config=delete.retention.ms=0"
@@ -67,7 +68,7 @@ def a_response_in_a_hole_has_the_next_record():
         c.require(keys[-1] == b"next", f"the response has only {keys}")
 
 
-def a_topic_id_does_not_reach_a_recreated_topic():
+def test_a_topic_id_does_not_reach_a_recreated_topic():
     def outcomes(topic_id):
         def first(api, version, fields, **more):
             topics = [{"name": topic_id, "partitions": [fields]}]
@@ -97,7 +98,7 @@ def a_topic_id_does_not_reach_a_recreated_topic():
         c.require([one["name"] for one in group["topics"]] == [new], group)
 
 
-def a_session_returns_only_what_has_changed():
+def test_a_session_returns_only_what_has_changed():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t", "-p", "3")
         produce(connection, range(3), batch(b"old"))
@@ -110,7 +111,7 @@ def a_session_returns_only_what_has_changed():
         c.require(partition["index"] == 2 and b"new" in partition["records"], partition)
 
 
-def a_session_agrees_with_complete_fetches():
+def test_a_session_agrees_with_complete_fetches():
     """Through records, seeks, pauses and changes of the catalog, while most partitions are parked."""
 
     def fetch(connection, offsets, **session):
@@ -154,13 +155,4 @@ def a_session_agrees_with_complete_fetches():
 
 
 if __name__ == "__main__":
-    rows = (
-        a_full_response_does_not_wait_for_min_bytes,
-        any_partition_wakes_a_wide_fetch,
-        a_small_limit_reads_one_large_batch,
-        a_response_in_a_hole_has_the_next_record,
-        a_topic_id_does_not_reach_a_recreated_topic,
-        a_session_returns_only_what_has_changed,
-        a_session_agrees_with_complete_fetches,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

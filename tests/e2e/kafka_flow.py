@@ -8,6 +8,7 @@ import multiprocessing
 import os
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 
@@ -85,7 +86,7 @@ def lag(k):
     return [row["lag"] for row in rows]
 
 
-def records_survive_kills_and_a_wipe():
+def test_records_survive_kills_and_a_wipe():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", str(PARTITIONS), "-r", "3")
         seen, produced = multiprocessing.RawArray("b", RECORDS), multiprocessing.RawValue("q")
@@ -124,4 +125,4 @@ def records_survive_kills_and_a_wipe():
 
 
 if __name__ == "__main__":
-    c.main({"records_survive_kills_and_a_wipe": records_survive_kills_and_a_wipe})
+    cases.main(__file__)

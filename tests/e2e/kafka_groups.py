@@ -3,6 +3,7 @@
 
 import struct
 
+import cases
 import cluster as c
 import confluent_kafka
 import kafka_table as table
@@ -20,7 +21,7 @@ def commit(connection, member, **offset):
     return response["topics"][0]["partitions"][0]["error"]
 
 
-def a_consumer_that_has_not_joined_commits_to_an_empty_group():
+def test_a_consumer_that_has_not_joined_commits_to_an_empty_group():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         prepare(k, connection)
         same(commit(connection, "assigned", offset=5), 0)
@@ -29,7 +30,7 @@ def a_consumer_that_has_not_joined_commits_to_an_empty_group():
         same(fetch_offsets(connection)["topics"][0]["partitions"][0]["offset"], 5)
 
 
-def an_instance_id_is_free_after_its_member_has_left():
+def test_an_instance_id_is_free_after_its_member_has_left():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         prepare(k, connection)
         first = heartbeat(connection, "first", instance_id="one")
@@ -39,7 +40,7 @@ def an_instance_id_is_free_after_its_member_has_left():
         same(heartbeat(connection, "second", instance_id="one")["assignment"], first["assignment"])
 
 
-def a_commit_keeps_its_leader_epoch():
+def test_a_commit_keeps_its_leader_epoch():
     def stored():
         group = fetch_offsets(connection)
         return group["error"] == 0 and group["topics"][0]["partitions"][0]
@@ -55,7 +56,7 @@ def a_commit_keeps_its_leader_epoch():
             same((offset["offset"], offset["leader_epoch"], offset["metadata"]), (5, 3, b"note"))
 
 
-def commits_are_records_of_consumer_offsets():
+def test_commits_are_records_of_consumer_offsets():
     def records():
         """With the key and value versions that Burrow and Kafka's formatter read."""
         found = {}
@@ -106,7 +107,7 @@ class Consumer:
         return {index for topic in self.owned for index in topic["partitions"]}
 
 
-def a_group_changes_its_protocol_in_a_rolling_restart():
+def test_a_group_changes_its_protocol_in_a_rolling_restart():
     def reads(count):
         reading = new.poll()
         if count < 4:
@@ -142,15 +143,4 @@ def a_group_changes_its_protocol_in_a_rolling_restart():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            row.__name__: row
-            for row in (
-                a_consumer_that_has_not_joined_commits_to_an_empty_group,
-                an_instance_id_is_free_after_its_member_has_left,
-                a_commit_keeps_its_leader_epoch,
-                commits_are_records_of_consumer_offsets,
-                a_group_changes_its_protocol_in_a_rolling_restart,
-            )
-        }
-    )
+    cases.main(__file__)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The command, the JSON API and the metrics agree on lag and record counts."""
 
+import cases
 import cluster as c
 import confluent_kafka
 import web
@@ -24,7 +25,7 @@ def wait_healthy(k):
     c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0, quietly=True)
 
 
-def markers_do_not_count_and_uncommitted_partitions_do():
+def test_markers_do_not_count_and_uncommitted_partitions_do():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", "-p", "2")
         web.produce(k, "t", b"x\n" * 500, "-p", "1", "-k", "same")
@@ -48,4 +49,4 @@ def markers_do_not_count_and_uncommitted_partitions_do():
 
 
 if __name__ == "__main__":
-    c.main({case.__name__: case for case in (markers_do_not_count_and_uncommitted_partitions_do,)})
+    cases.main(__file__)

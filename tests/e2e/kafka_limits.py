@@ -7,6 +7,7 @@ import select
 import struct
 import time
 
+import cases
 import cluster as c
 import kafka_wire
 from cluster import same
@@ -22,7 +23,7 @@ def resident_mib(k, broker):
         return int(figures.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20
 
 
-def bad_requests_cost_only_their_connection():
+def test_bad_requests_cost_only_their_connection():
     with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as bystander:
         kcat(k, "-P", "-t", "t", stdin=b"first\n")
         for bad in (
@@ -51,7 +52,7 @@ def bad_requests_cost_only_their_connection():
         same(kcat(k, "-C", "-t", "t", "-e"), "first\nfourth\nsecond\n")
 
 
-def pipelined_produces_share_flushes_and_keep_their_order():
+def test_pipelined_produces_share_flushes_and_keep_their_order():
     with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as connection:
         kcat(k, "-P", "-t", "t", stdin=b"first\n")
         before = k.counters(1)["journal_rounds_total"]
@@ -68,7 +69,7 @@ def pipelined_produces_share_flushes_and_keep_their_order():
         c.require(flushes <= 40, f"200 produces took {flushes} flushes")
 
 
-def producers_wait_for_slow_followers():
+def test_producers_wait_for_slow_followers():
     """With acks=1 the leader runs ahead of its followers by more than a partition may hold."""
     with c.Cluster(slow_disk=True, settings={"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
@@ -94,7 +95,7 @@ def producers_wait_for_slow_followers():
         same([struct.unpack(">hq", body[-22:-12]) for body in responses], [(0, n) for n in range(60)])
 
 
-def repeated_names_do_not_block_the_broker():
+def test_repeated_names_do_not_block_the_broker():
     with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as busy, kafka_wire.Connection(k, 1) as other:
         k.on_cluster("topic", "create", "t")
         # With the same keys, the broker would describe the topic only once.
@@ -116,7 +117,7 @@ def repeated_names_do_not_block_the_broker():
         same(other.call(kafka_wire.frame(2, 1, struct.pack(">i", -1) + ends))[-18:-16], b"\0\x2a")
 
 
-def a_replaced_static_member_is_fenced_when_it_commits():
+def test_a_replaced_static_member_is_fenced_when_it_commits():
     with c.Cluster(1) as k, kafka_wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         group, instance = kafka_wire.string("g"), kafka_wire.string("instance")
@@ -130,7 +131,7 @@ def a_replaced_static_member_is_fenced_when_it_commits():
         same(connection.call(kafka_wire.frame(8, 7, commit))[-2:], b"\0\x52")
 
 
-def slow_clients_are_held_back_or_dropped():
+def test_slow_clients_are_held_back_or_dropped():
     with c.Cluster(1) as k, contextlib.ExitStack() as stack:
         kcat(k, "-P", "-t", "t", stdin=(b"x" * 900_000 + b"\n") * 4)
         deaf = stack.enter_context(kafka_wire.Connection(k, 1))
@@ -159,7 +160,7 @@ def round_trips_per_second(k):
         return 5000 / (time.monotonic() - began)
 
 
-def idle_connections_are_cheap():
+def test_idle_connections_are_cheap():
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     if most_files < 8192:
         raise c.Skipped(f"the open-file limit is {most_files}")
@@ -199,7 +200,7 @@ def restart_and_measure(k, groups):
     return time.monotonic() - began, resident_mib(k, 1)
 
 
-def offsets_do_not_stay_in_memory():
+def test_offsets_do_not_stay_in_memory():
     with c.Cluster(1, settings={"tail.cache.bytes": "1MiB"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "1000")
         figures = []
@@ -223,18 +224,4 @@ def offsets_do_not_stay_in_memory():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            f.__name__: f
-            for f in (
-                bad_requests_cost_only_their_connection,
-                pipelined_produces_share_flushes_and_keep_their_order,
-                producers_wait_for_slow_followers,
-                repeated_names_do_not_block_the_broker,
-                a_replaced_static_member_is_fenced_when_it_commits,
-                slow_clients_are_held_back_or_dropped,
-                idle_connections_are_cheap,
-                offsets_do_not_stay_in_memory,
-            )
-        }
-    )
+    cases.main(__file__)

@@ -4,6 +4,7 @@
 import os
 import pathlib
 
+import cases
 import cluster as c
 import kafka_wire as wire
 from cluster import same
@@ -13,7 +14,7 @@ from kafka_requests import batch
 TOO_LARGE, RETRY, OUT_OF_ORDER, UNKNOWN_PRODUCER = 10, 19, 45, 59
 
 
-def an_unknown_producer_begins_anywhere():
+def test_an_unknown_producer_begins_anywhere():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         for sequence, wanted in ((5, (0, 0)), (6, (0, 1)), (5, (0, 0)), (8, (OUT_OF_ORDER, -1))):
@@ -21,7 +22,7 @@ def an_unknown_producer_begins_anywhere():
         same(connection.produce("t", batch(b"never stored", 7, 4))[0], UNKNOWN_PRODUCER)
 
 
-def no_batch_overtakes_one_for_the_former_leader():
+def test_no_batch_overtakes_one_for_the_former_leader():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
         k.dev("kill", 1)
@@ -33,7 +34,7 @@ def no_batch_overtakes_one_for_the_former_leader():
         same(k.on_cluster("cat", "t").stdout, b"5\n6\n")
 
 
-def a_gap_after_a_leader_change_is_retriable_once():
+def test_a_gap_after_a_leader_change_is_retriable_once():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
         with wire.Connection(k, 1) as connection:
@@ -57,7 +58,7 @@ def send_file(k, value, key):
     kcat(k, "-P", "-t", "t", "-k", key, "-X", "message.max.bytes=100000000", k.path("value"))
 
 
-def a_value_of_64_mib_survives_compaction_and_a_rebuild():
+def test_a_value_of_64_mib_survives_compaction_and_a_rebuild():
     value = os.urandom(32 << 20).hex().encode()
     with c.Cluster(3, {"memory.budget": "1GiB"}) as k:
         k.on_cluster("topic", "create", "t")
@@ -76,7 +77,7 @@ def a_value_of_64_mib_survives_compaction_and_a_rebuild():
         c.require(k.run("log", "cat", k.data(wiped), "t").stdout == wanted, "the new replica differs")
 
 
-def large_batches_wait_for_the_feature_level():
+def test_large_batches_wait_for_the_feature_level():
     with c.Cluster(1, {"feature.level.max": "9"}) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         k.on_cluster("topic", "set", "t", "max.message.bytes=100000000")
@@ -84,11 +85,4 @@ def large_batches_wait_for_the_feature_level():
 
 
 if __name__ == "__main__":
-    CASES = (
-        an_unknown_producer_begins_anywhere,
-        no_batch_overtakes_one_for_the_former_leader,
-        a_gap_after_a_leader_change_is_retriable_once,
-        a_value_of_64_mib_survives_compaction_and_a_rebuild,
-        large_batches_wait_for_the_feature_level,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

@@ -1,12 +1,16 @@
 #!/usr/bin/python3
 """Share groups, request by request. tests/compat/share.py has the real clients."""
 
+import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
+import pytest
 import web
 from cluster import same
 from kafka.record import MemoryRecords
+
+pytestmark = pytest.mark.sanitizers
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 TOPIC_DENIED = 29
@@ -58,7 +62,7 @@ def progress(connection):
     return [(one["start"], one["lag"]) for topic in group["topics"] for one in topic["partitions"]]
 
 
-def records_are_acquired_acknowledged_and_released():
+def test_records_are_acquired_acknowledged_and_released():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", b"job\n" * 10, "--compression=none")
@@ -82,7 +86,7 @@ def records_are_acquired_acknowledged_and_released():
         same(progress(connection), [(1, 8)])
 
 
-def offsets_are_administered_while_the_group_is_empty():
+def test_offsets_are_administered_while_the_group_is_empty():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", b"job\n" * 10)
@@ -116,7 +120,7 @@ def await_in_flight(k, count):
     c.wait_for(f"{count} jobs are in flight", lambda: k.json("queue", "describe", "g")["in_flight"] == count)
 
 
-def deploys_use_up_no_attempts():
+def test_deploys_use_up_no_attempts():
     with c.Cluster(1) as k:
         declare(k, "--max-deliveries=1")
         web.produce(k, "t", b"job\n" * 100, "--compression=none")
@@ -133,7 +137,7 @@ def deploys_use_up_no_attempts():
         same((queue["waiting"], queue["dead"]), (94, 0))
 
 
-def a_late_accept_counts_and_halves_the_next_batch():
+def test_a_late_accept_counts_and_halves_the_next_batch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         declare(k, "--lock-timeout=1s")
         web.produce(k, "t", b"job\n" * 30, "--compression=none")
@@ -144,7 +148,7 @@ def a_late_accept_counts_and_halves_the_next_batch():
         same(slow.fetch(10), [(10, 14, 1)])
 
 
-def a_lock_outlives_its_leader_until_its_member_fetches_again():
+def test_a_lock_outlives_its_leader_until_its_member_fetches_again():
     with c.Cluster(settings={"balance.enable": "false"}) as k:
         declare(k, "--lock-timeout=10m")
         web.produce(k, "t", b"job")
@@ -159,7 +163,7 @@ def a_lock_outlives_its_leader_until_its_member_fetches_again():
             same(Member(b, "first", joins=False).fetch(1), [(0, 0, 2)])
 
 
-def a_declared_queue_keeps_its_topics_and_shares_all_partitions():
+def test_a_declared_queue_keeps_its_topics_and_shares_all_partitions():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         declare(k, partitions=3)
         k.on_cluster("topic", "create", "audit")
@@ -169,7 +173,7 @@ def a_declared_queue_keeps_its_topics_and_shares_all_partitions():
         same(k.json("queue", "describe", "g")["topics"], ["t"])
 
 
-def a_fetch_is_filled_from_a_topic_that_is_newer_than_its_subscription():
+def test_a_fetch_is_filled_from_a_topic_that_is_newer_than_its_subscription():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         table.call(connection, "FindCoordinator", keys=["g"])
 
@@ -185,7 +189,7 @@ def a_fetch_is_filled_from_a_topic_that_is_newer_than_its_subscription():
         same(Member(connection, "later").fetch(500), [(0, 399, 1)])
 
 
-def a_parked_partition_delivers_new_and_released_jobs():
+def test_a_parked_partition_delivers_new_and_released_jobs():
     def fetch(member, named=(), wait_ms=20_000):
         member.epoch += 1
         topics = [{"id": member.topic, "partitions": [{"index": index} for index in named]}]
@@ -210,14 +214,4 @@ def a_parked_partition_delivers_new_and_released_jobs():
 
 
 if __name__ == "__main__":
-    rows = (
-        records_are_acquired_acknowledged_and_released,
-        offsets_are_administered_while_the_group_is_empty,
-        deploys_use_up_no_attempts,
-        a_parked_partition_delivers_new_and_released_jobs,
-        a_late_accept_counts_and_halves_the_next_batch,
-        a_lock_outlives_its_leader_until_its_member_fetches_again,
-        a_declared_queue_keeps_its_topics_and_shares_all_partitions,
-        a_fetch_is_filled_from_a_topic_that_is_newer_than_its_subscription,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -3,6 +3,7 @@
 
 import collections
 
+import cases
 import cluster as c
 import group_requests as groups
 import kafka_wire as wire
@@ -11,7 +12,7 @@ from kafka_table import Codec, call
 INVALID_GROUP_ID = 24
 
 
-def a_new_cluster_serves_its_first_requests():
+def test_a_new_cluster_serves_its_first_requests():
     for _ in range(4):
         with c.Cluster() as k, wire.Connection(k, 1) as creator, wire.Connection(k, 2) as asker:
             k.on_cluster("topic", "create", "t", "--config", "max.message.bytes=10000000")
@@ -24,7 +25,7 @@ def a_new_cluster_serves_its_first_requests():
                 c.require(broker == actual, f"group {name} was sent to broker {broker}, not {actual}")
 
 
-def a_stopped_broker_leaves_metadata_before_a_killed_one():
+def test_a_stopped_broker_leaves_metadata_before_a_killed_one():
     with c.Cluster(5) as k, wire.Connection(k, 1) as connection:
 
         def listed():
@@ -38,7 +39,7 @@ def a_stopped_broker_leaves_metadata_before_a_killed_one():
         c.require(listed() == [1, 2, 3], f"listed for Java: {listed()}")
 
 
-def errors_lead_to_the_remedy():
+def test_errors_lead_to_the_remedy():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         errors = collections.Counter(
             call(connection, name, 2, group="", session_timeout_ms=1)["error"]
@@ -58,9 +59,4 @@ def errors_lead_to_the_remedy():
 
 
 if __name__ == "__main__":
-    cases = (
-        a_new_cluster_serves_its_first_requests,
-        a_stopped_broker_leaves_metadata_before_a_killed_one,
-        errors_lead_to_the_remedy,
-    )
-    c.main({case.__name__: case for case in cases})
+    cases.main(__file__)

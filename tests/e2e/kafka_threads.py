@@ -5,13 +5,17 @@ import random
 import subprocess
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import processes
+import pytest
 import web
 
+pytestmark = pytest.mark.sanitizers
 
-def threads_have_names_and_the_loop_reports_its_busy_time():
+
+def test_threads_have_names_and_the_loop_reports_its_busy_time():
     began = time.monotonic()
     with c.Cluster(1) as k:
         web.produce(k, "t", b"x\n", "--create")
@@ -21,7 +25,7 @@ def threads_have_names_and_the_loop_reports_its_busy_time():
         c.require(0 < busy < time.monotonic() - began, busy)
 
 
-def workers_keep_the_order_and_the_rules():
+def test_workers_keep_the_order_and_the_rules():
     numbers = random.Random(1)
     values = [numbers.randbytes(numbers.choice((4, 4, 50_000))).hex().encode() for _ in range(300)]
     # One broker, because this producer is not idempotent: an election would make it repeat batches.
@@ -39,7 +43,7 @@ def workers_keep_the_order_and_the_rules():
         c.require(sum(runs for name, _, runs in threads if name == "worker") > 10, "the workers never ran")
 
 
-def network_threads_carry_tls_in_both_directions():
+def test_network_threads_carry_tls_in_both_directions():
     numbers = random.Random(2)
     lines = b"".join(
         numbers.randbytes(numbers.choice((4, 900, 200_000))).hex().encode() + b"\n" for _ in range(99)
@@ -61,9 +65,4 @@ def network_threads_carry_tls_in_both_directions():
 
 
 if __name__ == "__main__":
-    CASES = (
-        threads_have_names_and_the_loop_reports_its_busy_time,
-        workers_keep_the_order_and_the_rules,
-        network_threads_carry_tls_in_both_directions,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

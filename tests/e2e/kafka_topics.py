@@ -3,6 +3,7 @@
 
 import time
 
+import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
@@ -31,7 +32,7 @@ def alter(connection, name, operation, key, value=None):
     return table.call(connection, "IncrementalAlterConfigs", resources=resources)["resources"][0]["error"]
 
 
-def configs_read_back_with_their_source():
+def test_configs_read_back_with_their_source():
     with c.Cluster(1, {"retention.ms": "1d"}) as k, wire.Connection(k, 1) as connection:
         same(create(connection, "plain"), 0)
         defaults = {key: one["value"].decode() for key, one in described(connection, "plain").items()}
@@ -58,14 +59,14 @@ def configs_read_back_with_their_source():
         )
 
 
-def a_capped_cluster_takes_what_it_took_before():
+def test_a_capped_cluster_takes_what_it_took_before():
     with c.Cluster(1, {"feature.level.max": "8"}) as k, wire.Connection(k, 1) as connection:
         same(create(connection, "t", {"min.insync.replicas": "1", "flush.ms": "5"}), 0)
         same(k.json("topic", "describe", "t")["settings"], {})
         same(create(connection, "u", {"cleanup.policy": ""}), 40)
 
 
-def min_insync_replicas_above_a_majority():
+def test_min_insync_replicas_above_a_majority():
     with c.Cluster(3, {"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "3", "--config=min.insync.replicas=3")
         c.wait_for("all three acknowledge", lambda: produce(k, "t", batch(b"a"))["error"] == 0)
@@ -79,7 +80,7 @@ def min_insync_replicas_above_a_majority():
         c.wait_for("it accepts again", lambda: produce(k, "t", batch(b"d"))["error"] == 0)
 
 
-def a_refusal_names_the_bad_records():
+def test_a_refusal_names_the_bad_records():
     def outcome(topic, *records, codec=0):
         builder = DefaultRecordBatchBuilder(2, codec, 0, -1, -1, -1, 1 << 20)
         for index, (key, minutes) in enumerate(records):
@@ -101,7 +102,7 @@ def a_refusal_names_the_bad_records():
         same(k.partitions("strict")[0]["end"], 0)
 
 
-def only_internal_names_are_reserved():
+def test_only_internal_names_are_reserved():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         name = "__debezium-heartbeat.shop"
         same(create(connection, name), 0)
@@ -113,7 +114,7 @@ def only_internal_names_are_reserved():
         same([create(connection, one) for one in ("__groups", "__catalog", "__consumer_offsets")], [17] * 3)
 
 
-def assigned_partitions_stay_where_they_are():
+def test_assigned_partitions_stay_where_they_are():
     def assigned(name, *lists):
         assignments = [{"index": index, "brokers": brokers} for index, brokers in enumerate(lists)]
         return create(connection, name, partitions=-1, assignments=assignments)
@@ -136,7 +137,7 @@ def assigned_partitions_stay_where_they_are():
         )
 
 
-def an_assignment_yields_to_the_disk_budget():
+def test_an_assignment_yields_to_the_disk_budget():
     settings = {"disk.budget": "16MiB", "segment.bytes": "1MiB", "balance.delay": "1s"}
     with c.Cluster(3, settings) as k, wire.Connection(k, 1) as connection:
         assignments = [{"index": index, "brokers": [1]} for index in range(3)]
@@ -148,7 +149,7 @@ def an_assignment_yields_to_the_disk_budget():
         same(len(k.on_cluster("cat", "t").stdout), 3 * len(records))
 
 
-def the_topics_of_a_request_change_together():
+def test_the_topics_of_a_request_change_together():
     def errors(api, topics):
         response = table.call(connection, api, topics=topics, timeout_ms=50_000)
         return {one["name"].decode(): one["error"] for one in response["topics"]}
@@ -165,18 +166,4 @@ def the_topics_of_a_request_change_together():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            row.__name__: row
-            for row in (
-                configs_read_back_with_their_source,
-                a_capped_cluster_takes_what_it_took_before,
-                min_insync_replicas_above_a_majority,
-                an_assignment_yields_to_the_disk_budget,
-                a_refusal_names_the_bad_records,
-                only_internal_names_are_reserved,
-                assigned_partitions_stay_where_they_are,
-                the_topics_of_a_request_change_together,
-            )
-        }
-    )
+    cases.main(__file__)

@@ -11,6 +11,7 @@ import select
 import shutil
 import subprocess
 
+import cases
 import cluster as c
 import kafka_wire
 from daemons import Daemons
@@ -115,7 +116,7 @@ def join_classic_group(connections, names):
     return members, next(one for one in joined.values() if one["leader"] == one["member_id"])
 
 
-def a_large_classic_group_survives_a_restart():
+def test_a_large_classic_group_survives_a_restart():
     allow_a_connection_per_member()
     names = topic_names(SUBSCRIBED_TOPICS)
     partitions = partitions_of(names, PARTITIONS)
@@ -195,7 +196,7 @@ def converge(members, names, partitions):
     return {member.id: member.partitions(names) for member in members}
 
 
-def a_large_kip_848_group_converges():
+def test_a_large_kip_848_group_converges():
     allow_a_connection_per_member()
     with one_broker() as k, connect_to_coordinator(k) as connection, contextlib.ExitStack() as stack:
         names = create_topics(connection, topic_names(SUBSCRIBED_TOPICS), PARTITIONS)
@@ -208,7 +209,7 @@ def a_large_kip_848_group_converges():
         c.require(len(described) == MEMBERS, f"ConsumerGroupDescribe has {len(described)} members")
 
 
-def patterns_match_many_topics():
+def test_patterns_match_many_topics():
     with one_broker() as k, connect_to_coordinator(k) as connection:
         names = create_topics(connection, ["unmatched", *topic_names(PATTERN_TOPICS)], 1)
         consume_by_pattern(k, "native")
@@ -244,7 +245,7 @@ def fetch_offset(k, group):
     return None if errors_in(response) else response["topics"][0]["partitions"][0]
 
 
-def a_grown_cluster_keeps_offsets_without_its_first_broker():
+def test_a_grown_cluster_keeps_offsets_without_its_first_broker():
     groups = [f"group-{number}" for number in range(100)]  # enough to use every partition of __groups
     with Daemons(3) as k:
         start(k)
@@ -271,14 +272,4 @@ def a_grown_cluster_keeps_offsets_without_its_first_broker():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            case.__name__: case
-            for case in (
-                a_large_classic_group_survives_a_restart,
-                a_large_kip_848_group_converges,
-                patterns_match_many_topics,
-                a_grown_cluster_keeps_offsets_without_its_first_broker,
-            )
-        }
-    )
+    cases.main(__file__)

@@ -8,7 +8,7 @@ import struct
 import subprocess
 import time
 
-import bank
+import cases
 import cluster as c
 import confluent_kafka
 import kafka_table as table
@@ -36,7 +36,7 @@ def expect_no_commit(producer):
     raise c.Failed("the producer committed an aborted transaction")
 
 
-def a_stuck_transaction_is_found_and_ended():
+def test_a_stuck_transaction_is_found_and_ended():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
         stuck = new_producer(k, "stuck")
@@ -85,7 +85,7 @@ def offsets_of(k, group):
     return [one["offset"] for one in json.loads(done.stdout)] if done.returncode == 0 else []
 
 
-def tail_counts_records_and_not_markers():
+def test_tail_counts_records_and_not_markers():
     with c.Cluster(1) as k:
         values = list("abcdefghij")
         commit_each(k, *values)
@@ -94,7 +94,7 @@ def tail_counts_records_and_not_markers():
             c.require(last == values[max(len(values) - count, 0) :], f"tail -n {count}: {last}")
 
 
-def saved_positions_pass_markers():
+def test_saved_positions_pass_markers():
     with c.Cluster(1) as k:
         producer = commit_each(k, "a")
         k.on_cluster("replay", "t", "--name", "r")
@@ -106,7 +106,7 @@ def saved_positions_pass_markers():
         c.wait_for("the group has no lag", lambda: offsets_of(k, "g") == [4], quietly=True)
 
 
-def offsets_after_an_open_transaction_exist():
+def test_offsets_after_an_open_transaction_exist():
     with c.Cluster(1) as k:
         producer = commit_each(k)
         begin_with(producer, "open")
@@ -118,7 +118,7 @@ def offsets_after_an_open_transaction_exist():
         c.require(early == b"", "a reader passed an open transaction")
 
 
-def a_timeout_and_a_successor_abort():
+def test_a_timeout_and_a_successor_abort():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
         slow, old = new_producer(k, "slow", timeout_ms=1000), new_producer(k)
@@ -142,7 +142,7 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def a_late_batch_opens_no_transaction():
+def test_a_late_batch_opens_no_transaction():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
         producer = new_producer(k)
@@ -209,7 +209,7 @@ def expect_offset(k, offset):
     c.wait_for(f"the group is at {offset}", is_committed, quietly=True)
 
 
-def version_2_gives_each_transaction_an_epoch():
+def test_version_2_gives_each_transaction_an_epoch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         producer = BareProducer(k, connection)
         c.require(
@@ -231,7 +231,7 @@ def version_2_gives_each_transaction_an_epoch():
         expect_offset(k, 2)
 
 
-def a_commit_that_overtakes_its_batches_is_retried():
+def test_a_commit_that_overtakes_its_batches_is_retried():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         producer = BareProducer(k, connection)
         for value in (b"a", b"b"):
@@ -242,7 +242,7 @@ def a_commit_that_overtakes_its_batches_is_retried():
         expect_records(k, "a", "b")
 
 
-def a_replaced_connection_cannot_end_a_transaction():
+def test_a_replaced_connection_cannot_end_a_transaction():
     with c.Cluster(1) as k, wire.Connection(k, 1) as old, wire.Connection(k, 1) as new:
         producer = BareProducer(k, old)
         topics = [{"name": "t", "partitions": [0]}]
@@ -262,7 +262,7 @@ def a_replaced_connection_cannot_end_a_transaction():
         expect_offset(k, 2)
 
 
-def an_operator_finds_and_aborts_a_transaction():
+def test_an_operator_finds_and_aborts_a_transaction():
     def described():
         response = table.call(connection, "DescribeProducers", topics=topics)
         (one,) = response["topics"][0]["partitions"][0]["producers"]
@@ -282,7 +282,7 @@ def an_operator_finds_and_aborts_a_transaction():
         c.require(end() == 0 and described()[2] == -1, "the transaction is still open")
 
 
-def the_highest_timestamp_is_a_records():
+def test_the_highest_timestamp_is_a_records():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t")
         producer = new_producer(k)
@@ -296,7 +296,7 @@ def the_highest_timestamp_is_a_records():
             c.require((found["offset"], found["timestamp"]) == (0, 1000), found)
 
 
-def added_partitions_do_not_count_as_progress_after_add_offsets():
+def test_added_partitions_do_not_count_as_progress_after_add_offsets():
     with c.Cluster(1) as k, wire.Connection(k, 1) as stuck:
         producer = BareProducer(k, stuck)
         table.call(stuck, "AddOffsetsToTxn", 0, group="g", **producer.ids)
@@ -304,7 +304,7 @@ def added_partitions_do_not_count_as_progress_after_add_offsets():
         c.require(stuck.is_closed_by_broker(), "librdkafka would not wake up")
 
 
-def silence_after_add_offsets_closes_only_that_connection():
+def test_silence_after_add_offsets_closes_only_that_connection():
     with c.Cluster(1) as k, wire.Connection(k, 1) as stuck, wire.Connection(k, 1) as newer:
         producer = BareProducer(k, stuck)
         for connection, version in ((stuck, 0), (newer, 3)):
@@ -324,7 +324,7 @@ def silence_after_add_offsets_closes_only_that_connection():
         expect_records(k, "slow")
 
 
-def metadata_lists_a_broker_that_has_just_died():
+def test_metadata_lists_a_broker_that_has_just_died():
     with c.Cluster() as k, wire.Connection(k, 1) as connection:
         k.on_cluster("topic", "create", "t", "-p", "3")
         k.dev("kill", 3)
@@ -337,7 +337,7 @@ def metadata_lists_a_broker_that_has_just_died():
         c.require(len(listed_brokers()) == 3, "librdkafka would discard its coordinator")
 
 
-def send_offsets_outlasts_a_leaderless_coordinator():
+def test_send_offsets_outlasts_a_leaderless_coordinator():
     """librdkafka gives up on FindCoordinator after three errors, and then waits for a new connection."""
     with concurrent.futures.ThreadPoolExecutor() as pool, c.Cluster(5, {"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t")
@@ -371,7 +371,7 @@ def send_offsets_outlasts_a_leaderless_coordinator():
         reader.close()
 
 
-def a_killed_replay_repeats_nothing():
+def test_a_killed_replay_repeats_nothing():
     with c.Cluster(1) as k:
         for topic in ("source", "t"):
             k.on_cluster("topic", "create", topic)
@@ -402,23 +402,4 @@ def a_killed_replay_repeats_nothing():
 
 
 if __name__ == "__main__":
-    rows = (
-        a_stuck_transaction_is_found_and_ended,
-        tail_counts_records_and_not_markers,
-        saved_positions_pass_markers,
-        offsets_after_an_open_transaction_exist,
-        a_timeout_and_a_successor_abort,
-        a_late_batch_opens_no_transaction,
-        version_2_gives_each_transaction_an_epoch,
-        a_commit_that_overtakes_its_batches_is_retried,
-        a_replaced_connection_cannot_end_a_transaction,
-        an_operator_finds_and_aborts_a_transaction,
-        the_highest_timestamp_is_a_records,
-        added_partitions_do_not_count_as_progress_after_add_offsets,
-        silence_after_add_offsets_closes_only_that_connection,
-        metadata_lists_a_broker_that_has_just_died,
-        send_offsets_outlasts_a_leaderless_coordinator,
-        a_killed_replay_repeats_nothing,
-        bank.totals_hold_through_kills_and_a_wipe,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)
