@@ -8,10 +8,10 @@ E2E_PARTITIONS=1000 E2E_HOURS=48.
 
 import os
 
+import cases
 import cluster as c
 import confluent_kafka
 import web
-from archive_steps import directory
 from cluster import same
 
 PARTITIONS = int(os.environ.get("E2E_PARTITIONS", "100"))
@@ -25,16 +25,16 @@ def requests(k):
     return sum(page.get(name, 0) for page in pages for name in names)
 
 
-def trickle_costs_few_requests():
+def test_trickle_costs_few_requests(archive, archive_path):
     fast = {"backup.interval": "1s", "backup.retention": "10s"}
-    with directory() as (path, settings), c.Cluster(3, settings | fast) as k:
+    with c.Cluster(3, archive | fast) as k:
         k.on_cluster("topic", "create", "t", "-p", str(PARTITIONS), "--timeout=60s")
         producer = confluent_kafka.Producer(
             {"bootstrap.servers": k.kafka_servers, "enable.idempotence": True}
         )
 
         def newest():
-            return max((int(one.name[:20]) for one in path.glob("points/*/0*")), default=0)
+            return max((int(one.name[:20]) for one in archive_path.glob("points/*/0*")), default=0)
 
         hourly, records = [], 0
         for _ in range(HOURS):
@@ -55,4 +55,4 @@ def trickle_costs_few_requests():
 
 
 if __name__ == "__main__":
-    c.main({"trickle_costs_few_requests": trickle_costs_few_requests})
+    cases.main(__file__)

@@ -5,6 +5,7 @@ import json
 import shutil
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import secure
@@ -54,8 +55,8 @@ def expect_whole(k):
     k.on_cluster("backup", "verify")
 
 
-def a_stale_survivor_is_extended():
-    with directory() as (_, settings), c.Cluster(3, settings | FAST) as k:
+def test_a_stale_survivor_is_extended(archive):
+    with c.Cluster(3, archive | FAST) as k:
         create_topics(k)
         write_and_back_up(k, b"a")
         await_health(k)
@@ -69,8 +70,8 @@ def a_stale_survivor_is_extended():
         expect_whole(k)
 
 
-def an_only_replica_comes_back():
-    with directory() as (_, settings), c.Cluster(3, settings | FAST) as k:
+def test_an_only_replica_comes_back(archive):
+    with c.Cluster(3, archive | FAST) as k:
         create_topics(k, "-r", "1")
         write_and_back_up(k, b"a")
         write_and_back_up(k, b"b")
@@ -85,8 +86,8 @@ def an_only_replica_comes_back():
         expect_whole(k)
 
 
-def recoveries_of_a_restored_topic_use_no_offset_twice():
-    with directory() as (_, settings), c.Cluster(3, settings) as k:
+def test_recoveries_of_a_restored_topic_use_no_offset_twice(archive):
+    with c.Cluster(3, archive) as k:
         k.on_cluster("topic", "create", "source", "-r", "1")
         web.produce(k, "source", b"a")
         k.on_cluster("backup", "create")
@@ -113,8 +114,8 @@ def commits(producer):
     return True
 
 
-def a_lost_abort_marker_exposes_no_records():
-    with directory() as (_, settings), c.Cluster(3, settings) as k:
+def test_a_lost_abort_marker_exposes_no_records(archive):
+    with c.Cluster(3, archive) as k:
         k.on_cluster("topic", "create", "t", "-r", "1")
         config = {"bootstrap.servers": k.kafka_servers, "log_level": 0}
         idle, busy = (confluent_kafka.Producer(config | {"transactional.id": name}) for name in "ab")
@@ -148,7 +149,7 @@ def a_lost_abort_marker_exposes_no_records():
         same(kcat(k, "t"), [b"committed"])
 
 
-def commits_after_a_recovery_from_a_lagging_survivor_are_stored():
+def test_commits_after_a_recovery_from_a_lagging_survivor_are_stored(archive):
     def application(*values):
         config = {"bootstrap.servers": k.kafka_servers, "log_level": 0, "transactional.id": "app"}
         producer = confluent_kafka.Producer(config)
@@ -158,7 +159,7 @@ def commits_after_a_recovery_from_a_lagging_survivor_are_stored():
             producer.produce("t", value)
             producer.commit_transaction(c.DEADLINE)
 
-    with directory() as (_, settings), c.Cluster(3, settings) as k:
+    with c.Cluster(3, archive) as k:
         k.on_cluster("topic", "create", "t")
         application(b"0")
         await_health(k)
@@ -175,7 +176,7 @@ def commits_after_a_recovery_from_a_lagging_survivor_are_stored():
         same(kcat(k, "t"), [b"%d" % number for number in range(8)])
 
 
-def a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition():
+def test_a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition():
     """Broker 4 has only the topic, and broker 3 has old replicas of everything else."""
     with Daemons(4) as k:
 
@@ -220,7 +221,7 @@ def a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition()
         same(kcat(k, "live"), [b"after"])
 
 
-def a_user_who_cannot_see_a_live_transaction_does_not_abort_it():
+def test_a_user_who_cannot_see_a_live_transaction_does_not_abort_it():
     with c.Cluster(1, secure=True) as k:
         k.on_cluster("topic", "create", "t")
         key = secure.create_user(k, "operator", "all --cluster", "all --topic=*", "all --group=*")
@@ -236,8 +237,8 @@ def a_user_who_cannot_see_a_live_transaction_does_not_abort_it():
         c.wait_for("the record is read", lambda: k.on_cluster("cat", "t").stdout == b"committed\n")
 
 
-def a_restored_topic_brings_its_offsets_to_a_running_group():
-    with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
+def test_a_restored_topic_brings_its_offsets_to_a_running_group(archive):
+    with c.Cluster(1, archive | FAST) as k:
         for topic in ("t", "other"):
             k.on_cluster("topic", "create", topic)
         web.produce(k, "t", b"a\nb")
@@ -256,7 +257,7 @@ def a_restored_topic_brings_its_offsets_to_a_running_group():
         same(read(k, "moved"), ["0:a", "1:b", "2:c"])
 
 
-def a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump():
+def test_a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump():
     with directory() as (path, first), directory() as (_, second):
         with c.Cluster(1, first) as k:
             k.on_cluster("topic", "create", "t")
@@ -278,15 +279,4 @@ def a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump():
 
 
 if __name__ == "__main__":
-    rows = (
-        a_stale_survivor_is_extended,
-        an_only_replica_comes_back,
-        a_lost_abort_marker_exposes_no_records,
-        commits_after_a_recovery_from_a_lagging_survivor_are_stored,
-        a_transaction_that_its_coordinator_has_lost_is_aborted_in_a_live_partition,
-        a_user_who_cannot_see_a_live_transaction_does_not_abort_it,
-        recoveries_of_a_restored_topic_use_no_offset_twice,
-        a_restored_topic_brings_its_offsets_to_a_running_group,
-        a_second_restore_keeps_the_pause_and_a_queue_causes_no_jump,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

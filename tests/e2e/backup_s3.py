@@ -15,10 +15,14 @@ import time
 import urllib.parse
 
 import archive_steps
+import cases
 import cluster as c
+import pytest
 import secure
 import web
 from cluster import same
+
+pytestmark = pytest.mark.sanitizers
 
 SECRET, TOKEN = "very-secret", "session-token"
 CLOCK_AHEAD = 3600
@@ -128,7 +132,7 @@ def write_credentials(server):
     )
 
 
-def backups_outlast_errors_and_a_new_key():
+def test_backups_outlast_errors_and_a_new_key():
     with mock() as server:
         write_credentials(server)
         settings = {
@@ -159,7 +163,7 @@ def backups_outlast_errors_and_a_new_key():
             c.require("info stopped" in logs and SECRET not in logs and TOKEN not in logs, logs)
 
 
-def a_strict_bucket_is_checked_and_restored_with_read_only_keys():
+def test_a_strict_bucket_is_checked_and_restored_with_read_only_keys():
     with mock() as server:
         write_credentials(server)
         access = {"archive.s3.endpoint": server.url, "archive.s3.credentials.file": str(server.file)}
@@ -187,7 +191,7 @@ def a_strict_bucket_is_checked_and_restored_with_read_only_keys():
             same(archive_steps.read(k, "t"), ["0:a"])
 
 
-def credentials_come_from_each_source():
+def test_credentials_come_from_each_source():
     with mock() as server:
         k = c.Cluster(1)
         clean = {name: value for name, value in k.env.items() if not name.startswith("AWS_")}
@@ -226,9 +230,4 @@ def credentials_come_from_each_source():
 
 
 if __name__ == "__main__":
-    rows = (
-        backups_outlast_errors_and_a_new_key,
-        a_strict_bucket_is_checked_and_restored_with_read_only_keys,
-        credentials_come_from_each_source,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -4,8 +4,11 @@
 import json
 
 import bank_archives
-import cluster as c
+import cases
+import pytest
 from s3_servers import KEY, PORT, SECRET, minio, serving
+
+pytestmark = pytest.mark.standalone
 
 
 def seaweedfs(work, host):
@@ -16,7 +19,8 @@ def seaweedfs(work, host):
     return ["weed", "server", *flags.split(), *ports, f"-dir={work}", f"-s3.config={work}/users.json"]
 
 
-def restore_through(command):
+@pytest.mark.parametrize("command", [minio, seaweedfs])
+def test_restore_through(command):
     with serving(command) as (settings, server):
         bank_archives.restore_the_bank(settings)
         bank_archives.tier_the_bank(
@@ -25,4 +29,4 @@ def restore_through(command):
 
 
 if __name__ == "__main__":
-    c.main({"minio": lambda: restore_through(minio), "seaweedfs": lambda: restore_through(seaweedfs)})
+    cases.main(__file__)

@@ -4,6 +4,7 @@
 import subprocess
 import time
 
+import cases
 import cluster as c
 import secure
 import web
@@ -13,45 +14,43 @@ from cluster import same
 from queue_steps import work
 
 
-def the_bank_continues_after_all_disks_are_lost():
-    with directory() as (_, settings):
-        restore_the_bank(settings)
+def test_the_bank_continues_after_all_disks_are_lost(archive):
+    restore_the_bank(archive)
 
 
-def users_queues_and_settings_return():
-    with directory() as (_, settings):
-        with c.Cluster(settings=settings | {"retention.ms": "-1"}, secure=True) as k:
-            k.on_cluster("topic", "create", "t", "--config=max.message.bytes=5000")
-            k.on_cluster("topic", "create", "scratch", "--config=archive.enable=false")
-            k.on_cluster("queue", "create", "q", "--topic=t", "--max-deliveries=1")
-            secure.create_user(k, "reader", "read --topic t")
-            web.produce(k, "t", b"good\nbad")
-            work(k, "q", "grep good")
-            web.produce(k, "t", b"waiting")
-            access = k.json("acl", "list")
-            k.on_cluster("backup", "create")
-        with c.Cluster(1, secure=True) as k:
-            done = k.run("dev", "up", "--dir", k.dir, "--from-backup", settings["archive.url"])
-            c.require(b"topic scratch" in done.stderr, done.stderr)
-            same(
-                k.json("topic", "describe", "t")["settings"],
-                {"max.message.bytes": "5000", "retention.ms": "-1"},
-            )
-            same(k.json("acl", "list"), access)
-            same(secure.request(k, "/api/v1/topics/t", secure.basic("reader"))[0], 200)
-            queue = k.json("queue", "describe", "q")
-            same((queue["waiting"], queue["dead"]), (1, 1))
-            web.produce(k, "t", b"new")
-            same(work(k, "q"), [b"waiting", b"new"])
-            c.require("queue-records-dropped" not in k.events(1), "the seal counts as a loss")
-            restore(k, settings)  # changes nothing
-            same(k.on_cluster("cat", "t").stdout, b"good\nbad\nwaiting\nnew\n")
-        with c.Cluster(1) as k:
-            c.require(b"no security" in restore(k, settings).stderr, "no warning about the users")
+def test_users_queues_and_settings_return(archive):
+    with c.Cluster(settings=archive | {"retention.ms": "-1"}, secure=True) as k:
+        k.on_cluster("topic", "create", "t", "--config=max.message.bytes=5000")
+        k.on_cluster("topic", "create", "scratch", "--config=archive.enable=false")
+        k.on_cluster("queue", "create", "q", "--topic=t", "--max-deliveries=1")
+        secure.create_user(k, "reader", "read --topic t")
+        web.produce(k, "t", b"good\nbad")
+        work(k, "q", "grep good")
+        web.produce(k, "t", b"waiting")
+        access = k.json("acl", "list")
+        k.on_cluster("backup", "create")
+    with c.Cluster(1, secure=True) as k:
+        done = k.run("dev", "up", "--dir", k.dir, "--from-backup", archive["archive.url"])
+        c.require(b"topic scratch" in done.stderr, done.stderr)
+        same(
+            k.json("topic", "describe", "t")["settings"],
+            {"max.message.bytes": "5000", "retention.ms": "-1"},
+        )
+        same(k.json("acl", "list"), access)
+        same(secure.request(k, "/api/v1/topics/t", secure.basic("reader"))[0], 200)
+        queue = k.json("queue", "describe", "q")
+        same((queue["waiting"], queue["dead"]), (1, 1))
+        web.produce(k, "t", b"new")
+        same(work(k, "q"), [b"waiting", b"new"])
+        c.require("queue-records-dropped" not in k.events(1), "the seal counts as a loss")
+        restore(k, archive)  # changes nothing
+        same(k.on_cluster("cat", "t").stdout, b"good\nbad\nwaiting\nnew\n")
+    with c.Cluster(1) as k:
+        c.require(b"no security" in restore(k, archive).stderr, "no warning about the users")
 
 
-def a_deleted_topic_returns_as_it_was():
-    with directory() as (_, settings), c.Cluster(settings=settings | {"delete.grace": "0"}) as k:
+def test_a_deleted_topic_returns_as_it_was(archive):
+    with c.Cluster(settings=archive | {"delete.grace": "0"}) as k:
         k.on_cluster("topic", "create", "t")
         for value in (b"a", b"b"):
             web.produce(k, "t", value)
@@ -60,7 +59,7 @@ def a_deleted_topic_returns_as_it_was():
         web.produce(k, "t", b"c")
         second = k.json("backup", "create")["time"]
         k.on_cluster("backup", "restore-topic", "t", code=6)
-        restore(k, settings, code=6)
+        restore(k, archive, code=6)
         k.on_cluster("topic", "delete", "t")
         k.on_cluster("backup", "create")
         k.on_cluster("backup", "restore-topic", "t", code=3)
@@ -94,8 +93,8 @@ def a_deleted_topic_returns_as_it_was():
         same(work(k, "q"), [b"b", b"c", b"d", b"e"])
 
 
-def a_queue_continues_on_its_restored_topic():
-    with directory() as (_, settings), c.Cluster(1, settings) as k:
+def test_a_queue_continues_on_its_restored_topic(archive):
+    with c.Cluster(1, archive) as k:
         k.on_cluster("topic", "create", "t")
         k.on_cluster("queue", "create", "q", "--topic=t")
         web.produce(k, "t", b"done")
@@ -119,8 +118,8 @@ def read_by_kafka(k, partition, offset):
     return subprocess.check_output([*kcat, "-p", str(partition), "-o", str(offset)], timeout=c.DEADLINE)
 
 
-def a_group_that_missed_nothing_crosses_a_deleted_jump():
-    with directory() as (_, settings), c.Cluster(1, settings) as k:
+def test_a_group_that_missed_nothing_crosses_a_deleted_jump(archive):
+    with c.Cluster(1, archive) as k:
         k.on_cluster("topic", "create", "source", "-p", "2")
         web.produce(k, "source", b"other", "-p", "0")
         web.produce(k, "source", b"a\nb", "-p", "1")
@@ -147,9 +146,9 @@ def a_group_that_missed_nothing_crosses_a_deleted_jump():
         same(resume("late"), (b"", 7))  # it has missed "c"
 
 
-def a_deleted_jump_is_crossed_in_a_large_topic():
+def test_a_deleted_jump_is_crossed_in_a_large_topic(archive):
     last = 2000  # the first partition of the catalog's second list of restored ends
-    with directory() as (_, settings), c.Cluster(1, settings) as k:
+    with c.Cluster(1, archive) as k:
         k.on_cluster("topic", "create", "source", "-p", str(last + 1))
         web.produce(k, "source", b"a\nb", "-p", str(last))
         k.on_cluster("backup", "create")
@@ -159,32 +158,31 @@ def a_deleted_jump_is_crossed_in_a_large_topic():
         same([read_by_kafka(k, last, offset) for offset in (2, 1)], [b"c\n", b""])
 
 
-def a_group_keeps_its_place_through_two_restores():
-    with directory() as (_, settings):
-        with c.Cluster(1, settings) as k:
-            k.on_cluster("topic", "create", "source", "-p", "2")
-            for partition in "01":
-                web.produce(k, "source", b"a\nb", "-p", partition)
-            k.on_cluster("backup", "create")
-            k.on_cluster("backup", "restore-topic", "source", "--as=t")
-            k.on_cluster("offsets", "set", "current", "t", "--to=end", "--yes")
-            k.on_cluster("offsets", "set", "behind", "t", "--to=1", "--yes")
-            web.produce(k, "t", b"c", "-p", "0")
-            first_new = k.partitions("t")[0]["end"] - 1
-            trim(k, 0, first_new)
-            k.on_cluster("backup", "create")
-        with c.Cluster(1, settings) as k:
-            restore(k, settings)
-            current, behind = (
-                {one["partition"]: one["offset"] for one in k.json("offsets", "get", group)}
-                for group in ("current", "behind")
-            )
-            same(read_by_kafka(k, 0, current[0]), b"c\n")
-            same((current, behind), ({0: first_new, 1: 2}, {0: 1, 1: 1}))
+def test_a_group_keeps_its_place_through_two_restores(archive):
+    with c.Cluster(1, archive) as k:
+        k.on_cluster("topic", "create", "source", "-p", "2")
+        for partition in "01":
+            web.produce(k, "source", b"a\nb", "-p", partition)
+        k.on_cluster("backup", "create")
+        k.on_cluster("backup", "restore-topic", "source", "--as=t")
+        k.on_cluster("offsets", "set", "current", "t", "--to=end", "--yes")
+        k.on_cluster("offsets", "set", "behind", "t", "--to=1", "--yes")
+        web.produce(k, "t", b"c", "-p", "0")
+        first_new = k.partitions("t")[0]["end"] - 1
+        trim(k, 0, first_new)
+        k.on_cluster("backup", "create")
+    with c.Cluster(1, archive) as k:
+        restore(k, archive)
+        current, behind = (
+            {one["partition"]: one["offset"] for one in k.json("offsets", "get", group)}
+            for group in ("current", "behind")
+        )
+        same(read_by_kafka(k, 0, current[0]), b"c\n")
+        same((current, behind), ({0: first_new, 1: 2}, {0: 1, 1: 1}))
 
 
-def old_records_do_not_expire_at_once():
-    with directory() as (_, settings), c.Cluster(1, settings | {"retention.check.interval": "100ms"}) as k:
+def test_old_records_do_not_expire_at_once(archive):
+    with c.Cluster(1, archive | {"retention.check.interval": "100ms"}) as k:
         k.on_cluster("topic", "create", "t", "--config=retention.ms=10000")
         web.produce(k, "t", b"old")
         k.on_cluster("backup", "create")
@@ -195,7 +193,7 @@ def old_records_do_not_expire_at_once():
         c.wait_for("it has expired again", lambda: k.partitions("u")[0]["start"] > 0)
 
 
-def objects_of_an_excluded_topic_expire_with_its_records():
+def test_objects_of_an_excluded_topic_expire_with_its_records():
     fast = {"retention.check.interval": "100ms", "backup.retention": "1s"}
     with directory() as (path, settings), c.Cluster(1, settings | fast) as k:
 
@@ -215,8 +213,8 @@ def objects_of_an_excluded_topic_expire_with_its_records():
         same(read(k, "u"), ["300:new"])
 
 
-def compacted_keys_keep_their_age():
-    with directory() as (_, settings), c.Cluster(1, settings | {"retention.check.interval": "100ms"}) as k:
+def test_compacted_keys_keep_their_age(archive):
+    with c.Cluster(1, archive | {"retention.check.interval": "100ms"}) as k:
         k.on_cluster("topic", "create", "t", "--config=cleanup.policy=compact,delete")
         web.produce(k, "t", b"k:old\nk:new", "-K", ":")
         k.on_cluster("topic", "compact", "t")
@@ -227,8 +225,8 @@ def compacted_keys_keep_their_age():
         same(read(k, "u"), ["1:new"])
 
 
-def a_restore_takes_no_room_from_other_topics():
-    with directory() as (_, settings), c.Cluster(1, settings | {"disk.budget": "64MiB"}) as k:
+def test_a_restore_takes_no_room_from_other_topics(archive):
+    with c.Cluster(1, archive | {"disk.budget": "64MiB"}) as k:
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", (b"x" * 9999 + b"\n") * 4000, "-z", "none")
         k.on_cluster("backup", "create")
@@ -237,50 +235,35 @@ def a_restore_takes_no_room_from_other_topics():
         c.require(b"disk.budget" in refused.stderr, refused.stderr)
 
 
-def a_damaged_object_is_named_and_the_restore_resumes():
-    with directory() as (path, settings):
-        with c.Cluster(1, settings) as k:
-            k.on_cluster("topic", "create", "t")
-            for value in (b"a", b"b", b"c"):
-                web.produce(k, "t", value)
-                k.on_cluster("backup", "create")
-        damaged = sorted(path.glob("logs/*/*/*"))[1]
-        content, name = damaged.read_bytes(), damaged.name[:25].encode()
-        with c.Cluster() as k:
-            for damage in (lambda: damaged.write_bytes(content[:-1] + b"?"), damaged.unlink):
-                damage()
-                verified = k.run("backup", "verify", "--url", settings["archive.url"], code=8)
-                c.require(name in verified.stdout and b"2 damaged" in verified.stdout, verified.stdout)
-                c.require(name in restore(k, settings, code=8).stderr, "the restore does not name it")
-            same(k.on_cluster("cat", "t", "--timeout=1s", code=4).stdout, b"")
-            k.on_cluster("topic", "create", "early", "--timeout=1s", code=4)
-            k.on_cluster("health", code=11)
-            k.dev("kill", "all")
-            damaged.write_bytes(content)
-            k.dev("start", "all")
-            restore(k, settings)
-            same(read(k, "t"), ["0:a", "1:b", "2:c"])
+def test_a_damaged_object_is_named_and_the_restore_resumes(archive, archive_path):
+    with c.Cluster(1, archive) as k:
+        k.on_cluster("topic", "create", "t")
+        for value in (b"a", b"b", b"c"):
+            web.produce(k, "t", value)
+            k.on_cluster("backup", "create")
+    damaged = sorted(archive_path.glob("logs/*/*/*"))[1]
+    content, name = damaged.read_bytes(), damaged.name[:25].encode()
+    with c.Cluster() as k:
+        for damage in (lambda: damaged.write_bytes(content[:-1] + b"?"), damaged.unlink):
+            damage()
+            verified = k.run("backup", "verify", "--url", archive["archive.url"], code=8)
+            c.require(name in verified.stdout and b"2 damaged" in verified.stdout, verified.stdout)
+            c.require(name in restore(k, archive, code=8).stderr, "the restore does not name it")
+        same(k.on_cluster("cat", "t", "--timeout=1s", code=4).stdout, b"")
+        k.on_cluster("topic", "create", "early", "--timeout=1s", code=4)
+        k.on_cluster("health", code=11)
+        k.dev("kill", "all")
+        damaged.write_bytes(content)
+        k.dev("start", "all")
+        restore(k, archive)
+        same(read(k, "t"), ["0:a", "1:b", "2:c"])
 
-            damaged.unlink()
-            k.on_cluster("backup", "restore-topic", "t", "--as=u", "--url", settings["archive.url"], code=8)
-            k.on_cluster("backup", "cancel-restore")
-            k.on_cluster("topic", "delete", "u")
-            c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0)
+        damaged.unlink()
+        k.on_cluster("backup", "restore-topic", "t", "--as=u", "--url", archive["archive.url"], code=8)
+        k.on_cluster("backup", "cancel-restore")
+        k.on_cluster("topic", "delete", "u")
+        c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0)
 
 
 if __name__ == "__main__":
-    rows = (
-        the_bank_continues_after_all_disks_are_lost,
-        users_queues_and_settings_return,
-        a_deleted_topic_returns_as_it_was,
-        a_queue_continues_on_its_restored_topic,
-        a_group_that_missed_nothing_crosses_a_deleted_jump,
-        a_deleted_jump_is_crossed_in_a_large_topic,
-        a_group_keeps_its_place_through_two_restores,
-        old_records_do_not_expire_at_once,
-        objects_of_an_excluded_topic_expire_with_its_records,
-        compacted_keys_keep_their_age,
-        a_restore_takes_no_room_from_other_topics,
-        a_damaged_object_is_named_and_the_restore_resumes,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -6,16 +6,20 @@ import json
 import pathlib
 import socket
 
+import cases
 import cluster as c
 import confluent_kafka
 import kafka_wire as wire
 import pki
+import pytest
 import secure
 import web
 from browser import Browser
 from cluster import await_health, same
 from link_steps import add_source, await_copy, dump, says, with_sources
 from queue_steps import work
+
+pytestmark = pytest.mark.sanitizers
 
 CONFLICT, POLICY_VIOLATION = 6, 44
 
@@ -41,7 +45,7 @@ def refuses_every_change(k, topic):
     same(k.partitions(topic)[0]["end"], end)
 
 
-def a_migration_is_planned_interrupted_and_repeated():
+def test_a_migration_is_planned_interrupted_and_repeated():
     with c.Cluster(1, {"retention.ms": "30d"}) as old, with_sources() as new:
         old.on_cluster("topic", "create", "orders", "--config=flush.ms=5")
         old.on_cluster("queue", "create", "jobs", "--topic=orders")
@@ -95,7 +99,7 @@ def a_migration_is_planned_interrupted_and_repeated():
         await_health(new)
 
 
-def a_standby_shows_its_lag_fails_over_and_is_reversed():
+def test_a_standby_shows_its_lag_fails_over_and_is_reversed():
     with with_sources(1) as east, with_sources(1) as west, contextlib.closing(Browser(west)) as browser:
         add_source(west, "east", east.kafka_servers)
         add_source(east, "west", west.kafka_servers)
@@ -145,7 +149,7 @@ def a_standby_shows_its_lag_fails_over_and_is_reversed():
             await_copy(west, east, topic)
 
 
-def logins_are_verified_reloaded_and_kept_secret():
+def test_logins_are_verified_reloaded_and_kept_secret():
     with with_sources(1, secure=True) as old, with_sources(1, secure=True) as new:
         old.on_cluster("topic", "create", "t")
         web.produce(old, "t", b"1\n")
@@ -211,7 +215,7 @@ def logins_are_verified_reloaded_and_kept_secret():
             c.require(secure.PASSWORD[:9].encode() not in file.read_bytes(), f"{file} has the password")
 
 
-def a_queue_follows_its_source():
+def test_a_queue_follows_its_source():
     with c.Cluster(1) as old, with_sources(1) as new:
 
         def await_queue(holds):
@@ -243,7 +247,7 @@ def a_queue_follows_its_source():
         same(work(new, "q"), [])
 
 
-def a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
+def test_a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
     limits = {"disk.budget": "16MiB", "segment.bytes": "1MiB", "link.max.bytes.per.second": "8MiB"}
     with c.Cluster(1) as old, with_sources(1, limits | {"retention.check.interval": "200ms"}) as new:
         for k, topic, megabytes in ((old, "copied", 48), (new, "own", 4)):
@@ -259,11 +263,4 @@ def a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
 
 
 if __name__ == "__main__":
-    ROWS = (
-        a_migration_is_planned_interrupted_and_repeated,
-        a_standby_shows_its_lag_fails_over_and_is_reversed,
-        logins_are_verified_reloaded_and_kept_secret,
-        a_queue_follows_its_source,
-        a_copy_pauses_at_the_disk_budget_and_deletes_nothing,
-    )
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)

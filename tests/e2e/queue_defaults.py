@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What crashes, outages, retention and growth do to the jobs of a queue with its default settings."""
 
 import contextlib
@@ -9,9 +9,10 @@ import signal
 import subprocess
 import time
 
+import cases
 import cluster as c
 import web
-from archive_steps import FAST, TIERED, await_eviction, directory
+from archive_steps import FAST, TIERED, await_eviction
 from cluster import same
 from queue_steps import await_condition, counts, create, work
 
@@ -27,7 +28,7 @@ def lines(k, name):
     return path.read_text().split() if path.exists() else []
 
 
-def an_outage_delays_the_backlog_and_kills_none_of_it():
+def test_an_outage_delays_the_backlog_and_kills_none_of_it():
     with c.Cluster(1) as k:
         create(k, "q")
         web.produce(k, "q", b"job\n" * 50)
@@ -38,7 +39,7 @@ def an_outage_delays_the_backlog_and_kills_none_of_it():
         same(counts(k)["dead"], 0)
 
 
-def a_job_that_kills_its_worker_dies_alone():
+def test_a_job_that_kills_its_worker_dies_alone():
     with c.Cluster() as k:
         create(k, "q", "--lock-timeout=3s", "--max-deliveries=2", partitions=3)
         for number in range(9):
@@ -60,7 +61,7 @@ def a_job_that_kills_its_worker_dies_alone():
         )
 
 
-def a_long_suspect_idles_its_worker_only_for_a_while():
+def test_a_long_suspect_idles_its_worker_only_for_a_while():
     with c.Cluster(1) as k:
         create(k, "q", "--lock-timeout=2s", "--max-deliveries=1")
         web.produce(k, "q", b"long")
@@ -85,7 +86,7 @@ def has_ended(pid):
     return True
 
 
-def a_job_ends_with_its_worker_or_its_time_limit():
+def test_a_job_ends_with_its_worker_or_its_time_limit():
     with c.Cluster(1) as k:
         create(k, "q", "--max-deliveries=1", "--lock-timeout=2s")
         web.produce(k, "q", b"job")
@@ -100,7 +101,7 @@ def a_job_ends_with_its_worker_or_its_time_limit():
         same(counts(k)["revivable"], 1)
 
 
-def unfinished_jobs_hold_retention_by_age_but_not_by_size():
+def test_unfinished_jobs_hold_retention_by_age_but_not_by_size():
     with c.Cluster(1, {"retention.ms": "1000", "retention.check.interval": "200ms"}) as k:
         create(k, "q")
         k.on_cluster(
@@ -123,7 +124,7 @@ def unfinished_jobs_hold_retention_by_age_but_not_by_size():
         await_condition(k, 'has deleted unfinished jobs of queue "q"')
 
 
-def new_partitions_and_topics_are_counted_without_a_worker():
+def test_new_partitions_and_topics_are_counted_without_a_worker():
     with c.Cluster(1) as k:
         create(k, "q")
 
@@ -140,7 +141,7 @@ def new_partitions_and_topics_are_counted_without_a_worker():
         await_waiting(7)
 
 
-def waiting_jobs_hold_up_no_others():
+def test_waiting_jobs_hold_up_no_others():
     with c.Cluster(1) as k:
         create(k, "q")
         create(k, "keyed", "--ordered")
@@ -158,16 +159,16 @@ def waiting_jobs_hold_up_no_others():
         c.require(k.counters(1)["queue_window_records"] < 15_000, "the waiting jobs take memory")
 
 
-def an_archive_outage_holds_up_no_local_job():
-    with directory() as (path, settings), c.Cluster(1, settings | FAST) as k:
+def test_an_archive_outage_holds_up_no_local_job(archive, archive_path):
+    with c.Cluster(1, archive | FAST) as k:
         k.on_cluster("topic", "create", "q", *(f"--config={one}" for one in TIERED))
         k.on_cluster("queue", "create", "q", "--topic=q", "--max-deliveries=1")
         web.produce(k, "q", b"archived")
         work(k, "q", "false")
         await_eviction(k, "q")
         k.dev("stop", 1)
-        subprocess.run(["cp", "-a", path, k.path("copy")], check=True)
-        for file in path.rglob("*"):
+        subprocess.run(["cp", "-a", archive_path, k.path("copy")], check=True)
+        for file in archive_path.rglob("*"):
             if file.is_file():
                 file.write_bytes(b"")
         k.dev("start", 1)
@@ -175,12 +176,12 @@ def an_archive_outage_holds_up_no_local_job():
         web.produce(k, "q", b"local")
         start_worker(k, "q", "echo $job >> done")
         c.wait_for("the local job has run", lambda: lines(k, "done") == ["local"])
-        subprocess.run(["cp", "-a", k.path("copy") + "/.", path], check=True)
+        subprocess.run(["cp", "-a", k.path("copy") + "/.", archive_path], check=True)
         c.wait_for("the archived job has run", lambda: lines(k, "done") == ["local", "archived"])
 
 
-def a_restored_backlog_is_parked_like_any_other():
-    with directory() as (_, settings), c.Cluster(1, settings) as k:
+def test_a_restored_backlog_is_parked_like_any_other(archive):
+    with c.Cluster(1, archive) as k:
         create(k, "q", "--ordered")
         web.produce(k, "q", b"hot:tomorrow", "-K", ":", "--delay=1d")
         web.produce(k, "q", b"hot:behind\n" * 20_000 + b"a:first\n" + b"hot:unread\n" * 60_000, "-K", ":")
@@ -194,7 +195,7 @@ def a_restored_backlog_is_parked_like_any_other():
         same(counts(k)["waiting"], 80_000)
 
 
-def keys_stay_in_order_when_partitions_are_added():
+def test_keys_stay_in_order_when_partitions_are_added():
     with c.Cluster() as k:
         create(k, "q", "--ordered", partitions=2)
         for step, partitions in enumerate((3, 5, None)):
@@ -211,7 +212,7 @@ def keys_stay_in_order_when_partitions_are_added():
             )
 
 
-def no_spelling_of_a_time_runs_early():
+def test_no_spelling_of_a_time_runs_early():
     with c.Cluster(1) as k:
         create(k, "q", "--dead-letter-topic=dead")
         due = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=1)
@@ -223,17 +224,4 @@ def no_spelling_of_a_time_runs_early():
 
 
 if __name__ == "__main__":
-    rows = (
-        an_outage_delays_the_backlog_and_kills_none_of_it,
-        a_job_that_kills_its_worker_dies_alone,
-        a_long_suspect_idles_its_worker_only_for_a_while,
-        a_job_ends_with_its_worker_or_its_time_limit,
-        unfinished_jobs_hold_retention_by_age_but_not_by_size,
-        new_partitions_and_topics_are_counted_without_a_worker,
-        waiting_jobs_hold_up_no_others,
-        an_archive_outage_holds_up_no_local_job,
-        a_restored_backlog_is_parked_like_any_other,
-        keys_stay_in_order_when_partitions_are_added,
-        no_spelling_of_a_time_runs_early,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

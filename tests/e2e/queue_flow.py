@@ -1,15 +1,15 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Twenty workers finish a queue while workers and leaders are killed and a disk is wiped.
 
 E2E_JOBS sets the number of jobs. The row about memory compares that backlog with ten times as much.
 """
 
-import os
 import random
-from functools import partial
 
+import cases
 import cluster as c
 import processes
+import pytest
 import web
 from queue_workload import JOBS, KEYS, Workers, check
 
@@ -18,7 +18,11 @@ def produce(k, jobs):
     web.produce(k, "t", "".join(f"{job % KEYS}:{job}\n" for job in jobs).encode(), "-K", ":")
 
 
-def every_job_ends_through_kills_and_a_wipe(*flags):
+@pytest.mark.parametrize(
+    "flags",
+    [pytest.param(["--ordered"], id="ordered"), pytest.param([], id="unordered", marks=pytest.mark.long)],
+)
+def test_every_job_ends_through_kills_and_a_wipe(flags):
     chance, share = random.Random(1), JOBS // 4
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3")
@@ -53,17 +57,12 @@ def peak_with_backlog(backlog):
         return (processes.peak_resident_bytes(k.pid(1)) - k.counters(1)["tail_cache_bytes"]) / 2**20
 
 
-def memory_does_not_depend_on_the_backlog():
+@pytest.mark.long
+def test_memory_does_not_depend_on_the_backlog():
     small, large = peak_with_backlog(JOBS), peak_with_backlog(10 * JOBS)
     print(f"   peak resident memory: {small:.0f} MiB with {JOBS} jobs, {large:.0f} MiB with {10 * JOBS}")
     c.require(large < small * 1.1, "the larger backlog takes more memory")
 
 
 if __name__ == "__main__":
-    rows = {"ordered": partial(every_job_ends_through_kills_and_a_wipe, "--ordered")}
-    if "E2E_JOBS" in os.environ:
-        rows |= {
-            "unordered": every_job_ends_through_kills_and_a_wipe,
-            "memory": memory_does_not_depend_on_the_backlog,
-        }
-    c.main(rows)
+    cases.main(__file__)

@@ -7,6 +7,7 @@ import os
 import pathlib
 import subprocess
 
+import cases
 import cluster as c
 import confluent_kafka
 import web
@@ -14,7 +15,7 @@ from cluster import same
 from queue_steps import await_condition, counts, create, work
 
 
-def a_purge_ends_the_jobs_behind_an_open_transaction():
+def test_a_purge_ends_the_jobs_behind_an_open_transaction():
     with c.Cluster(1) as k:
         create(k, "q")
         producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "transactional.id": "t"})
@@ -31,7 +32,7 @@ def a_purge_ends_the_jobs_behind_an_open_transaction():
         same(work(k, "q"), [b"new"])
 
 
-def a_pause_shows_while_a_partition_has_no_leader():
+def test_a_pause_shows_while_a_partition_has_no_leader():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "q", "-r1")
         k.on_cluster("queue", "create", "q", "--topic=q")
@@ -42,7 +43,7 @@ def a_pause_shows_while_a_partition_has_no_leader():
         same((listed["paused"], listed["complete"]), (True, False))
 
 
-def a_letter_without_its_record_shows_in_health():
+def test_a_letter_without_its_record_shows_in_health():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "dead", "--config=max.message.bytes=10000")
         create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
@@ -51,7 +52,7 @@ def a_letter_without_its_record_shows_in_health():
         await_condition(k, "without the oversized job")
 
 
-def a_letter_does_not_die_of_its_jobs_unreadable_time():
+def test_a_letter_does_not_die_of_its_jobs_unreadable_time():
     with c.Cluster(1) as k:
         create(k, "dead")
         create(k, "q", "--dead-letter-topic=dead")
@@ -60,7 +61,7 @@ def a_letter_does_not_die_of_its_jobs_unreadable_time():
         same(work(k, "dead"), [b"job"])
 
 
-def a_script_without_its_interpreter_takes_no_job():
+def test_a_script_without_its_interpreter_takes_no_job():
     with c.Cluster(1) as k:
         create(k, "q")
         web.produce(k, "q", b"job")
@@ -75,7 +76,7 @@ def a_script_without_its_interpreter_takes_no_job():
         same(k.on_cluster(*words).stdout, b"1\n")
 
 
-def a_closed_output_fails_no_job():
+def test_a_closed_output_fails_no_job():
     with c.Cluster(1) as k:
         create(k, "q", "--max-deliveries=1")
         worker = k.launch("-s", k.servers, "queue", "work", "q", "--", "cat", stdout=subprocess.PIPE)
@@ -86,12 +87,4 @@ def a_closed_output_fails_no_job():
 
 
 if __name__ == "__main__":
-    rows = (
-        a_purge_ends_the_jobs_behind_an_open_transaction,
-        a_pause_shows_while_a_partition_has_no_leader,
-        a_letter_without_its_record_shows_in_health,
-        a_letter_does_not_die_of_its_jobs_unreadable_time,
-        a_script_without_its_interpreter_takes_no_job,
-        a_closed_output_fails_no_job,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -9,10 +9,14 @@ import os
 import random
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import processes
+import pytest
 from queue_workload import Workers
+
+pytestmark = pytest.mark.standalone
 
 JOBS = int(os.environ.get("E2E_JOBS", "10000000"))
 MONTH_MS = 30 * 86_400_000
@@ -59,7 +63,7 @@ def measure(count):
         return longest, time.monotonic() - began + seconds_until_it_runs(producer, workers, 21), peak
 
 
-def a_job_for_now_passes_the_scheduled_ones():
+def test_a_job_for_now_passes_the_scheduled_ones():
     *_, small = measure(JOBS // 10)
     start, after_death, large = measure(JOBS)
     figures = (
@@ -73,4 +77,4 @@ def a_job_for_now_passes_the_scheduled_ones():
 
 
 if __name__ == "__main__":
-    c.main({"a_job_for_now_passes_the_scheduled_ones": a_job_for_now_passes_the_scheduled_ones})
+    cases.main(__file__)

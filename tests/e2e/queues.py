@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """The queue commands, and what the HTTP port shows of a queue."""
 
 import base64
@@ -9,13 +9,17 @@ import signal
 import subprocess
 import time
 
+import cases
 import cluster as c
+import pytest
 import web
 from cluster import same
 from queue_steps import create, work
 
+pytestmark = pytest.mark.sanitizers
 
-def failed_jobs_are_retried_and_die_and_return():
+
+def test_failed_jobs_are_retried_and_die_and_return():
     with c.Cluster() as k:
         create(
             k, "q", "--max-deliveries=3", "--retry-delays=100ms,1s", "--dead-letter-topic=dead", partitions=3
@@ -54,7 +58,7 @@ def failed_jobs_are_retried_and_die_and_return():
         same(len(work(k, "other")), 6)
 
 
-def a_slow_job_keeps_its_lock_and_its_key():
+def test_a_slow_job_keeps_its_lock_and_its_key():
     with c.Cluster(1) as k:
         create(k, "q", "--ordered", "--lock-timeout=3s")
         web.produce(k, "q", b"a:5\na:0\nb:0\nb:0\n", "-K", ":")
@@ -74,7 +78,7 @@ def a_slow_job_keeps_its_lock_and_its_key():
         same(work(k, "q"), [b"second"])
 
 
-def a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy():
+def test_a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy():
     with c.Cluster(1) as k:
         create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
         k.on_cluster("topic", "delete", "dead")
@@ -92,7 +96,7 @@ def a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy():
         same(work(k, "q"), [large, b"small"])
 
 
-def expired_jobs_return_from_their_letters_one_by_one():
+def test_expired_jobs_return_from_their_letters_one_by_one():
     with c.Cluster(1) as k:
         create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
         k.on_cluster("queue", "create", "letterless", "--topic=q", "--max-deliveries=1")
@@ -120,7 +124,7 @@ def expired_jobs_return_from_their_letters_one_by_one():
         same(k.json("queue", "describe", "q")["revivable"], 0)
 
 
-def operators_pause_list_change_and_purge():
+def test_operators_pause_list_change_and_purge():
     with c.Cluster() as k:
         create(k, "q", "--max-deliveries=1")
         web.produce(k, "q", b"bad\nbad\nbad\n")
@@ -155,7 +159,7 @@ def operators_pause_list_change_and_purge():
         same(jobs(), [])
 
 
-def the_json_api_does_the_same():
+def test_the_json_api_does_the_same():
     with c.Cluster(1, {"http.anonymous.writes": "true"}) as k:
         create(k, "q", "--max-deliveries=1")
         web.produce(k, "q", b"a\nb\nc\n")
@@ -177,7 +181,7 @@ def the_json_api_does_the_same():
         same(work(k, "q"), [b"a", b"c"])
 
 
-def the_redrive_position_outlives_other_groups():
+def test_the_redrive_position_outlives_other_groups():
     with c.Cluster(1, {"offsets.retention": "1s"}) as k:
         create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
         web.produce(k, "q", b"job")
@@ -194,7 +198,7 @@ def the_redrive_position_outlives_other_groups():
         c.wait_for("the position has expired", lambda: b"q.redrive" not in groups())
 
 
-def redrive_waits_for_a_deleted_topic():
+def test_redrive_waits_for_a_deleted_topic():
     with c.Cluster(1) as k:
         create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead", partitions=2)
         web.produce(k, "q", b"job", "-p", "1")
@@ -208,7 +212,7 @@ def redrive_waits_for_a_deleted_topic():
         k.on_cluster("queue", "redrive", "q", "--force", code=7)
 
 
-def redrive_takes_no_original_from_a_recreated_topic():
+def test_redrive_takes_no_original_from_a_recreated_topic():
     with c.Cluster(1) as k:
         create(k, "q", "--max-deliveries=1", "--dead-letter-topic=dead")
         k.on_cluster("topic", "set", "dead", "max.message.bytes=10000")
@@ -221,7 +225,7 @@ def redrive_takes_no_original_from_a_recreated_topic():
         same(work(k, "q"), [b"unrelated"])
 
 
-def a_running_job_outlives_its_leader():
+def test_a_running_job_outlives_its_leader():
     with c.Cluster() as k:
         create(k, "q", "--ordered")
         web.produce(k, "q", b"k:first\nk:second\n", "-K", ":")
@@ -242,7 +246,7 @@ def a_running_job_outlives_its_leader():
         same(worker.communicate(timeout=c.DEADLINE)[0].split(), [b"done", b"second", b"done"])
 
 
-def an_undeleted_topic_keeps_its_progress():
+def test_an_undeleted_topic_keeps_its_progress():
     with c.Cluster(1) as k:
         create(k, "q")
         web.produce(k, "q", b"done\n")
@@ -260,7 +264,7 @@ def an_undeleted_topic_keeps_its_progress():
         same(work(k, "q"), [b"left"])
 
 
-def mistakes_change_nothing():
+def test_mistakes_change_nothing():
     with c.Cluster(1) as k:
         k.on_cluster("queue", "work", "q", "--", "cat", code=3)
         create(k, "q")
@@ -295,18 +299,4 @@ def mistakes_change_nothing():
 
 
 if __name__ == "__main__":
-    rows = (
-        failed_jobs_are_retried_and_die_and_return,
-        a_slow_job_keeps_its_lock_and_its_key,
-        a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy,
-        expired_jobs_return_from_their_letters_one_by_one,
-        operators_pause_list_change_and_purge,
-        the_json_api_does_the_same,
-        the_redrive_position_outlives_other_groups,
-        redrive_waits_for_a_deleted_topic,
-        redrive_takes_no_original_from_a_recreated_topic,
-        a_running_job_outlives_its_leader,
-        an_undeleted_topic_keeps_its_progress,
-        mistakes_change_nothing,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -8,9 +8,10 @@ import json
 import subprocess
 import time
 
+import cases
 import cluster as c
 import web
-from archive_steps import FAST, directory
+from archive_steps import FAST
 from cluster import await_health, same
 from link_steps import add_source, with_sources
 from log_model import Log, numbers
@@ -118,7 +119,7 @@ def check(k, *logs):
     c.require(not failures, "\n".join(failures))
 
 
-def local_and_compacted_ranges():
+def test_local_and_compacted_ranges():
     with c.Cluster(1) as k:
         check(
             k,
@@ -129,8 +130,8 @@ def local_and_compacted_ranges():
         )
 
 
-def remote_and_skipped_ranges():
-    with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
+def test_remote_and_skipped_ranges(archive):
+    with c.Cluster(1, archive | FAST) as k:
         source = Log(k, "source").produce("ab")
         once = source.restored_as("skipped").produce("cd")
         check(
@@ -145,9 +146,9 @@ def remote_and_skipped_ranges():
         )
 
 
-def copied_ranges():
+def test_copied_ranges(archive):
     """Gaps and thinned batches, as a link has stored them and after each feature that moves them."""
-    with directory() as (_, settings), c.Cluster(1) as source, with_sources(1, settings | FAST) as k:
+    with c.Cluster(1) as source, with_sources(1, archive | FAST) as k:
         originals = [
             Log(source, name)
             .produce("abccccd")
@@ -171,8 +172,8 @@ def copied_ranges():
         )
 
 
-def lost_ranges():
-    with directory() as (_, settings), c.Cluster(settings=settings | FAST | {"balance.enable": "false"}) as k:
+def test_lost_ranges(archive):
+    with c.Cluster(settings=archive | FAST | {"balance.enable": "false"}) as k:
         local, remote = (Log(k, name).produce("abc") for name in ("lost", "lost-remote"))
         for log in (local, remote):
             c.wait_for("broker 2 has all", lambda log=log: log.printed("cat", "--copy-on=2") == log.values)
@@ -192,7 +193,7 @@ def lost_ranges():
         check(k, local.produce("de"), remote.produce("de").evict().produce("f"))
 
 
-def the_newest_page_of_large_records_has_the_newest():
+def test_the_newest_page_of_large_records_has_the_newest():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", b"".join(b"x" * (10_000 + 300 * number) + b"\n" for number in range(100)))
@@ -201,7 +202,7 @@ def the_newest_page_of_large_records_has_the_newest():
         same(offsets, list(range(100 - len(offsets), 100)))
 
 
-def a_source_that_compacts_its_last_marker_away_has_not_diverged():
+def test_a_source_that_compacts_its_last_marker_away_has_not_diverged():
     with c.Cluster(1) as old, with_sources(1) as new:
         old.on_cluster("topic", "create", "t", "--config=cleanup.policy=compact")
         log = Log(old, "t", {}).produce("aab", in_transaction=True)
@@ -215,12 +216,4 @@ def a_source_that_compacts_its_last_marker_away_has_not_diverged():
 
 
 if __name__ == "__main__":
-    ROWS = (
-        local_and_compacted_ranges,
-        remote_and_skipped_ranges,
-        copied_ranges,
-        lost_ranges,
-        the_newest_page_of_large_records_has_the_newest,
-        a_source_that_compacts_its_last_marker_away_has_not_diverged,
-    )
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)

@@ -4,10 +4,12 @@
 import contextlib
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
+import pytest
 import web
 from archive_steps import FAST, TIERED, await_eviction, create_tiered, directory, kcat, restore
 from bank_archives import tier_the_bank
@@ -15,26 +17,27 @@ from cluster import same
 from kafka_requests import create
 from queue_steps import work
 
+pytestmark = pytest.mark.sanitizers
+
 INVALID_CONFIG = 40
 
 
-def the_bank_runs_from_the_archive():
-    with directory() as (path, _):
-        (path / "real").mkdir()
-        link = path / "archive"
-        link.symlink_to("real")
+def test_the_bank_runs_from_the_archive(archive_path):
+    (archive_path / "real").mkdir()
+    link = archive_path / "archive"
+    link.symlink_to("real")
 
-        def point_to(target):
-            (path / "next").symlink_to(target)
-            (path / "next").replace(link)
+    def point_to(target):
+        (archive_path / "next").symlink_to(target)
+        (archive_path / "next").replace(link)
 
-        @contextlib.contextmanager
-        def outage():
-            point_to("/dev/null")
-            yield
-            point_to("real")
+    @contextlib.contextmanager
+    def outage():
+        point_to("/dev/null")
+        yield
+        point_to("real")
 
-        tier_the_bank({"archive.url": f"file://{link}"}, (outage, outage))
+    tier_the_bank({"archive.url": f"file://{link}"}, (outage, outage))
 
 
 def offset_at(k, timestamp):
@@ -43,10 +46,10 @@ def offset_at(k, timestamp):
         return table.call(connection, "ListOffsets", topics=topics)["topics"][0]["partitions"][0]["offset"]
 
 
-def every_reader_crosses_the_boundary():
+def test_every_reader_crosses_the_boundary(archive):
     times = [500, 100, 900, 300, 700, 200, 800, 400]
     values = [b"%d" % one for one in times]
-    with directory() as (_, settings), c.Cluster(1, settings | FAST) as k:
+    with c.Cluster(1, archive | FAST) as k:
         create_tiered(k, "t")
         producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers})
         appended = []
@@ -84,11 +87,11 @@ def every_reader_crosses_the_boundary():
         c.wait_for("the metric", lambda: any("topic_remote_bytes" in name for name in web.metrics(k, 1)))
 
 
-def a_half_configured_archive_frees_nothing():
-    with directory() as (path, settings), c.Cluster(settings=settings | FAST) as k:
+def test_a_half_configured_archive_frees_nothing(archive, archive_path):
+    with c.Cluster(settings=archive | FAST) as k:
         create_tiered(k, "t")
         k.on_cluster("backup", "create")
-        for broker, url in ((2, f"file://{path}/other"), (3, "")):
+        for broker, url in ((2, f"file://{archive_path}/other"), (3, "")):
             k.dev("stop", broker)
             k.env["STRANDLOG_ARCHIVE_URL"] = url
             k.dev("start", broker)
@@ -96,13 +99,13 @@ def a_half_configured_archive_frees_nothing():
         c.wait_for("it is reported", lambda: b"cannot tier" in k.on_cluster("health", code=None).stdout)
         same(k.partitions("t")[0]["local_start"], 0)
         k.dev("stop", "all")
-        k.env["STRANDLOG_ARCHIVE_URL"] = settings["archive.url"]
+        k.env["STRANDLOG_ARCHIVE_URL"] = archive["archive.url"]
         k.dev("start", "all")
         await_eviction(k, "t")
         same(kcat(k, "t"), [b"a"])
 
 
-def a_moved_archive_can_be_restored():
+def test_a_moved_archive_can_be_restored():
     with directory() as (old, settings), directory() as (new, moved):
         with c.Cluster(1, settings | FAST) as k:
             create_tiered(k, "t")
@@ -119,10 +122,10 @@ def a_moved_archive_can_be_restored():
             same(kcat(k, "t"), [b"a", b"b"])
 
 
-def unsafe_configs_are_refused():
+def test_unsafe_configs_are_refused(archive):
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", f"--config={TIERED[0]}", code=2)
-    with directory() as (_, settings), c.Cluster(1, settings) as k, wire.Connection(k, 1) as connection:
+    with c.Cluster(1, archive) as k, wire.Connection(k, 1) as connection:
         create_tiered(k, "t")
         k.on_cluster("topic", "set", "t", "remote.storage.enable=false", code=2)
         for config in (
@@ -136,11 +139,4 @@ def unsafe_configs_are_refused():
 
 
 if __name__ == "__main__":
-    rows = (
-        the_bank_runs_from_the_archive,
-        every_reader_crosses_the_boundary,
-        a_half_configured_archive_frees_nothing,
-        a_moved_archive_can_be_restored,
-        unsafe_configs_are_refused,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)
