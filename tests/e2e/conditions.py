@@ -5,6 +5,7 @@ import contextlib
 import os
 import subprocess
 
+import cases
 import cluster as c
 import group_requests as groups
 import kafka_wire as wire
@@ -28,7 +29,7 @@ def raised(k):
     return [name.split('"')[1] for name in series if name.startswith("strandlog_condition{")]
 
 
-def refused_connections_name_their_address():
+def test_refused_connections_name_their_address():
     for setting in ("max.connections", "max.connections.per.ip"):
         with c.Cluster(1, {setting: "5"}) as k, contextlib.ExitStack() as stack:
             served = 0
@@ -42,7 +43,7 @@ def refused_connections_name_their_address():
             c.require(raised(k) == ["connections-refused"], f"metrics: {raised(k)}")
 
 
-def stale_oauth_keys_are_reported_until_they_are_read():
+def test_stale_oauth_keys_are_reported_until_they_are_read():
     refresh = {"sasl.oauthbearer.jwks.endpoint.refresh.ms": "1s"}
     with Issuer() as issuer, c.Cluster(1, issuer.settings | refresh, secure=True) as k:
         c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0)
@@ -54,7 +55,7 @@ def stale_oauth_keys_are_reported_until_they_are_read():
         k.tells(1, "condition-raised", "condition-cleared")
 
 
-def a_second_process_with_an_id_is_reported():
+def test_a_second_process_with_an_id_is_reported():
     with c.Cluster() as k:
         address = f"127.0.0.1:{k.base + 50}"
         flags = {
@@ -75,7 +76,7 @@ def a_second_process_with_an_id_is_reported():
         c.wait_for("healthy again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
 
-def a_missing_or_copied_kafka_address_is_reported():
+def test_a_missing_or_copied_kafka_address_is_reported():
     with Daemons(3) as k:
         addresses = k.kafka_servers.split(",")
         for broker in (1, 2):
@@ -99,7 +100,7 @@ def join(connection, member):
     return call(connection, "ConsumerGroupHeartbeat", group="live", **values)["error"]
 
 
-def a_full_group_keeps_its_lag_among_abandoned_ones():
+def test_a_full_group_keeps_its_lag_among_abandoned_ones():
     with c.Cluster(1, {"group.max.size": "1"}) as k, groups.connect_to_coordinator(k) as connection:
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", b"x\n" * 100)
@@ -112,7 +113,7 @@ def a_full_group_keeps_its_lag_among_abandoned_ones():
         c.wait_for("its lag has a series", lambda: series.items() <= web.metrics(k, 1).items(), deadline=30)
 
 
-def a_stop_must_leave_the_default_minimum_in_sync():
+def test_a_stop_must_leave_the_default_minimum_in_sync():
     with c.Cluster(settings={"group.max.size": "1"}) as k, groups.connect_to_coordinator(k, "live") as link:
         k.on_cluster("topic", "create", "t")
         c.wait_for("the group is full", lambda: (join(link, "a"), join(link, "b")) == (0, 81))
@@ -127,7 +128,7 @@ def a_stop_must_leave_the_default_minimum_in_sync():
         c.require(refused.returncode == 11 and b"min.insync.replicas" in refused.stdout, refused)
 
 
-def health_asks_in_batches():
+def test_health_asks_in_batches():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         groups.create_topics(connection, groups.topic_names(200), 1)
         before = k.counters(1)["requests_total"]
@@ -137,13 +138,4 @@ def health_asks_in_batches():
 
 
 if __name__ == "__main__":
-    cases = (
-        refused_connections_name_their_address,
-        stale_oauth_keys_are_reported_until_they_are_read,
-        a_second_process_with_an_id_is_reported,
-        a_missing_or_copied_kafka_address_is_reported,
-        a_full_group_keeps_its_lag_among_abandoned_ones,
-        a_stop_must_leave_the_default_minimum_in_sync,
-        health_asks_in_batches,
-    )
-    c.main({case.__name__: case for case in cases})
+    cases.main(__file__)

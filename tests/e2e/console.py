@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import secure
@@ -60,7 +61,7 @@ def watch_a_rebuild(k, browser):
     browser.shows("wiped", "move-done", picture="events")
 
 
-def the_console_shows_a_cluster():
+def test_the_console_shows_a_cluster():
     with (
         c.Cluster() as k,
         contextlib.closing(Browser(k)) as browser,
@@ -133,7 +134,7 @@ def the_console_shows_a_cluster():
         c.require(refused, "the content security policy allows markup from strings")
 
 
-def the_console_needs_a_login():
+def test_the_console_needs_a_login():
     with c.Cluster(1, secure=True) as k, contextlib.closing(Browser(k)) as browser:
         for topic in ("orders", "hidden"):
             k.on_cluster("topic", "create", topic)
@@ -161,4 +162,4 @@ def the_console_needs_a_login():
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (the_console_shows_a_cluster, the_console_needs_a_login)})
+    cases.main(__file__)

@@ -7,6 +7,7 @@ import pathlib
 import re
 import tempfile
 
+import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
@@ -17,7 +18,7 @@ from issuer import Issuer
 from registry import Registry, avro_record, avro_string, produce, varint
 
 
-def an_avro_record_is_found_by_a_field():
+def test_an_avro_record_is_found_by_a_field():
     with Registry() as registry, c.Cluster(1, registry.settings) as k, contextlib.closing(Browser(k)) as page:
         price = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
         fields = {"id": "long", "city": "string", "price": price, "<b>note</b>": "string"}
@@ -74,7 +75,7 @@ def commit_groups(k, count):
             c.wait_for("a commit", is_committed, quietly=True)
 
 
-def one_group_among_5000_is_found():
+def test_one_group_among_5000_is_found():
     with c.Cluster(1) as k, contextlib.closing(Browser(k)) as page:
         produce(k, "t", [b"x"])
         commit_groups(k, 5000)
@@ -96,7 +97,7 @@ def one_group_among_5000_is_found():
         page.require_no_complaints()
 
 
-def backups_and_runbooks_are_shown_to_a_token():
+def test_backups_and_runbooks_are_shown_to_a_token():
     with tempfile.TemporaryDirectory() as archive, Issuer() as issuer:
         settings = issuer.settings | {"archive.url": "file://" + archive, "super.users": "app"}
         with c.Cluster(1, settings, secure=True) as k, contextlib.closing(Browser(k)) as page:
@@ -117,7 +118,7 @@ def backups_and_runbooks_are_shown_to_a_token():
             page.shows("A certificate expires", "Expected: health exits 0", picture="runbook")
 
 
-def every_condition_has_its_runbook():
+def test_every_condition_has_its_runbook():
     kinds = pathlib.Path(c.ROOT, "base/conditions/kinds.h").read_text()
     names = re.findall(r'^ +\{"([a-z-]+)"', kinds, re.MULTILINE)
     with c.Cluster(1) as k:
@@ -129,10 +130,4 @@ def every_condition_has_its_runbook():
 
 
 if __name__ == "__main__":
-    CASES = (
-        an_avro_record_is_found_by_a_field,
-        one_group_among_5000_is_found,
-        backups_and_runbooks_are_shown_to_a_token,
-        every_condition_has_its_runbook,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

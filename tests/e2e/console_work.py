@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import threading
 
+import cases
 import cluster
 import cluster as c
 import confluent_kafka
@@ -21,7 +22,7 @@ ORDER = '{"id":12345678901234567890,"items":[],"note":"a, {b}: \\"c\\""}'
 INDENTED = '{\n  "id": 12345678901234567890,\n  "items": [],\n  "note": "a, {b}: \\"c\\""\n}'
 
 
-def one_record_among_a_million_is_found_and_tailed():
+def test_one_record_among_a_million_is_found_and_tailed():
     with c.Cluster() as k, contextlib.closing(Browser(k)) as browser:
         k.on_cluster("topic", "create", "orders", "-p", "6")
         lines = (f"order-{n}\t{ORDER if n == 4711 else n}\n" for n in range(1_000_000))
@@ -81,7 +82,7 @@ def one_record_among_a_million_is_found_and_tailed():
         browser.shows("created again")
 
 
-def records_of_aborted_and_open_transactions_are_marked():
+def test_records_of_aborted_and_open_transactions_are_marked():
     with c.Cluster(1) as k, contextlib.closing(Browser(k)) as browser:
         k.on_cluster("topic", "create", "t")
         producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "transactional.id": "x"})
@@ -131,7 +132,7 @@ def state(browser):
 BEFORE, AFTER = [False, "-1", 2, 2], [True, "86400000", 3, 1]
 
 
-def actions_need_the_permission_and_a_confirmation():
+def test_actions_need_the_permission_and_a_confirmation():
     with c.Cluster(1, secure=True) as k, contextlib.closing(Browser(k)) as browser:
         prepare(k)
         secure.create_user(k, "reader", "read,describe-configs --topic *", "describe --group billing")
@@ -190,7 +191,7 @@ FORGERY = """const bodies = {
     }"""
 
 
-def a_foreign_page_changes_nothing():
+def test_a_foreign_page_changes_nothing():
     with (
         c.Cluster(1, {"http.anonymous.writes": "true"}) as k,
         contextlib.closing(Browser(k)) as browser,
@@ -214,7 +215,7 @@ def a_foreign_page_changes_nothing():
         site.shutdown()
 
 
-def a_queue_is_paused_redriven_and_purged():
+def test_a_queue_is_paused_redriven_and_purged():
     with c.Cluster(1, {"http.anonymous.writes": "true"}) as k, contextlib.closing(Browser(k)) as browser:
         queue_steps.create(k, "mail", "--max-deliveries=1")
         web.produce(k, "mail", b"bad\ngood\nbad\n")
@@ -244,11 +245,4 @@ def a_queue_is_paused_redriven_and_purged():
 
 
 if __name__ == "__main__":
-    ROWS = (
-        one_record_among_a_million_is_found_and_tailed,
-        actions_need_the_permission_and_a_confirmation,
-        records_of_aborted_and_open_transactions_are_marked,
-        a_foreign_page_changes_nothing,
-        a_queue_is_paused_redriven_and_purged,
-    )
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)

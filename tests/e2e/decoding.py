@@ -6,6 +6,7 @@ import json
 import pathlib
 import tempfile
 
+import cases
 import cluster as c
 import web
 from cluster import same
@@ -35,7 +36,7 @@ def found(k, **body):
     return [record["offset"] for record in web.post(k, 1, "topics/t/search", body)["records"]]
 
 
-def binary_fields_escapes_and_times_need_no_registry():
+def test_binary_fields_escapes_and_times_need_no_registry():
     with c.Cluster(1) as k:
         values = (json.dumps({"city": "Köln"}).encode(), (120).to_bytes(8), UNKNOWN, b"a\tb\r\n")
         produce(k, "t", [{"value": value, "timestamp": 1000 + n} for n, value in enumerate(values)])
@@ -45,7 +46,7 @@ def binary_fields_escapes_and_times_need_no_registry():
         same(found(k, from_time=1001, to_time=1003), [2, 1])
 
 
-def the_api_decodes_and_searches_each_format():
+def test_the_api_decodes_and_searches_each_format():
     with Registry() as registry, c.Cluster(1, registry.settings) as k:
         produce_cities(k, registry)
         decoded = [(one["schema_type"], one["decoded"]) for one in values_of(k, "t")]
@@ -62,7 +63,7 @@ def the_api_decodes_and_searches_each_format():
         same(web.post(k, 1, "topics/other/search", {"value": "Köln"})["decode_error"], reason)
 
 
-def each_command_decodes():
+def test_each_command_decodes():
     with Registry() as registry, c.Cluster(1) as k:
         produce_cities(k, registry)
         produce(k, "mixed", [UNKNOWN, b"plain"])
@@ -92,7 +93,7 @@ def each_command_decodes():
         c.require(b"secret" not in refused.stderr, refused.stderr)
 
 
-def only_the_registry_is_contacted_and_its_failure_shows_in_health():
+def test_only_the_registry_is_contacted_and_its_failure_shows_in_health():
     with Registry() as registry, Registry() as other, tempfile.NamedTemporaryFile() as file:
         pathlib.Path(file.name).write_text("app:secret\n")
         registry.authorization = "Basic " + base64.b64encode(b"app:secret").decode()
@@ -141,7 +142,7 @@ def beyond_the_limits(registry):
     yield registry.add(f"package {'p' * 500_000}; message M {{{fields}}}", "PROTOBUF"), "1,024 bytes"
 
 
-def input_beyond_a_limit_is_refused_within_little_memory_and_cpu():
+def test_input_beyond_a_limit_is_refused_within_little_memory_and_cpu():
     with Registry() as registry, c.Cluster(1, registry.settings) as k:
         records, reasons = zip(*beyond_the_limits(registry), strict=True)
         produce(k, "t", records)
@@ -154,11 +155,4 @@ def input_beyond_a_limit_is_refused_within_little_memory_and_cpu():
 
 
 if __name__ == "__main__":
-    CASES = (
-        binary_fields_escapes_and_times_need_no_registry,
-        the_api_decodes_and_searches_each_format,
-        each_command_decodes,
-        only_the_registry_is_contacted_and_its_failure_shows_in_health,
-        input_beyond_a_limit_is_refused_within_little_memory_and_cpu,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

@@ -1,10 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A project outside the checkout takes the client by FetchContent from a git URL."""
 import glob
 import os
 import shutil
 import subprocess
 
+import cases
 import cluster as c
 from outside_projects import commit_working_tree, run
 
@@ -25,7 +26,7 @@ target_link_libraries(produce PRIVATE strandlog::client)
 """
 
 
-def fetch_content_gives_the_client_alone():
+def test_fetch_content_gives_the_client_alone():
     with c.Cluster(brokers=1) as k:
         source, build = k.path("outside"), k.path("outside-build")
         commit_working_tree(k.path("repository"))
@@ -53,4 +54,4 @@ def fetch_content_gives_the_client_alone():
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (fetch_content_gives_the_client_alone,)})
+    cases.main(__file__)

@@ -7,7 +7,9 @@ import shutil
 import subprocess
 import tempfile
 
+import cases
 import cluster as c
+import pytest
 from cluster import same
 from outside_projects import EXAMPLES, commit_working_tree, run
 
@@ -41,7 +43,7 @@ def grow_and_lose_the_first(directory):
         same(k.json("txn", "describe", "durable-log", "--timeout=60s")["state"], "CompleteCommit")
 
 
-def from_the_installed_package():
+def test_from_the_installed_package():
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         run("cmake", "--install", c.BIN, "--prefix", f"{folder}/prefix")
@@ -57,11 +59,12 @@ def from_the_installed_package():
         grow_and_lose_the_first(folder / "data")
 
 
-def from_a_git_url():
+@pytest.mark.long
+def test_from_a_git_url():
     with tempfile.TemporaryDirectory() as name:
         commit_working_tree(f"{name}/repository")
         build_examples(pathlib.Path(name), f"-DSTRANDLOG_GIT_URL=file://{name}/repository")
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (from_the_installed_package, from_a_git_url)})
+    cases.main(__file__)

@@ -1,10 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """The JSON API's actions and search."""
 
 import concurrent.futures
 import json
 import random
 
+import cases
 import cluster as c
 import web
 from daemons import Daemons
@@ -12,7 +13,7 @@ from daemons import Daemons
 WRITES = {"http.anonymous.writes": "true"}
 
 
-def actions_work_through_any_broker():
+def test_actions_work_through_any_broker():
     with c.Cluster(3, WRITES) as k:
         web.post(k, 1, "topics", {"topic": "t", "partitions": 5, "settings": {"retention.ms": -1}})
         c.wait_for("leaders", lambda: k.all_led("t"), quietly=True)
@@ -42,7 +43,7 @@ def actions_work_through_any_broker():
             web.post(k, 1, path, body, status)
 
 
-def foreign_pages_and_anonymous_callers_change_nothing():
+def test_foreign_pages_and_anonymous_callers_change_nothing():
     with Daemons() as k:
         # The broker takes this short form for a host name, which is not known to be loopback.
         listen = [f"--listen.http=127.1:{k.base + 2}", "--http.allowed.hosts=*.example.com"]
@@ -74,7 +75,7 @@ def search(k, **body):
     return found
 
 
-def a_search_finds_each_match_once_and_in_order():
+def test_a_search_finds_each_match_once_and_in_order():
     dice = random.Random(62)
     records = [
         {
@@ -104,7 +105,7 @@ def a_search_finds_each_match_once_and_in_order():
         c.require(len(found) == 1 and search(k, since=ends) == found, found)
 
 
-def requests_follow_a_leader_that_moves():
+def test_requests_follow_a_leader_that_moves():
     with c.Cluster(3, WRITES) as k, concurrent.futures.ThreadPoolExecutor() as pool:
         k.on_cluster("topic", "create", "t", "-p", "1")
         web.produce(k, "t", b"other\n" * 1000 + b"wanted\n")
@@ -123,10 +124,4 @@ def requests_follow_a_leader_that_moves():
 
 
 if __name__ == "__main__":
-    CASES = (
-        actions_work_through_any_broker,
-        foreign_pages_and_anonymous_callers_change_nothing,
-        a_search_finds_each_match_once_and_in_order,
-        requests_follow_a_leader_that_moves,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

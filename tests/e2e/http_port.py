@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """The HTTP port: the JSON API, probes, metrics, and clients that misbehave."""
 
 import base64
@@ -11,14 +11,18 @@ import socket
 import time
 import urllib.parse
 
+import cases
 import cluster as c
 import link_steps
+import pytest
 import web
+
+pytestmark = pytest.mark.sanitizers
 
 ODD_GROUP = 'a/b "c"\\ <d>?'
 
 
-def the_api_describes_the_cluster():
+def test_the_api_describes_the_cluster():
     with c.Cluster() as k:
         status = json.loads(k.run("dev", "status", "--dir", k.dir, "-o", "json").stdout)
         c.require(f"http://{status[1]['http']}" == k.http(2), f"dev status: {status}")
@@ -81,7 +85,7 @@ def the_api_describes_the_cluster():
         c.require(web.get(k.http(1) + "/api/v1/topics", Host="rebound.example")[0] == 403, "a foreign Host")
 
 
-def shipped_queries_name_real_metrics():
+def test_shipped_queries_name_real_metrics():
     with link_steps.with_sources(1) as k, c.Cluster(1) as source:
         source.on_cluster("topic", "create", "copied")
         link_steps.add_source(k, "old", source.kafka_servers)
@@ -116,7 +120,7 @@ def shipped_queries_name_real_metrics():
             c.require(not unknown, f"{path.name} names {unknown}")
 
 
-def ready_means_caught_up():
+def test_ready_means_caught_up():
     with c.Cluster(settings={"restore.max.bytes.per.second": "2MiB"}) as k:
         k.on_cluster("topic", "create", "t")
         k.produced(k.start_produce("t", k.corpus(12), "-z", "none"))
@@ -151,7 +155,7 @@ def raw_status(k, request):
     return ""
 
 
-def misbehaving_clients_harm_nobody():
+def test_misbehaving_clients_harm_nobody():
     with c.Cluster(1) as k, contextlib.ExitStack() as held:
         k.on_cluster("topic", "create", "t", "-p", "500")
         for request, wanted in (
@@ -182,14 +186,4 @@ def misbehaving_clients_harm_nobody():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            row.__name__: row
-            for row in (
-                the_api_describes_the_cluster,
-                shipped_queries_name_real_metrics,
-                ready_means_caught_up,
-                misbehaving_clients_harm_nobody,
-            )
-        }
-    )
+    cases.main(__file__)

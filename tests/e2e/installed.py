@@ -1,10 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What `make install` installs: an outside project is built against it, and does what it says."""
 import os
 import re
 import signal
 import subprocess
 
+import cases
 import cluster as c
 from cluster import same
 from outside_projects import EXAMPLES, run
@@ -131,7 +132,7 @@ def check_library(path):
     c.require(len(ours) > 50, ours)
 
 
-def outside_project():
+def test_outside_project():
     """By CMake and by pkg-config."""
     with c.Cluster() as k:
         i = Installed(k)
@@ -159,4 +160,4 @@ def outside_project():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (outside_project,)})
+    cases.main(__file__)

@@ -13,16 +13,17 @@ import pathlib
 import sys
 import tempfile
 
+import cases
 import cluster as c
 import interface_facts
 from interface_list import LIST, listed, require_only_grown
 
 
-def the_interface_only_grows():
+def test_the_interface_only_grows():
     require_only_grown()
 
 
-def a_moved_column_is_noticed_and_an_appended_one_is_not():
+def test_a_moved_column_is_noticed_and_an_appended_one_is_not():
     def headers(columns):
         (tree / "tools/cli/a.cc").write_text(f"Table table({{{columns}}});")
         return set(interface_facts.of_table_headers())
@@ -45,5 +46,4 @@ if __name__ == "__main__":
         else:
             print(*sorted(found), sep="\n")
     else:
-        CASES = (the_interface_only_grows, a_moved_column_is_noticed_and_an_appended_one_is_not)
-        c.main({case.__name__: case for case in CASES})
+        cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """The manual: its commands work, links lead somewhere, pages are short and current."""
 
 import os
@@ -6,6 +6,7 @@ import pathlib
 import re
 import subprocess
 
+import cases
 import cluster as c
 import tutorial
 
@@ -58,28 +59,28 @@ def output_of(blocks):
     return done.stdout
 
 
-def readme_commands_work():
+def test_readme_commands_work():
     blocks = shell_blocks("README.md")
     c.require(len(blocks) >= 3, "the README has no quick start")
     output = output_of(blocks)
     c.require({"one", "four"} <= set(output.split()) and "healthy" in output, output)
 
 
-def queue_commands_work():
+def test_queue_commands_work():
     with c.Cluster() as k:
         output = output_of([f"export STRANDLOG_SERVERS={k.servers}\n", *shell_blocks("docs/QUEUES.md")])
     c.require({"ann@example.com", "nobody"} <= set(output.split()) and "returned 1 job" in output, output)
 
 
-def tutorial_works():
+def test_tutorial_works():
     tutorial.follow("docs/TUTORIAL.md")
 
 
-def tiering_and_a_drill_work():
+def test_tiering_and_a_drill_work():
     tutorial.follow("docs/TIERED_STORAGE.md")
 
 
-def links_are_alive():
+def test_links_are_alive():
     dead = []
     for page in pages():
         for link in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"`[^`\n]*`", "", without_blocks(page))):
@@ -92,7 +93,7 @@ def links_are_alive():
     c.require(not dead, "\n".join(dead))
 
 
-def named_pages_exist():
+def test_named_pages_exist():
     """Comments, messages, scripts and deployment files name pages by their path from the root."""
     dead = []
     for folder in (*SOURCE_FOLDERS, "cmake", "deploy"):
@@ -106,7 +107,7 @@ def named_pages_exist():
     c.require(not dead, "\n".join(dead))
 
 
-def user_pages_are_short():
+def test_user_pages_are_short():
     words = {
         page.name: len(page.read_text().split()) for page in (ROOT / "README.md", *ROOT.glob("docs/*.md"))
     }
@@ -114,11 +115,11 @@ def user_pages_are_short():
     c.require(not too_long, f"pages with more than {MAX_WORDS_PER_PAGE} words: {too_long}")
 
 
-def reference_is_current():
+def test_reference_is_current():
     subprocess.run([ROOT / "tools/generate-reference", "--check", c.BIN], check=True)
 
 
-def terms_are_standard():
+def test_terms_are_standard():
     """Names in backticks are contracts or identifiers. The reference stands for the help texts."""
     found = []
     for page in pages():
@@ -128,19 +129,4 @@ def terms_are_standard():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            row.__name__: row
-            for row in (
-                readme_commands_work,
-                queue_commands_work,
-                tutorial_works,
-                tiering_and_a_drill_work,
-                links_are_alive,
-                named_pages_exist,
-                user_pages_are_short,
-                reference_is_current,
-                terms_are_standard,
-            )
-        }
-    )
+    cases.main(__file__)

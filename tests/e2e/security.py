@@ -11,12 +11,16 @@ import signal
 import socket
 import subprocess
 
+import cases
 import cluster as c
 import confluent_kafka
 import kafka
+import pytest
 import secure
 import web
 from daemons import Daemons
+
+pytestmark = pytest.mark.sanitizers
 
 CLUSTER_PAGES = [
     "/metrics",
@@ -57,7 +61,7 @@ def make_secrets(k):
     c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0, quietly=True)
 
 
-def every_request_needs_its_right():
+def test_every_request_needs_its_right():
     with c.Cluster(secure=True, settings={"balance.enable": "false"}) as k:
         make_secrets(k)
         env = {**k.env, "MATRIX_KEYS": str(secure.keys_of(k)), "MATRIX_PORT": str(k.base)}
@@ -73,7 +77,7 @@ def expect_refused(k, path, statuses, **how):
     c.require(status in statuses and not hidden, f"{path} with {how}: {status} {text[:300]}")
 
 
-def every_page_needs_its_right():
+def test_every_page_needs_its_right():
     routes = pathlib.Path(c.ROOT, "broker/http/routes.cc").read_text()
     c.require(
         {f"/api/v1/{name}" for name in re.findall(r'{"(\w+)", get_', routes)} <= set(RIGHTS),
@@ -127,7 +131,7 @@ def kafka_can_list(settings):
         return False
 
 
-def every_kind_of_login_works():
+def test_every_kind_of_login_works():
     with c.Cluster(
         secure=True, settings={"super.users": "User:root;User:other", "http.metrics.open": "true"}
     ) as k:
@@ -184,7 +188,7 @@ def every_kind_of_login_works():
         c.require(not certificate_works(k.path("security-alice.pem")), "a revoked certificate works")
 
 
-def commands_explain_refusals_and_keep_secrets():
+def test_commands_explain_refusals_and_keep_secrets():
     with c.Cluster(secure=True) as k:
         keys = secure.keys_of(k)
         k.on_cluster("topic", "create", "t")
@@ -260,7 +264,7 @@ def commands_explain_refusals_and_keep_secrets():
             refused("--key-file", *words)
 
 
-def a_wiped_broker_rejoins_with_its_users():
+def test_a_wiped_broker_rejoins_with_its_users():
     with c.Cluster(secure=True) as k:
         k.on_cluster("topic", "create", "t")
         alice = secure.create_user(k, "alice", "read --topic t")
@@ -284,7 +288,7 @@ def a_wiped_broker_rejoins_with_its_users():
         c.wait_for("the slot is free", lambda: k.run(*second, code=None).returncode == 0)
 
 
-def a_broker_refuses_unsafe_settings():
+def test_a_broker_refuses_unsafe_settings():
     with Daemons() as k:
         k.run("security", "init", k.path("keys"))
 
@@ -318,7 +322,7 @@ def a_broker_refuses_unsafe_settings():
         )
 
 
-def strangers_cannot_hold_the_kafka_port():
+def test_strangers_cannot_hold_the_kafka_port():
     with c.Cluster(1, secure=True) as k:
         address = ("127.0.0.1", k.base + 1)
         silent, partial = socket.create_connection(address), socket.create_connection(address)
@@ -358,7 +362,7 @@ def lone_broker(host="127.0.0.1"):
         yield k
 
 
-def a_host_rule_holds_on_a_dual_stack_listener():
+def test_a_host_rule_holds_on_a_dual_stack_listener():
     if not os.path.exists("/proc/net/if_inet6"):
         raise c.Skipped("this machine has no IPv6")
     with lone_broker("[::ffff:127.0.0.1]") as k:
@@ -376,7 +380,7 @@ def a_host_rule_holds_on_a_dual_stack_listener():
         c.require(not any(open_ports()), "an ACL for an IPv4 host does not apply")
 
 
-def a_reload_ends_the_waiting_fetch_of_a_former_super_user():
+def test_a_reload_ends_the_waiting_fetch_of_a_former_super_user():
     with lone_broker() as k:
         key = secure.create_user(k, "root")
         k.produce("t", b"before\n")
@@ -403,15 +407,4 @@ def a_reload_ends_the_waiting_fetch_of_a_former_super_user():
 
 
 if __name__ == "__main__":
-    rows = (
-        every_request_needs_its_right,
-        every_page_needs_its_right,
-        every_kind_of_login_works,
-        commands_explain_refusals_and_keep_secrets,
-        a_wiped_broker_rejoins_with_its_users,
-        a_broker_refuses_unsafe_settings,
-        strangers_cannot_hold_the_kafka_port,
-        a_host_rule_holds_on_a_dual_stack_listener,
-        a_reload_ends_the_waiting_fetch_of_a_former_super_user,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -5,6 +5,7 @@ import json
 import pathlib
 import subprocess
 
+import cases
 import cluster as c
 import secure
 from cryptography import x509
@@ -40,7 +41,7 @@ def install(k, leaf, issuer=ISSUER):
     write(k, "tls.key", leaf.key_pem())
 
 
-def each_refusal_names_its_cause():
+def test_each_refusal_names_its_cause():
     with Daemons() as k:
         command = [*k.arguments(1), *settings_with_own_files(k), "--check-config"]
 
@@ -81,7 +82,7 @@ def each_refusal_names_its_cause():
             check("is valid", chain, encrypted, "pä ss\r\n".encode("utf-16"))
 
 
-def a_bad_file_never_replaces_a_good_one():
+def test_a_bad_file_never_replaces_a_good_one():
     with Daemons() as k:
         install(k, server())
         k.start(1, *settings_with_own_files(k))
@@ -99,7 +100,7 @@ def a_bad_file_never_replaces_a_good_one():
         health_says("has a certificate in its chain that expires on")
 
 
-def client_certificates_map_to_users():
+def test_client_certificates_map_to_users():
     uri = x509.UniformResourceIdentifier("spiffe://prod/sa/app")
     source, rules = "--ssl.principal.source=", "--ssl.principal.mapping.rules="
     with Daemons() as k:
@@ -129,9 +130,4 @@ def client_certificates_map_to_users():
 
 
 if __name__ == "__main__":
-    CASES = (
-        each_refusal_names_its_cause,
-        a_bad_file_never_replaces_a_good_one,
-        client_certificates_map_to_users,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

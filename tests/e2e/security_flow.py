@@ -11,6 +11,7 @@ import subprocess
 import threading
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import secure
@@ -87,7 +88,7 @@ def served_certificates(k):
     return found
 
 
-def keys_and_certificates_rotate():
+def test_keys_and_certificates_rotate():
     with c.Cluster(secure=True) as k:
         keys = secure.keys_of(k)
         shutil.copytree(keys, k.path("old"))
@@ -145,7 +146,7 @@ def keys_and_certificates_rotate():
         c.require(b"cannot use its changed security files" in health, health)
 
 
-def a_plaintext_cluster_becomes_secure():
+def test_a_plaintext_cluster_becomes_secure():
     with Daemons(3) as k:
         keys = secure.keys_of(k)
 
@@ -184,7 +185,7 @@ def a_plaintext_cluster_becomes_secure():
         k.on_cluster("topic", "list", code=5)
 
 
-def a_secure_directory_needs_consent_to_admit_everybody():
+def test_a_secure_directory_needs_consent_to_admit_everybody():
     with Daemons() as k:
         keys = secure.keys_of(k)
         k.run("security", "init", str(keys), "-n", "1")
@@ -224,7 +225,7 @@ def expect_held(what, counter):
     c.require(0 < share <= 1.2, f"{what} is not held to the quota")
 
 
-def a_quota_holds_one_user_and_spares_another():
+def test_a_quota_holds_one_user_and_spares_another():
     with c.Cluster(secure=True, settings={"balance.enable": "false"}) as k:
         for topic in ("kafka", "bench"):
             k.on_cluster("topic", "create", topic)
@@ -299,7 +300,7 @@ def a_quota_holds_one_user_and_spares_another():
         expect_held("a Kafka consumer", lambda: output.stat().st_size)
 
 
-def the_clients_of_a_user_share_its_quota():
+def test_the_clients_of_a_user_share_its_quota():
     with c.Cluster(1, secure=True) as k:
         user = ["-s", k.servers, "--key-file", secure.create_user(k, "app", "all --topic *")]
         k.on_cluster("quota", "set", "app", "--produce", str(QUOTA // 4))
@@ -333,11 +334,4 @@ def the_clients_of_a_user_share_its_quota():
 
 
 if __name__ == "__main__":
-    rows = (
-        keys_and_certificates_rotate,
-        a_plaintext_cluster_becomes_secure,
-        a_secure_directory_needs_consent_to_admit_everybody,
-        a_quota_holds_one_user_and_spares_another,
-        the_clients_of_a_user_share_its_quota,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -4,8 +4,10 @@
 import ipaddress
 import subprocess
 
+import cases
 import cluster as c
 import netns
+import pytest
 import secure
 from cryptography import x509
 from daemons import Daemons
@@ -26,7 +28,7 @@ def make_keys(k):
     k.env["STRANDLOG_KEY_FILE"] = str(secure.keys_of(k) / "admin.key")
 
 
-def each_listener_enforces_its_protocol():
+def test_each_listener_enforces_its_protocol():
     protocols = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
     with Daemons() as k:
         make_keys(k)
@@ -55,7 +57,7 @@ def each_listener_enforces_its_protocol():
             c.require(seen == (wanted if name == used else []), f"{used} on {name}: {listed}")
 
 
-def mistakes_in_the_lists_are_named():
+def test_mistakes_in_the_lists_are_named():
     two = "--listen.kafka=A://127.0.0.1:1,B://127.0.0.1:2"
     with Daemons() as k:
         make_keys(k)
@@ -101,9 +103,8 @@ class BehindGateway(Daemons):
         return f"{self.net.address(broker)}:7500"
 
 
-def clients_inside_and_outside_outlive_a_leader():
-    if why := netns.missing():
-        raise c.Skipped(why)
+@pytest.mark.needs("namespaces")
+def test_clients_inside_and_outside_outlive_a_leader():
     public = Certificate("CN=Public CA")
     leaf = Certificate("CN=gateway", public, [x509.IPAddress(ipaddress.ip_address(GATEWAY))])
     with netns.Net([1, 2, 3, "inside", "gateway", "outside"]) as net, BehindGateway(net) as k:
@@ -151,9 +152,4 @@ def clients_inside_and_outside_outlive_a_leader():
 
 
 if __name__ == "__main__":
-    CASES = (
-        each_listener_enforces_its_protocol,
-        mistakes_in_the_lists_are_named,
-        clients_inside_and_outside_outlive_a_leader,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

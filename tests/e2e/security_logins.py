@@ -9,6 +9,7 @@ import json
 import threading
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import kafka_wire as wire
@@ -18,7 +19,7 @@ from kafka_requests import batch
 from kafka_table import Codec, call
 
 
-def an_old_password_does_not_lock_out_the_new_one():
+def test_an_old_password_does_not_lock_out_the_new_one():
     with c.Cluster(1, secure=True) as k:
         secure.create_user(k, "app", "describe --cluster")
         eager = {"reconnect.backoff.max.ms": 100, "enable.sparse.connections": False}
@@ -32,7 +33,7 @@ def an_old_password_does_not_lock_out_the_new_one():
         del stale
 
 
-def a_session_holds_and_ends_on_every_broker():
+def test_a_session_holds_and_ends_on_every_broker():
     with c.Cluster(3, secure=True) as k:
         secure.create_user(k, "alice")
 
@@ -72,7 +73,7 @@ def set_the_same_password(k):
     k.on_cluster("user", "alter", "app", "--password-file", k.path("password"))
 
 
-def a_login_that_meets_a_password_change_is_not_refused():
+def test_a_login_that_meets_a_password_change_is_not_refused():
     with c.Cluster(1, secure=True) as k, wire.Connection(k, 1) as connection:
         secure.create_user(k, "app")
         proof = begin_scram(k, connection)
@@ -81,7 +82,7 @@ def a_login_that_meets_a_password_change_is_not_refused():
         c.require(connection.is_closed_by_broker(), "the client got a verdict, and would not retry")
 
 
-def a_password_change_drops_no_response_to_a_stored_write():
+def test_a_password_change_drops_no_response_to_a_stored_write():
     with c.Cluster(1, secure=True) as k:
         k.on_cluster("topic", "create", "t")
         secure.create_user(k, "app", "write --topic t")
@@ -101,10 +102,4 @@ def a_password_change_drops_no_response_to_a_stored_write():
 
 
 if __name__ == "__main__":
-    CASES = (
-        an_old_password_does_not_lock_out_the_new_one,
-        a_session_holds_and_ends_on_every_broker,
-        a_login_that_meets_a_password_change_is_not_refused,
-        a_password_change_drops_no_response_to_a_stored_write,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

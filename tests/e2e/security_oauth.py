@@ -8,15 +8,19 @@ import subprocess
 import tempfile
 import time
 
+import cases
 import cluster as c
 import confluent_kafka
 import imitated_tokens
 import kafka_table as table
 import kafka_wire as wire
+import pytest
 import secure
 from cluster import same
 from issuer import Issuer, Key, encoded, signed_part
 from kafka_requests import create
+
+pytestmark = pytest.mark.sanitizers
 
 DENIED, AUTHENTICATION_FAILED = 29, 58
 LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"
@@ -37,7 +41,7 @@ def http_status(k, token):
     return secure.request(k, "/api/v1/session", "Bearer " + token)[0]
 
 
-def bad_tokens_are_refused_with_their_cause():
+def test_bad_tokens_are_refused_with_their_cause():
     with Issuer() as issuer, c.Cluster(1, issuer.settings, secure=True) as k:
         key = issuer.keys[0]
         shared = signed_part({"alg": "HS256", "kid": "first"})
@@ -73,7 +77,7 @@ def bad_tokens_are_refused_with_their_cause():
         c.require("eyJ" not in secure.logs_of(k), "a token is in the log")
 
 
-def keys_rotate_and_acls_apply_on_every_broker():
+def test_keys_rotate_and_acls_apply_on_every_broker():
     with Issuer() as issuer, c.Cluster(3, issuer.settings, secure=True) as k:
         k.on_cluster("acl", "create", "app", "create,describe", "--topic", "own", "--prefix")
         old, new = issuer.keys[0], Key("second", "ES256")
@@ -92,7 +96,7 @@ def keys_rotate_and_acls_apply_on_every_broker():
         c.wait_for("health says so", lambda: b"no OAuth keys" in k.on_cluster("health", code=None).stdout)
 
 
-def subjects_of_common_providers_are_users():
+def test_subjects_of_common_providers_are_users():
     with Issuer() as issuer, c.Cluster(1, issuer.settings, secure=True) as k:
         for topic, subject in (
             ("a", "system:serviceaccount:prod:app"),
@@ -110,7 +114,7 @@ def subjects_of_common_providers_are_users():
             same(http_status(k, issuer.keys[0].token(groups="g" * padding)), status)
 
 
-def names_that_could_be_misread_are_refused():
+def test_names_that_could_be_misread_are_refused():
     with c.Cluster(1, {"feature.level.max": "13"}, secure=True) as k:
         k.on_cluster("acl", "create", "one,two", "read", "--topic", "t", "--deny", code=2)
         early = k.on_cluster("acl", "create", "o'app", "read", "--topic", "t", code=None)
@@ -128,7 +132,7 @@ def is_accepted(k, token):
     return results[0] == 0
 
 
-def each_recipe_accepts_its_access_token_and_no_other():
+def test_each_recipe_accepts_its_access_token_and_no_other():
     for name, (settings, claims, other) in imitated_tokens.PROVIDERS.items():
         own = {"sasl.oauthbearer." + key: value for key, value in settings.items()}
         with Issuer() as issuer, c.Cluster(1, issuer.settings | own, secure=True) as k:
@@ -136,7 +140,7 @@ def each_recipe_accepts_its_access_token_and_no_other():
             same((name, [is_accepted(k, token) for token in tokens]), (name, [True, False]))
 
 
-def keys_are_downloaded_with_a_credential_and_used_for_their_purpose():
+def test_keys_are_downloaded_with_a_credential_and_used_for_their_purpose():
     with Issuer() as issuer, tempfile.NamedTemporaryFile() as file:
         settings = issuer.settings | {"sasl.oauthbearer.jwks.token.location": file.name}
         with c.Cluster(1, settings, secure=True) as k:
@@ -152,7 +156,7 @@ def keys_are_downloaded_with_a_credential_and_used_for_their_purpose():
             same([is_accepted(k, token) for token in tokens], [False, False])
 
 
-def a_session_ends_with_its_token_unless_it_is_renewed():
+def test_a_session_ends_with_its_token_unless_it_is_renewed():
     with Issuer(seconds=4) as issuer, c.Cluster(1, issuer.settings, secure=True) as k:
         key = issuer.keys[0]
         k.on_cluster("topic", "create", "t")
@@ -177,13 +181,4 @@ def a_session_ends_with_its_token_unless_it_is_renewed():
 
 
 if __name__ == "__main__":
-    CASES = (
-        bad_tokens_are_refused_with_their_cause,
-        keys_rotate_and_acls_apply_on_every_broker,
-        subjects_of_common_providers_are_users,
-        names_that_could_be_misread_are_refused,
-        each_recipe_accepts_its_access_token_and_no_other,
-        keys_are_downloaded_with_a_credential_and_used_for_their_purpose,
-        a_session_ends_with_its_token_unless_it_is_renewed,
-    )
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What a service manager needs: notifications, reloads, JSON logs and a repeatable initialization."""
 
 import json
@@ -10,6 +10,7 @@ import signal
 import socket
 import subprocess
 
+import cases
 import cluster as c
 import web
 
@@ -25,7 +26,7 @@ def start_by_hand(k, broker, **environment):
     return k.started[-1]
 
 
-def notifies_and_reloads():
+def test_notifies_and_reloads():
     with c.Cluster(1) as k, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         k.dev("stop", 1)
         manager.bind(k.path("notify"))
@@ -60,7 +61,7 @@ def notifies_and_reloads():
         c.require(broker.wait(timeout=c.DEADLINE) == 0, "the broker did not stop cleanly")
 
 
-def initializes_only_if_needed():
+def test_initializes_only_if_needed():
     with c.Cluster() as k:
         for verb in ("kill", "wipe"):
             for broker in (1, 2, 3):
@@ -92,7 +93,7 @@ def initializes_only_if_needed():
         c.require(k.on_cluster("cat", "t").stdout == b"kept\n", "the record is gone")
 
 
-def a_crash_leaves_a_stack_trace():
+def test_a_crash_leaves_a_stack_trace():
     with c.Cluster(1) as k:
         k.dev("stop", 1)
         broker = start_by_hand(k, 1)
@@ -106,5 +107,4 @@ def a_crash_leaves_a_stack_trace():
 
 
 if __name__ == "__main__":
-    ROWS = (notifies_and_reloads, initializes_only_if_needed, a_crash_leaves_a_stack_trace)
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)
