@@ -5,11 +5,12 @@ Each program creates a topic, aborts one transaction, and commits the numbers 0 
 then reads them in a group, prints them, and commits its offsets.
 """
 
-import functools
 import os
 import pathlib
 import subprocess
 
+import cases
+import pytest
 from peers import DOWNLOADS, c, java
 
 SOURCES = pathlib.Path(__file__).with_name("clients")
@@ -42,5 +43,10 @@ def round_trip(name, program, *arguments):
         c.require(committed > 100, f"the group's offsets add up to {committed}")
 
 
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_round_trip(name):
+    round_trip(name, *PROGRAMS[name])
+
+
 if __name__ == "__main__":
-    c.main({name: functools.partial(round_trip, name, *program) for name, program in PROGRAMS.items()})
+    cases.main(__file__)

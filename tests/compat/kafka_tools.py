@@ -6,6 +6,7 @@ import pathlib
 import re
 import subprocess
 
+import cases
 import confluent_kafka
 from peers import c, java
 
@@ -116,7 +117,7 @@ def prepare(k):
     return producer
 
 
-def every_verb_works_or_names_our_way():
+def test_every_verb_works_or_names_our_way():
     failed = []
     with c.Cluster() as k:
         _producer = prepare(k)
@@ -141,4 +142,4 @@ def every_verb_works_or_names_our_way():
 
 
 if __name__ == "__main__":
-    c.main({"every_verb_works_or_names_our_way": every_verb_works_or_names_our_way})
+    cases.main(__file__)

@@ -17,6 +17,7 @@ import types
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "bench"))
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
+import cases
 import cluster as c
 import confluent_kafka
 import confluent_kafka.admin
@@ -281,7 +282,7 @@ def compare(kafka, k):
     same(k.json("topic", "describe", "events")["settings"]["retention.ms"], "3600000000")
 
 
-def under_traffic_and_crashes():
+def test_under_traffic_and_crashes():
     if not peer_systems.kafka_jars():
         raise c.Skipped("it needs Java and Kafka's jars")
     with Source() as kafka, with_sources() as k, concurrent.futures.ThreadPoolExecutor(len(CODECS)) as pool:
@@ -341,7 +342,7 @@ def shell_blocks(page):
     return re.findall(r"^ *```sh\n(.*?)^ *```", pathlib.Path(c.ROOT, page).read_text(), re.M | re.S)
 
 
-def guide_locks_nobody_out():
+def test_guide_locks_nobody_out():
     """It runs the ACL commands of the manual, and needs none of our programs."""
     if not peer_systems.kafka_jars():
         raise c.Skipped("it needs Java and Kafka's jars")
@@ -378,4 +379,4 @@ def guide_locks_nobody_out():
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (guide_locks_nobody_out, under_traffic_and_crashes)})
+    cases.main(__file__)

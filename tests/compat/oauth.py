@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """Java and librdkafka get tokens with their own OAuth clients, and work while tokens and keys change."""
 
-import functools
 import subprocess
 import time
 
+import cases
+import pytest
 from clients import SOURCES
 from peers import DOWNLOADS, c, java
 
@@ -33,7 +34,8 @@ def librdkafka_client(ca):
     return [DOWNLOADS / "venv/bin/python", SOURCES / "echo.py", *oidc, f"ssl.ca.location={ca}"]
 
 
-def survives_renewals(client):
+@pytest.mark.parametrize("client", [java_client, librdkafka_client])
+def test_survives_renewals(client):
     with Issuer(TOKEN_SECONDS) as issuer, c.Cluster(3, issuer.settings, secure=True) as k:
         k.on_cluster("topic", "create", "t", "-p", "3")
         k.on_cluster("acl", "create", "app", "read,write", "--topic", "t")
@@ -62,6 +64,4 @@ def survives_renewals(client):
 
 
 if __name__ == "__main__":
-    c.main(
-        {one.__name__: functools.partial(survives_renewals, one) for one in (java_client, librdkafka_client)}
-    )
+    cases.main(__file__)

@@ -7,6 +7,7 @@ import pathlib
 import re
 import subprocess
 
+import cases
 from peers import DOWNLOADS, c, java
 
 CLIENTS = pathlib.Path(__file__).with_name("clients")
@@ -55,7 +56,7 @@ def cluster_with_jobs():
         yield k
 
 
-def consumers_accept_release_and_reject():
+def test_consumers_accept_release_and_reject():
     with cluster_with_jobs() as k:
         for name in ("batch_optimized", "record_limit", "librdkafka"):
             k.on_cluster(
@@ -69,7 +70,7 @@ def consumers_accept_release_and_reject():
             c.require(not left and dead == list(range(0, 3000, 100)), f"{name}: {left}, {dead}")
 
 
-def kafkas_tools_work():
+def test_kafkas_tools_work():
     with cluster_with_jobs() as k:
         for line in TOOLS.strip().splitlines():
             command, pattern = line.split(" => ")
@@ -80,7 +81,7 @@ def kafkas_tools_work():
             c.require(re.search(pattern, text), f"{command}:\n{text[-1500:]}")
 
 
-def franz_go_passes_its_share_tests():
+def test_franz_go_passes_its_share_tests():
     with c.Cluster() as k:
         text = output_of(
             [DOWNLOADS / "go/kgo.test", "-test.v", "-test.run", f"^Test({'|'.join(FRANZ_TESTS)})$"],
@@ -92,5 +93,4 @@ def franz_go_passes_its_share_tests():
 
 
 if __name__ == "__main__":
-    rows = (consumers_accept_release_and_reject, kafkas_tools_work, franz_go_passes_its_share_tests)
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

@@ -14,13 +14,17 @@ import os
 import statistics
 import time
 
+import cases
 import cluster as c
 import group_requests as groups
 import kafka_wire
+import pytest
 from daemons import Daemons
 from group_requests import GROUP, request
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from kafka_table import Codec
+
+pytestmark = pytest.mark.standalone
 
 # A cycle writes about 150 MB. That fills the journal and the cache, which would otherwise count as growth.
 STEPS = int(100 * float(os.environ.get("E2E_CHURN", "1")))
@@ -207,7 +211,7 @@ def seconds_to_start(k):
     return seconds
 
 
-def costs_follow_the_live_state():
+def test_costs_follow_the_live_state():
     with AgeingBroker() as first, AgeingBroker() as second:
         young, old = age(first, 1), age(second, 10)
         ratios = [seconds_to_start(second) / seconds_to_start(first) for _ in range(9)]
@@ -221,4 +225,4 @@ def costs_follow_the_live_state():
 
 
 if __name__ == "__main__":
-    c.main({"costs_follow_the_live_state": costs_follow_the_live_state})
+    cases.main(__file__)

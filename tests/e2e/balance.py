@@ -9,9 +9,11 @@ import struct
 import subprocess
 import time
 
+import cases
 import cluster as c
 import kafka_wire
 import load
+import pytest
 import web
 
 QUICK = {"balance.delay": "2s"}
@@ -31,7 +33,7 @@ def require_no_failures(traffic):
     c.require(traffic.verdict["failed"] == 0, f"{traffic.verdict['failed']} records failed")
 
 
-def leaders_even_out_after_a_rolling_restart():
+def test_leaders_even_out_after_a_rolling_restart():
     with c.Cluster() as k:
         with load.Load(k, partitions=30, clients=2, rate=500) as traffic:
             traffic.flows()
@@ -64,7 +66,8 @@ def largest_deviation(values):
     return max(abs(value / mean - 1) for value in values)
 
 
-def a_grown_cluster_evens_out():
+@pytest.mark.long
+def test_a_grown_cluster_evens_out():
     cluster = c.Cluster(settings=QUICK)
     cluster.base = c.free_port_base(6)
     with cluster as k:
@@ -116,7 +119,7 @@ def set_racks(k, racks):
     c.wait_for("the racks are known", lambda: [b["rack"] for b in k.json("broker", "list")] == list(racks))
 
 
-def consumers_read_in_their_rack():
+def test_consumers_read_in_their_rack():
     with c.Cluster(settings={"balance.enable": "false"}) as k:
         set_racks(k, "abc")
         k.on_cluster("topic", "create", "t")
@@ -159,7 +162,7 @@ def reassign(k, brokers):
     return struct.unpack_from(">h", response, 16)[0]
 
 
-def kafka_tools_reassign_and_elect():
+def test_kafka_tools_reassign_and_elect():
     with c.Cluster(4, settings=QUICK) as k:
         k.on_cluster("topic", "create", "t", "-r", "2")
         web.produce(k, "t", b"a\nb\n")
@@ -212,14 +215,4 @@ def kafka_tools_reassign_and_elect():
 
 
 if __name__ == "__main__":
-    c.main(
-        {
-            row.__name__: row
-            for row in (
-                leaders_even_out_after_a_rolling_restart,
-                a_grown_cluster_evens_out,
-                consumers_read_in_their_rack,
-                kafka_tools_reassign_and_elect,
-            )
-        }
-    )
+    cases.main(__file__)

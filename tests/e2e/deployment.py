@@ -14,14 +14,18 @@ import re
 import subprocess
 import tempfile
 
+import cases
 import cluster as c
+import pytest
 import yaml
 from helm_release import CHART, CONTAINERFILE, DEPLOY, USER, Containers, Release, output, render
+
+pytestmark = pytest.mark.standalone
 
 ENTRYPOINT = json.loads(re.search(r"^ENTRYPOINT (.*)", CONTAINERFILE, re.MULTILINE)[1])
 
 
-def the_helm_chart_runs():
+def test_the_helm_chart_runs():
     print("   " + output("helm", "lint", "--strict", CHART).splitlines()[-1])
     options = (
         "replicas=6,rackLabel=zone,podMonitor.enabled=true,requireSeparateNodes=false,storage.className=fast"
@@ -51,7 +55,7 @@ def refusal(values):
     return done.stderr
 
 
-def helm_values_are_checked_and_flattened():
+def test_helm_values_are_checked_and_flattened():
     numbers = '--set-json=settings.a={"b":0.25,"c":604800000,"d":false}'
     objects = render("settings.memory.budget=2GiB,settings.super.users={alice,bob}", numbers)
     lines = set(objects["ConfigMap"]["data"]["strandlogd.conf"].splitlines())
@@ -103,7 +107,7 @@ def require_mounted(objects, setting, kind, name, key):
     c.require(source == wanted | {"secretName" if kind == "secret" else "name": name}, source)
 
 
-def helm_values_give_brokers_an_archive():
+def test_helm_values_give_brokers_an_archive():
     plain = render("replicas=3")
     c.require(not archive_settings(plain), "there is an archive by default")
     older = render("archive=null,restore=null,serviceAccount=null,extraEnv=null")
@@ -159,7 +163,7 @@ def helm_values_give_brokers_an_archive():
         c.require(cause in refusal(values), values)
 
 
-def helm_values_give_brokers_an_identity():
+def test_helm_values_give_brokers_an_identity():
     create = "serviceAccount.create=true"
     for values, used, created in (
         ("replicas=3", None, None),
@@ -195,7 +199,7 @@ def helm_values_give_brokers_an_identity():
     c.require("extraEnv" in refusal("extraEnv[0].value=a"), "a variable has no name")
 
 
-def helm_values_restore_a_backup():
+def test_helm_values_restore_a_backup():
     plain = render("replicas=3")
     (servers,) = template_of(plain, "Job")["spec"]["containers"][0]["args"]
     source, archive, at = "restore.url=s3://old", "0f" * 16, "2026-05-04T10:00:00Z"
@@ -217,7 +221,7 @@ def helm_values_restore_a_backup():
         c.require(cause in refusal(values), values)
 
 
-def the_secure_helm_chart_runs():
+def test_the_secure_helm_chart_runs():
     secure = "security.secretName=keys"
     monitored = f"{secure},podMonitor.enabled=true,podMonitor.loginSecretName=login"
     print("   " + output("helm", "lint", "--strict", CHART, "--set", monitored).splitlines()[-1])
@@ -244,7 +248,7 @@ def the_secure_helm_chart_runs():
         release.require_secure()
 
 
-def the_helm_chart_serves_outside_clients_with_tls_secrets():
+def test_the_helm_chart_serves_outside_clients_with_tls_secrets():
     values = "external.enabled=true,external.host=log-{id}.example.com"
     c.require("all rights" in refusal(values), "an open cluster is exposed")
     values += ",security.secretName=keys,security.tlsSecretName=inside,external.tlsSecretName=outside"
@@ -273,7 +277,7 @@ def the_helm_chart_serves_outside_clients_with_tls_secrets():
             c.require(("log-3.example.com:9094" in world.run(*kcat, "-L")) == (secret == "outside"), secret)
 
 
-def upgrades_secure_the_helm_chart():
+def test_upgrades_secure_the_helm_chart():
     with contextlib.ExitStack() as stack:
         release = Release(stack, "replicas=3")
         release.install()
@@ -289,12 +293,12 @@ def upgrades_secure_the_helm_chart():
         )
 
 
-def only_a_value_of_its_own_lets_the_helm_chart_drop_security():
+def test_only_a_value_of_its_own_lets_the_helm_chart_drop_security():
     for values, consents in (("replicas=3", False), ("security.allowDowngrade=true", True)):
         c.require(("security.allow.downgrade = true" in str(render(values))) == consents, values)
 
 
-def the_compose_file_runs():
+def test_the_compose_file_runs():
     rendered = output("docker-compose", "-f", str(DEPLOY / "container/compose.yaml"), "config")
     services = yaml.safe_load(rendered)["services"]
     init = services.pop("init")
@@ -309,7 +313,7 @@ def the_compose_file_runs():
         c.require(world.probe("broker-2", 7402, "/api/v1/topics/t"), "the API does not respond")
 
 
-def the_systemd_unit_is_valid():
+def test_the_systemd_unit_is_valid():
     with tempfile.TemporaryDirectory() as directory:
         unit = pathlib.Path(directory, "strandlog.service")
         unit.write_text(
@@ -328,17 +332,4 @@ def the_systemd_unit_is_valid():
 
 
 if __name__ == "__main__":
-    ROWS = (
-        the_helm_chart_runs,
-        helm_values_are_checked_and_flattened,
-        helm_values_give_brokers_an_archive,
-        helm_values_give_brokers_an_identity,
-        helm_values_restore_a_backup,
-        the_secure_helm_chart_runs,
-        the_helm_chart_serves_outside_clients_with_tls_secrets,
-        upgrades_secure_the_helm_chart,
-        only_a_value_of_its_own_lets_the_helm_chart_drop_security,
-        the_compose_file_runs,
-        the_systemd_unit_is_valid,
-    )
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)

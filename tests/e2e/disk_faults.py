@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Disks that fail once, stop short, or are in the middle of something when the process dies.
 
 The history of what goes on meanwhile is checked: nothing acknowledged is lost or out of order.
@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import time
 
+import cases
 import cluster as c
 import damage
 import faults
@@ -52,7 +53,7 @@ def revive(k, broker):
     c.wait_for(f"broker {broker} in sync", lambda: k.in_sync(load.TOPIC, broker))
 
 
-def failed_flush_is_never_acknowledged():
+def test_failed_flush_is_never_acknowledged():
     """EIO of one flush, then all is well: the process ends without an answer (D11)."""
     with c.Cluster(1, faults=True) as k:
         k.on_cluster("topic", "create", "t")
@@ -74,7 +75,7 @@ def failed_flush_is_never_acknowledged():
         k.produced(k.start_produce("t", k.path("second"), "-p", "0"))
 
 
-def short_writes_are_completed():
+def test_short_writes_are_completed():
     """Half a write is no error: the rest follows, and a broker that has it alone keeps it (D12)."""
     with c.Cluster(1, faults=True, settings=SMALL) as k:
         k.on_cluster("topic", "create", "t", "-p", "1")
@@ -117,7 +118,7 @@ def killed_while_a_topic_comes_and_goes(k, broker):
     c.wait_for("its files are gone", lambda: not its_files())
 
 
-def killed_at_every_failpoint():
+def test_killed_at_every_failpoint():
     """Before the call and after it: what was promised is there again (P5, D16)."""
     with contextlib.ExitStack() as stack:
         k = stack.enter_context(c.Cluster(faults=True, settings=SMALL))
@@ -143,7 +144,7 @@ def killed_at_every_failpoint():
         records.flows()
 
 
-def stuck_disk_costs_leaderships_alone():
+def test_stuck_disk_costs_leaderships_alone():
     """A flush that does not come back: others lead until it does, and nobody is started (D18)."""
     with c.Cluster(faults=True) as k, load.Load(k, clients=3) as records:
         records.flows()
@@ -221,7 +222,7 @@ def is_sound(k, broker):
     return done.returncode == 0
 
 
-def damage_is_found_and_never_served():
+def test_damage_is_found_and_never_served():
     """Each replica lacks something else: all is read, and all are whole again (D6, D9).
 
     Of one partition a reader finds it, of the others nobody but the brokers themselves.
@@ -302,7 +303,7 @@ def replicas_of(k, topics):
             c.wait_for("replicas", lambda: k.uids(topic), quietly=True).items()}
 
 
-def each_file_of_a_broker_is_hurt_in_its_turn():
+def test_each_file_of_a_broker_is_hurt_in_its_turn():
     """The others notice nothing, and it is whole again: one harm a file, in `accept` all of them."""
     with c.Cluster(settings={**SMALL, "scrub.interval": "1s"}) as k:
         for topic in ("t", "calm"):
@@ -335,7 +336,7 @@ def each_file_of_a_broker_is_hurt_in_its_turn():
         c.check_same_lines(k, source, "t", 1, sent["possible_duplicates"])
 
 
-def files_are_hurt_under_a_running_broker():
+def test_files_are_hurt_under_a_running_broker():
     """A segment's header rots and the journal is deleted: alone, it has all after a kill."""
     with c.Cluster(brokers=1, settings={**SMALL, "scrub.interval": "1s"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "1")
@@ -375,7 +376,7 @@ def dies_at_first_and_serves_then(k, failpoint, action):
         second.wait()
 
 
-def killed_at_its_first_start():
+def test_killed_at_its_first_start():
     """A directory that was being formatted is one afterwards, or is formatted anew."""
     with c.Cluster(1, faults=True) as k:
         for failpoint in FIRST:
@@ -384,8 +385,4 @@ def killed_at_its_first_start():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        failed_flush_is_never_acknowledged, short_writes_are_completed, killed_at_every_failpoint,
-        killed_at_its_first_start, stuck_disk_costs_leaderships_alone,
-        damage_is_found_and_never_served,
-        each_file_of_a_broker_is_hurt_in_its_turn, files_are_hurt_under_a_running_broker)})
+    cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What clients notice when leaderships move and disks are filled again: gaps and latencies.
 
 For tools/accept, which compares them with their limits; E2E_SECONDS and E2E_MEGABYTES say how often
@@ -12,9 +12,12 @@ import statistics
 import time
 
 import apart
+import cases
 import cluster as c
 import flow
-import netns
+import pytest
+
+pytestmark = pytest.mark.standalone
 
 MIB = 1 << 20
 TURNS = 3
@@ -46,7 +49,7 @@ def gaps_of(k, stream, strike, mend):
     return gaps
 
 
-def leaders_are_killed_one_after_the_other():
+def test_leaders_are_killed_one_after_the_other():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
         with flow.Flow(k, "t") as stream:
@@ -54,7 +57,7 @@ def leaders_are_killed_one_after_the_other():
         report_gaps("leader killed", gaps, 250, 500)
 
 
-def leaderships_move_as_planned():
+def test_leaderships_move_as_planned():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
 
@@ -66,7 +69,7 @@ def leaderships_move_as_planned():
         report_gaps("leadership transferred", gaps, 50, 50)
 
 
-def leaders_are_paused_one_after_the_other():
+def test_leaders_are_paused_one_after_the_other():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
         with flow.Flow(k, "t") as stream:
@@ -74,10 +77,8 @@ def leaders_are_paused_one_after_the_other():
         report_gaps("leader paused", gaps, 1500, 1500)
 
 
-def leaders_are_cut_off_one_after_the_other():
-    reason = netns.missing()
-    if reason:
-        raise c.Skipped(f"no network namespaces here: {reason}")
+@pytest.mark.needs("namespaces")
+def test_leaders_are_cut_off_one_after_the_other():
     with apart.Apart() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
         with flow.Flow(k, "t") as stream:
@@ -191,7 +192,7 @@ def report_times(k, topic, times):
                  limit=50)
 
 
-def wiped_disk_is_filled_again():
+def test_wiped_disk_is_filled_again():
     """20 times E2E_MEGABYTES: as fast as that goes, and while somebody writes a little."""
     megabytes, partitions = 20 * c.MEGABYTES, 6
     with c.Cluster() as k:
@@ -221,7 +222,7 @@ def seconds_to_restart(k):
     return took
 
 
-def many_partitions_are_ready_soon():
+def test_many_partitions_are_ready_soon():
     """After kill -9 of all. A start reads the journal, which grows to its bound, and no segment:
     from there on the time must not depend on how much there is."""
     with c.Cluster() as k:
@@ -239,8 +240,4 @@ def many_partitions_are_ready_soon():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        leaders_are_killed_one_after_the_other, leaderships_move_as_planned,
-        leaders_are_paused_one_after_the_other, leaders_are_cut_off_one_after_the_other,
-        wiped_disk_is_filled_again,
-        many_partitions_are_ready_soon)})
+    cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A group reads all that four producers send, while leaders are killed and members come, hang and go."""
 import json
 import signal
@@ -6,6 +6,7 @@ import subprocess
 import threading
 import time
 
+import cases
 import cluster as c
 
 PRODUCERS, PARTITIONS, KEYS = 4, 6, 100
@@ -136,7 +137,7 @@ def check_read(members, ends):
     return read - sum(ends)
 
 
-def group_reads_through_kills():
+def test_group_reads_through_kills():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", str(PARTITIONS), "-r", "3")
         rate = f"{int(RECORDS / c.SECONDS) + 1}/s"
@@ -173,4 +174,4 @@ def group_reads_through_kills():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (group_reads_through_kills,)})
+    cases.main(__file__)

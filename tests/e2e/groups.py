@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Groups of consumers: who reads what, when members and coordinators come and go."""
 import json
 import signal
@@ -6,6 +6,7 @@ import subprocess
 import threading
 import time
 
+import cases
 import cluster as c
 
 
@@ -62,7 +63,7 @@ def seen(members):
     return count
 
 
-def members_come_and_go():
+def test_members_come_and_go():
     """Nobody reads what another has read, as long as members end as they should."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
@@ -91,7 +92,7 @@ def members_come_and_go():
         c.require(k.json("group", "list")[0]["members"] == 0, "somebody is left")
 
 
-def killed_member_is_followed():
+def test_killed_member_is_followed():
     """What it had not committed is read again, and nothing is missed."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
@@ -109,7 +110,7 @@ def killed_member_is_followed():
         c.require(len(count) == summary["acked"], "some were missed")
 
 
-def offsets_are_moved():
+def test_offsets_are_moved():
     """Only while nobody reads, and only with --yes."""
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "1")
@@ -170,7 +171,7 @@ def longest_pauses(members, begin, end):
     return moved, others
 
 
-def another_member_joins_a_hundred_partitions():
+def test_another_member_joins_a_hundred_partitions():
     """The others read on; what moves pauses for a moment."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "100", "-r", "3")
@@ -201,6 +202,4 @@ def another_member_joins_a_hundred_partitions():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (members_come_and_go, killed_member_is_followed,
-                                    offsets_are_moved,
-                                    another_member_joins_a_hundred_partitions)})
+    cases.main(__file__)

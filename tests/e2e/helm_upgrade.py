@@ -10,9 +10,13 @@ import signal
 import subprocess
 import time
 
+import cases
 import cluster as c
+import pytest
 from control_plane import ADDRESS, ControlPlane
 from helm_release import CHART, Release
+
+pytestmark = pytest.mark.standalone
 
 
 class Kubelet:
@@ -117,7 +121,7 @@ class Kubelet:
             self.sync()
 
 
-def an_upgrade_stops_no_broker_while_another_is_down_or_rebuilding():
+def test_an_upgrade_stops_no_broker_while_another_is_down_or_rebuilding():
     with contextlib.ExitStack() as stack:
         release = Release(stack, "replicas=3")
         plane = ControlPlane(release.world)
@@ -165,4 +169,4 @@ def an_upgrade_stops_no_broker_while_another_is_down_or_rebuilding():
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (an_upgrade_stops_no_broker_while_another_is_down_or_rebuilding,)})
+    cases.main(__file__)

@@ -9,12 +9,16 @@ import pathlib
 import subprocess
 import sys
 
+import cases
 import cluster as c
 import confluent_kafka
 
 sys.path.insert(0, str(pathlib.Path(c.ROOT, "tests/bench")))
 import peer_systems
+import pytest
 from link_steps import guide_settings
+
+pytestmark = pytest.mark.standalone
 
 RECORDS, PARTITIONS = 30_000, 3
 # MirrorMaker translates exactly only near the end. Further back it may omit a partition.
@@ -61,7 +65,7 @@ def resumes_at(k):
     return found
 
 
-def topics_and_offsets_arrive():
+def test_topics_and_offsets_arrive():
     jars = peer_systems.kafka_jars()
     if not jars or not any(pathlib.Path(jars).glob("connect-mirror-*.jar")):
         raise c.Skipped("it needs Java, and Kafka's jars including connect-mirror")
@@ -101,4 +105,4 @@ def topics_and_offsets_arrive():
 
 
 if __name__ == "__main__":
-    c.main({"topics_and_offsets_arrive": topics_and_offsets_arrive})
+    cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Brokers in network namespaces: cut off, cut one way, under loss, and told old things again.
 
 Every row runs under a load whose history is checked at the end: nothing acknowledged is lost or out
@@ -10,9 +10,12 @@ import subprocess
 import time
 
 import apart
+import cases
 import cluster as c
 import load
-import netns
+import pytest
+
+pytestmark = pytest.mark.needs("namespaces")
 
 CUT_SECONDS = 2  # several election timeouts
 LOSS_PERCENT, LOSS_SECONDS = 30, 3
@@ -25,9 +28,6 @@ def with_brokers_apart(row=None, **options):
 
     @functools.wraps(row)
     def wrapped():
-        reason = netns.missing()
-        if reason:
-            raise c.Skipped(f"no network namespaces here: {reason}")
         with apart.Apart(**options) as k, load.Load(k, 1, clients=3) as records:
             records.flows()
             row(k, records)
@@ -35,6 +35,7 @@ def with_brokers_apart(row=None, **options):
             c.wait_for("every replica in sync",
                        lambda: all(k.in_sync(load.TOPIC, b) for b in k.all()))
             records.flows("records are acknowledged in the end")
+    del wrapped.__wrapped__  # pytest would take the arguments of `row` for fixtures
     return wrapped
 
 
@@ -69,7 +70,7 @@ def none_succeeds_alone(k, broker, *commands):
 
 
 @with_brokers_apart
-def isolated_leader_acknowledges_nothing(k, records):
+def test_isolated_leader_acknowledges_nothing(k, records):
     """Nor does it serve a read up to the end; what it took is gone when it is back (N1)."""
     old = k.leader(load.TOPIC)
     k.net.isolate(old)
@@ -81,7 +82,7 @@ def isolated_leader_acknowledges_nothing(k, records):
 
 
 @with_brokers_apart
-def isolated_follower_changes_nothing(k, records):
+def test_isolated_follower_changes_nothing(k, records):
     """It may not campaign its way into later terms while it is away (N2)."""
     leader, before = k.leader(load.TOPIC), term(k)
     follower = next(b for b in k.all() if b != leader)
@@ -95,7 +96,7 @@ def isolated_follower_changes_nothing(k, records):
 
 
 @with_brokers_apart
-def one_way_cuts_are_survived(k, records):
+def test_one_way_cuts_are_survived(k, records):
     """A leader that hears nobody, one that nobody hears, and a follower that hears nobody (N3)."""
     for what in ("hears nobody", "is heard by nobody"):
         leader = k.leader(load.TOPIC)
@@ -118,7 +119,7 @@ def one_way_cuts_are_survived(k, records):
 
 
 @with_brokers_apart
-def loss_breaks_nothing(k, records):
+def test_loss_breaks_nothing(k, records):
     """Of everything that reaches a broker chance takes a part (N6)."""
     before, acked = term(k), records.acked()
     for broker in k.all():
@@ -132,7 +133,7 @@ def loss_breaks_nothing(k, records):
 
 
 @with_brokers_apart(proxied=(1, 2, 3))
-def old_frames_on_new_connections_are_harmless(k, records):
+def test_old_frames_on_new_connections_are_harmless(k, records):
     """What brokers said to each other is said again, connections are reset and stalled (N8)."""
     for broker in k.all():
         k.doors[broker].tell("delay", 20)
@@ -154,7 +155,4 @@ def old_frames_on_new_connections_are_harmless(k, records):
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        isolated_leader_acknowledges_nothing, isolated_follower_changes_nothing,
-        one_way_cuts_are_survived, loss_breaks_nothing,
-        old_frames_on_new_connections_are_harmless)})
+    cases.main(__file__)

@@ -1,14 +1,15 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """One broker: a file in, kill -9, restart, the same file out."""
 import filecmp
 import os
 import shutil
 import subprocess
 
+import cases
 import cluster as c
 
 
-def survives_kill_9():
+def test_survives_kill_9():
     with c.Cluster(brokers=1) as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "1")
         source = k.corpus(min(16, c.MEGABYTES))
@@ -20,7 +21,7 @@ def survives_kill_9():
         c.require(filecmp.cmp(source, k.consume("t"), shallow=False), "the file came back changed")
 
 
-def keeps_odd_lines():
+def test_keeps_odd_lines():
     """Empty lines, carriage returns, NUL bytes and a last line without its end."""
     with c.Cluster(brokers=1) as k:
         k.on_cluster("topic", "create", "t")
@@ -33,7 +34,7 @@ def keeps_odd_lines():
         c.require(done.stdout == odd + b"\n", f"came back as {done.stdout!r}")
 
 
-def one_directory_one_broker():
+def test_one_directory_one_broker():
     with c.Cluster(brokers=1) as k:
         second = subprocess.run(
             [os.path.join(c.BIN, "strandlogd"), "--broker.id", "1", "--data.dir", k.data(1),
@@ -48,7 +49,7 @@ def one_directory_one_broker():
         c.require(other.returncode == 6, f"another broker's directory: {other.returncode}")
 
 
-def catalog_tables_are_kept_or_made_again():
+def test_catalog_tables_are_kept_or_made_again():
     with c.Cluster(brokers=1) as k:
         state = os.path.join(k.data(1), "state")
         for i in range(20):
@@ -93,7 +94,7 @@ def catalog_tables_are_kept_or_made_again():
                 c.require(mode == wanted, f"{path}/{name} has mode {mode:o}")
 
 
-def log_verify_omits_a_deleted_replica():
+def test_log_verify_omits_a_deleted_replica():
     with c.Cluster(brokers=1, settings={"delete.grace": "0s"}) as k:
         for topic in ("kept", "deleted"):
             k.on_cluster("topic", "create", topic)
@@ -104,6 +105,4 @@ def log_verify_omits_a_deleted_replica():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (survives_kill_9, keeps_odd_lines, one_directory_one_broker,
-                                    catalog_tables_are_kept_or_made_again,
-                                    log_verify_omits_a_deleted_replica)})
+    cases.main(__file__)

@@ -1,9 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What an operator does with brokers and replicas while records flow: drain, remove, move, cancel."""
 import json
 
+import cases
 import cluster as c
 import flow
+import pytest
 
 
 def brokers(k):
@@ -14,7 +16,7 @@ def moves(k, topic=None):
     return [m for m in k.json("restore", "status") if topic in (None, m["topic"])]
 
 
-def drained_broker_leads_nothing():
+def test_drained_broker_leads_nothing():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
         with flow.Flow(k, "t") as stream:
@@ -40,7 +42,7 @@ def drained_broker_leads_nothing():
             c.require(k.leader("t") == 2, "it may lead again")
 
 
-def removed_broker_goes_without_a_failed_record():
+def test_removed_broker_goes_without_a_failed_record():
     with c.Cluster(4) as k:
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
         k.produced(k.start_produce("t", k.corpus(16)))
@@ -70,7 +72,7 @@ def removed_broker_goes_without_a_failed_record():
             c.wait_for("it joined with an empty disk", lambda: 1 in brokers(k))
 
 
-def dead_broker_is_removed():
+def test_dead_broker_is_removed():
     """Without waiting for replace.after."""
     with c.Cluster(4) as k:
         k.on_cluster("topic", "create", "t", "-p", "4", "-r", "3")
@@ -85,7 +87,8 @@ def dead_broker_is_removed():
             c.require(sorted(brokers(k)) == [1, 2, 3], "it joined with its old disk")
 
 
-def moved_although_the_newcomer_was_killed():
+@pytest.mark.long
+def test_moved_although_the_newcomer_was_killed():
     """Half way, on disks that take their time."""
     with c.Cluster(4, {"restore.max.bytes.per.second": "2MiB"}, slow_disk=True) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
@@ -113,7 +116,7 @@ def moved_although_the_newcomer_was_killed():
         c.check_same_lines(k, source, "t", 1, summary["possible_duplicates"])
 
 
-def cancelled_move_leaves_nothing():
+def test_cancelled_move_leaves_nothing():
     with c.Cluster(4) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
         before = k.partitions("t")[0]["replicas"]
@@ -133,7 +136,4 @@ def cancelled_move_leaves_nothing():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        drained_broker_leads_nothing, removed_broker_goes_without_a_failed_record,
-        dead_broker_is_removed, moved_although_the_newcomer_was_killed,
-        cancelled_move_leaves_nothing)})
+    cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A real Prometheus with the shipped alerting rules and dashboard. tools/test-deploy runs this."""
 
 import json
@@ -8,9 +8,13 @@ import tempfile
 import time
 import urllib.parse
 
+import cases
 import cluster as c
 import load
+import pytest
 import web
+
+pytestmark = pytest.mark.standalone
 
 MONITORING = pathlib.Path(c.ROOT, "deploy/monitoring")
 # Other programs may be filling this disk, and the test's group does fall behind.
@@ -66,7 +70,7 @@ def start_prometheus(k):
     return query
 
 
-def prometheus_scrapes_and_alerts():
+def test_prometheus_scrapes_and_alerts():
     promtool("check", "rules", str(MONITORING / "alerts.yaml"))
     with c.Cluster() as k, load.Load(k, partitions=6, clients=1, rate=200) as traffic:
         traffic.flows()
@@ -98,7 +102,7 @@ def prometheus_scrapes_and_alerts():
         c.wait_for("all alerts end", lambda: not query(ALERTS))
 
 
-def a_scrape_of_10000_partitions():
+def test_a_scrape_of_10000_partitions():
     with c.Cluster() as k:
         for number in range(10):
             k.on_cluster("--timeout", "60s", "topic", "create", f"t{number}", "-p", "1000")
@@ -132,7 +136,7 @@ def a_scrape_of_10000_partitions():
             c.require(samples["strandlog_partitions"] >= 10_000, "partitions are missing")
 
 
-def a_healthy_cluster_hides_no_outage():
+def test_a_healthy_cluster_hides_no_outage():
     tests = []
     for label in ("cluster", "namespace", "job"):
         series = [
@@ -162,7 +166,7 @@ def check_alerts(prefix, cases):
     check_rules(tests)
 
 
-def queue_alerts_fire_only_for_trouble():
+def test_queue_alerts_fire_only_for_trouble():
     dying, dead = 'records{state="dying"}', 'records{state="dead"}'
     cases = (
         ({"oldest_age_seconds": "600+60x20"}, ["StrandlogQueueJobTooOld"]),
@@ -177,7 +181,7 @@ def queue_alerts_fire_only_for_trouble():
     check_alerts("strandlog_queue_", cases)
 
 
-def backup_alerts_fire_only_for_trouble():
+def test_backup_alerts_fire_only_for_trouble():
     first, second = 'backup_failing{instance="1"}', 'backup_failing{instance="2"}'
     cases = (
         ({first: "1+0x20", second: "0+0x20"}, ["StrandlogBackupFailing"]),
@@ -195,7 +199,7 @@ def backup_alerts_fire_only_for_trouble():
     check_alerts("strandlog_", cases)
 
 
-def link_alerts_fire_only_for_trouble():
+def test_link_alerts_fire_only_for_trouble():
     first, second = 'link_lag_seconds{link="a",instance="1"}', 'link_lag_seconds{link="a",instance="2"}'
     missed = 'condition{condition="link-records-missed"}'
     cases = (
@@ -210,12 +214,4 @@ def link_alerts_fire_only_for_trouble():
 
 
 if __name__ == "__main__":
-    ROWS = (
-        prometheus_scrapes_and_alerts,
-        a_healthy_cluster_hides_no_outage,
-        queue_alerts_fire_only_for_trouble,
-        backup_alerts_fire_only_for_trouble,
-        link_alerts_fire_only_for_trouble,
-        a_scrape_of_10000_partitions,
-    )
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Brokers that come back: far behind, with a full journal, damaged, or after a clean stop."""
 import json
 import os
@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import time
 
+import cases
 import cluster as c
 import flow
 
@@ -14,7 +15,7 @@ MIB = 1 << 20
 ALL_IN_JOURNAL = {"feature.level.max": "3"}
 
 
-def stopped_broker_catches_up():
+def test_stopped_broker_catches_up():
     """It missed up to 200 MB; a small tail cache, a leader restarted, 50 MB/s going on."""
     missed, rate, beside_seconds = min(200, c.MEGABYTES), 50, c.SECONDS / 3
     with c.Cluster(settings={"tail.cache.bytes": "16MiB"}) as k:
@@ -52,7 +53,7 @@ def stopped_broker_catches_up():
         c.require(report["ok"] and held >= first["acked"] + second["acked"], f"{report}")
 
 
-def full_journal_is_recovered():
+def test_full_journal_is_recovered():
     """kill -9 of everything at full speed once journals have taken 256 MiB."""
     # A checkpoint comes after one file at the earliest, so large files make the replay long.
     with c.Cluster(settings={**ALL_IN_JOURNAL, "journal.file.bytes": "64MiB"}) as k:
@@ -100,7 +101,7 @@ def flip_where(folder, text):
     raise c.Failed(f"{text!r} stands nowhere in {folder}")
 
 
-def only_copy_that_rots_is_told_as_lost():
+def test_only_copy_that_rots_is_told_as_lost():
     """A flipped bit in a record that no other broker has: readers hear of a gap and go on."""
     marker = b"here a bit will flip"
     with c.Cluster(1) as k:
@@ -122,7 +123,7 @@ def only_copy_that_rots_is_told_as_lost():
         c.require(more["acked"] == 1, f"{more}")
 
 
-def record_that_all_lost_holds_up_no_repair():
+def test_record_that_all_lost_holds_up_no_repair():
     """The same bit of each copy flips: who is made anew then lacks that record, and no other."""
     marker = b"here a bit will flip"
     with c.Cluster(settings=ALL_IN_JOURNAL) as k:
@@ -154,7 +155,7 @@ def record_that_all_lost_holds_up_no_repair():
         c.require(more["acked"] == 1, f"{more}")
 
 
-def damaged_entry_is_mended():
+def test_damaged_entry_is_mended():
     """A flipped bit in an old round: the entry is written anew, and every replica stays."""
     marker = b"here a bit will flip"
     with c.Cluster(settings=ALL_IN_JOURNAL) as k:
@@ -209,7 +210,7 @@ def lose_the_head_of_a_round(folder, text):
     raise c.Failed(f"no round in {folder} holds {text!r}")
 
 
-def rounds_lost_in_each_journal_come_from_the_others():
+def test_rounds_lost_in_each_journal_come_from_the_others():
     """All brokers were down; each journal has lost the head of another round."""
     with c.Cluster(settings=ALL_IN_JOURNAL) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
@@ -264,7 +265,7 @@ def lose_whose_it_is(data):
         os.unlink(os.path.join(data, name))
 
 
-def untrusted_store_is_set_aside():
+def test_untrusted_store_is_set_aside():
     """Nobody types anything but the same start; what was there is kept while there is a place."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
@@ -293,7 +294,7 @@ def untrusted_store_is_set_aside():
         c.require(wanted <= lines <= wanted + duplicates, f"{lines} lines, {wanted} were sent")
 
 
-def older_copy_is_replaced():
+def test_older_copy_is_replaced():
     """A backup of a disk comes back while records flow; its broker notices, and gets all it lacks."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
@@ -323,7 +324,7 @@ def older_copy_is_replaced():
         c.require(wanted <= lines <= wanted + duplicates, f"{lines} lines, {wanted} were sent")
 
 
-def two_of_three_disks_are_gone():
+def test_two_of_three_disks_are_gone():
     """Nobody may decide without a majority; the operator lets the one copy that is left go on."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
@@ -377,7 +378,7 @@ def two_of_three_disks_are_gone():
         c.require(wanted <= lines <= wanted + duplicates, f"{lines} lines, {wanted} were sent")
 
 
-def survivor_has_not_saved_its_catalog():
+def test_survivor_has_not_saved_its_catalog():
     """Only the catalog's log knows the topic, as after a crash in the second of its creation."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
@@ -396,7 +397,7 @@ def survivor_has_not_saved_its_catalog():
         c.require(c.numbers(k.consume("t", 0, code=7)) == c.numbers(source), "records are missing")
 
 
-def only_copy_is_wiped():
+def test_only_copy_is_wiped():
     """Nothing is left to go on from: the operator hears so at once."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "1")
@@ -412,7 +413,7 @@ def only_copy_is_wiped():
         c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
 
-def clean_stop_hands_over():
+def test_clean_stop_hands_over():
     """A leader is stopped, then another killed, while records flow; how long nothing came."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
@@ -428,7 +429,7 @@ def clean_stop_hands_over():
                 c.wait_for("in sync again", lambda: k.in_sync("t", leader))
 
 
-def slow_flushes_cost_no_leadership():
+def test_slow_flushes_cost_no_leadership():
     """Every flush takes longer than a leader may be silent, but less than disk.stall."""
     with c.Cluster(slow_disk=True) as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
@@ -470,7 +471,7 @@ def create_beside_a_silent_broker(k):
     return None
 
 
-def creation_begins_anew_elsewhere():
+def test_creation_begins_anew_elsewhere():
     """A broker that was there when a topic was placed goes silent: create.timeout gives it up."""
     with c.Cluster(4, settings={"create.timeout": "2s", "balance.enable": "false"}) as k:
         for _ in range(5):
@@ -488,7 +489,7 @@ def creation_begins_anew_elsewhere():
         c.require(report["ok"] and held == 0, f"{report}")
 
 
-def absent_broker_is_replaced_elsewhere():
+def test_absent_broker_is_replaced_elsewhere():
     """Records flow meanwhile; what it comes back with is replaced already, and goes."""
     with c.Cluster(4, settings={"replace.after": "2s", "balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "4", "-r", "3")
@@ -518,12 +519,4 @@ def absent_broker_is_replaced_elsewhere():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        stopped_broker_catches_up, full_journal_is_recovered, damaged_entry_is_mended,
-        rounds_lost_in_each_journal_come_from_the_others,
-        record_that_all_lost_holds_up_no_repair,
-        only_copy_that_rots_is_told_as_lost,
-        untrusted_store_is_set_aside, older_copy_is_replaced, two_of_three_disks_are_gone,
-        survivor_has_not_saved_its_catalog,
-        only_copy_is_wiped, clean_stop_hands_over, slow_flushes_cost_no_leadership,
-        creation_begins_anew_elsewhere, absent_broker_is_replaced_elsewhere)})
+    cases.main(__file__)

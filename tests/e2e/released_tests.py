@@ -11,9 +11,13 @@ import re
 import subprocess
 import tempfile
 
+import cases
 import cluster as c
 import expected_differences
 import interface_list
+import pytest
+
+pytestmark = pytest.mark.standalone
 
 OLD_BIN = pathlib.Path(os.environ["STRANDLOG_OLD_BIN"])
 OLD = OLD_BIN.parent
@@ -51,7 +55,7 @@ def failures_of_script(name):
     return {f"{name} {case}": output for case, output in failed.items()}
 
 
-def its_scripts_pass():
+def test_its_scripts_pass():
     rows = re.findall(r"set\(rows ([^)]*)\)", (OLD / "tests/e2e/CMakeLists.txt").read_text())
     names = list(filter(SCRIPTS.fullmatch, rows[-1].split()))
     c.require("command" in names, f"cannot find the release's scripts: {names}")
@@ -62,7 +66,7 @@ def its_scripts_pass():
     require_expected(SCRIPTS.fullmatch, failures)
 
 
-def its_library_tests_pass():
+def test_its_library_tests_pass():
     with tempfile.TemporaryDirectory() as work:
         unit, program = pathlib.Path(work, "all.cc"), f"{work}/library_test"
         unit.write_text("".join(f'#include "{path}"\n' for path in sorted(OLD.glob("tests/library/*.cc"))))
@@ -83,7 +87,7 @@ def its_library_tests_pass():
     require_expected("library_test".__eq__, {f"library_test {case}": output for case, output in failed})
 
 
-def its_interface_is_in_the_list():
+def test_its_interface_is_in_the_list():
     """So no line can be deleted from the list to make tools/test pass."""
     words = ("/usr/bin/python3", f"{c.ROOT}/tests/e2e/interface.py", "--print", OLD)
     released = subprocess.check_output(words, text=True, env=os.environ | {"STRANDLOG_BIN": str(OLD_BIN)})
@@ -92,5 +96,4 @@ def its_interface_is_in_the_list():
 
 
 if __name__ == "__main__":
-    CASES = (its_interface_is_in_the_list, its_library_tests_pass, its_scripts_pass)
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)

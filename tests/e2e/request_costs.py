@@ -16,6 +16,7 @@ import subprocess
 import time
 import zlib
 
+import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
@@ -233,7 +234,7 @@ def send_to_kafka(k, frame):
                 connection.response()
 
 
-def every_kafka_request_is_cheap():
+def test_every_kafka_request_is_cheap():
     dice = random.Random(SEED)
     with filled_broker() as (k, meter):
         with wire.Connection(k, 1) as connection:
@@ -253,7 +254,7 @@ def send_natively(k, frames):
         connection.close()
 
 
-def every_native_request_is_cheap():
+def test_every_native_request_is_cheap():
     with filled_broker() as (k, meter):
         with wire.Connection(k, 1) as connection:
             topic = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"][0]["id"].hex()
@@ -270,4 +271,4 @@ def every_native_request_is_cheap():
 
 
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in (every_kafka_request_is_cheap, every_native_request_is_cheap)})
+    cases.main(__file__)

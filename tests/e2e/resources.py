@@ -1,12 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What a cluster costs that does nothing: the time to start it, memory, CPU."""
 import time
 
+import cases
 import cluster as c
 import processes
 
 
-def idle_cluster_is_small():
+def test_idle_cluster_is_small():
     with c.Cluster() as k:
         c.report("three brokers up from nothing", k.up_seconds, "s", limit=2)
         pids = [k.pid(broker) for broker in (1, 2, 3)]
@@ -22,4 +23,4 @@ def idle_cluster_is_small():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (idle_cluster_is_small,)})
+    cases.main(__file__)

@@ -1,9 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Logs that let go of their oldest records, and brokers that come back behind their new starts."""
 import os
 
+import cases
 import cluster as c
 import flow
+import pytest
 
 MIB = 1 << 20
 SETTINGS = {"segment.bytes": "1MiB", "journal.file.bytes": "1MiB", "journal.max.bytes": "32MiB",
@@ -36,7 +38,7 @@ def check_what_is_left(k, source):
     return len(lines)
 
 
-def kept_bytes_are_bounded():
+def test_kept_bytes_are_bounded():
     """The same start everywhere, files go; who was away or lost its disk begins there, too."""
     with c.Cluster(settings=SETTINGS) as k:
         k.on_cluster("topic", "create", "t", "-r", "3", "--config", f"retention.bytes={KEPT}")
@@ -70,7 +72,7 @@ def kept_bytes_are_bounded():
             print(f"   broker {broker} holds {records} records", flush=True)
 
 
-def disks_keep_their_budget():
+def test_disks_keep_their_budget():
     """Whatever topics say: the oldest records of the longest partitions go."""
     budget = 12 * MIB
     with c.Cluster(settings={**SETTINGS, "disk.budget": str(budget)}) as k:
@@ -88,7 +90,8 @@ def disks_keep_their_budget():
         c.require(os.path.getsize(k.consume("t")) > budget / 4, "far more went than had to")
 
 
-def broker_that_leads_nothing_keeps_its_budget():
+@pytest.mark.long
+def test_broker_that_leads_nothing_keeps_its_budget():
     """It has both topics; each of their leaders has one alone, and room for all of it."""
     budget = 12 * MIB
     with c.Cluster(settings={**SETTINGS, "disk.budget": str(budget)}) as k:
@@ -109,7 +112,7 @@ def broker_that_leads_nothing_keeps_its_budget():
         c.require(all(p["start"] < p["end"] for t in "tu" for p in k.partitions(t)), "all went")
 
 
-def old_records_go_from_an_idle_topic():
+def test_old_records_go_from_an_idle_topic():
     """All of them, once each is too old; what comes then goes on behind them."""
     with c.Cluster(settings=SETTINGS) as k:
         k.on_cluster("topic", "create", "t", "-r", "3", "--config", "retention.ms=1000")
@@ -129,6 +132,4 @@ def old_records_go_from_an_idle_topic():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        kept_bytes_are_bounded, disks_keep_their_budget,
-        broker_that_leads_nothing_keeps_its_budget, old_records_go_from_an_idle_topic)})
+    cases.main(__file__)

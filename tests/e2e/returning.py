@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Who comes back to a cluster: late, from elsewhere, without what it had, or as two of the same."""
 import contextlib
 import json
@@ -7,8 +7,10 @@ import shutil
 import subprocess
 import time
 
+import cases
 import cluster as c
 import flow
+import pytest
 from meanwhile import produce
 
 PATIENCE = "2s"  # of a client that nobody can serve: longer than elections take
@@ -68,7 +70,7 @@ def moved_config(k, broker):
     return file.name
 
 
-def late_broker_has_the_new_topic_alone():
+def test_late_broker_has_the_new_topic_alone():
     """It missed that a topic was made anew under its name, and comes back at another address."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "2", "-r", "3")
@@ -92,7 +94,7 @@ def late_broker_has_the_new_topic_alone():
             c.require(lines(k, "t") == b"new\n" * 10, f"read {lines(k, 't')[:200]}")
 
 
-def wiped_disks_decide_nothing():
+def test_wiped_disks_decide_nothing():
     """One of two that have the newest record, until the other is back; then all three (M2, M4)."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
@@ -126,7 +128,7 @@ def wiped_disks_decide_nothing():
         c.require(k.topics(1) == [], "there were topics already")
 
 
-def one_number_is_one_broker():
+def test_one_number_is_one_broker():
     """A clone and a blank broker claim the number of a living one, which goes on (M6)."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
@@ -151,7 +153,7 @@ def one_number_is_one_broker():
             c.wait_for("healthy", lambda: is_healthy(k))
 
 
-def another_clusters_disk_changes_nothing():
+def test_another_clusters_disk_changes_nothing():
     """Somebody mounted the wrong disk, of a broker with the same number (M7)."""
     with c.Cluster() as k, c.Cluster(1) as other:
         for cluster, topic in ((k, "t"), (other, "elsewhere")):
@@ -175,7 +177,8 @@ def another_clusters_disk_changes_nothing():
             stream.flows()
 
 
-def leader_of_everything_is_wiped_again_half_way():
+@pytest.mark.long
+def test_leader_of_everything_is_wiped_again_half_way():
     """Records flow, and another broker restarts meanwhile."""
     with c.Cluster(settings={"restore.max.bytes.per.second": "3MiB"}) as k:
         for topic in ("t", "old"):
@@ -214,7 +217,4 @@ def leader_of_everything_is_wiped_again_half_way():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        late_broker_has_the_new_topic_alone, wiped_disks_decide_nothing, one_number_is_one_broker,
-        another_clusters_disk_changes_nothing,
-        leader_of_everything_is_wiped_again_half_way)})
+    cases.main(__file__)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What a broker writes and holds with much data and many partitions."""
 
 import glob
@@ -6,6 +6,7 @@ import os
 import statistics
 import time
 
+import cases
 import cluster as c
 import processes
 
@@ -34,7 +35,7 @@ def is_healthy(k):
     return k.on_cluster("health", code=None).returncode == 0
 
 
-def large_appends_are_written_once():
+def test_large_appends_are_written_once():
     with c.Cluster(settings={"direct.write.bytes": "64KiB"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "6")
         c.wait_for("feature level 4", lambda: all(k.counter(b, "feature_level") >= 4 for b in BROKERS))
@@ -62,7 +63,7 @@ def report_idle_cost(k, when):
     c.report(f"{when}: memory of the largest broker", resident / MIB, "MiB", limit=400)
 
 
-def idle_partitions_are_cheap():
+def test_idle_partitions_are_cheap():
     with c.Cluster(settings={"max.partitions": str(PARTITIONS)}) as k:
         for first in range(0, PARTITIONS, TOPIC_PARTITIONS):
             count = min(TOPIC_PARTITIONS, PARTITIONS - first)
@@ -80,7 +81,7 @@ def idle_partitions_are_cheap():
         report_idle_cost(k, "after the restart")
 
 
-def memory_budget_holds():
+def test_memory_budget_holds():
     """Under load on few and on many partitions, while a broker catches up, and while it is rebuilt."""
 
     def report_peak(when):
@@ -125,7 +126,7 @@ def seconds_to_read(paths):
     return time.monotonic() - began
 
 
-def cold_read_keeps_up_with_the_disk():
+def test_cold_read_keeps_up_with_the_disk():
     """A consumer against a plain read of the same segments, in turns."""
     with c.Cluster(settings={"tail.cache.bytes": "1MiB"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "1")
@@ -144,10 +145,4 @@ def cold_read_keeps_up_with_the_disk():
 
 
 if __name__ == "__main__":
-    rows = (
-        large_appends_are_written_once,
-        idle_partitions_are_cheap,
-        memory_budget_holds,
-        cold_read_keeps_up_with_the_disk,
-    )
-    c.main({row.__name__: row for row in rows})
+    cases.main(__file__)

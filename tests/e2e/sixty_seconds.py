@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Three brokers for E2E_SECONDS (60) of every kind of trouble: what the sanitizers watch.
 
 Each process must end as it was told to, and none may have printed a sanitizer's report.
@@ -10,8 +10,12 @@ import signal
 import subprocess
 import time
 
+import cases
 import cluster as c
 import flow
+import pytest
+
+pytestmark = [pytest.mark.long, pytest.mark.sanitizers]
 
 SECONDS = float(os.environ.get("E2E_SECONDS", "60"))
 REPORT_LINES = 60
@@ -108,7 +112,7 @@ class Member:
         c.require(code == 130, f"the member ended with {code}")
 
 
-def sixty_seconds():
+def test_sixty_seconds():
     adopt_orphans()
     with c.Cluster() as k:
         brokers = Brokers(k)
@@ -134,4 +138,4 @@ def sixty_seconds():
 
 
 if __name__ == "__main__":
-    c.main({"sixty_seconds": sixty_seconds})
+    cases.main(__file__)

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A broker on a real machine: its clock, signals, log reader, limits, file system and clients."""
 import contextlib
 import glob
 import os
-import platform
 import shutil
 import signal
 import socket
@@ -11,8 +10,10 @@ import struct
 import subprocess
 import time
 
+import cases
 import cluster as c
 import processes
+import pytest
 import zmtp
 from daemons import Daemons
 
@@ -43,14 +44,14 @@ def peak_mib(pid):
 # ---------------------------------------------------------------------------------------- process
 
 
-def sighup_stops_nothing():
+def test_sighup_stops_nothing():
     with one_broker() as k:
         k.processes[1].send_signal(signal.SIGHUP)
         c.wait_for("it is logged", lambda: "reloaded the settings" in k.log(), quietly=True)
         still_serves(k)
 
 
-def unread_log_stops_nothing():
+def test_unread_log_stops_nothing():
     reader, writer = os.pipe()
     with one_broker(stderr=writer) as k:
         own = os.open(f"/proc/self/fd/{writer}", os.O_WRONLY | os.O_NONBLOCK)
@@ -65,7 +66,7 @@ def unread_log_stops_nothing():
         os.close(end)
 
 
-def group_access_is_accepted():
+def test_group_access_is_accepted():
     with one_broker() as k:
         k.produce("t", b"one\n")
         k.stop()
@@ -78,7 +79,7 @@ def group_access_is_accepted():
         c.require("directory-copied" not in k.events(1), "it was taken for a copy")
 
 
-def few_descriptors_are_enough():
+def test_few_descriptors_are_enough():
     with one_broker("--tail.cache.bytes", "1MiB", before=["prlimit", "--nofile=200"]) as k:
         k.on_cluster("topic", "create", "wide", "-p", "500")
         data = b"".join(b"%d:%s\n" % (i, os.urandom(500).hex().encode()) for i in range(20_000))
@@ -98,21 +99,20 @@ def few_descriptors_are_enough():
         c.require(k.verified(1, "wide")[1] == 40_000, "records are not on the disk")
 
 
-def starts_without_fallocate():
+def test_starts_without_fallocate():
     preload = {"LD_PRELOAD": os.path.join(c.BIN, "faults.so"), "FAULT_NO_FALLOCATE": "1"}
     with one_broker(env=preload) as k:
         still_serves(k)
         c.require("does not support fallocate" in k.log(), "the fallback is not logged")
 
 
-def runs_on_a_processor_without_sse42():
-    if platform.machine() != "x86_64":
-        raise c.Skipped("this is no x86-64 machine")
+@pytest.mark.needs("x86_64")
+def test_runs_on_a_processor_without_sse42():
     with one_broker(before=["qemu-x86_64", "-cpu", "qemu64"]) as k:
         still_serves(k)
 
 
-def listens_on_a_name():
+def test_listens_on_a_name():
     with Daemons() as k:
         k.start(1, "--security.allow.plaintext", listen=f"localhost:{k.port(1)}")
         k.wait_healthy()
@@ -123,7 +123,7 @@ def listens_on_a_name():
 # ----------------------------------------------------------------------------------------- growth
 
 
-def deleted_partitions_free_their_memory():
+def test_deleted_partitions_free_their_memory():
     with one_broker("--delete.grace", "0s", "--tail.cache.bytes", "1MiB") as k:
         first = processes.resident_bytes(k.processes[1].pid)
         for _ in range(8):
@@ -139,7 +139,7 @@ def deleted_partitions_free_their_memory():
         c.require(grown < 40, f"{grown:.0f} MiB more than before")
 
 
-def small_retention_bytes_frees_space():
+def test_small_retention_bytes_frees_space():
     with one_broker("--retention.check.interval", "200ms") as k:
         k.on_cluster("topic", "set", "t", "retention.bytes=1MiB")
         k.produce("t", (b"x" * 999 + b"\n") * 20_000, "-z", "none")
@@ -160,7 +160,7 @@ def small_retention_bytes_frees_space():
 # ---------------------------------------------------------------------------------------- clients
 
 
-def endless_messages_are_cut_off():
+def test_endless_messages_are_cut_off():
     """With large frames and with empty ones, on both ports. The broker stays below 512 MiB."""
     with one_broker() as k:
         for port in (k.port(1), k.port(1) + 100):
@@ -177,7 +177,7 @@ def endless_messages_are_cut_off():
         still_serves(k)
 
 
-def floods_with_heartbeats_and_resets_abort_nothing():
+def test_floods_with_heartbeats_and_resets_abort_nothing():
     request = zmtp.frame(zmtp.control(zmtp.message(*zmtp.request())))
     flood = (request * 50 + zmtp.frame(b"\x04PING\x00\x00", 4)) * 2000
     with one_broker() as k:
@@ -190,7 +190,7 @@ def floods_with_heartbeats_and_resets_abort_nothing():
         still_serves(k)
 
 
-def unknown_request_is_answered_with_its_id():
+def test_unknown_request_is_answered_with_its_id():
     words = zmtp.request()
     words[7] = 999  # the tag of the body
     with one_broker() as k:
@@ -203,7 +203,7 @@ def unknown_request_is_answered_with_its_id():
 # ---------------------------------------------------------------------------------- three brokers
 
 
-def wrong_clock_deletes_nothing_and_shows_in_health():
+def test_wrong_clock_deletes_nothing_and_shows_in_health():
     library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0]
     with Daemons(3) as k:
         k.start(1, "--retention.check.interval", "200ms",
@@ -225,7 +225,7 @@ def wrong_clock_deletes_nothing_and_shows_in_health():
         c.require(health.returncode != 0 and b"clock skew" in health.stdout, health.stdout)
 
 
-def copied_directory_waits_for_all_voters_or_the_operator():
+def test_copied_directory_waits_for_all_voters_or_the_operator():
     with Daemons(3) as k:
         for broker in (1, 2, 3):
             k.start(broker)
@@ -252,7 +252,7 @@ def copied_directory_waits_for_all_voters_or_the_operator():
         c.require(k.lines("t") == [b"one", b"two", b"three"], "records are missing")
 
 
-def a_development_cluster_starts_on_a_slow_disk():
+def test_a_development_cluster_starts_on_a_slow_disk():
     k = c.Cluster(1, {"disk.stall": "10s"}, slow_disk=True)
     with open(k.path("slow_disk"), "w") as out:
         out.write("1100")  # milliseconds per flush
@@ -263,13 +263,5 @@ def a_development_cluster_starts_on_a_slow_disk():
         k.__exit__(None, None, None)
 
 
-ROWS = (sighup_stops_nothing, unread_log_stops_nothing, group_access_is_accepted,
-        few_descriptors_are_enough, starts_without_fallocate, runs_on_a_processor_without_sse42,
-        listens_on_a_name, deleted_partitions_free_their_memory, small_retention_bytes_frees_space,
-        endless_messages_are_cut_off, floods_with_heartbeats_and_resets_abort_nothing,
-        unknown_request_is_answered_with_its_id, wrong_clock_deletes_nothing_and_shows_in_health,
-        copied_directory_waits_for_all_voters_or_the_operator,
-        a_development_cluster_starts_on_a_slow_disk)
-
 if __name__ == "__main__":
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)

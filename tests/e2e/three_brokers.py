@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Three brokers: files through six partitions while leaders die, pause and come back."""
 import filecmp
 import os
@@ -6,13 +6,16 @@ import shutil
 import subprocess
 import time
 
+import cases
 import cluster as c
 import flow
+import pytest
 
 PAUSE_SECONDS = 10
 
 
-def file_in_file_out():
+@pytest.mark.long
+def test_file_in_file_out():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "six", "-p", "6", "-r", "3")
         k.on_cluster("topic", "create", "one", "-p", "1", "-r", "3")
@@ -23,7 +26,7 @@ def file_in_file_out():
         c.require(filecmp.cmp(source, k.consume("one", 0), shallow=False), "one partition: changed")
 
 
-def leaders_killed_while_it_flows():
+def test_leaders_killed_while_it_flows():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
         source = k.corpus()
@@ -70,7 +73,7 @@ def all_killed_at_once(k, source, summary):
               f"(end, chain) of each copy: {copies}")
 
 
-def deleted_topic_leaves_nothing():
+def test_deleted_topic_leaves_nothing():
     with c.Cluster(settings={"delete.grace": "3s"}) as k:
         source = k.corpus(4)
         k.on_cluster("topic", "create", "gone", "-p", "2", "-r", "3")
@@ -116,7 +119,7 @@ class Read:
         return True
 
 
-def paused_leader_serves_nothing_stale():
+def test_paused_leader_serves_nothing_stale():
     """For 10 s, with clients connected; asked while it cannot yet know that it leads no more."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "3")
@@ -144,7 +147,7 @@ def paused_leader_serves_nothing_stale():
             stream.flows()
 
 
-def wiped_broker_is_whole_again():
+def test_wiped_broker_is_whole_again():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
         source = k.corpus(4)
@@ -159,7 +162,7 @@ def wiped_broker_is_whole_again():
         c.require(lines == 2 * len(c.numbers(source)), f"{lines} lines came back")
 
 
-def every_broker_is_wiped_in_its_turn():
+def test_every_broker_is_wiped_in_its_turn():
     """Under traffic; in the end no store is left that the cluster was founded with."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
@@ -178,7 +181,7 @@ def every_broker_is_wiped_in_its_turn():
                 print(f"   longest gap: {1000 * stream.longest_gap(began):.0f} ms", flush=True)
 
 
-def wiped_broker_keeps_its_catalog_from_then_on():
+def test_wiped_broker_keeps_its_catalog_from_then_on():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "10")
         for verb in ("kill", "wipe", "start"):
@@ -208,7 +211,7 @@ def wiped_broker_keeps_its_catalog_from_then_on():
         c.require(before and before == k.uids("t"), "replicas were made anew, and nothing was lost")
 
 
-def clients_of_brokers_that_never_return_come_to_an_end():
+def test_clients_of_brokers_that_never_return_come_to_an_end():
     """All brokers are killed while somebody writes, reads, and reads as a group, and stay away."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
@@ -232,8 +235,4 @@ def clients_of_brokers_that_never_return_come_to_an_end():
 
 
 if __name__ == "__main__":
-    c.main({f.__name__: f for f in (
-        file_in_file_out, leaders_killed_while_it_flows, deleted_topic_leaves_nothing,
-        paused_leader_serves_nothing_stale, wiped_broker_is_whole_again,
-        every_broker_is_wiped_in_its_turn, wiped_broker_keeps_its_catalog_from_then_on,
-        clients_of_brokers_that_never_return_come_to_an_end)})
+    cases.main(__file__)

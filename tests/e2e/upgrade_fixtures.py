@@ -16,11 +16,13 @@ import sys
 import tarfile
 
 import archive_steps
+import cases
 import cluster as c
 import group_requests
 import kafka_table as table
 import kafka_wire as wire
 import link_steps
+import pytest
 import secure
 from daemons import Daemons
 from kafka_requests import BROKER, GROUP, alter, batch, create, described, fetch_offsets
@@ -466,7 +468,10 @@ def check_contents(k, appended, level):
     c.require(offsets == [{"topic": "long", "partition": 0, "offset": COMMITTED}], offsets)
 
 
-def opens(path):
+@pytest.mark.parametrize(
+    "path", sorted(glob.glob(f"{FIXTURES}/*.tar.xz")), ids=lambda path: os.path.basename(path).split(".")[0]
+)
+def test_opens(path):
     with Daemons() as k:
         os.mkdir(k.data(1), 0o700)
         subprocess.run(["tar", "-xJf", path, "--no-same-owner", "-C", k.data(1)], check=True)
@@ -490,5 +495,4 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
         make(*sys.argv[2:])
     else:
-        paths = sorted(glob.glob(os.path.join(FIXTURES, "*.tar.xz")))
-        c.main({os.path.basename(path).split(".")[0]: lambda path=path: opens(path) for path in paths})
+        cases.main(__file__)

@@ -10,10 +10,14 @@ import subprocess
 import threading
 import time
 
+import cases
 import cluster as c
+import pytest
 from daemons import Daemons
 from link_steps import add_source, with_sources
 from log_model import Log
+
+pytestmark = pytest.mark.standalone
 
 OLD = os.environ["STRANDLOG_OLD_BIN"]
 BROKERS = (1, 2, 3)
@@ -125,7 +129,7 @@ def old_client_is_told_about_compaction(k):
     k.on_cluster("topic", "delete", "gone")
 
 
-def old_client_reads_a_migrated_topic_or_is_told():
+def test_old_client_reads_a_migrated_topic_or_is_told():
     with c.Cluster(1) as source, with_sources(1) as k:
         Log(source, "dense").produce("abc").delete_below(1)
         Log(source, "gaps").produce("a").abort(5).produce("b", in_transaction=True)
@@ -152,7 +156,7 @@ def compact_with_each_leader(k):
         c.require(k.lines("table") == [b"%d" % k.version] * KEYS, "the compacted records differ")
 
 
-def upgrade_and_rollback_under_traffic():
+def test_upgrade_and_rollback_under_traffic():
     with OldClient(3) as k:
         k.read_by_group = set()
         for broker in BROKERS:
@@ -184,5 +188,4 @@ def upgrade_and_rollback_under_traffic():
 
 
 if __name__ == "__main__":
-    ROWS = (upgrade_and_rollback_under_traffic, old_client_reads_a_migrated_topic_or_is_told)
-    c.main({row.__name__: row for row in ROWS})
+    cases.main(__file__)

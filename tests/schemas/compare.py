@@ -14,6 +14,7 @@ import subprocess
 import sys
 import uuid
 
+import cases
 import cluster as c
 import fastavro
 import web
@@ -114,7 +115,7 @@ def protobuf_pairs(k, client):
         yield serialize(json_format.ParseDict(value, kind()), SerializationContext("order", "value")), value
 
 
-def serialized_records_decode_to_their_input():
+def test_serialized_records_decode_to_their_input():
     with Registry() as registry, c.Cluster(1, registry.settings) as k:
         client = SchemaRegistryClient({"url": registry.url})
         for number, (serialize, value) in enumerate(avro_and_json_cases(client)):
@@ -129,7 +130,7 @@ def serialized_records_decode_to_their_input():
         require_decoded(k, registry, "texts", [(prefix + record[5:], value) for record, value in pairs])
 
 
-def random_avro_decodes_as_in_fastavro():
+def test_random_avro_decodes_as_in_fastavro():
     dice, pairs = random.Random(int(os.environ["E2E_SEED"])), []
     with Registry() as registry, c.Cluster(1, registry.settings) as k:
         for _ in range(2000):
@@ -145,5 +146,4 @@ def random_avro_decodes_as_in_fastavro():
 
 
 if __name__ == "__main__":
-    CASES = (serialized_records_decode_to_their_input, random_avro_decodes_as_in_fastavro)
-    c.main({case.__name__: case for case in CASES})
+    cases.main(__file__)
