@@ -254,7 +254,8 @@ strandlog_library(broker
   DEPS strandlog_raft strandlog_store strandlog_archive strandlog_wire strandlog_kafka_codec strandlog_security
     strandlog_base
   PRIVATE_DEPS strandlog_re2)
-strandlog_batch_by_folder(strandlog_broker)
+strandlog_batch_by_folder(strandlog_broker kafka link "backup tiering" "coordinator queue"
+  "balance catalog cluster controller security" "compaction log partition repair replication space view")
 
 add_subdirectory(http)
 

@@ -56,6 +56,7 @@ strandlog_library(client_core
     runtime/thread_runtime.cc
   DEPS strandlog_wire strandlog_base)
 set_source_files_properties(runtime/thread_runtime.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # as wire/zmq_transport.cc
+set_target_properties(strandlog_client_core PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(strandlog_client_core PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
 # What programs outside use: strandlog::client, here as well as installed.

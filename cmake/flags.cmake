@@ -43,13 +43,18 @@ function(strandlog_library name)
   target_link_libraries(strandlog_${name} PUBLIC strandlog_flags ${A_DEPS} PRIVATE ${A_PRIVATE_DEPS})
 endfunction()
 
-# strandlog_batch_by_folder(target): a unity build compiles each folder of a large target as one unit.
+# strandlog_batch_by_folder(target "folder folder"...): a unity build compiles each argument's folders
+# as one unit, and all other sources of the target as another. Every unit parses the shared headers
+# and compiles their templates again, so small folders share one.
 function(strandlog_batch_by_folder target)
   get_target_property(sources ${target} SOURCES)
-  foreach(source ${sources})
-    string(REGEX MATCH "^[a-z_]+/" folder ${source})
-    string(REPLACE "/" "" folder "in_${folder}")
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
+  set_source_files_properties(${sources} PROPERTIES UNITY_GROUP others)
+  foreach(folders ${ARGN})
+    string(REPLACE " " "|" pattern "${folders}")
+    string(MAKE_C_IDENTIFIER "${folders}" unit)
+    set(batch ${sources})
+    list(FILTER batch INCLUDE REGEX "^(${pattern})/")
+    set_source_files_properties(${batch} PROPERTIES UNITY_GROUP ${unit})
   endforeach()
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
 endfunction()

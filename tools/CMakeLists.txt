@@ -72,5 +72,6 @@ strandlog_library(tools
     cli/security/security_directory.cc
     cli/security/user.cc
   DEPS strandlog_client_core strandlog_store strandlog_bucket strandlog_protobuf strandlog_security strandlog_base)
+strandlog_batch_by_folder(strandlog_tools "cli/admin cli/backup cli/link cli/security")
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)

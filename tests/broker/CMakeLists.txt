@@ -83,6 +83,8 @@ strandlog_test(broker_test
     queue/parking_test.cc
     queue/queue_members_test.cc
   DEPS strandlog_broker fake_disk)
+strandlog_batch_by_folder(broker_test "coordinator queue" "balance catalog cluster controller"
+  "compaction partition repair replication space")
 
 add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)
 target_link_libraries(balance_plan_bench PRIVATE strandlog_broker)
