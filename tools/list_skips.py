@@ -1,4 +1,4 @@
-"""Prints the cases that CTest's last run skipped, which it hides in the output of passing tests.
+"""Prints the GoogleTest cases that CTest's last run skipped, which it hides in the output of passing tests.
 
     list_skips.py BUILD_DIRECTORY
 
@@ -11,20 +11,16 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-# These depend on the build or the processor. Any other skip means that the machine lacks something.
-EXPECTED_REASONS = {"sanitizers replace malloc", "this is no x86-64 machine"}
+# These depend on the build. Any other skip means that the machine lacks something.
+EXPECTED_REASONS = {"sanitizers replace malloc"}
 
 
 def skips(log: str) -> Iterator[tuple[str, str]]:
-    """Yields the name and the reason of each skip by GoogleTest or an end-to-end test."""
-    test = case = previous = ""
+    """Yields the name and the reason of each skip."""
+    test = previous = ""
     for line in filter(None, log.splitlines()):
         if found := re.match(r"\d+/\d+ Test: (\S+)", line):
-            test, case = found[1], ""
-        elif found := re.fullmatch(r"== (\S+)", line):
-            case = found[1]
-        elif found := re.match(r" *skipped: (.*)", line):
-            yield f"{test} {case}".strip(), found[1]
+            test = found[1]
         elif found := re.match(r"\[  SKIPPED \] (\S+).* \(\d+ ms\)", line):
             yield f"{test} {found[1]}", previous
         previous = line
@@ -36,7 +32,7 @@ def main() -> int:
     unexpected = sum(reason not in EXPECTED_REASONS for _, reason in found)
     for name, reason in found:
         print(f"skipped {name}: {reason}")
-    print(f"{len(found)} cases were skipped, {unexpected} of them unexpectedly")
+    print(f"{len(found)} GoogleTest cases were skipped, {unexpected} of them unexpectedly")
     return 1 if unexpected and os.environ.get("STRANDLOG_FORBID_SKIPS") else 0
 
 

@@ -67,7 +67,9 @@ def test_an_unmounted_share_is_not_the_archive(archive_path):
         await_health(k)
         same(read(k, "t"), ["0:a", "1:b"])
 
-        (archive_path / "mnt").rename(archive_path / "lost")  # in one step, because the broker is still writing there
+        (archive_path / "mnt").rename(
+            archive_path / "lost"
+        )  # in one step, because the broker is still writing there
         k.on_cluster("backup", "new-archive", code=2)
         same(k.json("backup", "new-archive", "--yes")["old"], old)
         k.on_cluster("backup", "create")

@@ -8,13 +8,10 @@ import glob
 import json
 import os
 import shutil
-import signal
 import subprocess
-import sys
 import tempfile
 import threading
 import time
-import traceback
 import unittest
 
 import corpus_cache
@@ -27,7 +24,6 @@ SECONDS = float(os.environ.get("E2E_SECONDS", "15"))
 DEADLINE = 120.0
 POLL = os.environ.get("E2E_POLL_TIMEOUT", "1s")  # of one request in a polling loop
 polling = threading.local()  # `active` while wait_for() asks
-EXIT_SKIPPED = 77  # what ctest takes for a test that could not be run
 SANITIZERS = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "WARNING: ThreadSanitizer",
               "runtime error:")
 
@@ -383,36 +379,3 @@ def check_same_lines(cluster, source, topic, partitions, possible_duplicates):
     require(len(seen) == len(wanted), f"{len(wanted) - len(seen)} of {len(wanted)} lines are missing")
     require(twice <= possible_duplicates, f"{twice} lines twice, {possible_duplicates} announced")
     print(f"   {len(seen)} lines came back, {twice} twice, in order", flush=True)
-
-
-def main(rows):
-    """Runs the rows named on the command line, or all. Exit code 1 if one does not hold,
-    EXIT_SKIPPED if none could be run."""
-    names = sys.argv[1:] or [name for name in rows if name not in os.environ.get("E2E_WITHOUT", "").split(":")]
-    if names == ["--list"]:
-        print("\n".join(rows))
-        return
-    # So that an end from outside leaves no brokers behind either.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    failed, skipped = [], []
-    for name in names:
-        print(f"== {name}", flush=True)
-        note(row=name)
-        began = time.monotonic()
-        try:
-            rows[name]()
-        except Skipped as reason:
-            print(f"   skipped: {reason}", flush=True)
-            skipped.append(name)
-        except Exception as error:  # whatever it was, the row does not hold and the next one runs
-            if not isinstance(error, (Failed, subprocess.SubprocessError)):
-                traceback.print_exc(file=sys.stdout)
-            print(f"FAILED {name}: {error}", flush=True)
-            failed.append(name)
-        else:
-            print(f"   held, {time.monotonic() - began:.1f} s", flush=True)
-        note(held=name not in failed + skipped, skipped=name in skipped,
-             seconds=time.monotonic() - began)
-    print(f"{len(names) - len(failed) - len(skipped)} passed, {len(failed)} failed, "
-          f"{len(skipped)} skipped", flush=True)
-    sys.exit(1 if failed else EXIT_SKIPPED if len(skipped) == len(names) else 0)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What `make install` installs: an outside project is built against it, and does what it says."""
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -40,7 +41,7 @@ class Installed:
         run("cmake", "--install", c.BIN, "--prefix", self.prefix)
         self.build = k.path("outside")
         run("cmake", "-S", EXAMPLES, "-B", self.build, f"-DCMAKE_PREFIX_PATH={self.prefix}",
-            f"-DCMAKE_CXX_FLAGS={os.environ.get('E2E_WARNINGS', '')}")
+            "-DCMAKE_CXX_FLAGS=" + pathlib.Path(c.BIN, "warnings.txt").read_text())
         run("cmake", "--build", self.build, "-j2")
         self.env = dict(k.env, PATH=f"{self.prefix}/bin:{os.environ['PATH']}")
 

@@ -35,7 +35,8 @@ from group_requests import (
 from kafka_table import Codec, call
 
 MEMBERS = int(os.environ.get("E2E_MEMBERS", "2000"))
-PATTERN_TOPICS = int(os.environ.get("E2E_PATTERN_TOPICS", "10100"))
+# More than one row of a member holds. tools/test-ageing takes the minutes to create 10,100 topics.
+PATTERN_TOPICS = int(os.environ.get("E2E_PATTERN_TOPICS", "1100"))
 SUBSCRIBED_TOPICS = 50
 PARTITIONS = -(-MEMBERS // SUBSCRIBED_TOPICS)  # of each subscribed topic, so that no member is idle
 PATTERN = "^company[.].*"

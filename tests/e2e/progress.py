@@ -7,7 +7,7 @@ Each cut gets a new cluster. Each library has three clients running before the c
 must produce, consume and commit a new record in every partition within 45 s.
 
 The table shows the longest such wait in seconds, as running/early/late. About 3 s means no interruption.
-Without arguments, this is the short version for the test suite.
+Without arguments, it runs the two cuts that are also cases for pytest.
 """
 
 import argparse
@@ -22,8 +22,10 @@ import sys
 
 import cluster as c
 import netns
+import pytest
 from progress_trial import BROKERS, LIMIT, WAVES, Trial, build_java
 
+EXIT_SKIPPED = 77
 LIBRARIES = ["java", "librdkafka", "cpp"]
 LINKS = {f"{source}to{target}": (source, target) for source, target in itertools.permutations(BROKERS, 2)}
 ISOLATED = ((1, 3), (2, 3), (3, 1), (3, 2))
@@ -45,6 +47,12 @@ def all_cuts():
 
 def cut_name(cut):
     return ",".join(f"{source}to{target}" for source, target in cut) or "none"
+
+
+@pytest.mark.needs("namespaces")
+@pytest.mark.parametrize("cut", [ISOLATED, NO_INBOUND], ids=cut_name)
+def test_clients_keep_working(cut):
+    Trial(cut, 3, argparse.Namespace(clients=["librdkafka", "cpp"], hold=40, debug=False)).run()
 
 
 def parse_cut(text):
@@ -128,7 +136,7 @@ def main():
         return 0
     if reason := netns.missing():
         print(f"skipped: no network namespaces here: {reason}")
-        return c.EXIT_SKIPPED
+        return EXIT_SKIPPED
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda received, _: sys.exit(128 + received))
     netns.remove_leftovers()  # otherwise the trials race to do it

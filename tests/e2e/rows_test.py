@@ -1,9 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What rows rest on, seen to find what it should: no broker runs here."""
+import ast
 import json
 import os
+import pathlib
+import re
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 from unittest import mock
@@ -15,12 +19,45 @@ import cluster as c  # noqa: E402
 import load  # noqa: E402
 
 
+def run_file(name, *words, **environment):
+    """On a machine without any program, so without network namespaces."""
+    return subprocess.run([sys.executable, os.path.join(HERE, name), *words], text=True,
+                          env={"PATH": "/nowhere", **environment}, capture_output=True)
+
+
 class Skips(unittest.TestCase):
     def test_rows_that_cannot_be_run_are_not_said_to_hold(self):
-        done = subprocess.run([sys.executable, os.path.join(HERE, "network.py")],
-                              env={"PATH": "/nowhere"}, stdout=subprocess.PIPE, text=True)
-        self.assertEqual(77, done.returncode, done.stdout)
-        self.assertIn("0 passed, 0 failed, 5 skipped", done.stdout)
+        with tempfile.NamedTemporaryFile("r") as notes:
+            done = run_file("network.py", "loss_breaks_nothing", E2E_REPORT=notes.name)
+            name, outcome = map(json.loads, notes)
+        self.assertRegex(done.stdout, r"no network namespaces here(.|\n)*= 1 skipped in")
+        self.assertEqual((name["row"], outcome["held"], outcome["skipped"]),
+                         ("loss_breaks_nothing", False, True))
+
+    def test_a_release_allows_none(self):
+        done = run_file("network.py", STRANDLOG_FORBID_SKIPS="1")
+        self.assertEqual(1, done.returncode, done.stdout)
+        self.assertIn("STRANDLOG_FORBID_SKIPS is set", done.stdout)
+
+
+class Files(unittest.TestCase):
+    def test_cases_are_listed_and_a_wrong_name_is_refused(self):
+        self.assertIn("format-1", run_file("upgrade_fixtures.py", "--list").stdout.splitlines())
+        done = run_file("network.py", "loss_breaks")
+        self.assertEqual((4, True), (done.returncode, "no such case: loss_breaks" in done.stderr), done)
+
+    def test_no_file_with_cases_is_imported(self):
+        texts = {path: path.read_text() for path in pathlib.Path(HERE).parent.glob("*/*.py")}
+        with_cases = {path for path, text in texts.items() if re.search("^def test_", text, re.M)}
+        self.assertIn(pathlib.Path(HERE, "recovery.py"), with_cases)
+        for path, text in texts.items():
+            for node in ast.walk(ast.parse(text)):
+                names = [node.module] if isinstance(node, ast.ImportFrom) else []
+                names += [one.name for one in node.names] if isinstance(node, ast.Import) else []
+                for name in names:
+                    beside = path.with_name(f"{name}.py")
+                    imported = beside if beside in texts else pathlib.Path(HERE, f"{name}.py")
+                    self.assertFalse(imported in with_cases, f"{path} imports {name}")
 
 
 class Sanitizers(unittest.TestCase):

@@ -7,5 +7,5 @@ strandlog_test(library_test
     producing_test.cc
     reading_test.cc
   DEPS strandlog::broker RocksDB::rocksdb-shared)
-set_tests_properties(library_test PROPERTIES RESOURCE_GROUPS clusters:1 COST 2000)
+set_tests_properties(library_test PROPERTIES COST 2000)
 target_compile_definitions(library_test PRIVATE STRANDLOG_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
