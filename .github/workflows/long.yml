@@ -1,4 +1,4 @@
-# The checks of tools/check-release that need only Debian's packages, and no virtual machine.
+# The checks that tests/suites.toml marks as weekly.
 name: Long checks
 
 on:
@@ -10,11 +10,26 @@ permissions:
   contents: read
 
 jobs:
+  list:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      checks: ${{ steps.table.outputs.checks }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: table
+        run: |
+          checks=$(python3 tools/suites.py --weekly)
+          echo "checks=$checks" >>"$GITHUB_OUTPUT"
+
   check:
+    needs: list
     strategy:
       fail-fast: false
       matrix:
-        checks: [test long, asan, tsan, fuzz, mutants, upgrades, arm64 clang, packages dist, ageing links, chaos seeds-1 seeds-2]
+        check: ${{ fromJSON(needs.list.outputs.checks) }}
     runs-on: ubuntu-latest
     timeout-minutes: 300
     container:
@@ -28,9 +43,9 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
       - run: tools/setup --test
-      - run: tools/check-release ${{ matrix.checks }}
+      - run: tools/check-release ${{ matrix.check }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: ${{ matrix.checks }}
+          name: ${{ matrix.check }}
           path: build-release
