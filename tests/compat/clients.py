@@ -6,14 +6,12 @@ then reads them in a group, prints them, and commits its offsets.
 """
 
 import os
-import pathlib
 import subprocess
 
 import cases
 import pytest
-from peers import DOWNLOADS, c, java
+from peers import DOWNLOADS, SOURCES, c, java
 
-SOURCES = pathlib.Path(__file__).with_name("clients")
 JAVA = java(str(SOURCES / "RoundTrip.java"))
 PYTHON = [DOWNLOADS / "venv/bin/python", SOURCES / "round_trip.py"]
 PROGRAMS = {

@@ -6,8 +6,7 @@ import time
 
 import cases
 import pytest
-from clients import SOURCES
-from peers import DOWNLOADS, c, java
+from peers import DOWNLOADS, SOURCES, c, java
 
 # isort: split
 import secure

@@ -15,6 +15,7 @@ import kafka_table as table
 import kafka_wire as wire
 
 DOWNLOADS = pathlib.Path(os.environ.get("COMPAT_DOWNLOADS", pathlib.Path(c.ROOT, "build-compat")))
+SOURCES = pathlib.Path(__file__).with_name("clients")
 CLOSED = {"error": "closed"}
 
 
