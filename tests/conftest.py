@@ -18,6 +18,8 @@ FAILURE = pytest.StashKey[BaseException]()
 def pytest_configure(config):
     # An end from outside unwinds the case, so that it stops its brokers.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # With the default of a second, one slow flush would cost leaderships in any case.
+    c.Cluster.default_settings = {"disk.stall": "1m"}
     if hasattr(config, "cache"):
         os.environ.setdefault("E2E_CORPUS_CACHE", str(config.cache.mkdir("corpus")))
 

@@ -14,7 +14,6 @@ import proxy
 
 CLIENT_PORT, PEER_PORT = 7400, 7500
 CLIENTS = "clients"
-STOP_SECONDS = 30
 
 
 class Apart(c.Cluster):
@@ -140,7 +139,7 @@ class Apart(c.Cluster):
     def stop(self, broker):
         self.signal(broker, signal.SIGTERM)
         self.signal(broker, signal.SIGCONT)
-        code = self.processes[broker].wait(timeout=STOP_SECONDS)
+        code = self.processes[broker].wait(timeout=c.DEADLINE)
         c.require(code == 0, f"broker {broker} ended with {code} after SIGTERM")
 
     def pause(self, broker):

@@ -51,7 +51,7 @@ class Browser:
             page = self.run("return document.body.innerText")
             return all(text in page for text in texts)
 
-        c.wait_for(f"the page shows {texts}", has_all, deadline=60, quietly=True)
+        c.wait_for(f"the page shows {texts}", has_all, quietly=True)
         if picture:
             self.save(picture)
 

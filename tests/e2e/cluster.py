@@ -92,6 +92,12 @@ def wait_for(what, condition, deadline=DEADLINE, limit=None, began=None, quietly
         time.sleep(min(max(0.05, (end - now) / 20), 0.25))  # most conditions start a process
 
 
+def patience(words, code):
+    """Options for a command that must succeed at its one attempt, also if the machine stalls."""
+    has_timeout = any(str(word).split("=")[0] == "--timeout" for word in words)
+    return [] if code != 0 or has_timeout else ["--timeout", "30s"]
+
+
 def free_port_base(brokers):
     require(100 + 10 * brokers <= ports.BLOCK_PORTS, f"a block of ports is too small for {brokers} brokers")
     return wait_for("a block of ports is free", ports.lease, quietly=True)
@@ -105,6 +111,8 @@ class Cluster:
     `faults` the file "fault" what shall go wrong (faults.py).
     """
 
+    default_settings = {}  # `settings` override them
+
     def __init__(self, brokers=3, settings=None, slow_disk=False, faults=False, secure=False):
         self.brokers = brokers
         self.secure = secure
@@ -116,7 +124,7 @@ class Cluster:
         self.base = free_port_base(brokers)
         self.env = {k: v for k, v in os.environ.items() if not k.startswith("STRANDLOG_")}
         self.env.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
-        for name, value in (settings or {}).items():
+        for name, value in (self.default_settings | (settings or {})).items():
             self.env["STRANDLOG_" + name.upper().replace(".", "_")] = value
         if slow_disk:
             self.env["LD_PRELOAD"] = os.path.join(BIN, "slow_disk.so")
@@ -215,7 +223,7 @@ class Cluster:
         return process
 
     def on_cluster(self, *words, **more):
-        return self.run("-s", self.servers, *words, **more)
+        return self.run("-s", self.servers, *patience(words, more.get("code", 0)), *words, **more)
 
     def json(self, *words):
         return json.loads(self.on_cluster(*words, "-o", "json").stdout)
@@ -281,8 +289,14 @@ class Cluster:
         return self.counter(broker, "catalog_entries_replayed")
 
     def leader(self, topic, partition=0):
-        return next((p["leader"] for p in self.partitions(topic) if p["partition"] == partition),
-                    None)
+        """Waits out an election. Within wait_for(), which asks again, that gives None."""
+        def ask():
+            return next((p["leader"] for p in self.partitions(topic) if p["partition"] == partition),
+                        None)
+
+        if getattr(polling, "active", False):
+            return ask()
+        return wait_for(f"{topic}/{partition} has a leader", ask, quietly=True)
 
     def all_led(self, topic):
         partitions = self.partitions(topic)

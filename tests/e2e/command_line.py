@@ -37,7 +37,7 @@ class Done:
 
 def run(*words, code=0, stdin=b"", env=None, cwd=None, servers=True, stdout=subprocess.PIPE):
     """Runs the command on the cluster; `code` None: any."""
-    where = ["-s", k.servers] if servers else []
+    where = ["-s", k.servers, *c.patience(words, code)] if servers else []
     done = subprocess.run([k.tool, *where, *map(str, words)], input=stdin, stdout=stdout,
                           stderr=subprocess.PIPE, env=env or k.env, cwd=cwd or k.work,
                           timeout=c.DEADLINE)

@@ -213,7 +213,7 @@ def test_retention_bytes_shrinks_a_quiet_partition():
         write(k, 0, range(10 * KEYS))
         k.on_cluster("topic", "compact", "t")
         k.on_cluster("topic", "set", "t", "cleanup.policy=compact,delete", "retention.bytes=1100000")
-        c.wait_for("the partition is small", lambda: k.partitions("t")[0]["bytes"] < 4e6, deadline=60)
+        c.wait_for("the partition is small", lambda: k.partitions("t")[0]["bytes"] < 4e6)
         newest = [f"{key} k{key} {value(key, 0)}" for key in range(9 * KEYS, 10 * KEYS)]
         c.require(read(k)[-KEYS:] == newest, "retention deleted too much")
 
@@ -251,7 +251,7 @@ def test_frequent_passes_let_a_rebuild_finish():
             write(k, 1, [0])
             return k.in_sync("t", 3) and k.uids("t")[3, 0] != old
 
-        c.wait_for("the replica is rebuilt", is_rebuilt, deadline=90)
+        c.wait_for("the replica is rebuilt", is_rebuilt)
         c.wait_for("compaction continues", lambda: len(read(k)) == 25 * KEYS)
 
 

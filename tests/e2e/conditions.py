@@ -110,7 +110,7 @@ def test_a_full_group_keeps_its_lag_among_abandoned_ones():
         c.require((join(connection, "a"), join(connection, "b")) == (0, 81), "the second member must fail")
         wait_for_reason(k, "group.max.size", '"live"')
         series = {'strandlog_group_lag_records{group="live",topic="t"}': 10, "strandlog_group_members_max": 1}
-        c.wait_for("its lag has a series", lambda: series.items() <= web.metrics(k, 1).items(), deadline=30)
+        c.wait_for("its lag has a series", lambda: series.items() <= web.metrics(k, 1).items())
 
 
 def test_a_stop_must_leave_the_default_minimum_in_sync():

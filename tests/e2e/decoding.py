@@ -105,7 +105,7 @@ def test_only_the_registry_is_contacted_and_its_failure_shows_in_health():
                 values_of(k, "t")
                 return [one["condition"] for one in web.api(k, 1, "health")["conditions"]]
 
-            same(c.wait_for("the condition", conditions, deadline=90), ["schema-registry-failing"])
+            same(c.wait_for("the condition", conditions), ["schema-registry-failing"])
             registry.moved_to = None
             c.wait_for("its end", lambda: all("decoded" in one for one in values_of(k, "t")))
             c.wait_for("health", lambda: not conditions())

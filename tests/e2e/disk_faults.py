@@ -146,7 +146,7 @@ def test_killed_at_every_failpoint():
 
 def test_stuck_disk_costs_leaderships_alone():
     """A flush that does not come back: others lead until it does, and nobody is started (D18)."""
-    with c.Cluster(faults=True) as k, load.Load(k, clients=3) as records:
+    with c.Cluster(settings={"disk.stall": "1s"}, faults=True) as k, load.Load(k, clients=3) as records:
         records.flows()
         for led in (False, True):
             leader = k.leader(load.TOPIC)

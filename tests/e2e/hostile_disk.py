@@ -34,7 +34,7 @@ class SmallDisk:
         self.start()
         try:
             c.wait_for("a topic on the small disk", lambda: self.run(
-                "topic", "create", "t", code=None).returncode in (0, 6), 20)
+                "topic", "create", "t", code=None).returncode in (0, 6))
         except BaseException as error:
             self.__exit__(type(error), error, None)
             raise
@@ -58,7 +58,7 @@ class SmallDisk:
     def __exit__(self, kind, error, trace):
         self.broker.terminate()
         try:
-            self.broker.wait(timeout=20)
+            self.broker.wait(timeout=c.DEADLINE)
         except subprocess.TimeoutExpired:
             self.broker.kill()
             self.broker.wait()
@@ -90,7 +90,7 @@ class SmallDisk:
                 seen[:] = [end, time.monotonic()]
             return end > 0 and time.monotonic() - seen[1] > 1.5
 
-        c.wait_for("the disk is full", stands_still, 30)
+        c.wait_for("the disk is full", stands_still)
         c.require(self.producer.poll() is None, "the producer ended; nothing was refused")
         left = os.statvfs(self.mount)
         print(f"   {seen[0]} records taken, {left.f_bavail * left.f_frsize / MIB:.1f} MiB free, "
@@ -128,9 +128,7 @@ def test_full_disk_still_reads():
         c.require(disk.broker.poll() is None, "the broker ended")
         health = disk.run("health", code=None)
         print(f"   health: {health.returncode}, {health.stdout.decode().strip()[:200]}", flush=True)
-        cpu = processes.cpu_seconds(disk.broker.pid)
-        time.sleep(1)
-        cpu = processes.cpu_seconds(disk.broker.pid) - cpu
+        cpu = processes.cpu_share(disk.broker.pid)
         print(f"   {cpu:.2f} s of CPU a second while it refuses", flush=True)
         c.require(cpu < 0.5, f"{cpu:.2f} s of CPU a second while it refuses")
 
@@ -150,16 +148,16 @@ def test_full_disk_is_started_on():
         source, count = disk.fill()
         for way in (signal.SIGKILL, signal.SIGKILL, signal.SIGTERM):
             disk.broker.send_signal(way)
-            disk.broker.wait(timeout=20)
+            disk.broker.wait(timeout=c.DEADLINE)
             disk.take_the_rest()
             disk.start()
             c.wait_for(f"it serves after {way.name}", lambda: disk.run(
-                "topic", "describe", "t", code=None).returncode == 0, 20)
+                "topic", "describe", "t", code=None).returncode == 0)
             same_as_the_source(disk, source, count)
         end = disk.end()
         for name in ("rest", "filler"):
             os.unlink(os.path.join(disk.mount, name))
-        c.wait_for("writes go on", lambda: disk.end() > end, 15)
+        c.wait_for("writes go on", lambda: disk.end() > end)
 
 
 def test_full_disk_is_not_healthy():
@@ -174,7 +172,7 @@ def test_freed_disk_writes_again():
         disk.fill()
         count = disk.end()
         os.unlink(os.path.join(disk.mount, "filler"))
-        c.wait_for("writes go on", lambda: disk.end() > count, 15)
+        c.wait_for("writes go on", lambda: disk.end() > count)
 
 
 def end_of(k, topic):

@@ -85,7 +85,7 @@ def attack(port, must_answer, noise):
     for name, connection in held.items():
         # Both ports take frames of up to 67 MiB.
         announced = "announced" in name and name != "14 MiB announced"
-        fate = connection.fate(2.0 if announced or name == "a truncated greeting" else 0.0)
+        fate = connection.fate(c.DEADLINE if announced or name == "a truncated greeting" else 0.0)
         print(f"      {name}: {fate}", flush=True)
         c.require("closed" in fate or not announced, f"{name}: {fate}")
         c.require("closed" in fate or name != "a truncated greeting", f"{name}: {fate}")

@@ -14,7 +14,7 @@ def daemon(k, code, error, *words_):
     """A daemon that must refuse to start; returns what it said."""
     done = subprocess.run([os.path.join(c.BIN, "strandlogd"), *words_], env=k.env,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          timeout=20)
+                          timeout=c.DEADLINE)
     text = done.stderr.decode(errors="replace").replace(k.work, "…")
     print(f"      {done.returncode}: {text.strip()[-170:]}", flush=True)
     c.require(done.returncode == code, f"exit {done.returncode}, wanted {code}: {text}")
@@ -162,7 +162,7 @@ def test_blank_broker_waits():
                  "--seeds", nobody], env=k.env, stdin=subprocess.DEVNULL, stderr=err)
         try:
             ask = lambda: k.run("-s", here, "--timeout", "1s", "status", "-o", "json", code=None)
-            c.wait_for("it answers", lambda: ask().returncode == 0, 20)
+            c.wait_for("it answers", lambda: ask().returncode == 0)
             time.sleep(2)
             state = json.loads(ask().stdout)["state"]
             print(f"   status: {state}", flush=True)
@@ -172,12 +172,10 @@ def test_blank_broker_waits():
             c.require(done.returncode == 4 and b"error[blank]" in done.stderr,
                       f"exit {done.returncode}: {done.stderr.decode()}")
             c.require(broker.poll() is None, "the blank broker ended")
-            cpu = processes.cpu_seconds(broker.pid)
-            time.sleep(1)
-            c.require(processes.cpu_seconds(broker.pid) - cpu < 0.2, "the blank broker spins")
+            c.require(processes.cpu_share(broker.pid) < 0.2, "the blank broker spins")
         finally:
             broker.terminate()
-            code = broker.wait(timeout=20)
+            code = broker.wait(timeout=c.DEADLINE)
         c.require(code == 0, f"the blank broker ended with {code}")
         with open(log) as lines:
             c.require("blank" in lines.read(), "its log does not say that it waits")

@@ -18,7 +18,7 @@ def require_counts(k, lag, records):
             web.api(k, 1, "topics/t")["records"],
         )
 
-    c.wait_for(f"lag {lag} of {records}", lambda: counts() == (lag, lag, lag, records), deadline=20)
+    c.wait_for(f"lag {lag} of {records}", lambda: counts() == (lag, lag, lag, records))
 
 
 def wait_healthy(k):

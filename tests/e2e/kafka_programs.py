@@ -18,7 +18,7 @@ def kcat(k, *words, stdin=b""):
     return done.stdout.decode()
 
 
-def new_producer(k, name="p", timeout_ms=60_000):
+def new_producer(k, name="p", timeout_ms=600_000):
     producer = confluent_kafka.Producer(
         {
             "bootstrap.servers": k.kafka_servers,

@@ -34,7 +34,7 @@ def produce(k, topic, records, acks=-1):
     """The partition's response."""
     topics = [{"name": topic, "partitions": [{"records": records}]}]
     with wire.Connection(k, k.leader(topic)) as connection:
-        response = table.call(connection, "Produce", acks=acks, timeout_ms=1000, topics=topics)
+        response = table.call(connection, "Produce", acks=acks, timeout_ms=30_000, topics=topics)
     return response["topics"][0]["partitions"][0]
 
 

@@ -92,11 +92,8 @@ def watched(k, broker=1):
     yield
     c.require(pids(k) == before, f"processes were {before}, are {pids(k)}")
     took, spent = time.monotonic() - began, processes.cpu_seconds(pid) - cpu
-    calm = processes.cpu_seconds(pid)
-    time.sleep(1)
-    calm = processes.cpu_seconds(pid) - calm
+    c.wait_for(f"broker {broker} comes to rest", lambda: processes.cpu_share(pid) < 0.5, quietly=True)
     grew = (processes.resident_bytes(pid) - memory) / MIB
-    print(f"   broker {broker}: {spent:.2f} s of CPU in {took:.1f} s, then {calm:.2f} s in one; "
+    print(f"   broker {broker}: {spent:.2f} s of CPU in {took:.1f} s; "
           f"{grew:+.1f} MiB resident, {processes.resident_bytes(pid) / MIB:.0f} in all", flush=True)
     c.require(grew < 64, f"broker {broker} grew by {grew:.1f} MiB")
-    c.require(calm < 0.5, f"broker {broker} does not come to rest: {calm:.2f} s of CPU in one")

@@ -1,6 +1,7 @@
 """What processes cost: CPU seconds, bytes written, memory, as the kernel counts them."""
 import os
 import subprocess
+import time
 
 TICK = os.sysconf("SC_CLK_TCK")
 
@@ -45,3 +46,10 @@ def threads(pid):
         with open(f"{task.path}/comm") as name, open(f"{task.path}/schedstat") as figures:
             nanoseconds, _, switches = map(int, figures.read().split())
             yield "loop" if task.name == str(pid) else name.read().strip(), nanoseconds / 1000, switches
+
+
+def cpu_share(pid):
+    """Of one core, during the next second or more."""
+    before, began = cpu_seconds(pid), time.monotonic()
+    time.sleep(1)
+    return (cpu_seconds(pid) - before) / (time.monotonic() - began)

@@ -431,7 +431,7 @@ def test_clean_stop_hands_over():
 
 def test_slow_flushes_cost_no_leadership():
     """Every flush takes longer than a leader may be silent, but less than disk.stall."""
-    with c.Cluster(slow_disk=True) as k:
+    with c.Cluster(settings={"disk.stall": "1s"}, slow_disk=True) as k:
         k.on_cluster("topic", "create", "t", "-p", "3", "-r", "3")
 
         def counted(name):

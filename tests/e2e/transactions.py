@@ -25,7 +25,7 @@ def read(k, *options, topic="t"):
 
 
 def expect_records(k, *values):
-    c.wait_for(f"the topic has {values}", lambda: read(k) == list(values), deadline=60, quietly=True)
+    c.wait_for(f"the topic has {values}", lambda: read(k) == list(values), quietly=True)
 
 
 def expect_no_commit(producer):

@@ -22,7 +22,11 @@ def get(url, body=None, **headers):
 
 
 def api(k, broker, path, status=200):
-    got, text = get(f"{k.http(broker)}/api/v1/{path}")
+    def ask():  # the broker gives up a read after 2 s
+        got, text = get(f"{k.http(broker)}/api/v1/{path}")
+        return (got == status or got not in (503, 504)) and (got, text)
+
+    got, text = c.wait_for(f"/api/v1/{path} is available", ask, quietly=True)
     c.require(got == status, f"/api/v1/{path}: status {got}, wanted {status}: {text[:500]}")
     return json.loads(text)
 

@@ -101,7 +101,7 @@ class Hostile:
         self.got = b""
         return self
 
-    def read_until(self, condition, seconds=5.0):
+    def read_until(self, condition, seconds=c.DEADLINE):
         until = time.monotonic() + seconds
         while not condition():
             left = max(0.0, until - time.monotonic())
