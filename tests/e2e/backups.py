@@ -230,7 +230,7 @@ def test_a_restore_takes_no_room_from_other_topics(archive):
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", (b"x" * 9999 + b"\n") * 4000, "-z", "none")
         k.on_cluster("backup", "create")
-        time.sleep(2)  # the space account follows once a second
+        c.wait_for("the space is counted", lambda: k.counters(1)["disk_logs_bytes"] > 39_000_000)
         refused = k.on_cluster("backup", "restore-topic", "t", "--as=u", code=1)
         c.require(b"disk.budget" in refused.stderr, refused.stderr)
 

@@ -126,6 +126,7 @@ def test_consumers_read_in_their_rack():
         lines = b"".join(b"%d\n" % n for n in range(5000))
         web.produce(k, "t", lines)
         follower = k.leader("t") % 3 + 1
+        c.wait_for("the follower has the records", lambda: k.has_whole_log("t", follower))
         rack = "abc"[follower - 1]
         kcat = ["kcat", "-b", k.kafka_servers, "-C", "-t", "t", "-e", "-q", "-X", f"client.rack={rack}"]
         readers = (

@@ -323,6 +323,10 @@ class Cluster:
             r["state"] == "in_sync" and r["match"] == max(other["match"] for other in p["replicas"])
             for p in partitions for r in p["replicas"] if r["broker"] in brokers)
 
+    def is_rebuilt(self, topic, broker, old_uid):
+        """Of partition 0. Right after a start, in_sync() may still describe the old replica."""
+        return self.uids(topic)[broker, 0] != old_uid and self.has_whole_log(topic, broker)
+
     def verified(self, broker, topic, code=0):
         """`log verify` of a stopped broker: its report, and the records it holds of the topic."""
         report_ = json.loads(self.run("log", "verify", self.data(broker), "-o", "json",

@@ -210,6 +210,7 @@ def test_log_verify_and_dump():
     produce(t, b"a\nb\nc\n")
     holds("error[locked]", run("log", "verify", k.data(2), code=6).err)
     run("log", "verify", k.path("absent"), code=3)
+    c.wait_for("broker 2 has the records", lambda: k.has_whole_log(t, 2))
     k.dev("stop", 2)
     try:
         for words in (["log", "verify", k.data(2)], ["log", "dump", k.data(2)]):

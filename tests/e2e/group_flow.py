@@ -72,12 +72,9 @@ def come_hang_and_go(k, members, first, producers):
     began = killed = time.monotonic()
     hangs = False
     is_out = lambda: first not in (ids(k) or [first])
-    while any(one.poll() is None for one in producers):
+    while kills < 4 or any(one.poll() is None for one in producers):
         time.sleep(max(0.0, killed + KILL_EVERY - time.monotonic()))
         leader = k.leader("t", kills % PARTITIONS)
-        if leader is None:
-            time.sleep(0.1)
-            continue
         killed = time.monotonic()
         k.dev("kill", leader)
         kills += 1

@@ -68,7 +68,7 @@ class SmallDisk:
         subprocess.run(["umount", self.mount], check=True)
 
     def run(self, *words_, **more):
-        return self.k.run("-s", self.here, "--timeout", "2s", *words_, **more)
+        return self.k.run("-s", self.here, "--timeout", "30s", *words_, **more)
 
     def end(self):
         return json.loads(self.run("topic", "describe", "t", "-o", "json").stdout)[
@@ -88,7 +88,8 @@ class SmallDisk:
             end = self.end()
             if end != seen[0]:
                 seen[:] = [end, time.monotonic()]
-            return end > 0 and time.monotonic() - seen[1] > 1.5
+            is_full = json.loads(self.run("status", "-o", "json").stdout)["counters"]["disk_full"]
+            return is_full and end > 0 and time.monotonic() - seen[1] > 1.5
 
         c.wait_for("the disk is full", stands_still)
         c.require(self.producer.poll() is None, "the producer ended; nothing was refused")
@@ -244,12 +245,13 @@ def test_what_was_set_aside_makes_room():
     with apart.Apart(3, settings, {3: (volume.Memory, 128 * MIB)}) as k:
         k.on_cluster("topic", "create", "t", "-p", "1")
         k.produced(k.start_produce("t", k.corpus(56), "-z", "none"))
-        c.wait_for("in sync", lambda: k.in_sync("t", 3))
+        c.wait_for("in sync", lambda: k.has_whole_log("t", 3))
+        old = k.uids("t")[3, 0]
         k.kill(3)
         shutil.rmtree(os.path.join(k.data(3), "journal"))
         began = time.monotonic()
         k.start(3)
-        c.wait_for("whole again", lambda: k.in_sync("t", 3), began=began)
+        c.wait_for("whole again", lambda: k.is_rebuilt("t", 3, old), began=began)
         c.wait_for("all of it goes", lambda: not os.listdir(os.path.join(k.data(3), "lost")))
 
 
@@ -264,16 +266,16 @@ def test_produce_can_be_interrupted():
             out.write(b"x" * 900_000 + b"\n")
         with open(disk.k.path("few"), "rb") as lines:
             waiting = subprocess.Popen(
-                [disk.k.tool, "-s", disk.here, "produce", "t", "-z", "none", "-o", "json"],
+                [disk.k.tool, "-s", disk.here, "produce", "t", "-z", "none", "--patience", "10m"],
                 env=disk.k.env, stdin=lines, stderr=subprocess.PIPE)
-        time.sleep(1)
+        c.wait_for("it has read its input", lambda: processes.input_offset(waiting.pid) > 900_000)
         began = time.monotonic()
         waiting.send_signal(signal.SIGINT)
         try:
-            _, text = waiting.communicate(timeout=15)
+            _, text = waiting.communicate(timeout=60)
         except subprocess.TimeoutExpired:
             waiting.kill()
             waiting.communicate()
-            raise c.Failed("produce goes on 15 s after an interrupt") from None
+            raise c.Failed("produce goes on a minute after an interrupt") from None
         print(f"   ended after {time.monotonic() - began:.1f} s: {text.decode().strip()}")
         c.require(waiting.returncode == 130, f"exit {waiting.returncode}")

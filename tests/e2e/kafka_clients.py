@@ -73,9 +73,10 @@ def test_a_large_batch_replicates_and_is_restored():
             same(producer.send("t", value.encode()).get(c.DEADLINE).offset, offset)
         producer.close()
         wiped = k.leader("t")
+        old = k.uids("t")[wiped, 0]
         for verb in ("kill", "wipe", "start"):
             k.dev(verb, wiped)
-        c.wait_for("the replica is back", lambda: k.in_sync("t", wiped))
+        c.wait_for("the replica is back", lambda: k.is_rebuilt("t", wiped, old))
         c.require(
             native_read(k, "t", "%v", "--copy-on", str(wiped), "-p", "0") == value * 3, "the copy differs"
         )

@@ -53,3 +53,9 @@ def cpu_share(pid):
     before, began = cpu_seconds(pid), time.monotonic()
     time.sleep(1)
     return (cpu_seconds(pid) - before) / (time.monotonic() - began)
+
+
+def input_offset(pid):
+    """How much it has read of the file that is its standard input."""
+    with open(f"/proc/{pid}/fdinfo/0") as fields:
+        return int(fields.readline().split()[1])

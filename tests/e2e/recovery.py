@@ -41,7 +41,7 @@ def test_stopped_broker_catches_up():
         c.report("rate of the produce beside it",
                  second["bytes"] / second["seconds"] / 1e6, "MB/s")
         c.require(first["failed"] == 0 and second["failed"] == 0, "records failed")
-        c.wait_for("in sync in the end", lambda: k.in_sync("t", 2))
+        c.wait_for("in sync in the end", lambda: k.has_whole_log("t", 2))
         k.dev("stop", 1)
         c.wait_for("led without broker 1", lambda: k.all_led("t"))
         with open(source, "ab") as out, open(beside, "rb") as more:
@@ -306,6 +306,7 @@ def test_older_copy_is_replaced():
         k.dev("start", 2)
         c.wait_for("in sync again", lambda: k.in_sync("t", 2))
         sent.append(k.produced(k.start_produce("t", source)))
+        c.wait_for("it has more than the backup", lambda: k.has_whole_log("t", 2))
         k.dev("kill", 2)
         shutil.rmtree(k.data(2))
         shutil.copytree(backup, k.data(2))

@@ -127,7 +127,8 @@ def test_sixty_seconds():
             c.wait_for("the group has read all",
                        lambda: len(member.has_read() | second.has_read()) >= stream.sent)
             member.leave()
-            k.dev("stop", "all")
+            c.wait_for("all have it", lambda: k.has_whole_log("t", 1, 2, 3))
+        k.dev("stop", "all")
             for broker in brokers.pids:
                 brokers.ended(broker, 0)
                 report, held = k.verified(broker, "t")

@@ -129,8 +129,7 @@ def test_deleted_partitions_free_their_memory():
         for _ in range(8):
             k.on_cluster("topic", "create", "churn", "-p", "3000", "--timeout", "60s")
             k.on_cluster("topic", "delete", "churn")
-        checkpoints = k.counters(1)["checkpoints_total"]
-        c.require(checkpoints > 0, "no checkpoint has dropped them from the journal")
+        c.wait_for("a checkpoint has dropped them", lambda: k.counters(1)["checkpoints_total"] > 0)
         time.sleep(2)
         k.stop()
         k.start(1, "--tail.cache.bytes", "1MiB")

@@ -34,19 +34,15 @@ def test_leaders_killed_while_it_flows():
             count = sum(1 for _ in lines)
         producer = k.start_produce("t", source, "--rate", f"{int(count / c.SECONDS) + 1}/s")
         kills = 0
-        time.sleep(1)
-        while producer.poll() is None:
+        c.wait_for("it flows", lambda: any(p["high_watermark"] for p in k.partitions("t")))
+        while kills == 0 or producer.poll() is None:
             leader = k.leader("t", kills % 6)
-            if leader is None:
-                time.sleep(0.1)
-                continue
             k.dev("kill", leader)
             kills += 1
             time.sleep(2)
             k.dev("start", leader)
             time.sleep(1)
         summary = k.produced(producer)
-        c.require(kills > 0, "nothing was killed")
         c.require(summary["failed"] == 0 and summary["acked"] == count, f"of {count}: {summary}")
         print(f"   {kills} leaders killed", flush=True)
         c.check_same_lines(k, source, "t", 6, summary["possible_duplicates"])
@@ -137,9 +133,9 @@ def test_paused_leader_serves_nothing_stale():
             reads = [Read(k, old, stream, f"early.{i}") for i in range(3)]
             time.sleep(1)
             k.dev("resume", old)
-            while len(reads) < 6 or not k.in_sync("t", old):
-                reads.append(Read(k, old, stream, f"late.{len(reads)}"))
-                c.require(len(reads) < 100, "the old leader does not follow")
+            reads += [Read(k, old, stream, f"late.{i}") for i in range(3)]
+            c.wait_for("the old leader follows", lambda: k.in_sync("t", old))
+            reads.append(Read(k, old, stream, "last"))
             answered = [read.judge() for read in reads]
             print(f"   through the old leader: {sum(answered)} of {len(reads)} reads answered, "
                   f"none of them stale", flush=True)
@@ -174,6 +170,7 @@ def test_every_broker_is_wiped_in_its_turn():
                     k.dev(verb, broker)
                 c.wait_for(f"broker {broker} is whole again", lambda: k.in_sync("t", broker),
                            began=began)
+                c.wait_for("and so is the catalog", lambda: k.json("restore", "status") == [])
                 k.dev("stop", broker)  # its place in the catalog's group as well
                 stream.flows()
                 k.dev("start", broker)
