@@ -37,11 +37,13 @@ def test_leaders_even_out_after_a_rolling_restart():
     with c.Cluster() as k:
         with load.Load(k, partitions=30, clients=2, rate=500) as traffic:
             traffic.flows()
+            k.on_cluster("cluster", "balance", "--pause")
             for broker in (1, 2, 3):
                 k.dev("stop", broker)
                 k.dev("start", broker)
                 c.wait_for(f"broker {broker} is ready", lambda broker=broker: web.is_ready(k, broker))
             c.require(leader_spread(k, load.TOPIC) > 2, "the restart left nothing to even out")
+            k.on_cluster("cluster", "balance", "--resume")
             c.wait_for("leaders differ by at most 2", lambda: leader_spread(k, load.TOPIC) <= 2, limit=60)
             traffic.flows()
         require_no_failures(traffic)

@@ -8,6 +8,7 @@ import glob
 import json
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 import threading
@@ -245,6 +246,17 @@ class Cluster:
         if done.returncode == 4 and not getattr(polling, "active", False):
             done = self.run("--timeout", "10s", *words, code=None)
         return done
+
+    def limit_rebuilds(self, rate, *brokers):
+        """Sets the rate at which they send, without a restart. 0 lifts the limit."""
+        name = "restore.max.bytes.per.second"
+        for broker in brokers:
+            with open(os.path.join(self.dir, f"broker-{broker}.conf"), "r+") as config:
+                kept = config.read().partition(name)[0]
+                config.seek(0)
+                config.write(f"{kept}{name} = {rate}\n")
+                config.truncate()
+            os.kill(self.pid(broker), signal.SIGHUP)
 
     def counters(self, broker):
         """What `status` counts; empty while the broker does not answer."""

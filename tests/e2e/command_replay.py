@@ -83,7 +83,7 @@ def test_an_interrupted_replay_goes_on():
     copied = lambda: sorted(map(int, values(copy)))
     saved = lambda: sum(o["offset"] for o in json.loads(
         run("offsets", "get", "replay.on", "-o", "json", code=None).out or "[]"))
-    again = lambda: start("replay", t, "--into", copy, "--name", "on", "--speed", "10x")
+    again = lambda: start("replay", t, "--into", copy, "--name", "on", "--speed", "0.5x")
     replay = again()
     c.wait_for("it is at it", lambda: len(copied()) > 1000)
     replay.send_signal(signal.SIGINT)
@@ -165,7 +165,7 @@ def test_a_replay_ends_at_a_record_that_is_refused():
 def test_two_replays_by_one_name_hear_of_it():
     """Unless both are at the same offset whenever one looks."""
     t = topic()
-    timed(t, range(0, 20_000, 10))
+    timed(t, range(0, 300_000, 50))
     both = [start("replay", t, "--speed", speed, "--name", "both", stdout=subprocess.DEVNULL)
             for speed in ("2x", "3x")]
     c.wait_for("one has ended", lambda: any(replay.poll() is not None for replay in both))

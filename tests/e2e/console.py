@@ -35,16 +35,8 @@ def browse_records(browser, later):
     c.wait_for("the older page", lambda: browser.offsets()[:1] == [50], quietly=True)
 
 
-def limit_rebuilds(k, rate):
-    for broker in (1, 2):
-        config = pathlib.Path(k.dir, f"broker-{broker}.conf")
-        name = "restore.max.bytes.per.second"
-        config.write_text(f"{config.read_text().partition(name)[0]}{name} = {rate}\n")
-        os.kill(k.pid(broker), signal.SIGHUP)
-
-
 def watch_a_rebuild(k, browser):
-    limit_rebuilds(k, "128KiB")  # it lasts until the browser has seen it
+    k.limit_rebuilds("128KiB", 1, 2)  # it lasts until the browser has seen it
     browser.click("Overview")
     k.dev("kill", 3)
     browser.shows("degraded", "broker 3 at", "is unreachable", picture="degraded")
@@ -55,7 +47,7 @@ def watch_a_rebuild(k, browser):
     browser.save("rebuilding")
     browser.click("Rebuilds")
     browser.shows("In progress (", "orders/", "Balancer", picture="rebuilds")
-    limit_rebuilds(k, 0)
+    k.limit_rebuilds(0, 1, 2)
     browser.shows("No replica is being rebuilt or moved.", "healthy")
     browser.click("Events")
     browser.shows("wiped", "move-done", picture="events")

@@ -166,7 +166,7 @@ def longest_pauses(members, begin, end):
                 gave.setdefault(partition, []).append((when, id(member)))
     moved, others = [], []
     for given in map(sorted, gave.values()):
-        gap = max(after[0] - before[0] for before, after in zip(given, given[1:]))
+        gap = max((after[0] - before[0] for before, after in zip(given, given[1:])), default=0)
         (others if given[0][1] == given[-1][1] else moved).append(gap)
     return moved, others
 
@@ -176,7 +176,7 @@ def test_another_member_joins_a_hundred_partitions():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "100", "-r", "3")
         with open(k.path("lines"), "w") as lines:  # each partition gets about 50 a second
-            lines.writelines(f"{n % 2000}:{n}\n" for n in range(60_000))
+            lines.writelines(f"{n % 2000}:{n}\n" for n in range(1_000_000))
         members = [Clocked(k) for _ in range(3)]
         try:
             c.wait_for("three share it", lambda: shared_by(k, 3, 100))
@@ -188,7 +188,11 @@ def test_another_member_joins_a_hundred_partitions():
             joined = time.monotonic()
             members.append(Clocked(k))
             c.wait_for("four share it", lambda: shared_by(k, 4, 100))
-            summary = k.produced(producer)
+            c.wait_for("the fourth reads", lambda: len({p for p, _ in members[3].seen[:]}) >= 25)
+            so_far = read()
+            c.wait_for("all read on", lambda: read() > so_far + 5000)
+            producer.send_signal(signal.SIGINT)
+            summary = k.produced(producer, code=130)
             c.wait_for("all is read", lambda: read() >= summary["acked"])
         finally:
             for member in members:

@@ -121,9 +121,10 @@ def test_shipped_queries_name_real_metrics():
 
 
 def test_ready_means_caught_up():
-    with c.Cluster(settings={"restore.max.bytes.per.second": "2MiB"}) as k:
+    with c.Cluster() as k:
         k.on_cluster("topic", "create", "t")
-        k.produced(k.start_produce("t", k.corpus(12), "-z", "none"))
+        k.produced(k.start_produce("t", k.corpus(24), "-z", "none"))
+        k.limit_rebuilds("128KiB", 1, 2)
         k.dev("kill", 3)
         c.wait_for(
             "under-replication shows",
@@ -140,6 +141,7 @@ def test_ready_means_caught_up():
                 0 < (r["bytes"] or 0) < r["bytes_wanted"] for r in web.api(k, 3, "rebuilds")["rebuilds"]
             ),
         )
+        k.limit_rebuilds(0, 1, 2)
         c.wait_for("ready", lambda: web.is_ready(k, 3))
         c.require(web.api(k, 3, "topics/t")["under_replicated"] == 0, "it was ready too early")
 

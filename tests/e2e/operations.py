@@ -117,19 +117,16 @@ def test_moved_although_the_newcomer_was_killed():
 
 
 def test_cancelled_move_leaves_nothing():
-    with c.Cluster(4) as k:
+    with c.Cluster(4, {"restore.max.bytes.per.second": "64KiB", "balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
+        # Only the last few entries come at full speed, so the move takes minutes.
+        k.produced(k.start_produce("t", k.corpus(16), "-z", "none", "--batch-bytes", "16384"))
         before = k.partitions("t")[0]["replicas"]
         (free,) = {1, 2, 3, 4} - {r["broker"] for r in before}
-        # It must not lead the catalog; then it still counts as alive for a second.
-        k.on_cluster("partition", "transfer-leader", "__catalog/0", "--to",
-                     str(before[0]["broker"]))
-        k.dev("pause", free)
         k.on_cluster("partition", "move", "t/0", "--from", str(before[0]["broker"]), "--to",
                      str(free), "--yes")
         k.on_cluster("partition", "cancel", "t/0")
         k.on_cluster("partition", "cancel", "t/0", code=3)
-        k.dev("resume", free)
         c.wait_for("nothing is left to do", lambda: moves(k) == [])
         c.require({r["uid"] for r in k.partitions("t")[0]["replicas"]}
                   == {r["uid"] for r in before}, "a replica was replaced")

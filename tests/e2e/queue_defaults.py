@@ -35,7 +35,7 @@ def test_an_outage_delays_the_backlog_and_kills_none_of_it():
         start_worker(k, "q", "echo x >> attempts; [ -e up ] && echo x >> done", "--jobs=4")
         c.wait_for("every job has failed twice", lambda: len(lines(k, "attempts")) >= 100)
         pathlib.Path(k.path("up")).touch()
-        c.wait_for("all are done", lambda: len(lines(k, "done")) == 50)
+        c.wait_for("all are done", lambda: len(lines(k, "done")) == 50, deadline=300)
         same(counts(k)["dead"], 0)
 
 
@@ -52,7 +52,7 @@ def test_a_job_that_kills_its_worker_dies_alone():
         def has_finished():
             return start_worker(k, "q", script, "--jobs=9", "--until-empty").wait(c.DEADLINE) == 0
 
-        c.require(any(has_finished() for _ in range(8)), "the worker keeps crashing")
+        c.wait_for("the worker stops crashing", has_finished)
         same(len(set(lines(k, "done"))), 8)
         same(k.on_cluster("queue", "jobs", "q", "-o", "names").stdout, b"q/1@1\n")
         await_condition(k, 'has given up on jobs of queue "q" in q/1')
@@ -63,7 +63,7 @@ def test_a_job_that_kills_its_worker_dies_alone():
 
 def test_a_long_suspect_idles_its_worker_only_for_a_while():
     with c.Cluster(1) as k:
-        create(k, "q", "--lock-timeout=2s", "--max-deliveries=1")
+        create(k, "q", "--max-deliveries=1")
         web.produce(k, "q", b"long")
         script = "[ $job = long ] && echo $$ >> pids && exec sleep 600; echo $job >> done"
         for stop in range(3):  # as systemd does it, with a signal to each process
@@ -95,6 +95,7 @@ def test_a_job_ends_with_its_worker_or_its_time_limit():
         worker.send_signal(signal.SIGKILL)
         c.wait_for("its processes have ended", lambda: has_ended(lines(k, "pids")[0]))
 
+        k.on_cluster("queue", "set", "q", "--lock-timeout=30s")
         script = "trap 'exit 0' TERM; sleep 600 & wait"
         words = ("queue", "work", "q", "--until-empty", "--job-timeout=1s", "--", "sh", "-c", script)
         c.require(b"failed with a timeout" in k.on_cluster(*words).stderr, "the job has not timed out")

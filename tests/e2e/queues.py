@@ -60,9 +60,12 @@ def test_failed_jobs_are_retried_and_die_and_return():
 
 def test_a_slow_job_keeps_its_lock_and_its_key():
     with c.Cluster(1) as k:
-        create(k, "q", "--ordered", "--lock-timeout=3s")
-        web.produce(k, "q", b"a:5\na:0\nb:0\nb:0\n", "-K", ":")
-        script = "sleep $(cat); echo $STRANDLOG_JOB_KEY$STRANDLOG_JOB_OFFSET"
+        create(k, "q", "--ordered", "--lock-timeout=12s")
+        web.produce(k, "q", b"a:13\na:0\nb:0\nb:0\n", "-K", ":")
+        # The slow job outlasts its lock's timeout, and the last job of the other key.
+        script = f"""cd {k.work}; seconds=$(cat); sleep $seconds
+            [ $seconds = 0 ] || until [ -e done.3 ]; do sleep 0.1; done
+            echo $STRANDLOG_JOB_KEY$STRANDLOG_JOB_OFFSET; touch done.$STRANDLOG_JOB_OFFSET"""
         same(work(k, "q", script, "--jobs=4"), [b"b2", b"b3", b"a0", b"a1"])
 
         due_ms = time.time_ns() // 10**6 + 2000
@@ -227,7 +230,7 @@ def test_redrive_takes_no_original_from_a_recreated_topic():
 
 def test_a_running_job_outlives_its_leader():
     with c.Cluster() as k:
-        create(k, "q", "--ordered")
+        create(k, "q", "--ordered", "--lock-timeout=10m")
         web.produce(k, "q", b"k:first\nk:second\n", "-K", ":")
         script = f"cat; echo; until [ -e {k.path('go')} ]; do sleep 0.1; done; echo done"
         words = ("-s", k.servers, "queue", "work", "q", "--until-empty", "--", "sh", "-c", script)

@@ -72,7 +72,7 @@ def moved_config(k, broker):
 
 def test_late_broker_has_the_new_topic_alone():
     """It missed that a topic was made anew under its name, and comes back at another address."""
-    with c.Cluster() as k:
+    with c.Cluster(settings={"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "2", "-r", "3")
         k.on_cluster("topic", "create", "kept", "-r", "3")
         produce(k, "t", b"old\n" * 100)

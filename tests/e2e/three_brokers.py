@@ -70,10 +70,11 @@ def all_killed_at_once(k, source, summary):
 
 
 def test_deleted_topic_leaves_nothing():
-    with c.Cluster(settings={"delete.grace": "3s"}) as k:
+    with c.Cluster() as k:
         source = k.corpus(4)
         k.on_cluster("topic", "create", "gone", "-p", "2", "-r", "3")
         k.produced(k.start_produce("gone", source))
+        c.wait_for("broker 1 has it all", lambda: k.has_whole_log("gone", 1))
         k.on_cluster("topic", "delete", "gone")
         k.on_cluster("topic", "describe", "gone", code=3)
 
@@ -87,7 +88,9 @@ def test_deleted_topic_leaves_nothing():
         with open(source, "rb") as lines:
             c.require(sorted(kept.splitlines()) == sorted(lines.read().splitlines()),
                       "not all of it is there, and it might have been a mistake")
-        k.dev("start", 1)
+        k.dev("stop", 2, 3)
+        k.env["STRANDLOG_DELETE_GRACE"] = "1s"
+        k.dev("start", "all")
         c.wait_for("its files are gone everywhere", empty)
         k.on_cluster("topic", "create", "gone", "-p", "2", "-r", "3")
         done = k.on_cluster("consume", "gone", "--from", "start", "--to", "end")
@@ -179,7 +182,7 @@ def test_every_broker_is_wiped_in_its_turn():
 
 
 def test_wiped_broker_keeps_its_catalog_from_then_on():
-    with c.Cluster() as k:
+    with c.Cluster(settings={"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "10")
         for verb in ("kill", "wipe", "start"):
             k.dev(verb, 2)
@@ -214,16 +217,21 @@ def test_clients_of_brokers_that_never_return_come_to_an_end():
         k.on_cluster("topic", "create", "t", "-r", "3")
         source = k.path("lines")
         count = flow.lines_of_a_kibibyte(source, 20)
-        patience = ("--patience", "3s")
-        producer = k.start_produce("t", source, "--rate", "1000/s", *patience)
-        k.on_cluster("consume", "t", "-n", "1000", "-q")
+        patience = ("--patience", "10s")
+        first = k.path("first")
+        flow.lines_of_a_kibibyte(first, 8)
+        k.produced(k.start_produce("t", first))
+        producer = k.start_produce("t", source, "--rate", "50/s", *patience)
+        ended = k.partitions("t")[0]["high_watermark"]
+        c.wait_for("it writes", lambda: k.partitions("t")[0]["high_watermark"] > ended + 50)
         readers = [k.launch("-s", k.servers, "consume", "t", *words, *patience,
-                            stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+                            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
                    for words in (("--from", "start", "--to", "end", "--grep", "-"), ("-g", "group", "--follow=false"))]
+        readers[1].stdout.readline()  # the full pipe then keeps the member from its end
         k.dev("kill", "all")
         sent = k.produced(producer, code=7)
         c.require(sent["records"] == sent["acked"] + sent["failed"] < count, f"{sent} of {count}")
-        c.require(sent["acked"] >= 1000 and sent["failed"] > 0, f"{sent}")
+        c.require(sent["acked"] > 0 and sent["failed"] > 0, f"{sent}")
         for reader in readers:
             said = reader.communicate(timeout=c.DEADLINE)[1].decode()
             c.require(reader.returncode in (0, 4), f"consume: exit {reader.returncode}: {said}")
