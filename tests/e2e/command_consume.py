@@ -80,8 +80,8 @@ def test_beyond_the_end_is_an_error():
         same(done.out, b"")
     holds(f"{t}/0 has 0 to 0", run("consume", t, "--from", "2", code=3).err)
     run("consume", t, "--from", 2 ** 63 - 1, code=3)
-    done = run("consume", t, "--from", "0", "-p", "1", "--to", "9", "--wait-timeout", "3s",
-               code=4)
+    words = ("consume", t, "--from", "0", "-p", "1", "--to", "9", "--wait-timeout", "3s")
+    done = c.wait_for("it reads before it gives up", lambda: (one := run(*words, code=4)).out and one)
     same(done.out, b"a\nb\nc\n")
     holds("is at 3 of 9", done.err)
 

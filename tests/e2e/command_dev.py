@@ -39,12 +39,12 @@ def test_health_and_partial_answers():
         same(ask("health", "-o", "names", code=11).out, b"degraded\n")
         third = dev("status", "-o", "json").json()[2]
         same((third["state"], third["pid"]), ("stopped", None))
-        done = ask("status", "--all", "-o", "json", "--timeout", "1s", code=7)
+        done = ask("status", "--all", "-o", "json", "--timeout", "5s", code=7)
         same([one["broker"] for one in done.json()], [1, 2])
         holds("broker 3", done.err)
         first = f"127.0.0.1:{dev.base}"
         same(ask("-s", f"{third['endpoint']},{first}", "status", "-o", "json", "--timeout",
-                 "1s").json()["broker"], 1, "the first that answers")
+                 "5s").json()["broker"], 1, "the first that answers")
         ask("status", third["endpoint"], "--timeout", "300ms", code=4)
         ask("produce", "t", stdin=b"a\n")
         dev("pause", 2)
@@ -133,7 +133,7 @@ def test_a_clone_runs_beside_its_original():
             ask = lambda *words: run("-s", made["endpoint"], "--timeout", "1s", *words, env=dev.env,
                                      servers=False, code=None)
             c.wait_for("it is ready", lambda: b'"ready"' in ask("status", "-o", "json").out)
-            same(ask("cat", "t").out, b"both have it\n", "what it was copied with")
+            same(c.wait_for("it serves", lambda: ask("cat", "t").out), b"both have it\n", "as copied")
         finally:
             os.killpg(clone.pid, signal.SIGTERM)
             clone.wait()

@@ -3,8 +3,6 @@
 
 import contextlib
 import os
-import pathlib
-import signal
 import subprocess
 import time
 

@@ -164,13 +164,11 @@ def test_blank_broker_waits():
             ask = lambda: k.run("-s", here, "--timeout", "1s", "status", "-o", "json", code=None)
             c.wait_for("it answers", lambda: ask().returncode == 0)
             time.sleep(2)
-            state = json.loads(ask().stdout)["state"]
+            state = json.loads(c.wait_for("a status", lambda: ask().stdout))["state"]
             print(f"   status: {state}", flush=True)
             c.require("blank" in state, f"status says {state!r}")
-            done = k.run("-s", here, "--timeout", "1s", "topic", "list", code=None)
-            print(f"   topic list: {done.returncode}, {done.stderr.decode().splitlines()[0]}")
-            c.require(done.returncode == 4 and b"error[blank]" in done.stderr,
-                      f"exit {done.returncode}: {done.stderr.decode()}")
+            c.wait_for("it refuses a request", lambda: b"error[blank]" in k.run(
+                "-s", here, "--timeout", "1s", "topic", "list", code=4).stderr)
             c.require(broker.poll() is None, "the blank broker ended")
             c.require(processes.cpu_share(broker.pid) < 0.2, "the blank broker spins")
         finally:

@@ -112,7 +112,7 @@ def test_repeated_names_do_not_block_the_broker():
             return served
 
         # On a busy machine, this process may not run while the broker works.
-        c.require(any(served_meanwhile() > 3 for _ in range(10)), "no other requests were served meanwhile")
+        c.wait_for("other requests are served meanwhile", lambda: served_meanwhile() > 3)
         ends = kafka_wire.array([kafka_wire.string("t") + kafka_wire.array([struct.pack(">iq", 0, -1)] * 2)])
         same(other.call(kafka_wire.frame(2, 1, struct.pack(">i", -1) + ends))[-18:-16], b"\0\x2a")
 

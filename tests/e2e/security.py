@@ -124,9 +124,9 @@ def test_every_page_needs_its_right():
         c.require(set(statuses) == {401, 429}, f"guesses are not limited: {statuses}")
 
 
-def kafka_can_list(settings):
+def kafka_can_list(settings, seconds=3):
     try:
-        return "t" in confluent_kafka.Producer(settings).list_topics(timeout=3).topics
+        return "t" in confluent_kafka.Producer(settings).list_topics(timeout=seconds).topics
     except confluent_kafka.KafkaException:
         return False
 
@@ -172,11 +172,8 @@ def test_every_kind_of_login_works():
                 "ssl.certificate.location": path,
                 "ssl.key.location": path,
             }
-            works = kafka_can_list(settings)
-            c.require(
-                works == (secure.request(k, "/api/v1/topics/t", certificate=path)[0] == 200),
-                "the ports disagree",
-            )
+            works = secure.request(k, "/api/v1/topics/t", certificate=path)[0] == 200
+            c.require(kafka_can_list(settings, c.DEADLINE if works else 3) == works, "the ports disagree")
             return works
 
         k.run("security", "init", k.path("foreign"))
@@ -283,7 +280,7 @@ def test_a_wiped_broker_rejoins_with_its_users():
         )
         c.require(holder.stdout.readline() == b"kept\n", "the first connection does not work")
         second = ["-s", k.server(k.leader("t")), "--key-file", alice, "--timeout", c.POLL, "topic", "list"]
-        c.require(b"quota of 1 connections" in k.run(*second, code=4).stderr, "a second connection works")
+        c.wait_for("the refusal", lambda: b"quota of 1 connections" in k.run(*second, code=4).stderr)
         holder.kill()
         c.wait_for("the slot is free", lambda: k.run(*second, code=None).returncode == 0)
 
@@ -362,9 +359,8 @@ def lone_broker(host="127.0.0.1"):
         yield k
 
 
+@pytest.mark.needs("ipv6")
 def test_a_host_rule_holds_on_a_dual_stack_listener():
-    if not os.path.exists("/proc/net/if_inet6"):
-        raise c.Skipped("this machine has no IPv6")
     with lone_broker("[::ffff:127.0.0.1]") as k:
         key = secure.create_user(k, "bob", "describe --topic t")
 
@@ -375,7 +371,7 @@ def test_a_host_rule_holds_on_a_dual_stack_listener():
                 secure.request(k, "/api/v1/topics/t", secure.basic("bob"))[0] == 200,
             ]
 
-        c.require(all(open_ports()), "an ACL for all hosts does not apply")
+        c.wait_for("an ACL for all hosts applies", lambda: all(open_ports()))
         k.on_cluster("acl", "create", "bob", "all", "--topic", "t", "--deny", "--host", "127.0.0.1")
         c.require(not any(open_ports()), "an ACL for an IPv4 host does not apply")
 

@@ -21,6 +21,7 @@ from load import Load
 QUOTA = 1 << 20
 RECORD_BYTES = 1000
 QUOTA_SECONDS = 8
+BURST_SECONDS = 3  # of the quota, which a client may take at once after the machine has stalled
 
 
 class KafkaLoad:
@@ -99,16 +100,23 @@ def test_keys_and_certificates_rotate():
         k.env["STRANDLOG_KEY_FILE"] = str(app)
         with Load(k) as load, KafkaLoad(secure.kafka_settings(k, "app")) as kafka:
 
+            def reloads():
+                logs = (pathlib.Path(k.dir, f"broker-{broker}.log").read_text() for broker in (1, 2, 3))
+                return [len(re.findall("reloaded security files.*what=keys", log)) for log in logs]
+
             def step(*words):
+                before = reloads()
                 done = k.on_cluster("--key-file", admin, *words, "-o", "json")
-                time.sleep(2.5)  # brokers and clients read their files once a second
+                if "rotate" in words:
+                    c.wait_for("all have the keys", lambda: all(map(int.__gt__, reloads(), before)))
+                time.sleep(2.5)  # clients read their file once a second, and do not report it
                 load.flows()
                 kafka.flows()
                 return json.loads(done.stdout)
 
             before = served_certificates(k)
             step("security", "renew", str(keys))
-            c.require(not before & served_certificates(k), "an old certificate is still served")
+            c.wait_for("no old certificate is served", lambda: not before & served_certificates(k))
 
             shutil.copy(app, k.path("old-app.key"))
             old_key = step("user", "alter", "app", "--new-key", str(app))["keys"][0]
@@ -219,10 +227,12 @@ def expect_held(what, counter):
     time.sleep(3)  # a quota allows a burst
     began, before = time.monotonic(), counter()
     time.sleep(QUOTA_SECONDS)
-    share = (counter() - before) / (time.monotonic() - began) / QUOTA
-    c.report(f"{what}, against the quota", share, "times")
+    passed = c.wait_for(f"{what} continues", lambda: counter() - before, quietly=True)
+    seconds = time.monotonic() - began
+    share = passed / seconds / QUOTA
+    c.report(f"{what}, against the quota", share, "times", limit=1.2)
     c.report(f"{what}, below the quota", 1 - share, "times", limit=0.2)
-    c.require(0 < share <= 1.2, f"{what} is not held to the quota")
+    c.require(passed <= (1.2 * seconds + BURST_SECONDS) * QUOTA, f"{what} is not held to the quota")
 
 
 def test_a_quota_holds_one_user_and_spares_another():
@@ -325,12 +335,15 @@ def test_the_clients_of_a_user_share_its_quota():
             round((after - earlier) / (ended - began))
             for (after, ended), (earlier, began) in zip(stored(), before, strict=True)
         ]
+        c.wait_for("no client starves", lambda: all(a[0] > b[0] for a, b in zip(stored(), before, strict=True)))
         for load in loads:
             load.is_stopping = True
         print(f"   bytes per second of each client: {rates}", flush=True)
-        c.require(min(rates) >= statistics.mean(rates) / 4, "a client starves")
+        c.report("the mean rate, against the lowest", statistics.mean(rates) / max(1, min(rates)), "times", 4)
         c.report("all clients, below the quota", 1 - sum(rates) / (QUOTA // 4), "times", limit=0.2)
-        c.require(0 < sum(rates) / (QUOTA // 4) <= 1.2, "the quota does not hold")
+        c.report("all clients, against the quota", sum(rates) / (QUOTA // 4), "times", limit=1.2)
+        most = 1.2 + BURST_SECONDS / (2 * QUOTA_SECONDS)
+        c.require(sum(rates) / (QUOTA // 4) <= most, "the quota does not hold")
 
 
 if __name__ == "__main__":

@@ -45,7 +45,10 @@ def test_each_listener_enforces_its_protocol():
         alice = secure.kafka_settings(k, "alice") | {"ssl.certificate.location": pem, "ssl.key.location": pem}
         clients = {
             (name, used): kcat(
-                address, alice | {"security.protocol": used}, "-L", "-m", "4", stderr=subprocess.DEVNULL
+                address,
+                alice | {"security.protocol": used},
+                *("-L", "-m", "100" if name == used else "4"),
+                stderr=subprocess.DEVNULL,
             )
             for name, address in addresses.items()
             for used in protocols

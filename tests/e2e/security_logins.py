@@ -26,7 +26,7 @@ def test_an_old_password_does_not_lock_out_the_new_one():
         stale = [confluent_kafka.Producer(secure.kafka_settings(k, "app", "old") | eager) for _ in range(20)]
         c.wait_for("failed logins", lambda: k.counters(1).get("logins_failed_total", 0) >= 15)
         for _ in range(15):
-            confluent_kafka.Producer(secure.kafka_settings(k, "app")).list_topics(timeout=5)
+            confluent_kafka.Producer(secure.kafka_settings(k, "app")).list_topics(timeout=c.DEADLINE)
             same(secure.request(k, "/api/v1/session", secure.basic("app", "old"))[0], 401)
             same(secure.request(k, "/api/v1/session", secure.basic("app"))[0], 200)
             time.sleep(0.1)

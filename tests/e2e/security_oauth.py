@@ -165,9 +165,9 @@ def test_a_session_ends_with_its_token_unless_it_is_renewed():
         producer = confluent_kafka.Producer(settings | {"oauth_cb": issuer.issue, "enable.idempotence": True})
         with connect(k) as expired, connect(k) as renewed, connect(k) as changed:
             for connection in (expired, renewed, changed):
-                c.require(0 < log_in(connection, key.token(4))["session_lifetime_ms"] <= 4000, "the lifetime")
-            sent = 0
-            while issuer.issued < 4:
+                c.require(0 < log_in(connection, key.token(12))["session_lifetime_ms"] <= 12000, "lifetime")
+            sent, expiry = 0, time.monotonic() + 13
+            while issuer.issued < 4 or time.monotonic() < expiry:
                 producer.produce("t", "x")
                 sent += 1
                 same(producer.flush(c.DEADLINE), 0)

@@ -53,8 +53,8 @@ def test_notifies_and_reloads():
         config.write_text(original + 'max.partitions = "many\x01"\n')
         broker.send_signal(signal.SIGHUP)
         c.wait_for("the refusal", lambda: logged("cannot reload the settings"))
-        refusal = k.on_cluster("--timeout", "1s", "topic", "create", "t", "-p", "3", code=None).stderr
-        c.require(b"at most 2" in refusal, f"max.partitions is not 2: {refusal}")
+        create = ("--timeout", "1s", "topic", "create", "t", "-p", "3")
+        c.wait_for("max.partitions is 2", lambda: b"at most 2" in k.on_cluster(*create, code=None).stderr)
         broker.terminate()
         while manager.recv(4096) != b"STOPPING=1":
             pass

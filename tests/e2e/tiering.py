@@ -57,7 +57,7 @@ def test_every_reader_crosses_the_boundary(archive):
             if offset == 6:
                 k.on_cluster("topic", "set", "t", "local.retention.ms=1h")
             appended.append(int(time.time()) + 1)
-            time.sleep(appended[-1] - time.time() + 0.05 if offset in (3, 7) else 0)
+            time.sleep(max(0, appended[-1] - time.time() + 0.05) if offset in (3, 7) else 0)
             producer.produce("t", value, timestamp=int(value))
             producer.flush()
             if offset in (1, 5):

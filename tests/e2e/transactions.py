@@ -121,7 +121,8 @@ def test_offsets_after_an_open_transaction_exist():
 def test_a_timeout_and_a_successor_abort():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t")
-        slow, old = new_producer(k, "slow", timeout_ms=1000), new_producer(k)
+        # librdkafka also gives up its record after that time.
+        slow, old = new_producer(k, "slow", timeout_ms=10_000), new_producer(k)
         begin_with(slow, "slow")
         begin_with(old, "old")
         new = new_producer(k)
@@ -333,8 +334,8 @@ def test_metadata_lists_a_broker_that_has_just_died():
             metadata = table.call(connection, "Metadata", topics=[{"name": "t"}])
             return metadata["topics"][0]["partitions"][0]["offline"] and metadata["brokers"]
 
-        c.wait_for("broker 3 is offline", listed_brokers, quietly=True)
-        c.require(len(listed_brokers()) == 3, "librdkafka would discard its coordinator")
+        brokers = c.wait_for("broker 3 is offline", listed_brokers, quietly=True)
+        c.require(len(brokers) == 3, "librdkafka would discard its coordinator")
 
 
 def test_send_offsets_outlasts_a_leaderless_coordinator():
