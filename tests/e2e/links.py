@@ -110,7 +110,7 @@ def test_a_standby_shows_its_lag_fails_over_and_is_reversed():
         for topic in ("busy", "idle"):
             await_copy(east, west, topic)
         same(west.json("link", "verify", "east")["records"], 2)
-        same(west.json("migrate", "east")["lag"], 0)
+        c.wait_for("no lag is reported", lambda: west.json("migrate", "east")["lag"] == 0)
         says(east, "promote its link first", "link", "reverse", "west", "--yes", code=CONFLICT)
         browser.driver.get(west.http(1) + "/#/links")
         browser.shows("east", "copying", picture="links")

@@ -120,7 +120,9 @@ def test_cancelled_move_leaves_nothing():
     with c.Cluster(4, {"restore.max.bytes.per.second": "64KiB", "balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "3")
         # Only the last few entries come at full speed, so the move takes minutes.
-        k.produced(k.start_produce("t", k.corpus(16), "-z", "none", "--batch-bytes", "16384"))
+        while k.partitions("t")[0]["bytes"] < 12 << 20:
+            k.on_cluster("bench", "produce", "-t", "t", "--batch-bytes", "32768", "--inflight", "1",
+                         "--duration", "1s")
         before = k.partitions("t")[0]["replicas"]
         (free,) = {1, 2, 3, 4} - {r["broker"] for r in before}
         k.on_cluster("partition", "move", "t/0", "--from", str(before[0]["broker"]), "--to",

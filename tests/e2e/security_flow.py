@@ -335,7 +335,7 @@ def test_the_clients_of_a_user_share_its_quota():
             round((after - earlier) / (ended - began))
             for (after, ended), (earlier, began) in zip(stored(), before, strict=True)
         ]
-        c.wait_for("no client starves", lambda: all(a[0] > b[0] for a, b in zip(stored(), before, strict=True)))
+        c.wait_for("none starves", lambda: all(a[0] > b[0] for a, b in zip(stored(), before, strict=True)))
         for load in loads:
             load.is_stopping = True
         print(f"   bytes per second of each client: {rates}", flush=True)

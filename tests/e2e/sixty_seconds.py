@@ -128,7 +128,7 @@ def test_sixty_seconds():
                        lambda: len(member.has_read() | second.has_read()) >= stream.sent)
             member.leave()
             c.wait_for("all have it", lambda: k.has_whole_log("t", 1, 2, 3))
-        k.dev("stop", "all")
+            k.dev("stop", "all")
             for broker in brokers.pids:
                 brokers.ended(broker, 0)
                 report, held = k.verified(broker, "t")
