@@ -74,6 +74,7 @@ strandlog_test(broker_test
     replication/trim_gate_test.cc
     security/authorizer_test.cc
     security/login_limiter_test.cc
+    security/quotas_test.cc
     space/space_account_test.cc
     tiering/tier_plan_test.cc
     coordinator/queue_group_test.cc

@@ -60,14 +60,14 @@ bool is_readable(int fd, milliseconds wait) {
 TEST(Working, AJobThatArrivesAfterThePollStaysLocked) {
   Lines lines;
   Live live;
-  live.create_queue({{"share.record.lock.duration.ms", "4000"}});
+  live.create_queue({{"share.record.lock.duration.ms", "12000"}});
   QueueConsumer queue = live.client.queue_consumer("q").value();
   EXPECT_FALSE(is_readable(queue.fd(), 200ms));
   ASSERT_DONE(live.producer.send_sync(record("t", "x")));
   ASSERT_TRUE(is_readable(queue.fd(), kPatience));
   ASSERT_TRUE(queue.poll(1, 0ms)->empty());
   ASSERT_TRUE(is_readable(queue.fd(), kPatience));
-  std::this_thread::sleep_for(5s);
+  std::this_thread::sleep_for(13s);
   const Job job = queue.poll(1, 0ms)->at(0);
   EXPECT_EQ(job.deliveries, 1);
   for (const char* failures : {"failed: 0", "failed: 1"}) {

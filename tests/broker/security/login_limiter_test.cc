@@ -22,6 +22,15 @@ TEST(LoginLimiter, SlowsDownGuessesAndLocksNobodyElseOut) {
   EXPECT_EQ(guesses_allowed(limiter, Time{}.plus_ms(3000), "c", true), 100);
 }
 
+TEST(LoginLimiter, AUserWithoutAttemptsLeftGetsSlowOnesFromItsAddress) {
+  LoginLimiter limiter;
+  const int fast = guesses_allowed(limiter, {}, "a", false);
+  int slow = 0;
+  for (int i = 0; i < 1000; ++i) slow += limiter.try_slow_attempt({}, "a") ? 1 : 0;
+  EXPECT_EQ(fast + slow, 100);
+  EXPECT_TRUE(limiter.try_slow_attempt(Time{}.plus_ms(200), "a"));
+}
+
 TEST(LoginLimiter, SuccessfulLoginsAreFree) {
   LoginLimiter limiter;
   for (int i = 0; i < 1000; ++i) {
