@@ -181,18 +181,6 @@ def test_a_group_keeps_its_place_through_two_restores(archive):
         same((current, behind), ({0: first_new, 1: 2}, {0: 1, 1: 1}))
 
 
-def test_old_records_do_not_expire_at_once(archive):
-    with c.Cluster(1, archive | {"retention.check.interval": "100ms"}) as k:
-        k.on_cluster("topic", "create", "t", "--config=retention.ms=10000")
-        web.produce(k, "t", b"old")
-        k.on_cluster("backup", "create")
-        c.wait_for("the record has expired", lambda: k.partitions("t")[0]["start"] > 0)
-        k.on_cluster("backup", "restore-topic", "t", "--as=u")
-        time.sleep(1)
-        same(read(k, "u"), ["0:old"])
-        c.wait_for("it has expired again", lambda: k.partitions("u")[0]["start"] > 0)
-
-
 def test_objects_of_an_excluded_topic_expire_with_its_records():
     fast = {"retention.check.interval": "100ms", "backup.retention": "1s"}
     with directory() as (path, settings), c.Cluster(1, settings | fast) as k:

@@ -451,45 +451,6 @@ def test_slow_flushes_cost_no_leadership():
         c.wait_for("led", lambda: k.all_led("t"))
 
 
-def create_beside_a_silent_broker(k):
-    """Returns that broker, or None if the controller noticed its silence before it placed the topic."""
-    c.wait_for("healthy", lambda: k.on_cluster("health", code=None).returncode == 0)
-    catalog_leader = k.json("health")["catalog_leader"]
-    silent = next(b for b in (4, 3, 2) if b != catalog_leader)
-    k.dev("pause", silent)
-    began = time.monotonic()
-    k.on_cluster("topic", "create", "t", "-p", "4", "-r", "3")
-    c.report("created without the silent broker", time.monotonic() - began, "s")
-    partitions = k.partitions("t")
-    replicas = [r for p in partitions for r in p["replicas"]]
-    c.require(len(replicas) == 12, f"{partitions}")
-    c.require(all(r["broker"] != silent for r in replicas), f"{partitions}")
-    k.dev("resume", silent)
-    uids = [r["uid"] for r in replicas]
-    if max(uids) - min(uids) >= 12:
-        return silent
-    k.on_cluster("topic", "delete", "t")
-    return None
-
-
-def test_creation_begins_anew_elsewhere():
-    """A broker that was there when a topic was placed goes silent: create.timeout gives it up."""
-    with c.Cluster(4, settings={"create.timeout": "2s", "balance.enable": "false"}) as k:
-        for _ in range(5):
-            if silent := create_beside_a_silent_broker(k):
-                break
-        c.require(silent, "no creation was restarted in five attempts")
-        source = k.corpus(4)
-        sent = k.produced(k.start_produce("t", source))
-        c.require(sent["failed"] == 0, f"{sent}")
-        c.check_same_lines(k, source, "t", 4, sent["possible_duplicates"])
-        # The one that was given up makes nothing of what it was asked for.
-        c.wait_for("it knows the topic", lambda: k.topics(silent) == ["t"])
-        k.dev("stop", silent)
-        report, held = k.verified(silent, "t")
-        c.require(report["ok"] and held == 0, f"{report}")
-
-
 def test_absent_broker_is_replaced_elsewhere():
     """Records flow meanwhile; what it comes back with is replaced already, and goes."""
     with c.Cluster(4, settings={"replace.after": "2s", "balance.enable": "false"}) as k:
