@@ -90,7 +90,9 @@ def wait_for(what, condition, deadline=DEADLINE, limit=None, began=None, quietly
                 report(what, end - began, "s", limit)
             return value
         require(not is_last, f"{what}: not within {deadline:.0f} s")
-        time.sleep(min(max(0.05, (end - now) / 20), 0.25))  # most conditions start a process
+        # Most conditions start a process. Only a time with a limit needs to be precise.
+        share, longest = (0.25, 0.5) if limit is None else (0.05, 0.25)
+        time.sleep(min(max(0.05, (end - now) * share), longest))
 
 
 def patience(words, code):
