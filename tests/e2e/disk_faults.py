@@ -187,11 +187,11 @@ def wait_until_the_journal_has_let_go(k):
     checkpoints = lambda: [k.counters(broker)["checkpoints_total"] for broker in (1, 2, 3)]
     before = checkpoints()
     k.on_cluster("topic", "create", "filler", "-p", "8", "-r", "3")
-    flow.lines_of_a_kibibyte(k.path("filler"), 8, 2)
 
     def has_two_more():  # the first may have begun earlier
-        # Faster appends would bypass the journal, and checkpoints would come only once a minute.
-        k.produced(k.start_produce("filler", k.path("filler"), "-z", "none", "--rate", "8000/s"))
+        # Larger appends would bypass the journal, and checkpoints would come only once a minute.
+        k.on_cluster("bench", "produce", "-t", "filler", "--batch-bytes", "16384", "--inflight", "1",
+                     "--duration", "1s")
         return all(now >= then + 2 for now, then in zip(checkpoints(), before))
 
     c.wait_for("checkpoints name those segments", has_two_more)
@@ -369,7 +369,7 @@ def dies_at_first_and_serves_then(k, failpoint, action):
     try:
         create = ("-s", address, "--timeout", "1s", "topic", "create", "t")
         c.wait_for(f"it serves after {action} {failpoint}",
-                   lambda: k.run(*create, code=None).returncode == 0)
+                   lambda: k.run(*create, code=None).returncode in (0, 6))  # 6: an earlier try made it
     finally:
         second.kill()
         second.wait()
