@@ -7,6 +7,7 @@ import subprocess
 
 import cases
 import cluster as c
+import pytest
 from outside_projects import commit_working_tree, run
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
@@ -26,6 +27,7 @@ target_link_libraries(produce PRIVATE strandlog::client)
 """
 
 
+@pytest.mark.long
 def test_fetch_content_gives_the_client_alone():
     with c.Cluster(brokers=1) as k:
         source, build = k.path("outside"), k.path("outside-build")

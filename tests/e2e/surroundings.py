@@ -107,6 +107,7 @@ def test_starts_without_fallocate():
 
 
 @pytest.mark.needs("x86_64")
+@pytest.mark.long
 def test_runs_on_a_processor_without_sse42():
     with one_broker(before=["qemu-x86_64", "-cpu", "qemu64"]) as k:
         still_serves(k)
