@@ -6,6 +6,7 @@ import time
 
 import cases
 import cluster as c
+import pytest
 import secure
 import web
 from archive_steps import directory, read, restore
@@ -14,6 +15,7 @@ from cluster import same
 from queue_steps import work
 
 
+@pytest.mark.long
 def test_the_bank_continues_after_all_disks_are_lost(archive):
     restore_the_bank(archive)
 

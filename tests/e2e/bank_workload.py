@@ -123,8 +123,8 @@ def check(k, transfers):
     print(f"   {len(transfers)} transfers committed once; {stored - expected.total()} aborted records hidden")
 
 
-def create_bank(k, chance):
-    transfers = [(n, *chance.sample(range(100), 2), chance.randint(1, 999)) for n in range(TRANSFERS)]
+def create_bank(k, chance, count=TRANSFERS):
+    transfers = [(n, *chance.sample(range(100), 2), chance.randint(1, 999)) for n in range(count)]
     k.on_cluster("topic", "create", "transfers", "-p", str(WORKERS))
     k.on_cluster("topic", "create", "ledger", "-p", str(LEDGER_PARTITIONS))
     compacted = ("--config=cleanup.policy=compact", "--config=segment.ms=2000")

@@ -11,6 +11,7 @@ import cases
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire
+import pytest
 import web
 from browser import MARKUP, Browser
 from cluster import same
@@ -75,6 +76,7 @@ def commit_groups(k, count):
             c.wait_for("a commit", is_committed, quietly=True)
 
 
+@pytest.mark.long
 def test_one_group_among_5000_is_found():
     with c.Cluster(1) as k, contextlib.closing(Browser(k)) as page:
         produce(k, "t", [b"x"])

@@ -13,6 +13,7 @@ import cases
 import cluster
 import cluster as c
 import confluent_kafka
+import pytest
 import queue_steps
 import secure
 import web
@@ -22,6 +23,7 @@ ORDER = '{"id":12345678901234567890,"items":[],"note":"a, {b}: \\"c\\""}'
 INDENTED = '{\n  "id": 12345678901234567890,\n  "items": [],\n  "note": "a, {b}: \\"c\\""\n}'
 
 
+@pytest.mark.long
 def test_one_record_among_a_million_is_found_and_tailed():
     with c.Cluster() as k, contextlib.closing(Browser(k)) as browser:
         k.on_cluster("topic", "create", "orders", "-p", "6")

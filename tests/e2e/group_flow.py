@@ -8,6 +8,7 @@ import time
 
 import cases
 import cluster as c
+import pytest
 
 PRODUCERS, PARTITIONS, KEYS = 4, 6, 100
 KILL_EVERY = 2.0
@@ -134,6 +135,7 @@ def check_read(members, ends):
     return read - sum(ends)
 
 
+@pytest.mark.long
 def test_group_reads_through_kills():
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", str(PARTITIONS), "-r", "3")

@@ -8,6 +8,7 @@ import time
 
 import cases
 import cluster as c
+import pytest
 
 
 class Member:
@@ -171,6 +172,7 @@ def longest_pauses(members, begin, end):
     return moved, others
 
 
+@pytest.mark.long
 def test_another_member_joins_a_hundred_partitions():
     """The others read on; what moves pauses for a moment."""
     with c.Cluster() as k:

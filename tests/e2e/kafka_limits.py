@@ -10,6 +10,7 @@ import time
 import cases
 import cluster as c
 import kafka_wire
+import pytest
 from cluster import same
 from kafka_programs import kcat
 from kafka_requests import batch
@@ -200,6 +201,7 @@ def restart_and_measure(k, groups):
     return time.monotonic() - began, resident_mib(k, 1)
 
 
+@pytest.mark.long
 def test_offsets_do_not_stay_in_memory():
     with c.Cluster(1, settings={"tail.cache.bytes": "1MiB"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "1000")

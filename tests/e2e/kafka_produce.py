@@ -7,6 +7,7 @@ import pathlib
 import cases
 import cluster as c
 import kafka_wire as wire
+import pytest
 from cluster import same
 from kafka_programs import kcat
 from kafka_requests import batch
@@ -58,6 +59,7 @@ def send_file(k, value, key):
     kcat(k, "-P", "-t", "t", "-k", key, "-X", "message.max.bytes=100000000", k.path("value"))
 
 
+@pytest.mark.long
 def test_a_value_of_64_mib_survives_compaction_and_a_rebuild():
     value = os.urandom(32 << 20).hex().encode()
     with c.Cluster(3, {"memory.budget": "1GiB"}) as k:

@@ -14,6 +14,7 @@ import subprocess
 import cases
 import cluster as c
 import kafka_wire
+import pytest
 from daemons import Daemons
 from group_requests import (
     COORDINATOR_ERRORS,
@@ -117,6 +118,7 @@ def join_classic_group(connections, names):
     return members, next(one for one in joined.values() if one["leader"] == one["member_id"])
 
 
+@pytest.mark.long
 def test_a_large_classic_group_survives_a_restart():
     allow_a_connection_per_member()
     names = topic_names(SUBSCRIBED_TOPICS)
@@ -197,6 +199,7 @@ def converge(members, names, partitions):
     return {member.id: member.partitions(names) for member in members}
 
 
+@pytest.mark.long
 def test_a_large_kip_848_group_converges():
     allow_a_connection_per_member()
     with one_broker() as k, connect_to_coordinator(k) as connection, contextlib.ExitStack() as stack:

@@ -49,6 +49,7 @@ def cut_name(cut):
     return ",".join(f"{source}to{target}" for source, target in cut) or "none"
 
 
+@pytest.mark.long
 @pytest.mark.needs("namespaces")
 @pytest.mark.parametrize("cut", [ISOLATED, NO_INBOUND], ids=cut_name)
 def test_clients_keep_working(cut):

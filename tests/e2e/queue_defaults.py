@@ -11,6 +11,7 @@ import time
 
 import cases
 import cluster as c
+import pytest
 import web
 from archive_steps import FAST, TIERED, await_eviction
 from cluster import same
@@ -39,6 +40,7 @@ def test_an_outage_delays_the_backlog_and_kills_none_of_it():
         same(counts(k)["dead"], 0)
 
 
+@pytest.mark.long
 def test_a_job_that_kills_its_worker_dies_alone():
     with c.Cluster() as k:
         create(k, "q", "--lock-timeout=3s", "--max-deliveries=2", partitions=3)
@@ -142,6 +144,7 @@ def test_new_partitions_and_topics_are_counted_without_a_worker():
         await_waiting(7)
 
 
+@pytest.mark.long
 def test_waiting_jobs_hold_up_no_others():
     with c.Cluster(1) as k:
         create(k, "q")

@@ -18,10 +18,8 @@ def produce(k, jobs):
     web.produce(k, "t", "".join(f"{job % KEYS}:{job}\n" for job in jobs).encode(), "-K", ":")
 
 
-@pytest.mark.parametrize(
-    "flags",
-    [pytest.param(["--ordered"], id="ordered"), pytest.param([], id="unordered", marks=pytest.mark.long)],
-)
+@pytest.mark.long
+@pytest.mark.parametrize("flags", [["--ordered"], []], ids=["ordered", "unordered"])
 def test_every_job_ends_through_kills_and_a_wipe(flags):
     chance, share = random.Random(1), JOBS // 4
     with c.Cluster() as k:

@@ -14,6 +14,7 @@ import time
 import cases
 import cluster as c
 import confluent_kafka
+import pytest
 import secure
 from daemons import Daemons
 from load import Load
@@ -235,6 +236,7 @@ def expect_held(what, counter):
     c.require(passed <= (1.2 * seconds + BURST_SECONDS) * QUOTA, f"{what} is not held to the quota")
 
 
+@pytest.mark.long
 def test_a_quota_holds_one_user_and_spares_another():
     with c.Cluster(secure=True, settings={"balance.enable": "false"}) as k:
         for topic in ("kafka", "bench"):

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.sanitizers
 INVALID_CONFIG = 40
 
 
+@pytest.mark.long
 def test_the_bank_runs_from_the_archive(archive_path):
     (archive_path / "real").mkdir()
     link = archive_path / "archive"

@@ -13,6 +13,7 @@ import cluster as c
 import confluent_kafka
 import kafka_table as table
 import kafka_wire as wire
+import pytest
 import web
 from kafka_programs import begin_with, new_producer
 
@@ -338,6 +339,7 @@ def test_metadata_lists_a_broker_that_has_just_died():
         c.require(len(brokers) == 3, "librdkafka would discard its coordinator")
 
 
+@pytest.mark.long
 def test_send_offsets_outlasts_a_leaderless_coordinator():
     """librdkafka gives up on FindCoordinator after three errors, and then waits for a new connection."""
     with concurrent.futures.ThreadPoolExecutor() as pool, c.Cluster(5, {"balance.enable": "false"}) as k:
