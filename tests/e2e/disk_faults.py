@@ -18,6 +18,7 @@ import damage
 import faults
 import flow
 import load
+import pytest
 
 # Small enough that files are begun, filled and used again within seconds.
 SMALL = {"journal.file.bytes": "1MiB", "journal.max.bytes": "24MiB", "segment.bytes": "1MiB",
@@ -118,6 +119,7 @@ def killed_while_a_topic_comes_and_goes(k, broker):
     c.wait_for("its files are gone", lambda: not its_files())
 
 
+@pytest.mark.long
 def test_killed_at_every_failpoint():
     """Before the call and after it: what was promised is there again (P5, D16)."""
     with contextlib.ExitStack() as stack:
@@ -302,6 +304,7 @@ def replicas_of(k, topics):
             c.wait_for("replicas", lambda: k.uids(topic), quietly=True).items()}
 
 
+@pytest.mark.long
 def test_each_file_of_a_broker_is_hurt_in_its_turn():
     """The others notice nothing, and it is whole again: one harm a file, in `accept` all of them."""
     with c.Cluster(settings={**SMALL, "scrub.interval": "1s"}) as k:

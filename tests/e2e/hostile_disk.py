@@ -143,6 +143,7 @@ def test_full_disk_keeps_its_reserve():
         c.require(free >= 14 * MIB, f"{16 * MIB - free} bytes of the reserve are used")
 
 
+@pytest.mark.long
 def test_full_disk_is_started_on():
     """Killed, killed again and stopped where not a byte is left: it starts there, serves, goes on."""
     with small_disk() as disk:

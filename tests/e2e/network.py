@@ -117,6 +117,7 @@ def test_one_way_cuts_are_survived(k, records):
     report_elections(k, before, "beside a deaf follower")
 
 
+@pytest.mark.long
 @with_brokers_apart
 def test_loss_breaks_nothing(k, records):
     """Of everything that reaches a broker chance takes a part (N6)."""
@@ -131,6 +132,7 @@ def test_loss_breaks_nothing(k, records):
     c.report("elections under loss", term(k) - before, "")
 
 
+@pytest.mark.long
 @with_brokers_apart(proxied=(1, 2, 3))
 def test_old_frames_on_new_connections_are_harmless(k, records):
     """What brokers said to each other is said again, connections are reset and stalled (N8)."""

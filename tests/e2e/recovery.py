@@ -9,12 +9,14 @@ import time
 import cases
 import cluster as c
 import flow
+import pytest
 
 MIB = 1 << 20
 # From level 4 on, large appends bypass the journal and take earlier entries along to the segment.
 ALL_IN_JOURNAL = {"feature.level.max": "3"}
 
 
+@pytest.mark.long
 def test_stopped_broker_catches_up():
     """It missed up to 200 MB; a small tail cache, a leader restarted, 50 MB/s going on."""
     missed, rate, beside_seconds = min(200, c.MEGABYTES), 50, c.SECONDS / 3
@@ -53,6 +55,7 @@ def test_stopped_broker_catches_up():
         c.require(report["ok"] and held >= first["acked"] + second["acked"], f"{report}")
 
 
+@pytest.mark.long
 def test_full_journal_is_recovered():
     """kill -9 of everything at full speed once journals have taken 256 MiB."""
     # A checkpoint comes after one file at the earliest, so large files make the replay long.
@@ -123,6 +126,7 @@ def test_only_copy_that_rots_is_told_as_lost():
         c.require(more["acked"] == 1, f"{more}")
 
 
+@pytest.mark.long
 def test_record_that_all_lost_holds_up_no_repair():
     """The same bit of each copy flips: who is made anew then lacks that record, and no other."""
     marker = b"here a bit will flip"
@@ -430,6 +434,7 @@ def test_clean_stop_hands_over():
                 c.wait_for("in sync again", lambda: k.in_sync("t", leader))
 
 
+@pytest.mark.long
 def test_slow_flushes_cost_no_leadership():
     """Every flush takes longer than a leader may be silent, but less than disk.stall."""
     with c.Cluster(settings={"disk.stall": "1s"}, slow_disk=True) as k:

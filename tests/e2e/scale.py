@@ -9,6 +9,7 @@ import time
 import cases
 import cluster as c
 import processes
+import pytest
 
 BROKERS = (1, 2, 3)
 MIB = 1 << 20
@@ -63,6 +64,7 @@ def report_idle_cost(k, when):
     c.report(f"{when}: memory of the largest broker", resident / MIB, "MiB", limit=400)
 
 
+@pytest.mark.long
 def test_idle_partitions_are_cheap():
     with c.Cluster(settings={"max.partitions": str(PARTITIONS)}) as k:
         for first in range(0, PARTITIONS, TOPIC_PARTITIONS):
@@ -81,6 +83,7 @@ def test_idle_partitions_are_cheap():
         report_idle_cost(k, "after the restart")
 
 
+@pytest.mark.long
 def test_memory_budget_holds():
     """Under load on few and on many partitions, while a broker catches up, and while it is rebuilt."""
 
@@ -126,6 +129,7 @@ def seconds_to_read(paths):
     return time.monotonic() - began
 
 
+@pytest.mark.long
 def test_cold_read_keeps_up_with_the_disk():
     """A consumer against a plain read of the same segments, in turns."""
     with c.Cluster(settings={"tail.cache.bytes": "1MiB"}) as k:

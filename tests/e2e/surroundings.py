@@ -252,6 +252,7 @@ def test_copied_directory_waits_for_all_voters_or_the_operator():
         c.require(k.lines("t") == [b"one", b"two", b"three"], "records are missing")
 
 
+@pytest.mark.long
 def test_a_development_cluster_starts_on_a_slow_disk():
     k = c.Cluster(1, {"disk.stall": "10s"}, slow_disk=True)
     with open(k.path("slow_disk"), "w") as out:

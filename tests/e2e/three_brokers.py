@@ -161,6 +161,7 @@ def test_wiped_broker_is_whole_again():
         c.require(lines == 2 * len(c.numbers(source)), f"{lines} lines came back")
 
 
+@pytest.mark.long
 def test_every_broker_is_wiped_in_its_turn():
     """Under traffic; in the end no store is left that the cluster was founded with."""
     with c.Cluster() as k:
