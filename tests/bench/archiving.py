@@ -63,8 +63,7 @@ def create_topics(k, count):
 def pause(turns):
     with archive_steps.directory() as (_, settings), c.Cluster(settings=settings) as k:
         create_topics(k, 1)
-        bank_workload.TRANSFERS = 200_000
-        bank_workload.create_bank(k, random.Random(1))
+        bank_workload.create_bank(k, random.Random(1), 200_000)
         bank_workload.Workers(k).run_until(500)
         pauses = []
         for _ in range(5 * turns):

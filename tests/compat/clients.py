@@ -8,9 +8,8 @@ then reads them in a group, prints them, and commits its offsets.
 import os
 import subprocess
 
-import cases
 import pytest
-from peers import DOWNLOADS, SOURCES, c, java
+from peers import DOWNLOADS, SOURCES, c, cases, java
 
 JAVA = java(str(SOURCES / "RoundTrip.java"))
 PYTHON = [DOWNLOADS / "venv/bin/python", SOURCES / "round_trip.py"]

@@ -6,9 +6,8 @@ import pathlib
 import re
 import subprocess
 
-import cases
 import confluent_kafka
-from peers import c, java
+from peers import c, cases, java
 
 TOOLS = {
     "topics": "org.apache.kafka.tools.TopicCommand",

@@ -4,9 +4,8 @@
 import subprocess
 import time
 
-import cases
 import pytest
-from peers import DOWNLOADS, SOURCES, c, java
+from peers import DOWNLOADS, SOURCES, c, cases, java
 
 # isort: split
 import secure

@@ -10,6 +10,7 @@ import tempfile
 import types
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
+import cases  # noqa: E402, F401 (for the scripts that import this file)
 import cluster as c
 import kafka_table as table
 import kafka_wire as wire

@@ -7,8 +7,7 @@ import pathlib
 import re
 import subprocess
 
-import cases
-from peers import DOWNLOADS, c, java
+from peers import DOWNLOADS, c, cases, java
 
 CLIENTS = pathlib.Path(__file__).with_name("clients")
 FRANZ_TESTS = (

@@ -46,6 +46,11 @@ class Files(unittest.TestCase):
         done = run_file("network.py", "loss_breaks")
         self.assertEqual((4, True), (done.returncode, "no such case: loss_breaks" in done.stderr), done)
 
+    def test_the_scripts_that_compare_with_kafka_start(self):
+        for name in ("clients", "kafka_tools", "migration", "oauth", "share"):
+            done = run_file(f"../compat/{name}.py", "--list")
+            self.assertEqual((0, True), (done.returncode, bool(done.stdout.split())), done)
+
     def test_no_file_with_cases_is_imported(self):
         texts = {path: path.read_text() for path in pathlib.Path(HERE).parent.glob("*/*.py")}
         with_cases = {path for path, text in texts.items() if re.search("^def test_", text, re.M)}
