@@ -18,8 +18,9 @@ FAILURE = pytest.StashKey[BaseException]()
 def pytest_configure(config):
     # An end from outside unwinds the case, so that it stops its brokers.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    # With the default of a second, one slow flush would cost leaderships in any case.
-    c.Cluster.default_settings = {"disk.stall": "1m"}
+    # With the default of a second, one slow flush would cost leaderships. tools/accept measures defaults.
+    if "E2E_REPORT" not in os.environ:
+        c.Cluster.default_settings = {"disk.stall": "1m"}
     if hasattr(config, "cache"):
         os.environ.setdefault("E2E_CORPUS_CACHE", str(config.cache.mkdir("corpus")))
 
@@ -29,7 +30,8 @@ def pytest_ignore_collect(collection_path):
     if collection_path.suffix != ".py":
         return None
     text = collection_path.read_text()
-    return not re.search("^def test_", text, re.MULTILINE) or "pytest.mark.standalone" in text
+    has_cases = re.search("^def test_", text, re.MULTILINE) and "pytest.mark.standalone" not in text
+    return None if has_cases else True  # None leaves the decision to --ignore
 
 
 def pytest_runtest_setup(item):
