@@ -1,4 +1,4 @@
-"""Prints the GoogleTest cases that CTest's last run skipped, which it hides in the output of passing tests.
+"""Prints the cases that CTest's last run skipped, which it hides in the output of passing tests.
 
     list_skips.py BUILD_DIRECTORY
 
@@ -11,8 +11,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-# These depend on the build. Any other skip means that the machine lacks something.
-EXPECTED_REASONS = {"sanitizers replace malloc"}
+# These depend on the build or the processor. Any other skip means that the machine lacks something.
+EXPECTED_REASONS = {"sanitizers replace malloc", "this is no x86-64 machine"}
 
 
 def skips(log: str) -> Iterator[tuple[str, str]]:
@@ -21,6 +21,8 @@ def skips(log: str) -> Iterator[tuple[str, str]]:
     for line in filter(None, log.splitlines()):
         if found := re.match(r"\d+/\d+ Test: (\S+)", line):
             test = found[1]
+        elif found := re.match(r"SKIPPED \[\d+\] \S+ (.*)", line):  # pytest's summary
+            yield test, found[1]
         elif found := re.match(r"\[  SKIPPED \] (\S+).* \(\d+ ms\)", line):
             yield f"{test} {found[1]}", previous
         previous = line
@@ -32,7 +34,7 @@ def main() -> int:
     unexpected = sum(reason not in EXPECTED_REASONS for _, reason in found)
     for name, reason in found:
         print(f"skipped {name}: {reason}")
-    print(f"{len(found)} GoogleTest cases were skipped, {unexpected} of them unexpectedly")
+    print(f"{len(found)} cases of CTest's run were skipped, {unexpected} of them unexpectedly")
     return 1 if unexpected and os.environ.get("STRANDLOG_FORBID_SKIPS") else 0
 
 

@@ -23,8 +23,8 @@ class ListSkips(unittest.TestCase):
 
     def test_skips_within_a_passing_test_are_listed(self):
         self.assertEqual(
-            self.summary(GTEST.format("needs root")),
-            (0, ["skipped one Disk.Full: needs root"]),
+            self.summary(GTEST.format("needs root") + "SKIPPED [5] conftest.py:40: no namespaces\n"),
+            (0, ["skipped one Disk.Full: needs root", "skipped one: no namespaces"]),
         )
 
     def test_only_unexpected_skips_fail_a_release(self):
