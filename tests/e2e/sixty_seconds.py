@@ -45,10 +45,13 @@ class Brokers:
         c.wait_for("in sync again", lambda: self.k.in_sync("t", broker))
 
 
+@pytest.fixture(autouse=True)
 def adopt_orphans():
     libc = ctypes.CDLL(None, use_errno=True)
     c.require(libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0,
               f"prctl: {os.strerror(ctypes.get_errno())}")
+    yield
+    libc.prctl(PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0)  # later cases do not reap their brokers
 
 
 def printed_reports(k):
@@ -113,7 +116,6 @@ class Member:
 
 
 def test_sixty_seconds():
-    adopt_orphans()
     with c.Cluster() as k:
         brokers = Brokers(k)
         try:
