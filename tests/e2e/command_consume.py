@@ -4,6 +4,7 @@ import signal
 import threading
 import time
 
+import cases
 import cluster as c
 import pytest
 from command_line import end, holds, produce, records, run, same, start, topic, values
@@ -168,3 +169,7 @@ def test_filters_and_patterns():
     same(shown, f"{t}/1@0\ta=one x=1 100%\n")
     for bad in (["-f", "%x"], ["-f", "%"], ["--grep", "("], ["-f", "%v", "-o", "json"]):
         run("cat", t, *bad, code=2)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 
+import cases
 import cluster as c
 import pytest
 from command_line import end, holds, k, run, same
@@ -254,3 +255,7 @@ def test_dev_up_without_a_home_for_its_profile():
         run("-s", f"127.0.0.1:{base}", "topic", "list", servers=False)
     finally:
         run("dev", "down", "--wipe", "--dir", k.path("homeless"), env=env, servers=False, code=None)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -8,6 +8,7 @@ import subprocess
 import termios
 import time
 
+import cases
 import cluster as c
 import pytest
 from command_line import end, holds, k, produce, run, same, start, topic, values
@@ -154,3 +155,7 @@ def test_full_and_closed_descriptors():
     same(shell('"$1" -s "$2" cat "$3" 2>&-').stdout, b"a\n", "stderr closed")
     same(shell('printf "b\\n" | "$1" -s "$2" produce "$3" 2>/dev/full').returncode, 0)
     same(shell('"$1" -s "$2" produce "$3" < /').returncode, 1, "a directory as input")
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

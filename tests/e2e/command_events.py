@@ -5,6 +5,7 @@ import re
 import signal
 import subprocess
 
+import cases
 import cluster as c
 import pytest
 from command_line import k, run, same
@@ -57,3 +58,7 @@ def test_every_event_is_documented():
     c.require(kinds, "no kinds were found")
     same(names_in("docs/reference/events.md", r"^\| `([a-z-]+)` \| (\w+) "),
          [(name, level.lower()) for name, level in kinds])
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -2,6 +2,7 @@
 import signal
 import subprocess
 
+import cases
 import cluster as c
 import pytest
 from command_line import end, holds, in_every_form, k, produce, run, same, start, topic, values
@@ -138,3 +139,7 @@ def test_a_group_that_expired_says_so():
         said = own.on_cluster("consume", "t", "-g", "idle", "-n", "1").stderr.decode()
         holds("reset: t/0: the group's offsets expired", said)
         holds("at offset 0", said)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -2,6 +2,7 @@
 import os
 import subprocess
 
+import cases
 import cluster as c
 import pytest
 from command_line import end, holds, k, records, run, same, start, topic, values
@@ -172,3 +173,7 @@ def test_dev_up_takes_settings():
     with dev:
         same([(b["feature_level_allowed"], b["cluster_feature_level"])
               for b in dev.json("broker", "list")], [(1, 1)])
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

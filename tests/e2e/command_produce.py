@@ -1,6 +1,7 @@
 """What `produce` takes, says and leaves with."""
 import json
 
+import cases
 import cluster as c
 import pytest
 from command_line import holds, produce, records, run, same, topic, values
@@ -173,3 +174,7 @@ def test_partitions_and_create():
     same(produce("made", b"x\n", "--create")["acked"], 1, "the second time")
     same(len(run("topic", "describe", "made", "-o", "json").json()["partitions"][0]["replicas"]), 3)
     run("produce", "not a name", "--create", code=2)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

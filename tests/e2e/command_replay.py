@@ -5,6 +5,7 @@ import signal
 import subprocess
 import time
 
+import cases
 import cluster as c
 import pytest
 from command_line import end, holds, k, produce, records, run, same, start, topic, values
@@ -175,3 +176,7 @@ def test_two_replays_by_one_name_hear_of_it():
     ended = sorted((replay.wait(c.DEADLINE), replay.stderr.read()) for replay in both)
     c.require(ended[0][0] == 6, f"none ended with a conflict: {ended}")
     holds('changed the saved position of replay "both"', ended[0][1].decode())
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -3,6 +3,7 @@ import json
 import os
 import socket
 
+import cases
 import pytest
 from command_line import holds, k, run, same, topic
 
@@ -63,3 +64,7 @@ def test_servers_from_environment_and_profile():
         done = ask(env, code=2)
         holds(f"{profile}:1", done.err)
         holds("fix or delete", done.err)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -1,4 +1,5 @@
 """What an operator changes about a topic that is there: settings, partitions, where it begins."""
+import cases
 import cluster as c
 import pytest
 from command_line import holds, k, produce, run, same, topic, values
@@ -105,3 +106,7 @@ def test_old_records_are_let_go():
     produce(t, b"new\n", "-p", 0)
     run("topic", "trim", t, "--before", "-1", "-p", 0, "--yes")
     same(start_and_end(t)[0], (50, 51), "between two batches")
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

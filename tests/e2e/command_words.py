@@ -3,6 +3,7 @@ import json
 import re
 import subprocess
 
+import cases
 import cluster as c
 import pytest
 from command_line import holds, in_every_form, k, produce, run, same, topic
@@ -232,3 +233,7 @@ def test_log_verify_and_dump():
     finally:
         k.dev("start", 2)
     c.wait_for("healthy again", lambda: run("health", code=None).code == 0)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 
+import cases
 import cluster as c
 import pytest
 
@@ -28,3 +29,7 @@ def test_a_failure_shows_the_logs_and_stops_the_brokers(kind, tmp_path):
         last = (kept / f"cluster/broker-{broker}.log").read_text().splitlines()[-1]
         c.require(last in done.stdout and "stopped" in last, f"{last}\n{done.stdout}")
     shutil.rmtree(kept)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

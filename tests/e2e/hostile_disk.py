@@ -8,6 +8,7 @@ import subprocess
 import time
 
 import apart
+import cases
 import cluster as c
 import flow
 import processes
@@ -280,3 +281,7 @@ def test_produce_can_be_interrupted():
             raise c.Failed("produce goes on a minute after an interrupt") from None
         print(f"   ended after {time.monotonic() - began:.1f} s: {text.decode().strip()}")
         c.require(waiting.returncode == 130, f"exit {waiting.returncode}")
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

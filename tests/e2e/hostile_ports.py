@@ -6,6 +6,7 @@ import resource
 import struct
 import time
 
+import cases
 import cluster as c
 from zmtp import (answered, control, crc32c, frame, greeting, GREETING, Hostile, list_pointer,
                   message, READY, request, same_text_often, struct_pointer)
@@ -140,3 +141,7 @@ def test_idle_connections():
                 for connection in idle:
                     connection.close()
         still_serves(k, "after-idle-ones")
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -6,6 +6,7 @@ import stat
 import subprocess
 import time
 
+import cases
 import cluster as c
 import processes
 from meanwhile import produce, still_serves
@@ -177,3 +178,7 @@ def test_blank_broker_waits():
         c.require(code == 0, f"the blank broker ended with {code}")
         with open(log) as lines:
             c.require("blank" in lines.read(), "its log does not say that it waits")
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

@@ -1,6 +1,7 @@
 """Wrong commands and wrong records: refused by name, and nothing is made."""
 import random
 
+import cases
 import cluster as c
 from meanwhile import Meanwhile, MIB, produce
 
@@ -73,3 +74,7 @@ def test_record_over_the_limit():
         print(f"   {text.splitlines()[0]}", flush=True)
         out = k.on_cluster("consume", "t", "--from", "start", "--to", "end").stdout
         c.require(out == b"first\nlast\n" * 3, f"came back as {out[:100]!r}")
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

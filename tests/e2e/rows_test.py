@@ -51,10 +51,11 @@ class Files(unittest.TestCase):
             done = run_file(f"../compat/{name}.py", "--list")
             self.assertEqual((0, True), (done.returncode, bool(done.stdout.split())), done)
 
-    def test_no_file_with_cases_is_imported(self):
+    def test_a_file_with_cases_is_a_program_and_no_library(self):
         texts = {path: path.read_text() for path in pathlib.Path(HERE).parent.glob("*/*.py")}
         with_cases = {path for path, text in texts.items() if re.search("^def test_", text, re.M)}
         self.assertIn(pathlib.Path(HERE, "recovery.py"), with_cases)
+        self.assertEqual([], [path for path in with_cases if '"__main__"' not in texts[path]])
         for path, text in texts.items():
             for node in ast.walk(ast.parse(text)):
                 names = [node.module] if isinstance(node, ast.ImportFrom) else []
