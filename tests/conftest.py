@@ -17,7 +17,8 @@ FAILURE = pytest.StashKey[BaseException]()
 
 def pytest_configure(config):
     # An end from outside unwinds the case, so that it stops its brokers.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
     # With the default of a second, one slow flush would cost leaderships. tools/accept measures defaults.
     if "E2E_REPORT" not in os.environ:
         c.Cluster.default_settings = {"disk.stall": "1m"}
@@ -44,7 +45,7 @@ def pytest_runtest_setup(item):
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     report = (yield).get_result()
-    if report.skipped and os.environ.get("STRANDLOG_FORBID_SKIPS"):
+    if report.skipped and not hasattr(report, "wasxfail") and os.environ.get("STRANDLOG_FORBID_SKIPS"):
         reason = report.longrepr[2]
         if not reason.endswith(prerequisites.OTHER_PROCESSOR):
             report.outcome, report.longrepr = "failed", f"{reason}, and STRANDLOG_FORBID_SKIPS is set"
