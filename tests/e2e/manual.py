@@ -8,6 +8,7 @@ import subprocess
 
 import cases
 import cluster as c
+import pytest
 import tutorial
 
 ROOT = pathlib.Path(c.ROOT)
@@ -59,6 +60,7 @@ def output_of(blocks):
     return done.stdout
 
 
+@pytest.mark.xdist_group("default_ports")
 def test_readme_commands_work():
     blocks = shell_blocks("README.md")
     c.require(len(blocks) >= 3, "the README has no quick start")
@@ -66,16 +68,19 @@ def test_readme_commands_work():
     c.require({"one", "four"} <= set(output.split()) and "healthy" in output, output)
 
 
+@pytest.mark.xdist_group("default_ports")
 def test_queue_commands_work():
     with c.Cluster() as k:
         output = output_of([f"export STRANDLOG_SERVERS={k.servers}\n", *shell_blocks("docs/QUEUES.md")])
     c.require({"ann@example.com", "nobody"} <= set(output.split()) and "returned 1 job" in output, output)
 
 
+@pytest.mark.xdist_group("default_ports")
 def test_tutorial_works():
     tutorial.follow("docs/TUTORIAL.md")
 
 
+@pytest.mark.xdist_group("default_ports")
 def test_tiering_and_a_drill_work():
     tutorial.follow("docs/TIERED_STORAGE.md")
 
