@@ -99,7 +99,7 @@ def test_keys_and_certificates_rotate():
         pids = [k.pid(broker) for broker in (1, 2, 3)]
         admin = k.env["STRANDLOG_KEY_FILE"]
         k.env["STRANDLOG_KEY_FILE"] = str(app)
-        with Load(k) as load, KafkaLoad(secure.kafka_settings(k, "app")) as kafka:
+        with Load(k, clients=3, rate=300) as load, KafkaLoad(secure.kafka_settings(k, "app")) as kafka:
 
             def reloads():
                 logs = (pathlib.Path(k.dir, f"broker-{broker}.log").read_text() for broker in (1, 2, 3))
@@ -179,7 +179,7 @@ def test_a_plaintext_cluster_becomes_secure():
         k.on_cluster("topic", "create", "kafka", "-p", "3")
         k.run("security", "init", str(keys))
         k.env.update(STRANDLOG_KEY_FILE=str(keys / "admin.key"), STRANDLOG_ALLOW_PLAINTEXT="true")
-        with Load(k) as load:
+        with Load(k, clients=3, rate=300) as load:
             with KafkaLoad({"bootstrap.servers": k.kafka_servers, "log_level": 0}) as plain:
                 roll("prepare", load, plain)
                 secure.create_user(k, "app", "write --topic kafka")
