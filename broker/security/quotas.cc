@@ -72,12 +72,16 @@ void Quotas::forget_idle_clients() {
 }
 
 Quotas::Usage& Quotas::usage_of(const Principal& principal) {
-  const size_t users = catalog_.access().users().size() + config_.security.keys->admins.size();
-  if (usage_.size() > 2 * users) {
-    std::erase_if(usage_, [this](const auto& entry) {
-      return !catalog_.access().user(entry.first) &&
-             !config_.security.keys->admins.contains(entry.first);
+  constexpr size_t kFewUsers = 1000;
+  if (usage_.size() >= forget_users_at_) {
+    // The catalog cannot decide this: it lacks the users of an identity provider.
+    const auto is_connected = [this](LinkId link) { return transport_.is_connected(link); };
+    std::erase_if(usage_, [&](const auto& entry) {
+      const Usage& usage = entry.second;
+      return usage.full_at <= turn_.now && usage.slots.use_count() == 1 &&
+             std::ranges::none_of(usage.links, is_connected);
     });
+    forget_users_at_ = 2 * usage_.size() + kFewUsers;
   }
   return usage_[principal.name];
 }
@@ -87,12 +91,13 @@ void Quotas::charge(const Principal& principal, Traffic traffic, size_t bytes) {
   if (!allowance) return;
   forget_idle_clients();
   ClientUsage* client = allowance->client ? &clients_[*allowance->client] : nullptr;
-  TokenBucket& bucket =
-      (client ? client->buckets : usage_of(principal).buckets).at(static_cast<size_t>(traffic));
+  Usage* user = client ? nullptr : &usage_of(principal);
+  TokenBucket& bucket = (client ? client->buckets : user->buckets).at(static_cast<size_t>(traffic));
   const TokenBucket::Rate rate = rate_of(allowance->bytes_per_second);
   bucket.take(turn_.now, rate, static_cast<double>(bytes));
   const int64_t wait_ms = bucket.wait_ms(turn_.now, rate);
-  if (client) client->full_at = std::max(client->full_at, turn_.now.plus_ms(wait_ms + 1000));
+  Time& full_at = client ? client->full_at : user->full_at;
+  full_at = std::max(full_at, turn_.now.plus_ms(wait_ms + 1000));
   if (wait_ms > 0) ++metrics_.counters[counter_name("requests_throttled_total")];
 }
 

@@ -51,12 +51,16 @@ class Quotas {
   /// For each request on a native link. kBusy if the link is beyond the limit.
   Result<void> use_link(const Principal& principal, LinkId link);
 
+  /// Users without debt or connections are forgotten whenever this number has doubled.
+  size_t tracked_users() const { return usage_.size(); }
+
  private:
   struct Usage {
     std::array<TokenBucket, 2> buckets;
     std::map<std::pair<LinkId, Traffic>, Time> turns;  ///< of links that were refused
     Slot slots = std::make_shared<bool>();             ///< the use count includes this one
     std::set<LinkId> links;  ///< only while the user has a connection limit
+    Time full_at;            ///< from then on, new buckets would be the same
   };
 
   struct Allowance {
@@ -83,6 +87,7 @@ class Quotas {
   Transport& transport_;
   Metrics& metrics_;
   std::map<std::string, Usage> usage_;  ///< by user
+  size_t forget_users_at_ = 0;          ///< when there are this many
   std::map<wire::ConfigEntity, ClientUsage> clients_;
   size_t forget_clients_at_ = 0;  ///< when there are this many
   Time next_forgetting_;          ///< or then

@@ -59,5 +59,22 @@ TEST_F(QuotasTest, TheLinksOfAUserShareItsRateAndNoneStarves) {
   EXPECT_LE(total, 31 * kRate);
 }
 
+// An identity provider or a certificate can name users that the catalog does not have.
+TEST_F(QuotasTest, UsersOutsideTheCatalogKeepTheirDebtAndConnections) {
+  catalog_.apply(Index{2}, wire::ChangeAccess{.quotas = {{.user = "", .connections = 1}}});
+  const Principal indebted = Principal::served("indebted", "::1", true);
+  const Principal connected = Principal::served("connected", "::1", true);
+  const Principal linked = Principal::served("linked", "::1", true);
+  quotas_.charge(indebted, Traffic::kProduce, 100 * kRate);
+  const auto slot = quotas_.open_connection(connected);
+  ASSERT_TRUE(slot.ok() && quotas_.use_link(linked, LinkId{1}).ok());
+  for (int i = 0; i < 5000; ++i, turn_.now = turn_.now.plus_ms(1))
+    quotas_.charge(Principal::served(std::to_string(i), "::1", true), Traffic::kProduce, 1);
+  EXPECT_FALSE(quotas_.admit(indebted, Traffic::kProduce, LinkId{2}));
+  EXPECT_FALSE(quotas_.open_connection(connected).ok());
+  EXPECT_FALSE(quotas_.use_link(linked, LinkId{3}).ok());
+  EXPECT_LT(quotas_.tracked_users(), 4000U);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
