@@ -278,7 +278,7 @@ def test_produce_can_be_interrupted():
         except subprocess.TimeoutExpired:
             waiting.kill()
             waiting.communicate()
-            raise c.Failed("produce goes on a minute after an interrupt") from None
+            raise c.Failed("produce is still running a minute after an interrupt") from None
         print(f"   ended after {time.monotonic() - began:.1f} s: {text.decode().strip()}")
         c.require(waiting.returncode == 130, f"exit {waiting.returncode}")
 
