@@ -11,10 +11,11 @@ strandlog_test(wire_test
     link_limits_test.cc
     packed_frames_test.cc
     protocol_test.cc
+    recorded_frames_test.cc
     key_set_test.cc
     principal_rules_test.cc
     source_profile_test.cc
-  DEPS strandlog_wire strandlog_http_target strandlog_oauth strandlog_source wire_samples)
+  DEPS strandlog_wire strandlog_wire_schema strandlog_http_target strandlog_oauth strandlog_source wire_samples)
 target_compile_definitions(wire_test PRIVATE STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Real sockets and real time, on loopback only.
