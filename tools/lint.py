@@ -54,6 +54,7 @@ def has_interpreter(path: str, pattern: bytes) -> bool:
 def direct_includes(path: str) -> list[str]:
     """A generated header counts as its schema."""
     names = [name.replace(".capnp.h", ".capnp").replace("kafka/messages.h", "kafka/protocol.txt")
+             .replace("schema/fields.h", "schema/generate_fields.cmake")
              for name in INCLUDE.findall(Path(path).read_text())]
     candidates = [folder + name for name in names for folder in ("", "client/include/", "broker/include/")]
     return [candidate for candidate in candidates if Path(candidate).is_file()]
@@ -135,6 +136,8 @@ def clang_tidy(files: list[str]) -> bool:
         folder.mkdir(parents=True, exist_ok=True)
     schemas = map(str, Path("wire/schema").glob("*.capnp"))
     subprocess.run(["capnp", "compile", f"-oc++:{generated}", *schemas], check=True)
+    fields = f"-DOUTPUT={generated}/wire/schema/fields.h"
+    subprocess.run(["cmake", fields, "-P", "wire/schema/generate_fields.cmake"], check=True)
     subprocess.run([sys.executable, "-B", "wire/kafka/generate.py", generated / "wire/kafka"], check=True)
     version = subprocess.check_output([CLANG_TIDY, "--version"]).split(b"Host CPU")[0]
     new = set(files)

@@ -267,6 +267,6 @@ def native_rules() -> dict[str, Checks]:
     """By the request's name in the schema."""
     rules = rules_in("broker/api/access_rules.cc", r"\bcheck\(\s*(?:const )?wire::(\w+?)")
     schema = source("wire/schema/client.capnp")
-    union = block_after(r"\nstruct Request \{.*?body :union \{", schema, "the native requests")
+    union = block_after(r"\nstruct Request \{.*?body :union [^{]*\{", schema, "the native requests")
     require_count(len(rules), len(re.findall(r"\w+ @\d+", union)), "access rules of native requests")
     return {name[0].lower() + name[1:]: checks for name, checks in rules.items()}

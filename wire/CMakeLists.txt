@@ -2,14 +2,19 @@
 set(CAPNPC_OUTPUT_DIR ${PROJECT_BINARY_DIR}/generated)
 set(CAPNPC_SRC_PREFIX ${PROJECT_SOURCE_DIR})
 file(MAKE_DIRECTORY ${CAPNPC_OUTPUT_DIR}/wire/schema)
-capnp_generate_cpp(WIRE_SCHEMA_SOURCES WIRE_SCHEMA_HEADERS
+set(schemas
   schema/common.capnp
   schema/client.capnp
   schema/peer.capnp
   schema/catalog.capnp
   schema/groups.capnp
   schema/security.capnp)
-add_library(strandlog_wire_schema STATIC ${WIRE_SCHEMA_SOURCES} ${WIRE_SCHEMA_HEADERS})
+capnp_generate_cpp(WIRE_SCHEMA_SOURCES WIRE_SCHEMA_HEADERS ${schemas})
+set(fields ${CAPNPC_OUTPUT_DIR}/wire/schema/fields.h)
+add_custom_command(OUTPUT ${fields} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${fields} -P ${CMAKE_CURRENT_SOURCE_DIR}/schema/generate_fields.cmake
+  DEPENDS schema/generate_fields.cmake ${schemas})
+add_library(strandlog_wire_schema STATIC ${WIRE_SCHEMA_SOURCES} ${WIRE_SCHEMA_HEADERS} ${fields})
 target_compile_features(strandlog_wire_schema PUBLIC cxx_std_20)
 target_compile_options(strandlog_wire_schema PRIVATE -w)
 set_target_properties(strandlog_wire_schema PROPERTIES ${STRANDLOG_SHAREABLE})
@@ -19,9 +24,7 @@ target_link_libraries(strandlog_wire_schema PUBLIC CapnProto::capnp)
 strandlog_library(wire
   SOURCES
     codec_answer.cc
-    codec_balance.cc
     codec_catalog.cc
-    codec_catalog_row.cc
     codec_common.cc
     codec_groups.cc
     codec_peer.cc
@@ -34,14 +37,9 @@ strandlog_library(wire
     name_resolver.cc
     packing/group_slices.cc
     packing/packed_frames.cc
-    backup/codec.cc
-    link/codec.cc
-    queue/codec.cc
-    security/codec.cc
     security/greeting_probe.cc
     stream/poller.cc
     tcp_counters.cc
-    transaction/codec.cc
     zmq_inbound_guard.cc
     zmq_outgoing_link.cc
     zmq_send.cc

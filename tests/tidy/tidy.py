@@ -109,9 +109,7 @@ INNER_ARROWS = {
 # Each library and the files that may include it; tests may include any.
 LIBRARIES = [
     ("ZeroMQ", r"zmq\w*\.hp*", ["wire/zmq_*"]),
-    ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h",
-                                                 "wire/security/codec.*", "wire/transaction/codec.*",
-                                                 "wire/queue/codec.*", "wire/backup/codec.*", "wire/link/codec.*"]),
+    ("Cap'n Proto", r"capnp/.*|kj/.*|.*\.capnp\.h", ["wire/codec*.cc", "wire/codec_*.h"]),
     ("OpenSSL", r"openssl/.*", ["base/security/*.cc", "wire/stream/tls_*.cc", "wire/source/tls_*.cc", "wire/oauth/*.cc"]),
     ("cjose", r"cjose/.*", ["wire/oauth/key_set.cc"]),
     ("libcurl", r"curl/.*", ["store/bucket/curl_library.h"]),

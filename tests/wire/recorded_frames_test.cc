@@ -166,7 +166,7 @@ Recording record_everything() {
 TEST(Codec, WritesTheRecordedBytes) {
   const std::string path = std::string(STRANDLOG_SOURCE_DIR) + "/tests/wire/recorded_frames.txt";
   Recording written = record_everything();
-  if (std::getenv("STRANDLOG_REWRITE") != nullptr) {  // NOLINT(concurrency-mt-unsafe)
+  if (std::getenv("STRANDLOG_REWRITE") != nullptr) {
     std::ofstream out(path);
     for (const auto& [name, sum] : written)
       out << name << ' ' << sum.first << ' ' << sum.second << '\n';

@@ -2,6 +2,7 @@
 @0xc3f1a7d24b9e8c15;
 
 using Cxx = import "/capnp/c++.capnp";
+using Codec = import "codec.capnp";
 $Cxx.namespace("strandlog::wire::schema");
 
 struct ScramCredential {
@@ -22,11 +23,11 @@ struct User {
 struct Acl {
   user @0 :Text;
   resource @1 :UInt8;  # Kafka's numbers, as for the operation
-  prefix @2 :Bool;
+  prefix @2 :Bool $Codec.member("is_prefix");
   name @3 :Data;
   operation @4 :UInt8;
   host @5 :Text;
-  deny @6 :Bool;
+  deny @6 :Bool $Codec.member("is_deny");
 }
 
 struct Quota {
@@ -78,7 +79,7 @@ struct DescribeAccessAnswer {
 struct OnBehalfOf {
   user @0 :Text;
   host @1 :Text;
-  external @2 :Bool;  # the catalog need not have this user
-  batch @3 :Data;  # the only blob frame of a forwarded produce
-  broker @4 :Bool;  # from feature level 11: the batch is the broker's own
+  external @2 :Bool $Codec.member("is_external");  # the catalog need not have this user
+  batch @3 :Data $Codec.omitEmpty;  # the only blob frame of a forwarded produce
+  broker @4 :Bool $Codec.member("is_broker");  # from feature level 11: the batch is the broker's own
 }
