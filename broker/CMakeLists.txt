@@ -249,6 +249,7 @@ strandlog_library(broker
     view/peer_health.cc
     view/peer_links.cc
     view/task_context.cc
+    view/topic_expiry.cc
     listeners.cc
     shard.cc
   DEPS strandlog_raft strandlog_store strandlog_archive strandlog_wire strandlog_kafka_codec strandlog_security

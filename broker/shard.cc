@@ -12,6 +12,7 @@
 #include "broker/listeners.h"
 #include "broker/repair/repair_services.h"
 #include "broker/view/cluster_time.h"
+#include "broker/view/topic_expiry.h"
 
 namespace strandlog::broker {
 namespace {
@@ -46,7 +47,9 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
                 coordinators_.get(),
                 coordinators_->backups.get(),
                 coordinators_->links.get(),
-                listeners_.get()} {}
+                listeners_.get()} {
+  follow_topic_expiry(replicas_.trim_gate(), catalog_, config_, turn_);
+}
 
 Shard::~Shard() = default;
 

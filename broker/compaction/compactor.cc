@@ -4,7 +4,6 @@
 
 #include "base/mark.h"
 #include "broker/catalog/backup_rows.h"
-#include "broker/catalog/link_rows.h"
 #include "broker/common/counters.h"
 #include "broker/space/room.h"
 
@@ -42,13 +41,11 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
       static_cast<uint64_t>(setting_of(settings, "segment.bytes").value_or(INT64_MAX)));
   rule.deleted_below = replica->stored->start.remote ? context_.replicas.log_start(*replica)
                                                      : replica->deleted_below;
-  const bool is_paused = is_expiry_paused(context_.catalog, topic->id, context_.turn.wall_ms);
-  if (is_paused) rule.policy.delete_retention_ms = INT64_MAX;
-  if (!rule.policy.deletes || is_linked(*topic)) return rule;
-  rule.retention_ms = retention_of(settings, kRetentionMs).value_or(config.retention_ms);
-  if (is_paused) rule.retention_ms = -1;
-  rule.ages_below = context_.replicas.trim_gate().ages_below(replica->spec.uid);
-  rule.retention_bytes = retention_of(settings, kRetentionBytes).value_or(config.retention_bytes);
+  const ExpiryRule expiry = context_.replicas.trim_gate().expiry_rule(*replica);
+  if (expiry.is_paused) rule.policy.delete_retention_ms = INT64_MAX;
+  rule.retention_ms = expiry.ms;
+  rule.retention_bytes = expiry.bytes;
+  rule.ages_below = expiry.ages_below;
   if (rule.retention_bytes >= 0) {
     rule.segment_bytes =
         std::min(rule.segment_bytes,

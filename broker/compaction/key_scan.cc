@@ -21,7 +21,7 @@ KeyScan::KeyScan(PassInput input)
     first_kept_ = prefix.find(floor_);
     while (first_kept_ < parts.size() &&
            is_expired(parts[first_kept_].appended_ms, parts[first_kept_].end))
-      floor_ = parts[first_kept_++].end;
+      floor_ = aged_to_ = parts[first_kept_++].end;
     // Parts that this pass has rewritten matter only if there is an older record to supersede.
     size_t first_open = first_kept_;
     while (first_open < parts.size() && is_rewritten(first_open)) ++first_open;
@@ -79,7 +79,7 @@ Result<void> KeyScan::take_entry(const EntryView& entry) {
       return {};
     }
     offset_ = header.next_offset();
-    if (is_expired(header.append_time_ms, offset_)) floor_ = std::max(floor_, offset_);
+    if (offset_ > floor_ && is_expired(header.append_time_ms, offset_)) floor_ = aged_to_ = offset_;
     if (offset_ <= floor_ || header.kind != EntryKind::kData) return {};
     count_dirty(position_of(header.base_offset), header.record_count, entry.body.size());
   } else {

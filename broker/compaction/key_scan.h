@@ -57,6 +57,8 @@ class KeyScan : public LogScan {
   store::CompactedPrefix::Pass pass() const { return {input_.last, input_.end}; }
   /// The records below it are expired or deleted.
   Offset floor() const { return floor_; }
+  /// As far as their age has raised floor(); 0 if it has not.
+  Offset aged_to() const { return aged_to_; }
   /// It has left records for another pass, to stay within its memory.
   bool is_partial() const { return is_partial_; }
   /// An estimate of what the pass writes.
@@ -103,7 +105,7 @@ class KeyScan : public LogScan {
   std::vector<uint64_t> positions_;  ///< of each part's first record, and of the log's
   /// The first offset of each aborted transaction, by its producer and the offset of its marker.
   std::map<std::pair<int64_t, Offset>, Offset> aborted_;
-  Offset floor_;
+  Offset floor_, aged_to_;
   size_t first_kept_ = 0;   ///< the first part above floor_
   size_t first_dirty_ = 0;  ///< the first part whose keys go into the map
 

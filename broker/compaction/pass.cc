@@ -66,6 +66,7 @@ CompactionPass::CompactionPass(const CompactionContext& context, Uid uid, PassIn
 bool CompactionPass::applies_to(const Replica& replica, const CompactionRule& rule) const {
   const store::ReplicaState& log = *replica.stored;
   return rule.has_settings_of(keys_->input().rule) &&
+         context_.replicas.trim_gate().may_age(replica, keys_->aged_to()) &&
          (log.start.index == keys_->input().start.index ||
           (keys_->is_done() && log.prefix && log.prefix->pass == keys_->pass()));
 }
@@ -182,7 +183,7 @@ Result<CompactionPass::Next> CompactionPass::finish_step(Replica& replica) {
   if (!replica.stored->knows_configuration_at(start.index)) return forgotten_configuration();
   TRY(context_.replicas.trim_gate().propose(
       replica, {TrimReason::kCompaction, cleaner_->old_start(), start,
-                cleaner_->new_prefix(written_, context_.turn.wall_ms)}));
+                cleaner_->new_prefix(written_, context_.turn.wall_ms), keys_->aged_to()}));
   ++totals_.steps;
   totals_.removed_records += cleaner_->removed_records();
   totals_.undecodable_batches += cleaner_->undecodable_batches();

@@ -41,7 +41,8 @@ class CompactionPass {
   const Totals& totals() const { return totals_; }
 
   // ---- only while no worker has its scan
-  /// False once the topic's settings have changed, or somebody else has changed the log start.
+  /// False once the topic's settings have changed, somebody else has changed the log start, or the
+  /// TrimGate would refuse its expiry.
   bool applies_to(const Replica& replica, const CompactionRule& rule) const;
   bool is_partial() const { return keys_->is_partial(); }
   std::shared_ptr<LogScan> scan() const;

@@ -15,11 +15,9 @@ struct CompactionRule {
   Offset deleted_below = {};      ///< by DeleteRecords, in this partition
   Offset ages_below{UINT64_MAX};  ///< later records do not expire by age
 
-  /// A pass that began under the other rule deletes nothing that this one would keep.
   bool has_settings_of(const CompactionRule& other) const {
     return policy == other.policy && retention_ms == other.retention_ms &&
-           retention_bytes == other.retention_bytes &&
-           (retention_ms < 0 || ages_below >= other.ages_below);
+           retention_bytes == other.retention_bytes;
   }
 };
 

@@ -3,6 +3,7 @@
 #include "broker/common/task_group.h"
 #include "broker/link/reversal.h"
 #include "broker/partition/retention.h"
+#include "broker/view/topic_expiry.h"
 
 namespace strandlog::broker {
 namespace {
@@ -11,11 +12,11 @@ constexpr int64_t kLinkScanMs = 200, kLinkMeasureMs = 1000, kAwaitLinkCatalogMs 
 constexpr size_t kEndsComparedAtOnce = 8;
 
 uint64_t offsets_past_retention(const LinkContext& context, const Replica& leader) {
-  SettingMap settings = context.catalog.topic(leader.spec.topic)->settings;
-  settings.erase(kLinkId);
+  const ExpiryRule rule =
+      configured_retention(context.catalog.topic(leader.spec.topic)->settings, context.config);
   const auto start =
-      decide_trim(retention_rule_of(settings, context.config), *leader.stored,
-                  context.store.pieces(leader.spec.uid), leader.commit, context.turn.wall_ms);
+      decide_trim({rule.ms, rule.bytes}, *leader.stored, context.store.pieces(leader.spec.uid),
+                  leader.commit, context.turn.wall_ms);
   return start ? wire::offsets_between(context.replicas.log_start(leader), {}, start->offset) : 0;
 }
 

@@ -211,7 +211,7 @@ void Retention::limit_segments(const Replica& replica) {
   if (topic == nullptr) return;
   const SettingMap settings = catalog_.settings_of(*topic, config_.id);
   int64_t bytes = setting_of(settings, "segment.bytes").value_or(INT64_MAX);
-  for (const int64_t kept : {rule_of(replica.spec).bytes, TierSettings::of(settings).local_bytes}) {
+  for (const int64_t kept : {rule_of(replica).bytes, TierSettings::of(settings).local_bytes}) {
     if (kept >= 0) bytes = std::min(bytes, std::max(kept / 2, kSmallestSegment));
   }
   store_.limit_segments(replica.spec.uid, static_cast<uint64_t>(bytes));
@@ -251,7 +251,7 @@ bool Retention::may_trim_soon(const Replica& replica) const {
   if (!replica.leads() || catalog_.topic(replica.spec.topic) == nullptr) return false;
   if (log.start.remote || log.prefix || replica.deleted_below > log.start.offset) return true;
   if (log.next_offset == log.start.offset) return false;
-  const RetentionRule rule = rule_of(replica.spec);
+  const ExpiryRule rule = rule_of(replica);
   if (rule.bytes >= 0 && log.bytes > static_cast<uint64_t>(rule.bytes)) return true;
   const int64_t soon_ms = turn_.wall_ms + 2 * enforcing_.idle_period_ms();
   return rule.ms >= 0 &&
@@ -265,32 +265,38 @@ void Retention::enforce(const Replica& known) {
   if (!known.leads() || catalog_.topic(known.spec.topic) == nullptr) return;
   if (known.spec.topic_name == wire::kGroupsTopic) return;  // it begins behind snapshots
   Replica& replica = *replicas_.find(known.spec.uid);
-  RetentionRule rule = rule_of(known.spec);
   if (is_being_restored(*catalog_.topic(known.spec.topic))) return;
-  rule.held_from = replicas_.trim_gate().held_from(known.spec.uid, TrimReason::kRetention);
+  const ExpiryRule expiry = rule_of(replica);
+  RetentionRule rule{.ms = expiry.ms,
+                     .bytes = expiry.bytes,
+                     .held_from = expiry.held_from,
+                     .ages_below = expiry.ages_below};
   if (is_compacted_topic(replica)) {
     rule.bytes = -1;  // compaction applies it, because the log also holds replaced records
-  } else if (!is_tiered_log(replica) && !is_linked(*catalog_.topic(known.spec.topic))) {
+  } else if (!is_tiered_log(replica) && !expiry.is_frozen) {
     // TierStep applies the budget after the upload, and a link pauses for it.
     rule.most = longest_for_voters(replica, health_);
   }
   rule.before = replica.stored->start.remote ? replicas_.log_start(replica) : replica.deleted_below;
-  if (!turn_.clock.is_confirmed() || is_expiry_paused(catalog_, known.spec.topic, turn_.wall_ms))
-    rule.ms = -1;
-  rule.ages_below = replicas_.trim_gate().ages_below(known.spec.uid);
-  report_long_hold(replica, rule);
+  if (turn_.clock.is_confirmed() && !expiry.is_paused) report_long_hold(replica, rule);
   // The marker of a forced recovery can have no append time, and a trim takes all before it.
   if (const store::LogStart& now = replica.stored->start;
       now.has_remote() && now.remote->nodes.back().appended_ms >= turn_.wall_ms - rule.ms)
     rule.ms = -1;
   const auto start = decide(replica, rule);
   if (!start) return;
+  RetentionRule ageless = rule;
+  ageless.ms = -1;
+  const auto by_size = decide(replica, ageless);
+  const Offset aged_to =
+      by_size && by_size->index == start->index ? Offset{} : start->first_readable();
   const bool has_budget = std::exchange(rule.most, std::nullopt).has_value();
   const auto by_settings = has_budget ? decide(replica, rule) : start;
   const Offset from =
       std::max(replicas_.log_start(replica), by_settings ? by_settings->offset : Offset{});
   const bool is_for_budget = has_budget && from < start->offset;
-  if (!trim(replica, *start, is_for_budget ? TrimReason::kDiskBudget : TrimReason::kRetention) ||
+  if (!trim(replica, *start, is_for_budget ? TrimReason::kDiskBudget : TrimReason::kRetention,
+            aged_to) ||
       !is_for_budget)
     return;
   budget_shown_until_ = turn_.now.plus_ms(kShowBudgetDeletionMs);
@@ -322,18 +328,6 @@ void Retention::report_long_hold(const Replica& replica, const RetentionRule& ru
           " for more than twice their retention, for the unfinished jobs of " + hold->name);
 }
 
-RetentionRule Retention::rule_of(const store::ReplicaSpec& spec) const {
-  return retention_rule_of(catalog_.settings_of(*catalog_.topic(spec.topic), config_.id), config_);
-}
-
-RetentionRule retention_rule_of(const SettingMap& settings, const BrokerConfig& config) {
-  if (!cleanup_policy_of(settings).deletes || settings.contains(kLinkId)) return {};
-  RetentionRule rule{config.retention_ms, config.retention_bytes};
-  rule.ms = retention_of(settings, kRetentionMs).value_or(rule.ms);
-  rule.bytes = retention_of(settings, kRetentionBytes).value_or(rule.bytes);
-  return rule;
-}
-
 std::optional<store::LogStart> Retention::decide(const Replica& replica,
                                                  const RetentionRule& rule) const {
   Uid uid = replica.spec.uid;
@@ -353,8 +347,11 @@ std::optional<store::LogStart> Retention::decide(const Replica& replica,
                                    : std::nullopt;
 }
 
-bool Retention::trim(Replica& replica, const store::LogStart& start, TrimReason reason) {
-  if (!replicas_.trim_gate().propose(replica, {reason, replica.stored->start, start}).ok())
+bool Retention::trim(Replica& replica, const store::LogStart& start, TrimReason reason,
+                     Offset aged_to) {
+  if (!replicas_.trim_gate()
+           .propose(replica, {reason, replica.stored->start, start, {}, aged_to})
+           .ok())
     return false;
   mark<"broker: retention trims a log">();
   ++metrics_.counters[counter_name("trims_total")];

@@ -47,8 +47,6 @@ std::optional<store::LogStart> decide_trim(const RetentionRule& rule,
 /// first. Pure.
 uint64_t longest_without(uint64_t to_go, std::vector<uint64_t> lengths);
 
-/// From a topic's effective settings.
-RetentionRule retention_rule_of(const SettingMap& settings, const BrokerConfig& config);
 /// How long a log may be for the disk.budget of every broker with one of its voters.
 std::optional<uint64_t> longest_for_voters(const Replica& replica, const PeerHealth& health);
 
@@ -79,7 +77,9 @@ class Retention {
   void handle(const ReplyTo& to, const wire::TrimRequest& request);
 
  private:
-  RetentionRule rule_of(const store::ReplicaSpec& spec) const;
+  ExpiryRule rule_of(const Replica& replica) const {
+    return replicas_.trim_gate().expiry_rule(replica);
+  }
   void limit_segments(const Replica& replica);
   void report_long_hold(const Replica& replica, const RetentionRule& rule);
   void enforce(const Replica& known);
@@ -98,7 +98,7 @@ class Retention {
   std::optional<store::LogStart> decide(const Replica& replica, const RetentionRule& rule) const;
   wire::TrimAnswer::Item look_at(const wire::TrimRequest::Item& asked, bool only_plan);
   /// False if it has proposed nothing.
-  bool trim(Replica& replica, const store::LogStart& start, TrimReason reason);
+  bool trim(Replica& replica, const store::LogStart& start, TrimReason reason, Offset aged_to = {});
 
   const BrokerConfig& config_;
   const Self& self_;

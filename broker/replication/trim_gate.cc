@@ -61,16 +61,6 @@ std::vector<TrimGate::Hold> TrimGate::holds(Uid uid) const {
   return current;
 }
 
-std::optional<Offset> TrimGate::held_from(Uid uid, TrimReason reason) const {
-  std::optional<Offset> lowest;
-  if (!traits_of_trim(reason).is_expiry) return lowest;
-  for (const Hold& one : holds(uid)) {
-    if (one.effect == Hold::Effect::kStopsExpiry)
-      lowest = std::min(lowest.value_or(one.from), one.from);
-  }
-  return lowest;
-}
-
 std::optional<TrimGate::Hold> TrimGate::aging_hold(Uid uid) const {
   std::optional<Hold> lowest;
   for (Hold& one : holds(uid)) {
@@ -80,9 +70,32 @@ std::optional<TrimGate::Hold> TrimGate::aging_hold(Uid uid) const {
   return lowest;
 }
 
-Offset TrimGate::ages_below(Uid uid) const {
-  const std::optional<Hold> lowest = aging_hold(uid);
-  return lowest ? lowest->from : Offset{UINT64_MAX};
+ExpiryRule TrimGate::expiry_rule(const Replica& replica) const {
+  ExpiryRule rule = topic_rule_ ? topic_rule_(replica) : ExpiryRule{};
+  for (const Hold& one : holds(replica.spec.uid)) {
+    if (one.effect == Hold::Effect::kStopsAging)
+      rule.ages_below = std::min(rule.ages_below, one.from);
+    if (one.effect == Hold::Effect::kStopsExpiry)
+      rule.held_from = std::min(rule.held_from.value_or(one.from), one.from);
+  }
+  return rule;
+}
+
+bool TrimGate::may_age(const Replica& replica, Offset aged_to) const {
+  return aged_to <= replicas_.log_start(replica) || aged_to <= expiry_rule(replica).ages_below;
+}
+
+bool TrimGate::is_held(const Replica& leader, const Proposal& proposal, Offset kept) const {
+  if (!may_age(leader, proposal.aged_to)) return true;
+  if (!traits_of_trim(proposal.reason).is_expiry) return false;
+  const ExpiryRule rule = expiry_rule(leader);
+  if (rule.held_from == Offset{}) return true;
+  if (kept <= replicas_.log_start(leader)) return false;
+  if (rule.held_from && kept > *rule.held_from) return true;
+  if (proposal.reason == TrimReason::kTieringDisabled) return false;
+  // Without a limit on size, age is the only possible reason, whatever the proposal says.
+  const bool is_by_age = rule.bytes < 0 && proposal.reason != TrimReason::kDiskBudget;
+  return rule.is_frozen || (is_by_age && kept > rule.ages_below);
 }
 
 Result<void> TrimGate::check(const Replica& leader, const Proposal& proposal) const {
@@ -99,9 +112,7 @@ Result<void> TrimGate::check(const Replica& leader, const Proposal& proposal) co
   if (!proposal.start.is_after(log.start) ||
       (kept < readable && proposal.reason != TrimReason::kRestore))
     return Error{Code::kConflict, "the trim would move the log start back"};
-  const auto held = held_from(leader.spec.uid, proposal.reason);
-  if (held && (*held == Offset{} || kept > std::max(*held, readable)))
-    return Error{Code::kBusy, "the records are held"};
+  if (is_held(leader, proposal, kept)) return Error{Code::kBusy, "the records are held"};
   return {};
 }
 

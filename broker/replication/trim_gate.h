@@ -26,7 +26,20 @@ enum class TrimReason : uint8_t {
   kSnapshot,  ///< of an internal log's state
 };
 
+/// What may expire from a log now.
+struct ExpiryRule {
+  int64_t ms = -1, bytes = -1;  ///< the topic's retention; -1: no limit
+  /// A restore or the end of a link has paused expiry by age. Tombstones stay too.
+  bool is_paused = false;
+  /// A link or a running restore owns the log start, so nothing expires.
+  bool is_frozen = false;
+  Offset ages_below{UINT64_MAX};         ///< later records do not expire by age
+  std::optional<Offset> held_from = {};  ///< see TrimGate::Hold::Effect::kStopsExpiry
+};
+
 /// Invariants, for each log:
+/// - No trim passes a hold, or deletes by age what the ExpiryRule keeps. Where size or compaction
+///   may be the reason, the proposal's `aged_to` says how far age is.
 /// - At most one trim is pending, and it was planned for the start that it replaces.
 /// - The first readable offset never falls, except while a restore builds the log.
 /// - The log keeps the configuration at its start, and a snapshot of its queues.
@@ -37,6 +50,7 @@ class TrimGate {
     store::LogStart expected;  ///< the start that the proposer has planned with
     store::LogStart start;
     store::SharedPrefix prefix = {};
+    Offset aged_to = {};  ///< it deletes records below this offset because of their age
   };
 
   /// A feature needs a log. Holds are not replicated: each leader's features place their own.
@@ -64,16 +78,20 @@ class TrimGate {
   void release(Uid uid, std::string_view name);
   /// Those that have not expired.
   std::vector<Hold> holds(Uid uid) const;
-  /// The lowest offset that a hold keeps from trims with this reason.
-  std::optional<Offset> held_from(Uid uid, TrimReason reason) const;
-  /// The lowest hold with kStopsAging. Whoever plans an expiry by age must stop there.
+  /// The lowest hold with kStopsAging.
   std::optional<Hold> aging_hold(Uid uid) const;
-  /// Its offset, or the highest one.
-  Offset ages_below(Uid uid) const;
+  /// The topic's rule, limited by the holds. Every planner starts from it.
+  ExpiryRule expiry_rule(const Replica& replica) const;
+  /// Whether propose() would accept this Proposal::aged_to now.
+  bool may_age(const Replica& replica, Offset aged_to) const;
 
   /// Appends the trim entry. kBusy: it is stale, held or too early, and may be planned again.
   /// kConflict: it would break an invariant. Otherwise as Replicas::propose().
   Result<void> propose(Replica& leader, const Proposal& proposal);
+
+  /// It gives the part of the rule that the catalog and the clock decide.
+  using TopicRule = std::function<ExpiryRule(const Replica&)>;
+  void set_topic_rule(TopicRule rule) { topic_rule_ = std::move(rule); }
 
   using QueueSnapshotWriter = std::function<Result<void>(Replica&)>;
   void set_queue_snapshot_writer(QueueSnapshotWriter writer) {
@@ -88,11 +106,13 @@ class TrimGate {
 
  private:
   Result<void> check(const Replica& leader, const Proposal& proposal) const;
+  bool is_held(const Replica& leader, const Proposal& proposal, Offset kept) const;
 
   Replicas& replicas_;
   const Time& now_;
   std::map<Uid, std::vector<Hold>> holds_;
   std::map<Uid, Time> delayed_since_;
+  TopicRule topic_rule_;
   QueueSnapshotWriter write_queue_snapshot_;
 };
 

@@ -22,21 +22,18 @@ TierStep::TierStep(BackupContext& context, Uploader& uploader, Replica& replica,
       plan_(plan_tier_step(input(may_expire))) {}
 
 TierInput TierStep::input(bool may_expire) const {
-  const RetentionRule rule = retention_rule_of(settings_, context_.config);
-  const Turn& turn = context_.turn;
-  const bool ages = turn.clock.is_confirmed() &&
-                    !is_expiry_paused(context_.catalog, replica_.spec.topic, turn.wall_ms);
+  const ExpiryRule rule = context_.replicas.trim_gate().expiry_rule(replica_);
   return {.log = *replica_.stored,
           .pieces = pieces_,
           .stable = stable_.last,
           .settings = TierSettings::of(settings_),
-          .retention_ms = ages ? rule.ms : -1,
+          .retention_ms = rule.ms,
           .retention_bytes = rule.bytes,
-          .ages_below = context_.replicas.trim_gate().ages_below(replica_.spec.uid),
+          .ages_below = rule.ages_below,
           .may_expire = may_expire,
           .is_over_budget = longest_for_voters(replica_, context_.health).has_value(),
           .catalog_applied = context_.catalog.applied(),
-          .now_ms = turn.wall_ms};
+          .now_ms = context_.turn.wall_ms};
 }
 
 bool TierStep::prepare() {
@@ -79,7 +76,9 @@ Async<> TierStep::expire() {
                }));
   if (!kept.empty()) remote_.first = kept.front();
   remote_.first.aborted.clear();
-  remote_.drop_below(kept.empty() ? remote_.end().offset : remote_.first.begin.offset);
+  const store::RemoteNode::Position start = kept.empty() ? remote_.end() : remote_.first.begin;
+  if (start.bytes > plan_.expiry->to_bytes) aged_to_ = start.offset;
+  remote_.drop_below(start.offset);
   has_changed_ = true;
   co_return {};
 }
@@ -210,14 +209,11 @@ Result<void> TierStep::propose() {
   const CatalogTopic* topic = context_.catalog.topic(replica_.spec.topic);
   if (!topic || context_.catalog.settings_of(*topic, context_.config.id) != settings_)
     return Error{Code::kBusy, "the topic's settings have changed"};
-  if (plan_.expiry && context_.replicas.trim_gate().ages_below(replica_.spec.uid) <
-                          std::min(plan_.expiry->ages_below, remote_.start))
-    return Error{Code::kBusy, "a queue needs the expired records again"};
   ++remote_.version;
   next_.remote = std::make_shared<const store::RemoteLog>(remote_);
   const TrimReason reason =
       plan_.drops_remote ? TrimReason::kTieringDisabled : TrimReason::kTiering;
-  TRY(context_.replicas.trim_gate().propose(replica_, {reason, old_, next_}));
+  TRY(context_.replicas.trim_gate().propose(replica_, {reason, old_, next_, {}, aged_to_}));
   indexed_to_ = copied_to_;
   return {};
 }

@@ -55,6 +55,7 @@ class TierStep {
   /// Listings can skip the objects up to these entries. A value passes from `described_to_` to
   /// `copied_to_` once `remote_` lists them, and on to `indexed_to_` once that is proposed.
   Index described_to_ = indexed_to_, copied_to_ = indexed_to_;
+  Offset aged_to_;
   bool has_changed_ = false;
 };
 

@@ -17,6 +17,7 @@
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
 #include "broker/view/shard_context.h"
+#include "broker/view/topic_expiry.h"
 #include "tests/broker/fake_responder.h"
 #include "tests/broker/sent_transport.h"
 #include "tests/dice.h"
@@ -58,6 +59,7 @@ class BrokerOne : public testing::Test {
       std::string why;
       peers_.judge(hello, cluster_, why);
     }
+    follow_topic_expiry(replicas_.trim_gate(), catalog_, config_, turn_);
     spec_ = make(kShared, {1, 2, 3});
     turn_.clock.update({}, 0, 0);  // confirmed; tests set wall_ms themselves
   }

@@ -1,6 +1,8 @@
 // What the TrimGate lets through, refuses and delays.
 #include "broker/replication/trim_gate.h"
 
+#include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/partition/retention.h"
 #include "tests/broker/broker_one.h"
 
@@ -25,6 +27,12 @@ class TrimGateTest : public BrokerOne {
     const bool is_accepted = !refusal({reason, replica().stored->start, starts_[offset]});
     follow();
     return is_accepted;
+  }
+  void set_topic(SettingMap settings, const wire::ChangeConfigs& row = {}) {
+    CatalogState state = catalog_with({spec_.group});
+    state.topics.at(spec_.topic).settings = std::move(settings);
+    if (!row.set.empty()) state.configs[row.entity] = row.set;
+    catalog_ = Catalog::from(state).value();
   }
   uint64_t stored_start() { return replica().stored->start.offset.value; }
 
@@ -56,6 +64,47 @@ TEST_F(TrimGateTest, TheLowestHoldStopsExpiryButNoOperator) {
   EXPECT_FALSE(trim_to(4));
   EXPECT_TRUE(trim_to(3));
   EXPECT_TRUE(trim_to(4, TrimReason::kRequest));
+}
+
+TEST_F(TrimGateTest, RefusesAPlannerThatIgnoresAQueuesHold) {
+  set_topic({{kRetentionMs, "1"}, {kRetentionBytes, "1"}});
+  gate_.hold(kShared, {"queue q", TrimGate::Hold::Effect::kStopsAging, Time{INT64_MAX}, {2}});
+  for (const auto reason : {TrimReason::kRetention, TrimReason::kTiering, TrimReason::kCompaction})
+    EXPECT_EQ(refusal({reason, starts_[0], starts_[3], {}, {3}}), Code::kBusy);
+  // A limit on size may pass the hold.
+  EXPECT_EQ(refusal({TrimReason::kRetention, starts_[0], starts_[3], {}, {2}}), std::nullopt);
+}
+
+TEST_F(TrimGateTest, WithoutALimitOnSizeEveryExpiryIsByAge) {
+  set_topic({{kRetentionMs, "1"}});
+  gate_.hold(kShared, {"queue q", TrimGate::Hold::Effect::kStopsAging, Time{INT64_MAX}, {2}});
+  EXPECT_FALSE(trim_to(3));
+  EXPECT_FALSE(trim_to(3, TrimReason::kTiering));
+  EXPECT_TRUE(trim_to(2));
+  EXPECT_TRUE(trim_to(3, TrimReason::kDiskBudget));
+  gate_.release(kShared, "queue q");
+  set_topic({{kRetentionMs, "-1"}});
+  EXPECT_FALSE(trim_to(4));
+}
+
+TEST_F(TrimGateTest, ARestoresPauseStopsExpiryByAge) {
+  set_topic({{kRetentionMs, "1"}}, RestoredTopic{1000, {}}.change(catalog_, spec_.topic));
+  turn_.wall_ms = 999;
+  EXPECT_FALSE(trim_to(1));
+  turn_.wall_ms = 1000;
+  EXPECT_TRUE(trim_to(1));
+}
+
+TEST_F(TrimGateTest, NothingExpiresFromALinkedTopicOrDuringARestore) {
+  for (const char* owner : {kLinkId, kRestoreId}) {
+    set_topic({{kRetentionMs, "1"}, {kRetentionBytes, "1"}, {owner, "7"}});
+    for (const auto reason :
+         {TrimReason::kRetention, TrimReason::kDiskBudget, TrimReason::kTiering})
+      EXPECT_FALSE(trim_to(1, reason)) << owner;
+  }
+  set_topic({{kLinkId, "7"}});
+  replica().deleted_below = {2};  // the source has deleted them
+  EXPECT_TRUE(trim_to(2));
 }
 
 TEST_F(TrimGateTest, RetentionPlansOnlyUpToAHold) {

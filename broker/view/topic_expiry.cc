@@ -1,0 +1,31 @@
+#include "broker/view/topic_expiry.h"
+
+#include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
+#include "broker/replication/replicas.h"
+
+namespace strandlog::broker {
+
+ExpiryRule configured_retention(const SettingMap& settings, const BrokerConfig& config) {
+  if (!cleanup_policy_of(settings).deletes) return {};
+  return {retention_of(settings, kRetentionMs).value_or(config.retention_ms),
+          retention_of(settings, kRetentionBytes).value_or(config.retention_bytes)};
+}
+
+void follow_topic_expiry(TrimGate& gate, const Catalog& catalog, const BrokerConfig& config,
+                         const Turn& turn) {
+  gate.set_topic_rule([&catalog, &config, &turn](const Replica& replica) {
+    ExpiryRule rule;
+    const CatalogTopic* topic = catalog.topic(replica.spec.topic);
+    if (topic == nullptr) return rule;
+    if (!is_linked(*topic))
+      rule = configured_retention(catalog.settings_of(*topic, config.id), config);
+    rule.is_paused = is_expiry_paused(catalog, topic->id, turn.wall_ms);
+    rule.is_frozen = is_linked(*topic) || is_being_restored(*topic);
+    if (rule.ms < 0 || rule.is_paused || rule.is_frozen || !turn.clock.is_confirmed())
+      rule.ages_below = {};
+    return rule;
+  });
+}
+
+}  // namespace strandlog::broker
