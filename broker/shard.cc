@@ -192,7 +192,7 @@ void Shard::finish_disk() {
 }
 
 void Shard::on_read(const store::ReadDone& event) {
-  if (ticket_owner(event.ticket) == kSendTickets) replicas_.on_read(event);
+  if (replicas_.on_read(event)) return;
   for (Service* service : services_) service->on_read(event);
 }
 

@@ -18,9 +18,7 @@ Coordinators::Coordinators(const ShardContext& context, PartitionServices& parti
       backups(Backups::create(context, objects, partitions.log, logs, transactions)),
       links(Links::create(context, sources)) {}
 
-void Coordinators::on_read(const store::ReadDone& event) {
-  if (ticket_owner(event.ticket) == kGroupTickets) logs.on_read(event);
-}
+void Coordinators::on_read(const store::ReadDone& event) { logs.on_read(event); }
 
 void Coordinators::tick() {
   transactions.tick();

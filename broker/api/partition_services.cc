@@ -32,16 +32,13 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       queues(Queues::create(context, log, pool)) {}
 
 void PartitionServices::on_read(const store::ReadDone& event) {
-  const uint64_t owner = ticket_owner(event.ticket);
-  if (owner == kLogTickets) {  // each reader knows its own
-    log.on_read(event);
-    fetch.on_read(event);
-    time_lookups.on_read(event);
-    record_counts.on_read(event);
-  }
-  if (owner == kListTickets) list_offsets.on_read(event);
-  if (owner == kCompactionTickets) compactor.on_read(event);
-  if (owner == kQueueTickets) queues->on_read(event);
+  log.on_read(event);
+  fetch.on_read(event);
+  time_lookups.on_read(event);
+  record_counts.on_read(event);
+  list_offsets.on_read(event);
+  compactor.on_read(event);
+  queues->on_read(event);
 }
 
 void PartitionServices::tick() {

@@ -125,10 +125,11 @@ Async<BackupContext::TimedPoint> BackupContext::load_newest(store::Archive from,
 Async<store::ReadResult> BackupContext::read(store::ReadRequest request) {
   store::ReadResult result;
   request.is_for_one = true;
-  CO_ASSIGN(const bool is_ready, store.read(request, ++last_ticket, result));
+  const uint64_t ticket = replicas.new_ticket();
+  CO_ASSIGN(const bool is_ready, store.read(request, ticket, result));
   if (!is_ready) {
     Scheduler::Pending<Result<store::ReadResult>> pending(scheduler, Time{INT64_MAX});
-    reads[last_ticket] = pending.resolver();
+    reads[ticket] = pending.resolver();
     auto ended = co_await pending;
     CO_ASSIGN(result, std::move(*ended));
   }

@@ -52,7 +52,6 @@ struct BackupContext : TaskContext {
   store::ObjectStore* objects;
   uint64_t requests = 0, uploading_bytes = 0;
   std::map<uint64_t, std::function<void(Result<store::ReadResult>)>> reads;
-  uint64_t last_ticket = kBackupTickets;
   Time point_seen_at;  ///< when row() last named another restore point
   ArchiveIdentity identity{*this};
 };

@@ -19,7 +19,7 @@ void CatalogFollower::begin(const wire::FoundingDocument& document) {
   metrics_.counters[counter_name("catalog_entries_replayed")] = 0;
   StateMachine& machine = *this;
   applier_.emplace(turn_, broker_state_, store_, replicas_, reporter_, machine,
-                   LogApplier::Log{kCatalogName, group(), std::nullopt, kCatalogTickets});
+                   LogApplier::Log{kCatalogName, group(), std::nullopt});
 }
 
 bool CatalogFollower::leads() const {

@@ -74,8 +74,9 @@ class CatalogFollower : private StateMachine {
   // ---- the local replica
   /// The commit or durable index has moved.
   void advanced() { applier_->advance(); }
-  /// A read with the ticket kCatalogTickets.
-  void on_read(const store::ReadDone& event) { applier_->on_read(event); }
+  void on_read(const store::ReadDone& event) {
+    if (applier_) applier_->on_read(event);
+  }
 
   // ---- other brokers
   /// There is no local replica that is in service, has a leader and has reached the applied index.

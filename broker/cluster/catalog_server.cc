@@ -23,7 +23,7 @@ void CatalogServer::on_fetch(BrokerId from, const wire::CatalogFetch& fetch) {
   const Index start = store_.replicas().at(replica->spec.uid).start.index;
   store::ReadRequest request{replica->spec.uid, std::max(fetch.after, start).plus(1),
                              replica->commit, kServeBytes};
-  uint64_t ticket = kCatalogTickets | ++next_ticket_;
+  uint64_t ticket = replicas_.new_ticket();
   store::ReadResult result;
   auto ready = store_.read(request, ticket, result);
   if (!ready.ok()) return;

@@ -13,12 +13,11 @@ namespace strandlog::broker {
 /// Any broker with a replica of the catalog serves, whether it leads or not.
 class CatalogServer {
  public:
-  CatalogServer(const Turn& turn, store::Store& store, Peers& peers,
+  CatalogServer(const Turn& turn, store::Store& store, Replicas& replicas, Peers& peers,
                 const CatalogFollower& follower)
-      : turn_(turn), store_(store), peers_(peers), follower_(follower) {}
+      : turn_(turn), store_(store), replicas_(replicas), peers_(peers), follower_(follower) {}
 
   void on_fetch(BrokerId from, const wire::CatalogFetch& fetch);
-  /// A read with a ticket above kCatalogTickets.
   void on_read(const store::ReadDone& event);
 
  private:
@@ -35,9 +34,9 @@ class CatalogServer {
 
   const Turn& turn_;
   store::Store& store_;
+  Replicas& replicas_;
   Peers& peers_;
   const CatalogFollower& follower_;
-  uint64_t next_ticket_ = 0;
   std::map<uint64_t, Serving> serving_;  ///< by the ticket of the disk read
   std::map<BrokerId, Served> served_;
 };

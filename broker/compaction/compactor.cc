@@ -241,11 +241,12 @@ Result<void> Compactor::advance(Replica& replica) {
 Result<void> Compactor::read(const Replica& replica, store::ReadRequest request) {
   request.uid = replica.spec.uid;
   store::ReadResult result;
-  ASSIGN(const bool is_ready, context_.store.read(request, ++last_ticket_, result));
+  const uint64_t ticket = context_.replicas.new_ticket();
+  ASSIGN(const bool is_ready, context_.store.read(request, ticket, result));
   if (is_ready) {
     take(replica, std::move(result));
   } else {
-    read_ = {last_ticket_, request.uid, replica.stored->start.index};
+    read_ = {ticket, request.uid, replica.stored->start.index};
     is_waiting_ = true;
   }
   return {};

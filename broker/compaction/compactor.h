@@ -81,7 +81,6 @@ class Compactor {
   std::unique_ptr<CompactionPass> suspended_;
   Time began_, suspended_until_;
   std::optional<Read> read_;  ///< for pass_, or else for an oldest dirty record
-  uint64_t last_ticket_ = kCompactionTickets;
   Time resume_at_;
   bool is_waiting_ = false;  ///< for the disk, the worker or a commit, which all cause a turn
 };

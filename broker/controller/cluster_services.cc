@@ -24,9 +24,7 @@ ClusterServices::ClusterServices(const ShardContext& context)
   });
 }
 
-void ClusterServices::on_read(const store::ReadDone& event) {
-  if (ticket_owner(event.ticket) == kCatalogTickets) control.on_read(event);
-}
+void ClusterServices::on_read(const store::ReadDone& event) { control.on_read(event); }
 
 void ClusterServices::tick() {
   machine.watch_clock();

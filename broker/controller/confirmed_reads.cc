@@ -16,9 +16,7 @@ void ConfirmedReads::wait(const ReplyTo& to, Replica& catalog, Time deadline, Th
                             {},
                             {}});
   }
-  // The term keeps a late confirmation for an earlier controller from matching.
-  const uint64_t term = catalog.group->term().value & 0xffff;
-  uint64_t token = kCatalogTickets | term << 40 | ++next_token_;
+  uint64_t token = replicas_.new_ticket();
   waiting_[token] = std::move(waiting);
   replicas_.read_index(catalog, token);
 }

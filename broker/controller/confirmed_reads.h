@@ -54,7 +54,6 @@ class ConfirmedReads {
   Replicas& replicas_;
   const Catalog& catalog_;
   const PartitionLocator& locator_;
-  uint64_t next_token_ = 0;
   std::map<uint64_t, Waiting> waiting_;  ///< by token
 };
 

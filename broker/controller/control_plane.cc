@@ -20,7 +20,7 @@ ControlPlane::ControlPlane(const ShardContext& context)
       locator_(context.locator),
       follower_(self_, turn_, broker_state_, store_, context.state_store, replicas_, peers_,
                 catalog_, context.metrics, context.reporter, duty_, *this),
-      server_(turn_, store_, peers_, follower_),
+      server_(turn_, store_, replicas_, peers_, follower_),
       lifecycle_(context.config, self_, turn_, store_, replicas_, peers_, catalog_, context.leaders,
                  follower_, duty_),
       changes_(replicas_, catalog_, context.health),
@@ -126,7 +126,7 @@ void ControlPlane::on_catalog_changed() {
 }
 
 void ControlPlane::on_read(const store::ReadDone& event) {
-  if (event.ticket == kCatalogTickets) return follower_.on_read(event);
+  follower_.on_read(event);
   server_.on_read(event);
 }
 

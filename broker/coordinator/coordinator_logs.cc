@@ -196,9 +196,11 @@ void CoordinatorLogs::advanced(const Replica& replica) {
 }
 
 void CoordinatorLogs::on_read(const store::ReadDone& event) {
-  const auto found = partitions_.find(Uid{event.ticket & ~kGroupTickets});
-  if (found == partitions_.end() || !found->second.log->on_read(event)) return;
-  if (const Replica* replica = context_.replicas.find(found->first)) advanced(*replica);
+  for (const auto& [uid, partition] : partitions_) {
+    if (!partition.log->on_read(event)) continue;
+    if (const Replica* replica = context_.replicas.find(uid)) advanced(*replica);
+    return;
+  }
 }
 
 void CoordinatorLogs::lost_leadership(Uid uid) {

@@ -81,7 +81,6 @@ class CoordinatorLogs {
 
   /// A replica's commit or durable index has moved. Those of other topics are ignored.
   void advanced(const Replica& replica);
-  /// Requires a ticket of kGroupTickets.
   void on_read(const store::ReadDone& event);
   void lost_leadership(Uid uid);
   /// Saves tables, takes snapshots, and drops the logs of replicas that are gone.

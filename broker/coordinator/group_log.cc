@@ -16,8 +16,7 @@ constexpr size_t kMaxUnsavedBytes = 1u << 20;
 }  // namespace
 
 LogApplier::Log GroupLog::log_of(const store::ReplicaSpec& spec) {
-  return {wire::kGroupsTopic + ("/" + std::to_string(spec.partition)), spec.group, spec.uid,
-          kGroupTickets | spec.uid.value};
+  return {wire::kGroupsTopic + ("/" + std::to_string(spec.partition)), spec.group, spec.uid};
 }
 
 // The followers may commit an entry before it is durable here. That is no reason to refuse a

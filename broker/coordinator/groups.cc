@@ -237,7 +237,7 @@ void Groups::handle(const ReplyTo& to, const wire::DescribeGroupsRequest& reques
     return to.fail(Code::kBusy,
                    "too many requests are waiting for quorum confirmation (limit 1000): retry");
   }
-  const uint64_t token = kGroupTickets | ++next_token_;
+  const uint64_t token = replicas_.new_ticket();
   questions_[token] = {to, turn_.now.plus_ms(deadline_ms), led.replica->spec.uid, request.names,
                        {}, request.only_offsets,           request.omits_members};
   if (is_mutant(Mutant::kCoordinatorReadsLater)) return on_read_index({token, Index{}});

@@ -189,7 +189,6 @@ class Groups : private CoordinatorLogs::Observer {
   std::map<Uid, Partition> partitions_;  ///< of the logs that this broker has led
   std::map<uint64_t, Question> questions_;
   Subscriptions subscriptions_{catalog_, turn_, config_.groups};
-  uint64_t next_token_ = 0;
   Time next_look_;
   Time next_gauges_;
   Index seen_catalog_;

@@ -41,7 +41,7 @@ PartitionLog::Location PartitionLog::locate(const Replica& replica, Offset offse
 }
 
 PartitionLog::Outcome PartitionLog::read(const Replica& replica, const Query& query) {
-  DiskRead begun{++last_ticket_, replica.spec.uid, query};
+  DiskRead begun{replicas_.new_ticket(), replica.spec.uid, query};
   store::ReadRequest request{begun.uid, query.from, query.last, query.max_bytes};
   switch (locate(replica, query.from)) {
     case Location::kSkipped:

@@ -148,7 +148,6 @@ class PartitionLog {
   const Catalog& catalog_;
   const PeerHealth& health_;
   RemoteReader* remote_;
-  uint64_t last_ticket_ = kLogTickets;
   std::map<Uid, GapSearch> searches_;
   std::map<uint64_t, Uid> probe_reads_;  ///< by ticket
   std::set<std::tuple<Uid, Term, Index>> unrepairable_;

@@ -313,7 +313,7 @@ bool Fetch::start_read(PendingFetch& pending, size_t index, Replica& replica) {
 // Only a quorum-confirmed end may call an offset out of range: a leader that was just elected, or
 // was deposed without knowing, may simply not know of the records yet.
 void Fetch::confirm_end(PendingFetch& pending, size_t index, Replica& replica) {
-  uint64_t token = kFetchTickets | ++next_token_;
+  uint64_t token = replicas_.new_ticket();
   confirmations_[token] = {pending.id, index};
   pending.items[index].confirming = true;
   set_deadline(pending);

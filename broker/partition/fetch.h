@@ -132,7 +132,6 @@ class Fetch {
   uint64_t& parked_partitions_ = metrics_.counters[counter_name("fetch_parked_partitions")];
   Histogram& duration_us_ = metrics_.histograms[kFetchHistogram];
   uint64_t next_id_ = 0;
-  uint64_t next_token_ = 0;
   FetchSessions sessions_{config_, turn_, store_.boot_id()};
   WaitLists<Waiter> waiters_;
   std::map<uint64_t, PendingFetch> fetches_;

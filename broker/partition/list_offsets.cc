@@ -32,7 +32,7 @@ void ListOffsets::handle(const ReplyTo& to, const wire::ListOffsetsRequest& requ
       pending.answer.items[i].error = located.error;
       continue;
     }
-    uint64_t token = kListTickets | ++next_token_;
+    uint64_t token = replicas_.new_ticket();
     pending.open.insert(i);
     owners_[token] = {id, i};
     replicas_.read_index(*located.replica, token);
@@ -107,17 +107,17 @@ void ListOffsets::on_download(Uid uid) {
 
 bool ListOffsets::read(Item& item, const Replica& replica, const store::ReadFrom& from,
                        const Owner& owner) {
-  if (open_reads_ >= kMostTimeReads) {
+  if (open_reads_.size() >= kMostTimeReads) {
     item.error = wire::WireError{
         Code::kBusy,
-        std::to_string(open_reads_) + " timestamp lookups are already in progress: retry",
+        std::to_string(open_reads_.size()) + " timestamp lookups are already in progress: retry",
         {},
         {}};
     return true;
   }
   store::ReadRequest request{replica.spec.uid, from, replica.commit, 1};
   request.takes_rot = true;  // its header tells enough
-  const uint64_t ticket = kListTickets | ++next_token_;
+  const uint64_t ticket = replicas_.new_ticket();
   store::ReadResult result;
   auto ready = store_.read(request, ticket, result);
   if (!ready.ok()) {
@@ -126,7 +126,7 @@ bool ListOffsets::read(Item& item, const Replica& replica, const store::ReadFrom
     take(item, result, owner);
   } else {
     owners_[ticket] = owner;
-    ++open_reads_;
+    open_reads_.insert(ticket);
     return false;
   }
   return true;
@@ -144,7 +144,7 @@ void ListOffsets::take(Item& item, const store::ReadResult& result, const Owner&
 }
 
 void ListOffsets::on_read(const store::ReadDone& event) {
-  --open_reads_;
+  if (open_reads_.erase(event.ticket) == 0) return;
   const auto owner = take_owner(event.ticket);
   if (!owner) return;
   Item& item = pending_.at(owner->id).answer.items[owner->item];

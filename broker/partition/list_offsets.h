@@ -69,8 +69,7 @@ class ListOffsets {
   const PartitionLocator& locator_;
   PartitionLog& log_;
   uint64_t next_id_ = 0;
-  uint64_t next_token_ = 0;
-  size_t open_reads_ = 0;  ///< of the store
+  std::set<uint64_t> open_reads_;  ///< the tickets of store reads
   std::map<uint64_t, Pending> pending_;
   std::map<uint64_t, Owner> owners_;               ///< by token of a read-index or store read
   std::set<std::pair<Time, uint64_t>> deadlines_;  ///< with whose they are

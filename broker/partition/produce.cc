@@ -441,7 +441,7 @@ void Produce::refuse(const std::shared_ptr<Pending>& pending, size_t item, wire:
   if (pending->answered || !is_out_of_step(error.code) || !located.replica) {
     return decide(*pending, item, std::move(error));
   }
-  const uint64_t token = kProduceTickets | ++next_token_;
+  const uint64_t token = replicas_.new_ticket();
   doubted_[token] = {pending, item, std::move(error)};
   replicas_.read_index(*located.replica, token);
 }

@@ -201,7 +201,6 @@ class Produce {
   std::unordered_map<Uid, Waiters> waiters_;  // order never escapes
   std::set<Uid> replicating_;                 ///< those that may have `replicated` waiters
   std::map<uint64_t, Doubted> doubted_;  ///< by the token of a read that confirms the leadership
-  uint64_t next_token_ = 0;
   /// Bytes unpacked for the request being handled, and for its items before the present one.
   uint64_t unpacked_ = 0, unpacked_before_item_ = 0;
   BatchScans scans_;         ///< of the request being handled

@@ -42,7 +42,6 @@ struct QueueContext : ShardContext {
   std::map<uint64_t, Uid> loads = {};  ///< by the tickets of their reads
   std::set<Uid> starved = {};          ///< they wait for one of the kMaxReads
   std::map<TopicId, std::vector<std::string>> queues_of_topics = {};  ///< from the catalog
-  uint64_t last_ticket = kQueueTickets;
   // Limited for the whole broker:
   uint64_t window_records = 0;
   uint64_t windows = 0;  ///< that have more than a few records

@@ -22,13 +22,14 @@ std::optional<std::map<std::string, QueueLog::Loaded>> QueueLog::load(const Repl
     if (next == entries.list.end()) return std::move(loaded_);
     reading_ = next->index;
     store::ReadResult result;
-    const auto is_read = context_.store.read({replica.spec.uid, reading_, reading_, 1},
-                                             ++context_.last_ticket, result);
+    const uint64_t ticket = context_.replicas.new_ticket();
+    const auto is_read =
+        context_.store.read({replica.spec.uid, reading_, reading_, 1}, ticket, result);
     if (!is_read.ok()) break;
     if (*is_read) {
       apply(replica, result);
     } else {
-      ticket_ = context_.last_ticket;
+      ticket_ = ticket;
       context_.loads[ticket_] = replica.spec.uid;
     }
   }
@@ -126,7 +127,7 @@ void QueueLog::start_barrier(Replica& replica, bool has_appended) {
     context_.changed.insert(replica.spec.uid);
     return;
   }
-  waiting_.push_back({started_, last_appended_, has_appended ? 0 : ++context_.last_ticket});
+  waiting_.push_back({started_, last_appended_, has_appended ? 0 : context_.replicas.new_ticket()});
   if (!has_appended) context_.replicas.read_index(replica, waiting_.back().token);
 }
 

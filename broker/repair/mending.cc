@@ -77,7 +77,7 @@ void Mending::begin(const Wanted& wanted) {
   if (copy->group->last() < last) return send_remnant(mine);
   store::ReadRequest request{mine.copy, mine.damage.first, last, kMostMended};
   request.is_for_one = true;
-  const uint64_t ticket = kMendTickets | ++next_ticket_;
+  const uint64_t ticket = replicas_.new_ticket();
   store::ReadResult result;
   auto ready = store_.read(request, ticket, result);
   if (!ready.ok()) return;

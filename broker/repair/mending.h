@@ -40,7 +40,6 @@ class Mending {
 
   /// Sends what others lack, again and again, less and less often.
   void tick();
-  /// A read whose ticket began here.
   void on_read(const store::ReadDone& event);
   /// Such entries from another broker, for a replica here.
   void on_entries(BrokerId from, const wire::RaftMessage& message,
@@ -73,7 +72,6 @@ class Mending {
   const PeerHealth& health_;
   Metrics& metrics_;
   EventReporter& reporter_;
-  uint64_t next_ticket_ = 0;
   std::map<uint64_t, Wanted> reads_;  ///< by ticket
   std::map<wire::DamagedEntries, Sending> sent_;
   std::set<std::pair<Uid, Index>> left_;     ///< cannot be mended here

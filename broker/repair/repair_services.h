@@ -12,15 +12,15 @@ namespace strandlog::broker {
 /// Per thread.
 struct RepairServices : Service {
   explicit RepairServices(const ShardContext& context)
-      : scrub(context.config, context.self, context.turn, context.store, context.reporter),
+      : scrub(context.config, context.self, context.turn, context.store, context.reporter,
+              context.replicas.new_ticket()),
         cut_logs(context.turn, context.store, context.replicas),
         mending(context.turn, context.store, context.replicas, context.peers, context.catalog,
                 context.health, context.metrics, context.reporter) {}
 
   void on_read(const store::ReadDone& event) override {
-    const uint64_t owner = ticket_owner(event.ticket);
-    if (owner == kScrubTickets) scrub.on_read(event);
-    if (owner == kMendTickets) mending.on_read(event);
+    scrub.on_read(event);
+    mending.on_read(event);
   }
   void poll() override {
     scrub.tick();

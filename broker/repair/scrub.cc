@@ -94,8 +94,8 @@ void Scrub::read_on() {
     }
     store::ReadResult result;
     // What memory has is read from there for as long as this process lives, and no longer.
-    auto ready = store_.read({uid_, next_, found->second.durable, kScrubReadBytes, true},
-                             kScrubTickets, result);
+    auto ready =
+        store_.read({uid_, next_, found->second.durable, kScrubReadBytes, true}, ticket_, result);
     if (ready.ok() && !*ready) {
       is_reading_ = true;
     } else if (ready.ok()) {
@@ -116,6 +116,7 @@ bool Scrub::is_left(const store::ReplicaState& state) {
 }
 
 void Scrub::on_read(const store::ReadDone& event) {
+  if (event.ticket != ticket_) return;
   is_reading_ = false;
   if (event.result.ok()) {
     due_bytes_ -= static_cast<int64_t>(event.result->bytes);

@@ -20,12 +20,16 @@ namespace strandlog::broker {
 class Scrub {
  public:
   Scrub(const BrokerConfig& config, const Self& self, const Turn& turn, store::Store& store,
-        EventReporter& reporter)
-      : config_(config), self_(self), turn_(turn), store_(store), reporter_(reporter) {}
+        EventReporter& reporter, uint64_t ticket)
+      : config_(config),
+        self_(self),
+        turn_(turn),
+        store_(store),
+        reporter_(reporter),
+        ticket_(ticket) {}
   void tick();
   /// Of the journal; tick() does it each second.
   void look_for_deleted_files();
-  /// A read whose ticket began here.
   void on_read(const store::ReadDone& event);
 
  private:
@@ -43,6 +47,7 @@ class Scrub {
   const Turn& turn_;
   store::Store& store_;
   EventReporter& reporter_;
+  const uint64_t ticket_;  ///< of its one read at a time
   Time next_look_;
   Sweep<Uid> measuring_;
   uint64_t measured_bytes_ = 0, measuring_bytes_ = 0;  ///< of all logs: the last pass, and this one

@@ -19,7 +19,7 @@ void LogApplier::advance() {
     const Index from = std::max(read_to(), store_.replicas().at(uid).start.index).plus(1);
     if (up_to < from) return;
     store::ReadResult result;
-    const auto ready = store_.read({uid, from, up_to, kApplyReadBytes}, log_.ticket, result);
+    const auto ready = store_.read({uid, from, up_to, kApplyReadBytes}, ticket_, result);
     if (!ready.ok()) {
       if (ready.error().code != Code::kBusy) log_unreadable(ready.error());
       return;
@@ -31,6 +31,7 @@ void LogApplier::advance() {
 }
 
 bool LogApplier::on_read(const store::ReadDone& event) {
+  if (event.ticket != ticket_) return false;
   is_reading_ = false;
   if (!event.result.ok()) {
     log_unreadable(event.result.error());

@@ -50,7 +50,6 @@ class LogApplier {
     std::string name;  ///< for messages
     GroupId group;
     std::optional<Uid> replica;  ///< nothing: whichever local replica the group has at the time
-    uint64_t ticket = 0;  ///< of the applier's store reads; the owner passes those to on_read()
   };
 
   LogApplier(const Turn& turn, BrokerState& broker_state, store::Store& store, Replicas& replicas,
@@ -71,7 +70,7 @@ class LogApplier {
   /// Applies entries of the local replica up to limit(), as far as it can without waiting for the
   /// disk. Call it when the commit or durable index moves, and periodically to retry a read.
   void advance();
-  /// False if the read brought no progress; a later advance() tries again.
+  /// False if the read is another's, or brought no progress; a later advance() tries again.
   bool on_read(const store::ReadDone& event);
   /// Applies committed entries up to `up_to`, for example those that another broker sent. Entries
   /// of another history reset the state machine only if `is_authoritative`. False: no progress.
@@ -99,6 +98,7 @@ class LogApplier {
   EventReporter& reporter_;
   StateMachine& machine_;
   Log log_;
+  const uint64_t ticket_ = replicas_.new_ticket();  ///< of its one read at a time
   bool is_reading_ = false;
   bool is_stopped_ = false;
   std::optional<Index> logged_unreadable_;  ///< applied() when a read error was last logged

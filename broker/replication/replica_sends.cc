@@ -105,7 +105,7 @@ void Replicas::read_to_send(Replica& replica, const raft::Send& send) {
   store::ReadRequest request{replica.spec.uid, send.prev.plus(1), send.last, send.max_bytes};
   request.is_for_one = true;
   request.takes_rot = replica.lost.contains(send.prev.plus(1));
-  uint64_t ticket = kSendTickets | ++next_ticket_;
+  uint64_t ticket = new_ticket();
   store::ReadResult result;
   auto ready = store_.read(request, ticket, result);
   if (!ready.ok()) {

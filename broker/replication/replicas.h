@@ -162,6 +162,8 @@ class Replicas {
   /// Appends as leader. kNotLeader, kBusy (transfer), kFaulty.
   Result<EntryHeader> propose(Replica& replica, EntryKind kind, uint32_t records, ByteView body,
                               int64_t wall_ms);
+  /// Names a store read or a read_index(). It is never 0, and unique in this event loop.
+  uint64_t new_ticket() { return ++next_ticket_; }
   TrimGate& trim_gate() { return trim_gate_; }
   const TrimGate& trim_gate() const { return trim_gate_; }
   /// As raft::Group::change_membership(); kFaulty.
@@ -346,20 +348,5 @@ class Replicas {
   std::set<Uid> rebuilding_;              ///< leaders that have sent to a learner
   bool are_windows_full_ = false;         ///< for all of paced_sends_
 };
-
-/// Tickets of store reads carry their owner in the top byte.
-constexpr uint64_t kSendTickets = 1ull << 56;
-constexpr uint64_t kFetchTickets = 2ull << 56;
-constexpr uint64_t kCatalogTickets = 3ull << 56;
-constexpr uint64_t kScrubTickets = 4ull << 56;
-constexpr uint64_t kProduceTickets = 5ull << 56;  // of read_index() alone
-constexpr uint64_t kGroupTickets = 6ull << 56;
-constexpr uint64_t kMendTickets = 7ull << 56;
-constexpr uint64_t kListTickets = 8ull << 56;
-constexpr uint64_t kCompactionTickets = 10ull << 56;
-constexpr uint64_t kQueueTickets = 12ull << 56;
-constexpr uint64_t kBackupTickets = 13ull << 56;
-constexpr uint64_t kLogTickets = 14ull << 56;
-constexpr uint64_t ticket_owner(uint64_t ticket) { return ticket & (0xffull << 56); }
 
 }  // namespace strandlog::broker

@@ -13,7 +13,7 @@ class Service {
  public:
   virtual ~Service() = default;
 
-  /// Every service sees every read, and takes those whose ticket_owner() is one of its parts.
+  /// Every service sees every read, and each part takes those whose tickets it has drawn.
   virtual void on_read(const store::ReadDone& /*event*/) {}
   /// Once per BrokerConfig::tick_ms. After a pause, one call stands for all that were missed. A
   /// broker with a stale data directory calls neither this nor poll().

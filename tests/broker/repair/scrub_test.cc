@@ -46,7 +46,7 @@ class ScrubTest : public BrokerOne {
     return reads;
   }
 
-  std::optional<Scrub> scrub_{std::in_place, config_, self_, turn_, *store_, reporter_};
+  std::optional<Scrub> scrub_{std::in_place, config_, self_, turn_, *store_, reporter_, 1};
   std::vector<Index> firsts_;  ///< of all reads
 };
 
@@ -76,7 +76,7 @@ TEST_F(ScrubTest, ComesToEveryPartOfALogOnABrokerThatRestartsOften) {
   for (uint64_t n = 1; n <= 50; ++n) make(Uid{10 * n}, {1, 2, 3});  // with nothing to read
   for (uint64_t epoch = 1; epoch <= 20; ++epoch) {
     self_.boot_epoch = BootEpoch{epoch};
-    scrub_.emplace(config_, self_, turn_, *store_, reporter_);
+    scrub_.emplace(config_, self_, turn_, *store_, reporter_, 1);
     reads_in_a_second(1);
   }
   std::set<uint64_t> quarters;
