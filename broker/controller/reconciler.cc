@@ -360,12 +360,6 @@ void look_at_all(const Catalog& catalog, const Look& look) {
 
 }  // namespace
 
-std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
-                                                   size_t most) {
-  PlanCursor all{.step = SIZE_MAX};
-  return plan_next_moves(catalog, view, most, all);
-}
-
 std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, const View& view,
                                                         size_t most, PlanCursor& cursor) {
   Planner planner(catalog, view);

@@ -37,6 +37,12 @@ struct View {
                                                                                   BrokerId) {};
 };
 
+/// Where plan_next_moves() continues, and how many partitions it examines in one call.
+struct PlanCursor {
+  size_t step = 4096;
+  wire::TopicPartition next = {};
+};
+
 /// Moves to propose now, most endangered partitions first, under uids from catalog.next_uid() on:
 /// for a replica whose store is gone a new one on what its broker has in its place; for one that is
 /// out of service, or cannot read all it has, a new one beside it, which it goes for; for one whose
@@ -49,16 +55,8 @@ struct View {
 /// another broker if it does not fit on its own. None for a
 /// partition without a live majority: nobody could take it in. To each broker come at most `most`
 /// moves at a time, not counting those that cannot end now.
-std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
-                                                   size_t most);
-
-/// Where plan_next_moves() continues, and how many partitions it examines in one call.
-struct PlanCursor {
-  size_t step = 4096;
-  wire::TopicPartition next = {};
-};
-/// plan_moves() for the catalog's group and the next partitions of topics. Advances `cursor`, and
-/// starts again after the last partition.
+/// It examines the catalog's group and the next partitions of topics, advances `cursor`, and starts
+/// again after the last partition.
 std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, const View& view,
                                                         size_t most, PlanCursor& cursor);
 

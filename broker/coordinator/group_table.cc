@@ -173,14 +173,6 @@ const wire::GroupMember* ConsumerGroup::member(const std::string& id) const {
   return found == members.end() ? nullptr : &found->second;
 }
 
-std::set<TopicPartition> ConsumerGroup::owned_by(const std::string& member) const {
-  std::set<TopicPartition> owned;
-  for (const auto& [where, owner] : owners) {
-    if (owner.member == member) owned.insert(where);
-  }
-  return owned;
-}
-
 std::map<std::string, std::set<TopicPartition>> ConsumerGroup::owned() const {
   std::map<std::string, std::set<TopicPartition>> owned;
   for (const auto& [where, owner] : owners) owned[owner.member].insert(where);

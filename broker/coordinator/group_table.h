@@ -33,8 +33,7 @@ struct ConsumerGroup {
   bool has_members() const { return !members.empty() || has_classic_members(); }
   /// nullptr: it is none.
   const wire::GroupMember* member(const std::string& id) const;
-  std::set<wire::TopicPartition> owned_by(const std::string& member) const;
-  /// The same of every member that owns any, in one pass.
+  /// By each member that owns any.
   std::map<std::string, std::set<wire::TopicPartition>> owned() const;
 };
 

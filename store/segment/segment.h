@@ -46,10 +46,6 @@ class SegmentScan {
   uint64_t end_position_ = kSegmentHeaderBytes;
 };
 
-/// The whole scan at once. Blocks.
-Result<SegmentIndex> scan_segment(Disk& disk, const SegmentFile& file,
-                                  SegmentScan::OnDamage on_damage = SegmentScan::OnDamage::kEnd);
-
 /// One read request inside one segment. Pure: the caller reads wanted() and hands it to take()
 /// until nothing is wanted any more.
 class SegmentReader {

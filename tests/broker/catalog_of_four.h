@@ -8,8 +8,15 @@
 #include <vector>
 
 #include "broker/catalog/catalog.h"
+#include "broker/controller/reconciler.h"
 
 namespace strandlog::broker {
+
+inline std::vector<wire::catalog::MoveReplica> plan_moves(const Catalog& catalog, const View& view,
+                                                          size_t most) {
+  PlanCursor all{.step = SIZE_MAX};
+  return plan_next_moves(catalog, view, most, all);
+}
 
 inline StoreId store_number(uint8_t n) {
   StoreId id;

@@ -5,6 +5,7 @@
 #include "tests/fuzz/entries.h"
 #include "tests/fuzz/repairs.h"
 #include "tests/fuzz/store_check.h"
+#include "tests/store/scan_segment.h"
 
 namespace strandlog::fuzz {
 namespace {

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "store/segment/segment_reads.h"
+#include "tests/store/scan_segment.h"
 #include "tests/store/segment_builder.h"
 
 namespace strandlog::store {

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include "tests/store/scan_segment.h"
 #include "tests/store/segment_builder.h"
 
 namespace strandlog::store {

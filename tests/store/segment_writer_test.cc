@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "store/disk/posix_disk.h"
+#include "tests/store/scan_segment.h"
 #include "tests/store/segment_builder.h"
 #include "tests/store/temp_directory.h"
 

@@ -42,7 +42,7 @@ class Planned {
     EXPECT_TRUE(plan_group(group, topics).empty()) << "it is not done with one plan";
     return items.size();
   }
-  size_t count(const std::string& id) const { return group.owned_by(id).size(); }
+  size_t count(const std::string& id) const { return group.owned()[id].size(); }
 };
 
 TEST(GroupPlan, GivesEachMemberAboutAsManyPartitions) {
