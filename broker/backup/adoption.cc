@@ -21,11 +21,6 @@ Async<int64_t> steady_ms_of_adoption(BackupContext& context, const store::Archiv
   co_return *steady_ms;
 }
 
-Async<wire::AnswerBody> forget_archive(BackupContext& context, const wire::ConfigEntity& row,
-                                       const std::string& id) {
-  return context.call(wire::ChangeConfigs{row, {}, {id}});
-}
-
 }  // namespace
 
 Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequest request) {
@@ -39,7 +34,7 @@ Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequ
     co_return Error{
         Code::kConflict,
         "this cluster needs a restore point of its own first: run `strandlog backup create`"};
-  if (context.catalog.configs().of(adopted_archives()).size() >= kMaxAdoptedArchives)
+  if (other_archives(context.catalog).adopted.size() >= kMaxAdoptedArchives)
     co_return Error{Code::kTooLarge, "a cluster can have 64 adopted archives at a time"};
   AWAIT_ASSIGN(const ArchiveOwners owners, list_owners(context, archive, 0));
   if (!owners.newest_claim)
@@ -51,16 +46,14 @@ Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequ
   if (request.dry_run) co_return answer;
   const std::vector<Bytes> body(1, Bytes::copy(std::to_string(context.row().steady_ms)));
   AWAIT_TRY(context.send({store::ObjectRequest::Kind::kPut, archive.fence(), body}));
-  wire::ChangeConfigs change{adopted_archives()};
-  change.set[archive.id] = archive.root;
-  AWAIT_TRY(context.call(change));
+  AWAIT_TRY(context.call(plan_adopted_archive(archive.id, archive.root)));
   co_return answer;
 }
 
 Async<> disown_archive(BackupContext& context, wire::BackupRequest request) {
-  if (!context.catalog.configs().of(adopted_archives()).contains(request.archive))
+  if (!other_archives(context.catalog).adopted.contains(request.archive))
     co_return Error{Code::kNotFound, "this cluster has not adopted that archive"};
-  if (!request.dry_run) AWAIT_TRY(forget_archive(context, adopted_archives(), request.archive));
+  if (!request.dry_run) AWAIT_TRY(context.call(plan_adopted_archive(request.archive, {})));
   co_return {};
 }
 
@@ -87,7 +80,7 @@ Async<std::optional<AdoptedRest>> expire_adopted_points(BackupContext& context,
     if (adopted_ms.error().code != Code::kNotFound || archive.root != context.archive().root)
       co_return adopted_ms.error();
     AWAIT_TRY(context.identity.check_after());
-    AWAIT_TRY(forget_archive(context, adopted_archives(), archive.id));  // it was retired
+    AWAIT_TRY(context.call(plan_adopted_archive(archive.id, {})));  // it was retired
     co_return rest;
   }
   if (!are_known || oldest.steady_ms <= *adopted_ms) co_return rest;
@@ -121,8 +114,8 @@ Async<> finish_adoption(BackupContext& context, store::Archive archive) {
   }));
   AWAIT_TRY(delete_objects(context, std::move(objects)));
   AWAIT_TRY(context.send({store::ObjectRequest::Kind::kDelete, archive.fence()}));
-  AWAIT_TRY(forget_archive(context, adopted_archives(), archive.id));
-  AWAIT_TRY(forget_archive(context, pinned_archives(), archive.id));
+  AWAIT_TRY(context.call(plan_adopted_archive(archive.id, {})));
+  AWAIT_TRY(context.call(plan_pinned_archive(archive.id, {})));
   co_return {};
 }
 

@@ -93,10 +93,9 @@ Async<> start_archive(BackupContext& context, bool is_forced) {
   const std::string old = context.archive().id;
   if (!old.empty()) {
     // The pins have the new ID in their names, so a repeated attempt must use the same one.
-    wire::ChangeConfigs successors{archive_successors()};
-    successors.set = context.catalog.configs().of(successors.entity);
-    id = successors.set.try_emplace(old, id).first->second;
-    AWAIT_TRY(context.call(successors));
+    const auto& successors = other_archives(context.catalog).successors;
+    if (successors.contains(old)) id = successors.at(old);
+    AWAIT_TRY(context.call(plan_archive_successor(old, id)));
     auto pinning = pin_tiered_topics(context, id);
     const Result<void> pinned = co_await pinning;
     if (!is_forced) CO_TRY(pinned);

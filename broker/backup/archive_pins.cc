@@ -94,10 +94,8 @@ Async<> write_pins(BackupContext& context, std::string holder, uint64_t creation
       is_below_other = !page.urls.empty();
     }
     const store::Archive archive{is_below_other ? other_root : one.second.back().root, one.first};
-    wire::ChangeConfigs note{pinned_archives()};
-    note.set[archive.id] = archive.root;
-    if (!context.catalog.configs().of(note.entity).contains(archive.id))
-      AWAIT_TRY(context.call(note));
+    if (!other_archives(context.catalog).pinned.contains(archive.id))
+      AWAIT_TRY(context.call(plan_pinned_archive(archive.id, archive.root)));
     store::ObjectRequest pin{store::ObjectRequest::Kind::kPut, archive.pins() + name,
                              std::vector<Bytes>(1, store::encode_pin(one.second))};
     auto writing = context.send(pin);
@@ -147,7 +145,7 @@ Async<ArchivePins> read_pins(BackupContext& context, store::Archive archive) {
 
 Async<> update_pins(BackupContext& context, const std::string& own,
                     const store::RestorePoint& oldest, const store::RestorePoint& newest) {
-  const SettingMap roots = context.catalog.configs().of(pinned_archives());
+  const OtherArchives::Roots roots = other_archives(context.catalog).pinned;
   for (const auto& one : roots) {
     // The archive may have been copied to the own location, with its pins.
     std::set<std::string> places;

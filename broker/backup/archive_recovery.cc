@@ -102,14 +102,15 @@ Async<ArchiveRecovery::Archived> ArchiveRecovery::find(wire::TopicPartition wher
   store::Archive archive = context_.archive();
   if (!context_.row().url.empty()) AWAIT_TRY(context_.identity.check_before());
   Archived archived{archive.logs() + empty.folder(), empty, {}};
-  for (SettingMap successors = context_.catalog.configs().of(archive_successors());;) {
+  for (auto successors = other_archives(context_.catalog).successors;;) {
     AWAIT_ASSIGN(const auto newest, newest_in(archive));
     const store::PartitionPoint* point = newest->find(where.topic, where.partition, empty.group);
     if (point && point->old_ms != 0) {
       archived = {archive.logs() + point->folder(), *point, point->end};
       break;
     }
-    const auto earlier = std::ranges::find(successors, archive.id, &SettingMap::value_type::second);
+    const auto earlier =
+        std::ranges::find(successors, archive.id, [](const auto& one) { return one.second; });
     if (earlier == successors.end()) break;
     archive.id = successors.extract(earlier).key();
   }

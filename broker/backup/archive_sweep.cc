@@ -126,7 +126,7 @@ Async<> ArchiveSweep::expire(const store::PointName& name, const store::RestoreP
   AWAIT_TRY(expire_claims(archive, oldest.number));
   // A clone relies on what this cluster has inherited.
   if (pins.foreign == 0) AWAIT_TRY(update_pins(context_, archive.id, oldest.point, newest));
-  const SettingMap adopted = context_.catalog.configs().of(adopted_archives());
+  const OtherArchives::Roots adopted = other_archives(context_.catalog).adopted;
   Result<void> result;
   for (const auto& one : adopted) {
     if (context_.row().id != archive.id) break;

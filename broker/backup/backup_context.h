@@ -23,7 +23,9 @@ struct BackupContext : TaskContext {
   store::Archive archive() const;
   /// It changes with the catalog.
   const ArchiveRow& row() const { return catalog.configs().tables().archive; }
-  store::OtherRoots other_roots() const { return {config.archive.url, restored_from(catalog)}; }
+  store::OtherRoots other_roots() const {
+    return {config.archive.url, other_archives(catalog).locations};
+  }
   /// Keeps the entries that a restore point needs, until they are uploaded or `ms` have passed.
   void hold_log(const Replica& replica, int64_t ms);
   void release_log(const Replica& replica);

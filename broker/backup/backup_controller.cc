@@ -28,7 +28,7 @@ BackupController::~BackupController() {
 
 void BackupController::tick() {
   if (context_.catalog.feature_level() < kLevelBackups) return;
-  if (!context_.catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup).ok()) return;
+  if (!check_backup_rows(context_.catalog).ok()) return;
   schedule_restore();
   if (!context_.config.archive.url.empty()) schedule_points();
 }
@@ -152,7 +152,7 @@ Async<> BackupController::change_restore(wire::BackupRequest request) {
 Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   using enum wire::BackupRequest::Action;
   CO_TRY(require_feature_level(context_.catalog, kLevelBackups, "a backup"));
-  CO_TRY(context_.catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup));
+  CO_TRY(check_backup_rows(context_.catalog));
   const store::Archive archive = context_.archive();
   const bool changes_archives = request.action == kStartArchive || request.action == kAdopt;
   if (changes_archives || request.skips_jump || request.restores_offsets)

@@ -74,24 +74,19 @@ std::vector<store::TopicPoint> topic_points_of(const Catalog& catalog, const Bro
 }
 
 store::RestorePoint point_of(const Catalog& catalog) {
-  using Kind = wire::ConfigEntity::Kind;
   store::RestorePoint point{catalog.founding()->cluster, catalog.next_creation(),
                             producer_range_of(catalog) + catalog.applied().value +
                                 catalog.next_uid().value + kProducerRangeMargin};
   const ArchiveRow row = ArchiveRow::of(catalog);
   point.first_pack = row.first_pack;
   point.origin = row.origin;
-  point.restored_from = restored_from(catalog);
+  point.restored_from = other_archives(catalog).locations;
   const auto add = [&](wire::RequestBody body) {
     wire::Request request;
     request.body = std::move(body);
     point.requests.emplace_back(wire::encode(request).text());
   };
-  for (const auto& [entity, values] : catalog.configs().rows()) {
-    const bool is_one_brokers = entity.kind == Kind::kBroker && !entity.name.empty();
-    if (entity.kind != Kind::kBackup && entity.kind != Kind::kLink && !is_one_brokers)
-      add(wire::ChangeConfigs{entity, values});
-  }
+  for (wire::ChangeConfigs& change : restorable_configs(catalog)) add(std::move(change));
   for (wire::ChangeAccess& change : access_changes_of(catalog.access()))
     add(wire::AlterAccessRequest{std::move(change)});
   return point;

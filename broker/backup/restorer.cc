@@ -80,7 +80,7 @@ bool has_objects_elsewhere(const store::RestorePoint& point, const std::string& 
 
 bool names_topics(const wire::RequestBody& request) {
   const auto* configs = std::get_if<wire::ChangeConfigs>(&request);
-  return configs ? configs->entity.kind == wire::ConfigEntity::Kind::kQueue
+  return configs ? is_queue_row(*configs)
                  : std::holds_alternative<wire::CommitOffsetsRequest>(request);
 }
 
@@ -155,8 +155,7 @@ Async<> Restorer::run() {
 const CatalogTopic* Restorer::target_of(const store::TopicPoint& source) const {
   const CatalogTopic* topic =
       context_.catalog.topic_named(row_.topic.empty() ? source.name : row_.new_name);
-  return topic && is_being_restored(*topic) && topic->settings.at(kRestoreId) == row_.id ? topic
-                                                                                         : nullptr;
+  return topic && is_being_restored_by(*topic, row_) ? topic : nullptr;
 }
 
 void Restorer::omit(const std::string& what) { add_line(row_.omitted, what); }
@@ -228,13 +227,13 @@ Async<> Restorer::follow_moved_objects(std::string root) {
 
 Async<> Restorer::record_locations(std::string root) {
   if (!has_objects_elsewhere(point_, root)) co_return {};
-  wire::ChangeConfigs change{restore_locations(),
-                             context_.catalog.configs().of(restore_locations())};
-  change.set[root] = row_.id;
-  for (const std::string& other : point_.restored_from) change.set[other] = row_.id;
-  if (change.set.size() > store::RemoteLog::kMaxSources)
+  std::set<std::string> urls(point_.restored_from.begin(), point_.restored_from.end());
+  urls.insert(root);
+  std::set<std::string> all = urls;
+  for (const std::string& url : other_archives(context_.catalog).locations) all.insert(url);
+  if (all.size() > store::RemoteLog::kMaxSources)
     co_return Error{Code::kTooLarge, "a cluster can read moved archives at 64 locations"};
-  AWAIT_TRY(context_.call(change));
+  AWAIT_TRY(context_.call(plan_restore_locations(urls, row_.id)));
   co_return {};
 }
 

@@ -23,7 +23,11 @@ const StateTables::RestoredRow& restored_row(const Catalog& catalog, const Topic
   return catalog.configs().tables().restored[StateTables::restored_row_of(topic)];
 }
 
-constexpr const char* kCopiedSuffix = ".copied";
+wire::ChangeConfigs change_archive_key(const char* row, const std::string& id,
+                                       std::optional<std::string> value) {
+  if (!value) return {backup_entity(row), {}, {id}};
+  return {backup_entity(row), {{id, std::move(*value)}}};
+}
 
 // Sets one key of a topic, and drops the row's keys of purged topics.
 wire::ChangeConfigs change_topic_key(const Catalog& catalog, const TopicId& topic,
@@ -76,16 +80,38 @@ wire::ChangeConfigs RestoreRow::change() const {
            {"offsets", restores_offsets ? "1" : "0"}}};
 }
 
-wire::ConfigEntity pinned_archives() { return backup_entity("pinned"); }
-wire::ConfigEntity adopted_archives() { return backup_entity("adopted"); }
-wire::ConfigEntity archive_successors() { return backup_entity("successors"); }
-wire::ConfigEntity restore_locations() { return backup_entity("locations"); }
+Result<void> check_backup_rows(const Catalog& catalog) {
+  return catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup);
+}
 
-std::vector<std::string> restored_from(const Catalog& catalog) {
-  std::vector<std::string> roots;
-  for (const auto& [root, restore] : catalog.configs().of(restore_locations()))
-    roots.push_back(root);
-  return roots;
+std::vector<wire::ChangeConfigs> restorable_configs(const Catalog& catalog) {
+  using Kind = wire::ConfigEntity::Kind;
+  std::vector<wire::ChangeConfigs> changes;
+  for (const auto& [entity, values] : catalog.configs().rows()) {
+    const bool is_one_brokers = entity.kind == Kind::kBroker && !entity.name.empty();
+    if (entity.kind != Kind::kBackup && entity.kind != Kind::kLink && !is_one_brokers)
+      changes.push_back({entity, values});
+  }
+  return changes;
+}
+
+wire::ChangeConfigs plan_pinned_archive(const std::string& id, std::optional<std::string> root) {
+  return change_archive_key("pinned", id, std::move(root));
+}
+
+wire::ChangeConfigs plan_adopted_archive(const std::string& id, std::optional<std::string> root) {
+  return change_archive_key("adopted", id, std::move(root));
+}
+
+wire::ChangeConfigs plan_archive_successor(const std::string& id, std::string successor) {
+  return change_archive_key("successors", id, std::move(successor));
+}
+
+wire::ChangeConfigs plan_restore_locations(const std::set<std::string>& urls,
+                                           const std::string& restore_id) {
+  wire::ChangeConfigs change{backup_entity("locations")};
+  for (const std::string& url : urls) change.set[url] = restore_id;
+  return change;
 }
 
 bool is_cluster_being_restored(const Catalog& catalog) {
@@ -95,6 +121,10 @@ bool is_cluster_being_restored(const Catalog& catalog) {
 
 bool is_being_restored(const CatalogTopic& topic) {
   return !topic.settings.empty() && topic.settings.contains(kRestoreId);
+}
+
+bool is_being_restored_by(const CatalogTopic& topic, const RestoreRow& restore) {
+  return is_being_restored(topic) && topic.settings.at(kRestoreId) == restore.id;
 }
 
 bool is_archived(const CatalogTopic& topic) {
@@ -122,7 +152,7 @@ Result<void> check_restored_topic(const Catalog& catalog, const TopicId& topic) 
   if (errors.empty() || restored_row(catalog, topic).topics.contains(topic) ||
       !catalog.configs().of(restored_entity(topic)).contains(topic.text()))
     return {};
-  return catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup);
+  return check_backup_rows(catalog);
 }
 
 wire::ChangeConfigs RestoredTopic::change(const Catalog& catalog, const TopicId& topic) const {
@@ -133,13 +163,13 @@ wire::ChangeConfigs RestoredTopic::change(const Catalog& catalog, const TopicId&
 
 wire::ChangeConfigs plan_copied_digest(const Catalog& catalog, const TopicId& topic,
                                        std::string digest) {
-  return change_topic_key(catalog, topic, kCopiedSuffix, std::move(digest));
+  return change_topic_key(catalog, topic, ".copied", std::move(digest));
 }
 
 std::string copied_digest(const Catalog& catalog, const TopicId& topic) {
-  const SettingMap& row = catalog.configs().of(restored_entity(topic));
-  const auto found = row.find(topic.text() + kCopiedSuffix);
-  return found == row.end() ? "" : found->second;
+  const auto& digests = restored_row(catalog, topic).copied_digests;
+  const auto found = digests.find(topic);
+  return found == digests.end() ? "" : found->second;
 }
 
 std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,

@@ -8,20 +8,24 @@ namespace strandlog::broker {
 /// A topic has this config while it is being restored. Only brokers can change it.
 constexpr const char* kRestoreId = "restore.id";
 
-// Rows by archive ID.
-/// The root of each archive in which this cluster has had pins.
-wire::ConfigEntity pinned_archives();
-/// The root of each archive of another cluster that this one expires.
-wire::ConfigEntity adopted_archives();
-/// The ID that this cluster took when it left an archive.
-wire::ConfigEntity archive_successors();
+/// kCorruption if a row about backups is malformed.
+Result<void> check_backup_rows(const Catalog& catalog);
+/// The commands that recreate the configs and queues that belong in a restore point.
+std::vector<wire::ChangeConfigs> restorable_configs(const Catalog& catalog);
 
-/// Its keys are the URLs to which restored topics' objects may have moved.
-wire::ConfigEntity restore_locations();
-std::vector<std::string> restored_from(const Catalog& catalog);
+inline const OtherArchives& other_archives(const Catalog& catalog) {
+  return catalog.configs().tables().other_archives;
+}
+/// Without a root, these two remove the archive.
+wire::ChangeConfigs plan_pinned_archive(const std::string& id, std::optional<std::string> root);
+wire::ChangeConfigs plan_adopted_archive(const std::string& id, std::optional<std::string> root);
+wire::ChangeConfigs plan_archive_successor(const std::string& id, std::string successor);
+wire::ChangeConfigs plan_restore_locations(const std::set<std::string>& urls,
+                                           const std::string& restore_id);
 
 bool is_cluster_being_restored(const Catalog& catalog);
 bool is_being_restored(const CatalogTopic& topic);
+bool is_being_restored_by(const CatalogTopic& topic, const RestoreRow& restore);
 bool is_archived(const CatalogTopic& topic);
 
 /// Added to the upper half of producer IDs, so that a restored cluster repeats none of its source.

@@ -19,6 +19,9 @@ constexpr size_t kMaxQueuesPerTopic = 100;
 inline wire::ConfigEntity queue_entity(const std::string& queue) {
   return {wire::ConfigEntity::Kind::kQueue, queue};
 }
+inline bool is_queue_row(const wire::ChangeConfigs& change) {
+  return change.entity.kind == wire::ConfigEntity::Kind::kQueue;
+}
 bool is_queue(const Catalog& catalog, const std::string& name);
 /// Whether `queue redrive` keeps its position for an existing queue in this consumer group.
 bool is_redrive_group(const Catalog& catalog, const std::string& group);

@@ -134,6 +134,7 @@ class RowDecoder {
       row.topics[*topic] = {*paused_until_ms, {*min_offset}};
       return true;
     }
+    if (key == ".copied") row.copied_digests[*topic] = value;
     if (!key.starts_with(kEnds)) return true;  // a later version may add keys
     const auto list = parse_decimal<size_t>(key == kEnds ? "0" : key.substr(kEnds.size()));
     if (!list) return false;
@@ -173,6 +174,15 @@ void StateTables::decode(const wire::ConfigEntity& entity, const SettingMap& row
     archive = decoder.archive();
   } else if (name == "restore") {
     restore = decoder.restore();
+  } else if (name == "pinned") {
+    other_archives.pinned = row;
+  } else if (name == "adopted") {
+    other_archives.adopted = row;
+  } else if (name == "successors") {
+    other_archives.successors = row;
+  } else if (name == "locations") {
+    other_archives.locations.clear();
+    for (const auto& [url, restore_id] : row) other_archives.locations.push_back(url);
   } else if (name == "producers") {
     producer_range = decoder.number("range");
   } else if (name.starts_with(kRestoredPrefix)) {

@@ -56,6 +56,18 @@ struct RestoreRow {
   wire::ChangeConfigs change() const;
 };
 
+/// The archives that this cluster deals with, besides its current one. Each map is a row.
+struct OtherArchives {
+  using Roots = std::map<std::string, std::string>;  ///< by archive ID
+
+  Roots pinned;   ///< this cluster has had pins in them
+  Roots adopted;  ///< they belonged to other clusters, and this one expires them
+  /// By each archive that this cluster has left, the ID that it took.
+  std::map<std::string, std::string> successors;
+  /// The URLs to which restored topics' objects may have moved.
+  std::vector<std::string> locations;
+};
+
 /// What a restore leaves for a topic. All is 0 for other topics.
 struct RestoredTopic {
   int64_t expiry_paused_until_ms = 0;
@@ -106,6 +118,7 @@ struct StateTables {
   struct RestoredRow {
     std::map<TopicId, RestoredTopic> topics;
     std::map<std::pair<TopicId, size_t>, std::vector<Offset>> ends;  ///< by the number of the list
+    std::map<TopicId, std::string> copied_digests;
   };
 
   /// Replaces what it had of this entity. It ignores entities that hold only settings.
@@ -118,6 +131,7 @@ struct StateTables {
 
   ArchiveRow archive;
   RestoreRow restore;
+  OtherArchives other_archives;
   uint64_t producer_range = 0;
   std::array<RestoredRow, kRestoredRows> restored;
   std::map<std::string, std::map<TopicId, QueueSubscription>> subscriptions;  ///< by queue

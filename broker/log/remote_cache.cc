@@ -41,8 +41,8 @@ RemoteCache::Slot RemoteCache::new_slot(const store::RemoteLog& log,
   const uint64_t bytes = node.level > 0
                              ? std::min(3 * node.size, context_.config.archive.cache_bytes / 16)
                              : node.size;
-  return {store::download_node(log, node,
-                               {context_.config.archive.url, restored_from(context_.catalog)}),
+  return {store::download_node(
+              log, node, {context_.config.archive.url, other_archives(context_.catalog).locations}),
           log.sources[node.source].group, std::max(bytes, kMinSlotBytes)};
 }
 

@@ -46,6 +46,29 @@ TEST(StateTables, ReadsWhatWasWritten) {
   }
 }
 
+TEST(StateTables, TheRowsOfOtherArchivesKeepTheirStoredForm) {
+  constexpr auto kBackup = wire::ConfigEntity::Kind::kBackup;
+  const Catalog catalog = catalog_with_rows(
+      {plan_pinned_archive("p", "s3://a"), plan_adopted_archive("gone", "s3://b"),
+       plan_adopted_archive("a", "s3://c"), plan_adopted_archive("gone", {}),
+       plan_archive_successor("old", "new"), plan_restore_locations({"s3://d"}, "r"),
+       plan_copied_digest(Catalog(), {}, "77")});
+  const DynamicConfigs::Rows stored = {
+      {{kBackup, "pinned"}, {{"p", "s3://a"}}},
+      {{kBackup, "adopted"}, {{"a", "s3://c"}}},
+      {{kBackup, "successors"}, {{"old", "new"}}},
+      {{kBackup, "locations"}, {{"s3://d", "r"}}},
+      {{kBackup, "topics-0"}, {{TopicId{}.text() + ".copied", "77"}}}};
+  EXPECT_EQ(catalog.configs().rows(), stored);
+  const OtherArchives& archives = other_archives(catalog);
+  EXPECT_EQ(archives.pinned.at("p"), "s3://a");
+  EXPECT_EQ(archives.adopted, (OtherArchives::Roots{{"a", "s3://c"}}));
+  EXPECT_EQ(archives.successors.at("old"), "new");
+  EXPECT_EQ(archives.locations, std::vector<std::string>{"s3://d"});
+  EXPECT_EQ(copied_digest(catalog, {}), "77");
+  EXPECT_TRUE(restorable_configs(catalog).empty());
+}
+
 TEST(StateTables, AMalformedNumberIsAnErrorUntilItsRowChanges) {
   constexpr auto kBackup = wire::ConfigEntity::Kind::kBackup;
   const std::string id = TopicId{}.text();
