@@ -1,8 +1,53 @@
 #include "broker/catalog/link_rows.h"
 
+#include "broker/catalog/queue_registry.h"
 #include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
+namespace {
+
+constexpr const char* kLinkSourceTopicId = "link.source.topic.id";
+constexpr const char* kLinkStopped = "link.stopped";
+constexpr const char* kLinkUnverified = "link.unverified";
+
+wire::ConfigEntity link_entity(const std::string& link, const char* part = "") {
+  return {wire::ConfigEntity::Kind::kLink, link + part};
+}
+
+}  // namespace
+
+CopyState CopyState::of(const CatalogTopic& topic) {
+  CopyState state;
+  for (const auto& [name, value] : topic.settings) {
+    if (!is_link_config(name)) continue;
+    if (name == kLinkId) state.link_id = value;
+    if (name == kLinkSourceTopicId) state.source_topic_id = value;
+    if (name == kLinkStopped) state.stopped_at = value;
+    if (name == kLinkUnverified) state.is_unverified = true;
+  }
+  return state;
+}
+
+SettingMap CopyState::configs() const {
+  SettingMap set;
+  if (!link_id.empty()) set[kLinkId] = link_id;
+  if (!source_topic_id.empty()) set[kLinkSourceTopicId] = source_topic_id;
+  if (stopped_at) set[kLinkStopped] = *stopped_at;
+  if (is_unverified) set[kLinkUnverified] = "true";
+  return set;
+}
+
+wire::AlterTopicRequest plan_verified_topic(const CatalogTopic& topic) {
+  return {topic.name, {}, {kLinkUnverified}};
+}
+
+wire::AlterTopicRequest plan_released_topic(const CatalogTopic& topic) {
+  wire::AlterTopicRequest request{topic.name, {}, {}};
+  for (const auto& [name, value] : topic.settings) {
+    if (is_link_config(name)) request.unset.push_back(name);
+  }
+  return request;
+}
 
 bool follows_source(std::string_view config) {
   const TopicConfig* row = find_topic_config(config);
@@ -33,6 +78,53 @@ wire::ChangeConfigs LinkRow::change() const {
            {"unseen.ms", std::to_string(unseen_ms)},
            {"max.lag", std::to_string(max_lag)},
            {"missing", missing}}};
+}
+
+Result<void> check_link_rows(const Catalog& catalog) {
+  return catalog.configs().tables().check(wire::ConfigEntity::Kind::kLink);
+}
+
+const LinkProgress& progress_of_link(const Catalog& catalog, const std::string& link) {
+  static const LinkProgress kNoProgress;
+  const auto& all = catalog.configs().tables().link_progress;
+  const auto found = all.find(link);
+  return found == all.end() ? kNoProgress : found->second;
+}
+
+wire::ChangeConfigs plan_acl_claims(const std::string& link, const std::set<uint64_t>& added,
+                                    const std::set<uint64_t>& removed) {
+  wire::ChangeConfigs change{link_entity(link, "/acls")};
+  for (const uint64_t hash : added) change.set[std::to_string(hash)] = "";
+  for (const uint64_t hash : removed) change.unset.push_back(std::to_string(hash));
+  return change;
+}
+
+wire::ChangeConfigs plan_queue_digest(const Catalog& catalog, const std::string& link,
+                                      const std::string& queue, std::string digest) {
+  wire::ChangeConfigs change{link_entity(link, "/queues"), {{queue, std::move(digest)}}};
+  for (const auto& [known, stored] : progress_of_link(catalog, link).queues) {
+    if (!is_queue(catalog, known)) change.unset.push_back(known);
+  }
+  return change;
+}
+
+wire::ChangeConfigs plan_promoted_ends(const std::string& link,
+                                       const std::map<TopicId, uint64_t>& ends) {
+  wire::ChangeConfigs change{link_entity(link, "/ends")};
+  for (const auto& [topic, sum] : ends) change.set[topic.text()] = std::to_string(sum);
+  return change;
+}
+
+wire::ChangeConfigs plan_link_barrier(const std::string& link) { return {link_entity(link)}; }
+
+std::vector<wire::ChangeConfigs> plan_link_removal(const Catalog& catalog,
+                                                   const std::string& link) {
+  std::vector<wire::ChangeConfigs> changes;
+  for (const char* part : {"/acls", "/queues", "/ends", ""}) {
+    if (!catalog.configs().of(link_entity(link, part)).empty())
+      changes.push_back({link_entity(link, part), {}, {}, true});
+  }
+  return changes;
 }
 
 const LinkRow* find_link(const Catalog& catalog, const std::string& name) {

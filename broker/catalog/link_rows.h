@@ -2,18 +2,31 @@
 #pragma once
 
 #include "broker/catalog/catalog.h"
+#include "wire/client_messages.h"
 
 namespace strandlog::broker {
 
-// Only brokers can change these topic configs.
 /// While a topic has it, only its link appends records or deletes them.
 constexpr const char* kLinkId = "link.id";
-constexpr const char* kLinkSourceTopicId = "link.source.topic.id";
-/// Where the copy has diverged from its source.
-constexpr const char* kLinkStopped = "link.stopped";
-/// The copy may have missed tombstones, or has failed a verification.
-constexpr const char* kLinkUnverified = "link.unverified";
+/// Only brokers can change these topic configs.
 inline bool is_link_config(std::string_view name) { return name.starts_with("link."); }
+
+/// What the configs of a linked topic say about its copy.
+struct CopyState {
+  std::string link_id = {};
+  std::string source_topic_id = {};            ///< empty: the source has no topic IDs
+  std::optional<std::string> stopped_at = {};  ///< where the copy has diverged from its source
+  /// The copy may have missed tombstones, or has failed a verification.
+  bool is_unverified = false;
+
+  bool may_differ() const { return stopped_at || is_unverified; }
+  static CopyState of(const CatalogTopic& topic);
+  /// Of the members that are set.
+  SettingMap configs() const;
+};
+wire::AlterTopicRequest plan_verified_topic(const CatalogTopic& topic);
+/// Removes the link's configs, which makes the topic writable.
+wire::AlterTopicRequest plan_released_topic(const CatalogTopic& topic);
 
 /// DescribeConfigs returns a topic's `copied_digest` under this name, but only if asked for it.
 constexpr const char* kLinkCopied = "link.copied";
@@ -23,21 +36,23 @@ std::string digest_of_ends(std::string topic_id, const std::vector<Offset>& ends
 /// Whether a linked topic takes this config from its source.
 bool follows_source(std::string_view config);
 
-inline wire::ConfigEntity link_entity(std::string name) {
-  return {wire::ConfigEntity::Kind::kLink, std::move(name)};
-}
-/// Its keys are the hashes of the ACLs that the link has created.
-inline wire::ConfigEntity link_acls_entity(const std::string& link) {
-  return link_entity(link + "/acls");
-}
-/// By queue, a digest of the subscriptions and partitions whose start the link has set.
-inline wire::ConfigEntity link_queues_entity(const std::string& link) {
-  return link_entity(link + "/queues");
-}
-/// By the ID of each promoted topic, the sum of its end offsets at that time.
-inline wire::ConfigEntity link_ends_entity(const std::string& link) {
-  return link_entity(link + "/ends");
-}
+/// kCorruption if a row about links is malformed.
+Result<void> check_link_rows(const Catalog& catalog);
+/// Valid until the catalog changes.
+const LinkProgress& progress_of_link(const Catalog& catalog, const std::string& link);
+
+// These change a link's progress. Their commands may need to be split.
+wire::ChangeConfigs plan_acl_claims(const std::string& link, const std::set<uint64_t>& added,
+                                    const std::set<uint64_t>& removed);
+/// It also drops the digests of deleted queues.
+wire::ChangeConfigs plan_queue_digest(const Catalog& catalog, const std::string& link,
+                                      const std::string& queue, std::string digest);
+wire::ChangeConfigs plan_promoted_ends(const std::string& link,
+                                       const std::map<TopicId, uint64_t>& ends);
+/// A command that changes nothing, and commits after all earlier ones.
+wire::ChangeConfigs plan_link_barrier(const std::string& link);
+/// The link's own row goes last.
+std::vector<wire::ChangeConfigs> plan_link_removal(const Catalog& catalog, const std::string& link);
 
 inline const std::map<std::string, LinkRow>& links_of(const Catalog& catalog) {
   return catalog.configs().tables().links;

@@ -88,6 +88,32 @@ class RowDecoder {
     return row;
   }
 
+  std::set<uint64_t> link_acls() {
+    std::set<uint64_t> hashes;
+    for (const auto& [key, value] : row_) {
+      if (const auto hash = parse_decimal<uint64_t>(key)) {
+        hashes.insert(*hash);
+      } else {
+        malformed_key_ = key;
+      }
+    }
+    return hashes;
+  }
+
+  std::map<TopicId, uint64_t> link_ends() {
+    std::map<TopicId, uint64_t> ends;
+    for (const auto& [key, value] : row_) {
+      const auto topic = parse_topic_id(key);
+      const auto sum = parse_decimal<uint64_t>(value);
+      if (topic && sum) {
+        ends[*topic] = *sum;
+      } else {
+        malformed_key_ = key;
+      }
+    }
+    return ends;
+  }
+
   StateTables::RestoredRow restored() {
     StateTables::RestoredRow row;
     for (const auto& [key, value] : row_) {
@@ -161,13 +187,21 @@ std::optional<TopicId> StateTables::topic_of_key(std::string_view key) {
 void StateTables::decode(const wire::ConfigEntity& entity, const SettingMap& row) {
   constexpr std::string_view kRestoredPrefix = "topics-";
   const std::string& name = entity.name;
+  const size_t slash = name.find('/');
   RowDecoder decoder(row);
   if (entity.kind == wire::ConfigEntity::Kind::kQueue) {
     subscriptions.erase(name);
     if (!row.empty()) subscriptions[name] = decoder.subscriptions();
-  } else if (entity.kind == wire::ConfigEntity::Kind::kLink) {
+  } else if (entity.kind == wire::ConfigEntity::Kind::kLink && slash == std::string::npos) {
     links.erase(name);
-    if (!row.empty() && name.find('/') == std::string::npos) links[name] = decoder.link(name);
+    if (!row.empty()) links[name] = decoder.link(name);
+  } else if (entity.kind == wire::ConfigEntity::Kind::kLink) {
+    const std::string link = name.substr(0, slash), part = name.substr(slash + 1);
+    LinkProgress& progress = link_progress[link];
+    if (part == "acls") progress.acls = decoder.link_acls();
+    if (part == "queues") progress.queues = row;
+    if (part == "ends") progress.ends = decoder.link_ends();
+    if (progress == LinkProgress{}) link_progress.erase(link);
   } else if (entity.kind != wire::ConfigEntity::Kind::kBackup) {
     return;
   } else if (name == "archive") {

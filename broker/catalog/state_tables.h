@@ -5,6 +5,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -102,6 +103,16 @@ struct LinkRow {
   wire::ChangeConfigs change() const;
 };
 
+/// What a link has done. Each member is a row.
+struct LinkProgress {
+  std::set<uint64_t> acls;  ///< the hashes of the ACLs that it has created
+  /// By queue, a digest of the subscriptions and partitions whose start it has set.
+  std::map<std::string, std::string> queues;
+  std::map<TopicId, uint64_t> ends;  ///< the sum of each promoted topic's end offsets at that time
+
+  bool operator==(const LinkProgress&) const = default;
+};
+
 /// A queue's use of one topic.
 struct QueueSubscription {
   Index id;  ///< of the catalog command that added it
@@ -136,6 +147,7 @@ struct StateTables {
   std::array<RestoredRow, kRestoredRows> restored;
   std::map<std::string, std::map<TopicId, QueueSubscription>> subscriptions;  ///< by queue
   std::map<std::string, LinkRow> links;                                       ///< by name
+  std::map<std::string, LinkProgress> link_progress;                          ///< likewise
   std::map<wire::ConfigEntity, Error> errors;
 };
 

@@ -39,9 +39,7 @@ std::set<security::Acl> translate_acls(SyncRound& round, const kafka::DescribeAc
 }
 
 /// Short, so that the row of all keys fits one message.
-std::string claim_of_acl(const security::Acl& acl) {
-  return std::to_string(wire::queue_hash(acl.text()));
-}
+uint64_t claim_of_acl(const security::Acl& acl) { return wire::queue_hash(acl.text()); }
 
 Async<> change_acls(SyncRound& round, std::vector<security::Acl> acls, bool adds, bool denials) {
   std::erase_if(acls, [&](const security::Acl& acl) { return acl.is_deny != denials; });
@@ -66,27 +64,26 @@ Async<> follow_acls(SyncRound& round) {
   Result<void> refusal;
   const std::set<security::Acl> wanted = translate_acls(round, listed, refusal);
   if (round.is_plan || !round.is_current()) co_return refusal;
-  wire::ChangeConfigs claims{link_acls_entity(round.link.name)}, releases{claims.entity};
-  SettingMap unwanted = catalog.configs().of(claims.entity);
+  std::set<uint64_t> claims, unwanted = progress_of_link(catalog, round.link.name).acls;
   std::vector<security::Acl> added, removed;
   for (const security::Acl& acl : wanted) {
     const bool is_claimed = unwanted.erase(claim_of_acl(acl)) > 0;
     if (catalog.access().acls().contains(acl)) continue;
     added.push_back(acl);
-    if (!is_claimed) claims.set[claim_of_acl(acl)] = "";
+    if (!is_claimed) claims.insert(claim_of_acl(acl));
   }
   for (const security::Acl& acl : catalog.access().acls()) {
     if (!unwanted.empty() && unwanted.contains(claim_of_acl(acl))) removed.push_back(acl);
   }
-  for (const auto& [key, value] : unwanted) releases.unset.push_back(key);
   // In this order, nobody has more rights in between than before or after.
   AWAIT_TRY(change_acls(round, removed, /*adds=*/false, /*denials=*/false));
   CO_TRY(refusal);
-  AWAIT_TRY(round.context.change_row(std::move(claims)));
+  AWAIT_TRY(round.context.change_row(plan_acl_claims(round.link.name, claims, {})));
   AWAIT_TRY(change_acls(round, added, /*adds=*/true, /*denials=*/true));
   AWAIT_TRY(change_acls(round, removed, /*adds=*/false, /*denials=*/true));
   AWAIT_TRY(change_acls(round, added, /*adds=*/true, /*denials=*/false));
-  if (round.is_current()) AWAIT_TRY(round.context.change_row(std::move(releases)));
+  if (round.is_current())
+    AWAIT_TRY(round.context.change_row(plan_acl_claims(round.link.name, {}, unwanted)));
   co_return {};
 }
 
@@ -136,11 +133,11 @@ Async<> note_users_and_quotas(SyncRound& round) {
 Async<> claim_common_acls(SyncRound& round) {
   AWAIT_ASSIGN(const auto listed, describe_source_acls(round.client));
   Result<void> refusal = check_source(listed.error);
-  wire::ChangeConfigs claims{link_acls_entity(round.link.name)};
+  std::set<uint64_t> claims;
   for (const security::Acl& acl : translate_acls(round, listed, refusal))
-    claims.set[claim_of_acl(acl)] = "";
+    claims.insert(claim_of_acl(acl));
   CO_TRY(refusal);
-  AWAIT_TRY(round.context.change_row(std::move(claims)));
+  AWAIT_TRY(round.context.change_row(plan_acl_claims(round.link.name, claims, {})));
   co_return {};
 }
 

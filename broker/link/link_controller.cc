@@ -22,12 +22,6 @@ Error link_has_ended(const LinkRow& link) {
               (link.state == LinkRow::State::kPromoted ? " was promoted" : " has failed over")};
 }
 
-Async<> clear_link_row(LinkContext& context, wire::ConfigEntity entity) {
-  if (!context.catalog.configs().of(entity).empty())
-    AWAIT_TRY(context.call(wire::ChangeConfigs{entity, {}, {}, true}));
-  co_return {};
-}
-
 }  // namespace
 
 void LinkController::tick() {
@@ -116,7 +110,7 @@ Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow li
   LinkLock lock(is_storing_);
   AWAIT_TRY(lock.acquire(context_));
   // An earlier change may have timed out, and still be on its way.
-  AWAIT_TRY(context_.call(wire::ChangeConfigs{link_entity(link.name)}));
+  AWAIT_TRY(context_.call(plan_link_barrier(link.name)));
   if (stored_link(context_.catalog, link.name) != expected)
     co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
   if (link.id.empty()) {
@@ -169,9 +163,9 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   if (request.dry_run || !plan.problems.empty()) co_return plan;
   AWAIT_ASSIGN(link, store(existing, link));
   for (const std::string& name : round.adopted) {
-    SettingMap configs = link_configs(link, round.view->topics.at(name));
-    if (round.unverified.contains(name)) configs[kLinkUnverified] = "true";
-    AWAIT_TRY(context_.call(wire::AlterTopicRequest{name, std::move(configs), {}}));
+    CopyState copy = new_copy(link, round.view->topics.at(name));
+    copy.is_unverified = round.unverified.contains(name);
+    AWAIT_TRY(context_.call(wire::AlterTopicRequest{name, copy.configs(), {}}));
   }
   if (reverses && link.copies_acls) AWAIT_TRY(claim_common_acls(round));
   plan.state = "copying";
@@ -188,9 +182,8 @@ Async<wire::LinkStatus> LinkController::verify(LinkRow link, uint64_t verificati
     co_return status;
   for (const wire::LinkedTopic& one : status.topics) {
     const CatalogTopic* topic = context_.catalog.topic_named(one.name);
-    if (topic && topic->settings.contains(kLinkUnverified))
-      AWAIT_TRY(context_.call(
-          wire::AlterTopicRequest{one.name, {}, std::vector<std::string>(1, kLinkUnverified)}));
+    if (topic && CopyState::of(*topic).is_unverified)
+      AWAIT_TRY(context_.call(plan_verified_topic(*topic)));
   }
   co_return status;
 }
@@ -204,7 +197,7 @@ Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest 
   const std::shared_ptr<LinkSync> sync = sync_of(link);
   AWAIT_ASSIGN(LinkSync::Readiness ready, sync->prepare_promotion(request));
   if (request.dry_run || !ready.status.waits.empty()) co_return ready.status;
-  AWAIT_TRY(context_.change_row({link_ends_entity(link.name), std::move(ready.ends)}));
+  AWAIT_TRY(context_.change_row(plan_promoted_ends(link.name, ready.ends)));
   LinkRow promoted = link;
   promoted.state = LinkRow::State::kPromoted;
   promoted.since_ms = context_.turn.wall_ms;
@@ -238,10 +231,8 @@ Async<wire::LinkStatus> LinkController::remove(LinkRow link) {
     co_return Error{Code::kConflict, "link " + link.name +
                                          " has read-only topics: end it with `strandlog link "
                                          "promote` or `strandlog link failover` first"};
-  AWAIT_TRY(clear_link_row(context_, link_acls_entity(link.name)));
-  AWAIT_TRY(clear_link_row(context_, link_queues_entity(link.name)));
-  AWAIT_TRY(clear_link_row(context_, link_ends_entity(link.name)));
-  AWAIT_TRY(clear_link_row(context_, link_entity(link.name)));
+  const std::vector<wire::ChangeConfigs> changes = plan_link_removal(context_.catalog, link.name);
+  for (const wire::ChangeConfigs& change : changes) AWAIT_TRY(context_.call(change));
   co_return summarize_link(context_.catalog, link, {});
 }
 

@@ -42,7 +42,7 @@ wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
     if (!report.problem.empty()) by_problem[report.problem].push_back(&report);
     const bool is_verified = report.verified_end >= 0;
     if (!is_verified && link.is_copying() &&
-        (report.needs_verification || topic->settings.contains(kLinkUnverified)))
+        (report.needs_verification || CopyState::of(*topic).is_unverified))
       add_link_line(status.waits, "topic " + topic->name +
                                       " may differ from the source: run `strandlog link verify " +
                                       link.name + "`");
@@ -77,9 +77,8 @@ LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& rep
     if (report.source_end >= 0) seen_ms = std::min(seen_ms, report.complete_ms);
     const CatalogTopic* topic = catalog.topic(report.where.topic);
     if (topic == nullptr || ranges.size() > kMaxMissingBytes) continue;
-    const bool may_differ = report.has_diverged || report.needs_verification ||
-                            topic->settings.contains(kLinkStopped) ||
-                            topic->settings.contains(kLinkUnverified);
+    const bool may_differ =
+        report.has_diverged || report.needs_verification || CopyState::of(*topic).may_differ();
     if (may_differ && doubted.insert(topic->id).second)
       ranges.insert(0,
                     "topic " + topic->name +

@@ -1,6 +1,5 @@
 #include "broker/link/link_sync.h"
 
-#include "base/decimal.h"
 #include "base/mutant.h"
 #include "base/quantity_text.h"
 #include "broker/link/acl_sync.h"
@@ -133,31 +132,29 @@ Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request
                                       " is above its disk.budget, which would delete records of "
                                       "the promoted topics: raise it");
   }
-  std::map<TopicId, uint64_t> sums;
   for (const wire::CopyReport& report : round.reports) {
     if (context_.catalog.topic(report.where.topic) == nullptr) continue;
     check_partition(round, report, request.verification != 0, status);
-    sums[report.where.topic] += static_cast<uint64_t>(report.end);
+    ready.ends[report.where.topic] += static_cast<uint64_t>(report.end);
   }
   if (status.waits.empty() &&
       (status.total.partitions != round.source_ends.size() ||
        status.total.partitions != linked_partitions(context_.catalog, link_).size()))
     add_link_line(status.waits, "the link's partitions have just changed");
-  for (const auto& [topic, sum] : sums) ready.ends[topic.text()] = std::to_string(sum);
   co_return ready;
 }
 
 // A source that has been shut down is no fault. After a reversal, it grows as a copy.
 Async<> LinkSync::watch_late_writes() {
   AWAIT_ASSIGN(const SharedView view, client_.describe(std::nullopt));
-  const SettingMap promoted = context_.catalog.configs().of(link_ends_entity(link_.name));
+  const auto promoted = progress_of_link(context_.catalog, link_.name).ends;
   std::set<std::string> names;
   std::map<std::string, int64_t> late;
   for (const auto& [id, topic] : context_.catalog.topics()) {
-    const auto sum = promoted.find(id.text());
+    const auto sum = promoted.find(id);
     if (sum == promoted.end()) continue;
     names.insert(topic.name);
-    late[topic.name] = -parse_decimal<int64_t>(sum->second).value_or(INT64_MAX);
+    late[topic.name] = -static_cast<int64_t>(sum->second);
   }
   // If a promoted topic was deleted here, its original would look like a new topic.
   const bool has_all = names.size() == promoted.size();

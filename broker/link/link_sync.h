@@ -13,7 +13,7 @@ class LinkSync {
  public:
   struct Readiness {
     wire::LinkStatus status;  ///< it may be promoted if this has no `waits`
-    SettingMap ends;          ///< for link_ends_entity()
+    std::map<TopicId, uint64_t> ends;  ///< see LinkProgress
   };
 
   LinkSync(LinkContext& context, LinkRow link)

@@ -104,7 +104,7 @@ std::optional<SourceClient::Wanted> PartitionCopy::next_fetch() {
   const Replica* leader = replica();
   if (!leader || has_diverged_ || context_.turn.now < retry_at_ ||
       !context_.replicas.room_for_more(*leader).ok() ||
-      context_.catalog.topic(where_.topic)->settings.contains(kLinkStopped))
+      CopyState::of(*context_.catalog.topic(where_.topic)).stopped_at)
     return std::nullopt;
   const Offset end = leader->stored->next_offset;
   if (const auto room = check_room(*leader);
@@ -284,9 +284,9 @@ void PartitionCopy::note_committed(const Replica& leader) {
 }
 
 std::string PartitionCopy::problem() const {
-  const SettingMap& settings = context_.catalog.topic(where_.topic)->settings;
-  if (const auto stopped = settings.find(kLinkStopped); stopped != settings.end() && !has_diverged_)
-    return "the topic has stopped, because of " + stopped->second;
+  const CopyState stored = CopyState::of(*context_.catalog.topic(where_.topic));
+  if (stored.stopped_at && !has_diverged_)
+    return "the topic has stopped, because of " + *stored.stopped_at;
   if (error_) return error_->text;
   if (context_.turn.now < progressed_at_.plus_ms(kStalledCopyMs)) return {};
   return "nothing was copied for 15 minutes: a transaction may be open at the source";
@@ -297,15 +297,15 @@ void PartitionCopy::tick() {
   if (leader == nullptr) return;
   if (is_checked(*leader)) note_committed(*leader);
   Conditions& conditions = context_.reporter.conditions();
-  const SettingMap& settings = context_.catalog.topic(where_.topic)->settings;
-  if (needs_verification || settings.contains(kLinkUnverified))
+  const CopyState stored = CopyState::of(*context_.catalog.topic(where_.topic));
+  if (needs_verification || stored.is_unverified)
     conditions.raise(
         condition_kind("link-needs-verification"),
         "has a copy of " + name_.text() +
             " that may lack tombstones, or has failed a verification: run `strandlog link verify " +
             link_.name + "`");
   const std::string why = problem();
-  const bool is_final = has_diverged_ || settings.contains(kLinkStopped);
+  const bool is_final = has_diverged_ || stored.stopped_at;
   if (why.empty() ||
       (error_ && !is_final && context_.turn.now < failing_since_.plus_ms(kLinkAlarmMs)))
     return;

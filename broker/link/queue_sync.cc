@@ -1,7 +1,6 @@
 // The part of GroupSync for share groups, which are queues here.
 
 #include "base/quantity_text.h"
-#include "broker/catalog/queue_registry.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/queue_settings.h"
 #include "broker/link/group_sync.h"
@@ -106,17 +105,14 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
   for (const auto& [where, state] : states)
     shape =
         std::to_string(wire::queue_hash(shape.append(" " + std::to_string(state.subscription))));
-  wire::ChangeConfigs change{link_queues_entity(round.link.name)};
-  const SettingMap& known = context.catalog.configs().of(change.entity);
+  wire::ChangeConfigs change;
+  const auto& known = progress_of_link(context.catalog, round.link.name).queues;
   if (known.contains(request.queue) && known.at(request.queue) == shape) {
     std::erase_if(starts, [&](const auto& one) {
       return states[one.where].start >= one.offset && !rewound.contains(one.where);
     });
   } else {
-    change.set[request.queue] = shape;
-    for (const auto& [queue, digest] : known) {
-      if (!is_queue(context.catalog, queue)) change.unset.push_back(queue);
-    }
+    change = plan_queue_digest(context.catalog, round.link.name, request.queue, shape);
   }
   if (!round.is_current()) co_return {};
   request.resets = true;

@@ -98,9 +98,8 @@ Result<void> SourceView::check_original(const CatalogTopic& copy) const {
   const auto topic = topics.find(copy.name);
   if (topic == topics.end() || topic->second.error == kafka::ErrorCode::kUnknownTopicOrPartition)
     return Error{Code::kWrongIdentity, "the topic was deleted at the source: delete it here too"};
-  const auto id = copy.settings.find(kLinkSourceTopicId);
-  if (id != copy.settings.end() && !topic->second.id.is_nil() &&
-      id->second != topic->second.id.text())
+  const std::string id = CopyState::of(copy).source_topic_id;
+  if (!id.empty() && !topic->second.id.is_nil() && id != topic->second.id.text())
     return Error{Code::kWrongIdentity,
                  "the topic was recreated at the source: delete it here to copy the new one"};
   return check_source(topic->second.error);

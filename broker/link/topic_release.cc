@@ -54,11 +54,10 @@ Async<> prepare_jump(LinkContext& context, TopicId id, LinkRow link, std::vector
 Async<> record_copied_ends(LinkContext& context, TopicId id, std::vector<Offset> ends) {
   const CatalogTopic* topic = context.catalog.topic(id);
   if (topic == nullptr) co_return {};
-  const SettingMap& settings = topic->settings;
+  const CopyState copy = CopyState::of(*topic);
   std::string digest;
-  if (settings.contains(kLinkSourceTopicId) && !settings.contains(kLinkStopped) &&
-      !settings.contains(kLinkUnverified))
-    digest = digest_of_ends(settings.at(kLinkSourceTopicId), ends);
+  if (!copy.source_topic_id.empty() && !copy.may_differ())
+    digest = digest_of_ends(copy.source_topic_id, ends);
   if (digest != copied_digest(context.catalog, id))
     AWAIT_TRY(context.call(plan_copied_digest(context.catalog, id, std::move(digest))));
   co_return {};
@@ -66,9 +65,8 @@ Async<> record_copied_ends(LinkContext& context, TopicId id, std::vector<Offset>
 
 Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   if (context.catalog.topic(id) == nullptr) co_return {};
-  const bool is_complete =
-      link.state == LinkRow::State::kPromoted &&
-      context.catalog.configs().of(link_ends_entity(link.name)).contains(id.text());
+  const bool is_complete = link.state == LinkRow::State::kPromoted &&
+                           progress_of_link(context.catalog, link.name).ends.contains(id);
   AWAIT_ASSIGN(const auto reports, final_reports(context, id));
   std::vector<Offset> ends;
   ends.reserve(reports.size());
@@ -80,11 +78,7 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
     AWAIT_TRY(prepare_jump(context, id, link, std::move(ends)));
   const CatalogTopic* topic = context.catalog.topic(id);
   if (topic == nullptr) co_return {};
-  wire::AlterTopicRequest request{topic->name, {}, {}};
-  for (const auto& [name, value] : topic->settings) {
-    if (is_link_config(name)) request.unset.push_back(name);
-  }
-  AWAIT_TRY(context.call(std::move(request)));
+  AWAIT_TRY(context.call(plan_released_topic(*topic)));
   co_return {};
 }
 
@@ -92,7 +86,7 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
 
 // A topic has no link if it was undeleted after the link's deletion.
 Async<> release_linked_topics(LinkContext& context) {
-  CO_TRY(context.catalog.configs().tables().check(wire::ConfigEntity::Kind::kLink));
+  CO_TRY(check_link_rows(context.catalog));
   TaskGroup<> releases(kReleasesAtOnce);
   std::map<std::string, LinkRow> ended;
   for (const auto& one : context.catalog.topics()) {

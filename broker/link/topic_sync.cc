@@ -60,13 +60,12 @@ SettingMap followed_configs(const kafka::DescribeConfigsResponse::Resource& topi
 /// What a leader has found must outlast its term.
 SettingMap findings_to_store(const Catalog& catalog, const CatalogTopic& topic,
                              const wire::CopyReport& report) {
-  SettingMap found;
-  if (report.has_diverged && !topic.settings.contains(kLinkStopped))
-    found[kLinkStopped] = name_of(catalog, report.where) + " at offset " +
-                          std::to_string(report.end) + ": " + report.problem;
-  if (report.needs_verification && !topic.settings.contains(kLinkUnverified))
-    found[kLinkUnverified] = "true";
-  return found;
+  const CopyState stored = CopyState::of(topic);
+  CopyState found{.is_unverified = report.needs_verification && !stored.is_unverified};
+  if (report.has_diverged && !stored.stopped_at)
+    found.stopped_at = name_of(catalog, report.where) + " at offset " + std::to_string(report.end) +
+                       ": " + report.problem;
+  return found.configs();
 }
 
 Async<> follow_log_starts(SyncRound& round, std::vector<SourcePartition> partitions) {
@@ -97,10 +96,8 @@ bool link_selects(const LinkRow& link, const std::string& name, const SourceView
          (link.topics.empty() || matches_glob(link.topics, name));
 }
 
-SettingMap link_configs(const LinkRow& link, const SourceView::Topic& original) {
-  SettingMap configs{{kLinkId, link.id}};
-  if (!original.id.is_nil()) configs[kLinkSourceTopicId] = original.id.text();
-  return configs;
+CopyState new_copy(const LinkRow& link, const SourceView::Topic& original) {
+  return {link.id, original.id.is_nil() ? "" : original.id.text()};
 }
 
 Async<SourceConfigs> describe_source_topics(SourceClient& client, std::vector<std::string> names,
@@ -136,7 +133,7 @@ std::vector<std::string> TopicSync::choose(SyncRound& round) {
   for (const auto& [name, topic] : round.view->topics) {
     const CatalogTopic* copy = round.context.catalog.topic_named(name);
     if (!is_linked_by(copy, round.link) || !round.view->check_original(*copy).ok() ||
-        copy->settings.contains(kLinkStopped))
+        CopyState::of(*copy).stopped_at)
       continue;
     round.topics.insert(name);
     if (!link_selects(round.link, name, topic))
@@ -191,7 +188,7 @@ Async<> TopicSync::follow(SyncRound& round, std::string name,
   if (round.is_plan || !round.is_current()) co_return {};
   const SourceView::Topic& original = round.view->topics.at(name);
   const auto partitions = static_cast<uint32_t>(original.partitions.size());
-  settings.merge(link_configs(round.link, original));
+  settings.merge(new_copy(round.link, original).configs());
   const CatalogTopic* copy = round.copy_of(name);
   if (copy == nullptr) {
     AWAIT_TRY(round.context.call(

@@ -9,8 +9,8 @@ constexpr size_t kMaxLinkedTopics = 10'000;
 
 /// Whether the link's patterns choose it, and it does not belong to the source's brokers.
 bool link_selects(const LinkRow& link, const std::string& name, const SourceView::Topic& topic);
-/// The configs that make a topic a copy of this one.
-SettingMap link_configs(const LinkRow& link, const SourceView::Topic& original);
+/// Its configs make a topic a copy of this one.
+CopyState new_copy(const LinkRow& link, const SourceView::Topic& original);
 
 std::vector<SourcePartition> partitions_at_source(const SourceView& view,
                                                   const std::set<std::string>& topics);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/controller/config_changes.h"
 #include "tests/dice.h"
@@ -69,13 +70,50 @@ TEST(StateTables, TheRowsOfOtherArchivesKeepTheirStoredForm) {
   EXPECT_TRUE(restorable_configs(catalog).empty());
 }
 
+TEST(StateTables, TheRowsOfALinkKeepTheirStoredForm) {
+  constexpr auto kLink = wire::ConfigEntity::Kind::kLink;
+  std::vector changes = {plan_acl_claims("l", {5, UINT64_MAX}, {}), plan_acl_claims("l", {}, {5}),
+                         plan_queue_digest(Catalog(), "l", "q", "9"),
+                         plan_promoted_ends("l", {{TopicId{}, 12}})};
+  const Catalog catalog = catalog_with_rows(changes);
+  const DynamicConfigs::Rows stored = {{{kLink, "l/acls"}, {{"18446744073709551615", ""}}},
+                                       {{kLink, "l/queues"}, {{"q", "9"}}},
+                                       {{kLink, "l/ends"}, {{TopicId{}.text(), "12"}}}};
+  EXPECT_EQ(catalog.configs().rows(), stored);
+  EXPECT_EQ(progress_of_link(catalog, "l"),
+            (LinkProgress{{UINT64_MAX}, {{"q", "9"}}, {{TopicId{}, 12}}}));
+
+  DynamicConfigs configs(stored);
+  for (const auto& change : plan_link_removal(catalog, "l")) configs.apply(change);
+  EXPECT_TRUE(configs.rows().empty() && configs.tables().link_progress.empty());
+}
+
+TEST(StateTables, TheConfigsOfALinkedTopicKeepTheirStoredForm) {
+  CatalogTopic topic;
+  topic.settings = {{"link.id", "1"},
+                    {"link.source.topic.id", "ab"},
+                    {"link.stopped", "t/0"},
+                    {"link.unverified", "true"}};
+  const CopyState state = CopyState::of(topic);
+  EXPECT_EQ(state.stopped_at, "t/0");
+  EXPECT_EQ(state.configs(), topic.settings);
+  topic.settings["retention.ms"] = "1";
+  EXPECT_EQ(plan_released_topic(topic).unset.size(), 4U);
+  EXPECT_TRUE(CopyState{}.configs().empty());
+}
+
 TEST(StateTables, AMalformedNumberIsAnErrorUntilItsRowChanges) {
   constexpr auto kBackup = wire::ConfigEntity::Kind::kBackup;
   const std::string id = TopicId{}.text();
   const wire::ChangeConfigs malformed[] = {
-      {{kBackup, "archive"}, {{"claim", "1x"}}},         {{kBackup, "restore"}, {{"phase", "5"}}},
-      {{kBackup, "producers"}, {{"range", ""}}},         {{kBackup, "topics-0"}, {{id, "5"}}},
-      {{kBackup, "topics-0"}, {{id + ".ends", "1,,2"}}}, {queue_entity("q"), {{id, "t,-1"}}}};
+      {{kBackup, "archive"}, {{"claim", "1x"}}},
+      {{kBackup, "restore"}, {{"phase", "5"}}},
+      {{kBackup, "producers"}, {{"range", ""}}},
+      {{kBackup, "topics-0"}, {{id, "5"}}},
+      {{kBackup, "topics-0"}, {{id + ".ends", "1,,2"}}},
+      {queue_entity("q"), {{id, "t,-1"}}},
+      {{wire::ConfigEntity::Kind::kLink, "l/acls"}, {{"x", ""}}},
+      {{wire::ConfigEntity::Kind::kLink, "l/ends"}, {{id, "-"}}}};
   for (const wire::ChangeConfigs& change : malformed) {
     EXPECT_EQ(check_config_change(Catalog(), change).error().code, Code::kInvalidArgument);
     DynamicConfigs configs;
