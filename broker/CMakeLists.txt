@@ -52,6 +52,7 @@ strandlog_library(broker
     catalog/catalog_deletion.cc
     catalog/catalog_tables.cc
     catalog/dynamic_configs.cc
+    catalog/ended_sessions.cc
     catalog/feature_level.cc
     catalog/leader_epochs.cc
     catalog/link_rows.cc

@@ -202,6 +202,9 @@ void StateTables::decode(const wire::ConfigEntity& entity, const SettingMap& row
     if (part == "queues") progress.queues = row;
     if (part == "ends") progress.ends = decoder.link_ends();
     if (progress == LinkProgress{}) link_progress.erase(link);
+  } else if (entity.kind == wire::ConfigEntity::Kind::kEndedSessions) {
+    ended_sessions.erase(name);
+    if (!row.empty()) ended_sessions[name] = EndedSessions::decode(row);
   } else if (entity.kind != wire::ConfigEntity::Kind::kBackup) {
     return;
   } else if (name == "archive") {

@@ -1,4 +1,4 @@
-// StateTables: the catalog's state of backups, links and queues, decoded from rows of
+// StateTables: the catalog's state of backups, links, queues and sessions, decoded from rows of
 // DynamicConfigs.
 #pragma once
 
@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "broker/catalog/ended_sessions.h"
 #include "broker/common/topic_settings.h"
 #include "wire/common_messages.h"
 
@@ -136,6 +137,9 @@ struct StateTables {
   void decode(const wire::ConfigEntity& entity, const SettingMap& row);
   /// The error of the first malformed row of this kind.
   Result<void> check(wire::ConfigEntity::Kind kind) const;
+  EndedSessions ended_sessions_of(const std::string& user) const {
+    return ended_sessions.contains(user) ? ended_sessions.at(user) : EndedSessions{};
+  }
   static size_t restored_row_of(const TopicId& topic) { return topic.bytes[0] % kRestoredRows; }
   /// Each key of those rows begins with the ID of its topic.
   static std::optional<TopicId> topic_of_key(std::string_view key);
@@ -148,6 +152,7 @@ struct StateTables {
   std::map<std::string, std::map<TopicId, QueueSubscription>> subscriptions;  ///< by queue
   std::map<std::string, LinkRow> links;                                       ///< by name
   std::map<std::string, LinkProgress> link_progress;                          ///< likewise
+  std::map<std::string, EndedSessions> ended_sessions;                        ///< by user
   std::map<wire::ConfigEntity, Error> errors;
 };
 

@@ -11,8 +11,6 @@ namespace {
 // A token is its signature, its ID and its user, in hexadecimal digits.
 constexpr size_t kSignatureDigits = 64;
 constexpr size_t kSessionIdDigits = 32;
-// The value of an ended session that stands for all older ones too.
-constexpr const char* kAndOlder = "and older";
 
 std::string digits_of_time(int64_t ms) {
   std::array<uint8_t, sizeof(uint64_t)> bytes{};
@@ -25,10 +23,6 @@ std::string session_token(const std::string& key, const broker::Login& login,
   const std::string text = id + security::to_hex(login.user);
   const std::string covered = "session " + text + " " + login.stored_key.value_or("");
   return security::to_hex(security::hmac(security::Hash::kSha256, key, covered)) + text;
-}
-
-wire::ConfigEntity ended_sessions_of(const std::string& user) {
-  return {wire::ConfigEntity::Kind::kEndedSessions, user};
 }
 
 }  // namespace
@@ -72,17 +66,13 @@ Result<Sessions::Session> Sessions::verify(const std::string& token) {
     if (std::ranges::none_of(keys->cluster_secrets, is_signed_with, &security::SecretKey::bytes))
       return ended;
     TRY(gateway_.inspect([&](const broker::Inspector& inspector) {
-      session.ended = inspector.catalog().configs().of(ended_sessions_of(*user));
+      session.ended = inspector.catalog().configs().tables().ended_sessions_of(*user);
     }));
   } else {
     const std::lock_guard lock(mutex_);
-    session.ended = ended_here_.of(ended_sessions_of(*user));
+    session.ended = ended_here_.tables().ended_sessions_of(*user);
   }
-  const auto ends_it = [&](const auto& one) {
-    return one.first == session.id || (one.first > session.id && one.second == kAndOlder);
-  };
-  if (session.id < digits_of_time(SystemClock().wall_ms()) ||
-      std::ranges::any_of(session.ended, ends_it))
+  if (session.id < digits_of_time(SystemClock().wall_ms()) || session.ended.contains(session.id))
     return ended;
   return session;
 }
@@ -96,15 +86,7 @@ Result<void> Sessions::close(const std::string& token) {
   const auto session = verify(token);
   if (!session.ok())
     return session.error().code == Code::kDenied ? Result<void>() : session.error();
-  wire::ChangeConfigs change{ended_sessions_of(session->login.user)};
-  change.set[session->id] = "";
-  // An entry is dropped only together with a later one that covers it.
-  if (session->ended.size() >= kMaxEnded) {
-    auto oldest = session->ended.begin();
-    while (session->ended.size() - change.unset.size() >= kMaxEnded)
-      change.unset.push_back(oldest++->first);
-    change.set[oldest->first] = kAndOlder;
-  }
+  wire::ChangeConfigs change = session->ended.plan_end(session->login.user, session->id);
   if (session->is_shared)
     return ClusterReader(gateway_, std::chrono::seconds(2)).change_catalog(std::move(change));
   const std::lock_guard lock(mutex_);

@@ -16,8 +16,6 @@ namespace strandlog::http {
 class Sessions {
  public:
   static constexpr std::chrono::milliseconds kLifetime = std::chrono::hours(12);
-  /// Of one user. One more also ends that user's sessions that began before the oldest of them.
-  static constexpr size_t kMaxEnded = 64;
 
   explicit Sessions(Gateway& gateway) : gateway_(gateway) {}
 
@@ -33,7 +31,7 @@ class Sessions {
     broker::Login login;
     std::string id;  ///< begins with the expiry, so IDs sort by age
     bool is_shared = false;
-    broker::SettingMap ended = {};  ///< of its user
+    broker::EndedSessions ended = {};  ///< of its user
   };
 
   Result<Session> verify(const std::string& token);

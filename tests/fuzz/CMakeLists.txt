@@ -16,7 +16,8 @@ add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
   archive.cc decoding.cc queue_state.cc ${queue_sources} source.cc ${link_sources}
-  catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc)
+  catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc
+  ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
     strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf strandlog_source fuzz_world)
 

@@ -135,6 +135,9 @@ LIBRARIES = [
 OWNED = [
     (r"\bkRestoreSeal\b", r"base/entry\..*|broker/log/offset_jump\.h", "use classify()"),
     (r"\bEntryKind::kTrim,", r"broker/replication/trim_gate\.cc", "only the TrimGate proposes trims"),
+    (r"Kind::k(Backup|Link|Queue|EndedSessions)\b|\bqueue_entity\(",
+     r"broker/(catalog/.*|controller/config_changes\.cc|api/dispatcher\.cc)",
+     "only broker/catalog reads or builds a state row: use its type"),
     (r"\bRemoteReader\b", r"broker/log/.*|broker/api/partition_services\.h", "read through PartitionLog"),
 ]
 

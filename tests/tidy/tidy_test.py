@@ -15,6 +15,7 @@ FIRST = "// What this file is for.\n"
 REFUSED = [
     # owners
     ("broker/queue/a.cc", "return text_of(body) == kRestoreSeal;", "classify"),
+    ("broker/link/a.cc", "configs.of({wire::ConfigEntity::Kind::kLink, name});", "state row"),
     ("broker/queue/a.cc", "replicas.propose(leader, EntryKind::kTrim, 0, body, 0);", "TrimGate"),
     ("broker/partition/a.h", "RemoteReader* remote_;", "PartitionLog"),
     # layers

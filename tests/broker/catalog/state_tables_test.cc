@@ -102,6 +102,18 @@ TEST(StateTables, TheConfigsOfALinkedTopicKeepTheirStoredForm) {
   EXPECT_TRUE(CopyState{}.configs().empty());
 }
 
+TEST(StateTables, AnEndedSessionStaysEndedWhenItsEntryIsDropped) {
+  DynamicConfigs configs;
+  const auto ended = [&] { return configs.tables().ended_sessions_of("ann"); };
+  for (int id = 100; id < 300; id += 2) configs.apply(ended().plan_end("ann", std::to_string(id)));
+  for (int id = 100; id < 300; id += 2) EXPECT_TRUE(ended().contains(std::to_string(id))) << id;
+  EXPECT_FALSE(ended().contains("297"));
+  EXPECT_FALSE(configs.tables().ended_sessions_of("bob").contains("100"));
+  const SettingMap& row = configs.of({wire::ConfigEntity::Kind::kEndedSessions, "ann"});
+  EXPECT_EQ(row.size(), EndedSessions::kMaxListed);
+  EXPECT_EQ(row.begin()->second, "and older");
+}
+
 TEST(StateTables, AMalformedNumberIsAnErrorUntilItsRowChanges) {
   constexpr auto kBackup = wire::ConfigEntity::Kind::kBackup;
   const std::string id = TopicId{}.text();
