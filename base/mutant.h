@@ -87,7 +87,6 @@ enum class Mutant {
   kLinkCopiesAborted,
   kLinkTrustsItsEnd,
   kFailoverReusesOffsets,
-  kPromotionIgnoresLag,
   kReversalIgnoresEnds,
 };
 

@@ -172,6 +172,7 @@ strandlog_library(broker
     link/link_controller.cc
     link/link_fetcher.cc
     link/link_plan.cc
+    link/link_rules.cc
     link/link_status.cc
     link/link_sync.cc
     link/link_verifier.cc

@@ -92,10 +92,9 @@ Async<> note_hidden_groups(SyncRound& round) {
   auto asking = describe_source_acls(round.client);
   const auto acls = co_await asking;
   if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
-    add_link_line(
-        round.group_waits,
+    round.doubt_groups(
         std::string("the source may hide groups: its user needs Describe on the cluster") +
-            kSourceRightsAdvice);
+        kSourceRightsAdvice);
   co_return {};
 }
 

@@ -18,7 +18,7 @@ int64_t renewal_ms(const BrokerConfig& config) {
 
 void note_uncopied(SyncRound& round, const std::string& why) {
   round.note(why);
-  add_link_line(round.group_waits, why);
+  round.doubt_groups(why);
 }
 
 bool is_committed_here(const wire::CommittedOffset& offset, const LinkRow& link) {
@@ -77,6 +77,8 @@ Async<bool> commit_copies(SyncRound& round, std::string group,
   while (!offsets.empty()) {
     AWAIT_ASSIGN(const BrokerId coordinator, round.context.find_coordinator(group));
     if (!round.is_current()) break;
+    // Neither a copy nor a removal may pass for what a consumer has committed here.
+    CHECK(offsets.back().leader_epoch == wire::CommittedOffset::kCopied);
     wire::CommitOffsetsRequest request{{group, "", {}}};
     request.commit.removes = removes;
     for (; !offsets.empty() && request.commit.items.size() < kCopiedOffsetsPerCommit;
@@ -159,8 +161,7 @@ Async<> GroupSync::follow_group(SyncRound& round, std::string address,
                (is_share ? read_source_queue : read_source_group)(round, address, name));
   if (positions.empty()) co_return {};
   AWAIT_ASSIGN(const bool is_active, has_source_members(round, address, group));
-  if (is_active)
-    add_link_line(round.group_waits, "group " + name + " has members at the source: stop them");
+  if (is_active) round.doubt_groups("group " + name + " has members at the source: stop them");
   if (is_share)
     round.note("queue " + name +
                " is copied without its dead jobs, and can repeat jobs after a failover");

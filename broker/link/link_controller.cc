@@ -113,6 +113,7 @@ Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow li
   AWAIT_TRY(context_.call(plan_link_barrier(link.name)));
   if (stored_link(context_.catalog, link.name) != expected)
     co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
+  CHECK(may_replace_link(expected, link));
   if (link.id.empty()) {
     link.id = std::to_string(context_.random.next() >> 1);
     link.since_ms = context_.turn.wall_ms;
@@ -160,7 +161,7 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   link.cluster = (*view)->cluster;
   SyncRound round{context_, client, link, true, true, *view};
   AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, reverses));
-  if (request.dry_run || !plan.problems.empty()) co_return plan;
+  if (request.dry_run || round.has_failed) co_return plan;
   AWAIT_ASSIGN(link, store(existing, link));
   for (const std::string& name : round.adopted) {
     CopyState copy = new_copy(link, round.view->topics.at(name));
@@ -196,7 +197,7 @@ Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest 
   }
   const std::shared_ptr<LinkSync> sync = sync_of(link);
   AWAIT_ASSIGN(LinkSync::Readiness ready, sync->prepare_promotion(request));
-  if (request.dry_run || !ready.status.waits.empty()) co_return ready.status;
+  if (request.dry_run || !ready.blockers.empty()) co_return ready.status;
   AWAIT_TRY(context_.change_row(plan_promoted_ends(link.name, ready.ends)));
   LinkRow promoted = link;
   promoted.state = LinkRow::State::kPromoted;

@@ -205,7 +205,7 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   TopicSync topics;
   GroupSync groups;
   AWAIT_TRY(reach_from_all_brokers(round));
-  if (round.problems.empty()) {
+  if (!round.has_failed) {
     const std::string source = "source " + round.link.source;
     if (reverses) AWAIT_TRY(round.attempt(source, find_adoptable(round)));
     AWAIT_TRY(note_users_and_quotas(round));
@@ -216,7 +216,9 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   }
   // The link tries the groups again, and cannot be promoted while one fails.
   plan.problems = std::exchange(round.problems, {});
+  const bool has_failed = round.has_failed;
   if (!round.topics.empty()) AWAIT_TRY(groups.follow(round));
+  round.has_failed = has_failed;
   for (const std::string& line : round.problems) round.note(line);
   plan.groups = round.positions.size();
   plan.notes = round.notes;

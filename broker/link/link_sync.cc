@@ -1,6 +1,5 @@
 #include "broker/link/link_sync.h"
 
-#include "base/mutant.h"
 #include "base/quantity_text.h"
 #include "broker/link/acl_sync.h"
 #include "broker/space/room.h"
@@ -93,54 +92,80 @@ void LinkSync::note_changes(const SyncRound& round) {
   positions_ = round.positions;
 }
 
-void LinkSync::check_partition(const SyncRound& round, const wire::CopyReport& report,
-                               bool needs_verification, wire::LinkStatus& status) const {
-  const SourcePartition name = source_partition(context_.catalog, report.where);
-  const auto end = round.source_ends.find(name);
-  const bool has_all =
-      end != round.source_ends.end() && static_cast<int64_t>(end->second.value) == report.end;
-  if ((!has_all || !report.is_checked || !report.is_settled) &&
-      !is_mutant(Mutant::kPromotionIgnoresLag)) {
-    add_link_line(status.waits, "topic " + name.topic +
-                                    " is behind the source, or has an open transaction there");
-  } else if (needs_verification &&
-             (report.verified_end != report.end || !report.difference.empty())) {
-    add_link_line(status.waits, "verifying " + name.text() + ": compared " +
-                                    counted(report.verified_records, "record"));
+PromotionFacts LinkSync::promotion_facts(const SyncRound& round,
+                                         const wire::LinkRequest& request) const {
+  const Catalog& catalog = context_.catalog;
+  PromotionFacts facts{
+      .partitions_at_source = round.source_ends.size(),
+      .linked_partitions = linked_partitions(catalog, link_).size(),
+      .has_failed_step = round.has_failed,
+      .is_source_quiet = context_.turn.now >= changed_at_.plus_ms(request.quiet_ms),
+      .has_doubtful_groups = round.has_doubtful_groups && !request.ignores_groups,
+      .wants_verification = request.verification != 0};
+  for (const auto& [id, broker] : catalog.brokers()) {
+    const wire::SpaceReport* space = context_.health.space(id);
+    if (space && space->used > capacity_of(*space)) facts.over_budget.push_back(id);
   }
-  if (report.expiring > 0)
-    add_link_line(status.notes, "within a day of the promotion, retention deletes the oldest " +
-                                    counted(report.expiring, "offset") + " of " + name.text());
+  for (const wire::CopyReport& report : round.reports) {
+    const CatalogTopic* topic = catalog.topic(report.where.topic);
+    if (topic == nullptr) continue;
+    const auto end = round.source_ends.find(source_partition(catalog, report.where));
+    facts.partitions.push_back(
+        {report, end == round.source_ends.end() ? std::nullopt : std::optional(end->second),
+         CopyState::of(*topic).is_unverified});
+  }
+  return facts;
+}
+
+void LinkSync::explain(const PromotionBlocker& blocker, const PromotionFacts& facts,
+                       const SyncRound& round, wire::LinkStatus& status) const {
+  using enum PromotionBlocker::Reason;
+  const auto add = [&](const std::string& line) { add_link_line(status.waits, line); };
+  const auto report = [&] { return facts.partitions.at(blocker.subject).report; };
+  const auto name = [&] { return source_partition(context_.catalog, report().where); };
+  switch (blocker.reason) {
+    case kFailedStep:
+    case kCopyProblem:
+    case kUnverified:
+      return;  // the status has these lines already
+    case kSourceChanging:
+      return add(change_);
+    case kDoubtfulGroups:
+      for (const std::string& why : round.group_waits) add(why + ", or add --ignore-groups");
+      return;
+    case kOverBudget:
+      return add(
+          name_of(facts.over_budget.at(blocker.subject)) +
+          " is above its disk.budget, which would delete records of the promoted topics: raise it");
+    case kBehind:
+      return add("topic " + name().topic +
+                 " is behind the source, or has an open transaction there");
+    case kVerifying:
+      return add("verifying " + name().text() + ": compared " +
+                 counted(report().verified_records, "record"));
+    case kPartitionsChanged:
+      return add("the link's partitions have just changed");
+  }
 }
 
 Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request) {
   SyncRound round{context_, client_, link_, false, true};
   AWAIT_TRY(run(round, request.verification));
-  Readiness ready{summarize_link(context_.catalog, link_, round.reports), {}};
+  const PromotionFacts facts = promotion_facts(round, request);
+  Readiness ready{
+      summarize_link(context_.catalog, link_, round.reports), promotion_blockers(facts), {}};
   wire::LinkStatus& status = ready.status;
   add_to(status);
   for (const std::string& problem : status.problems) add_link_line(status.waits, problem);
-  if (context_.turn.now < changed_at_.plus_ms(request.quiet_ms))
-    add_link_line(status.waits, change_);
-  for (const std::string& why : round.group_waits) {
-    if (!request.ignores_groups) add_link_line(status.waits, why + ", or add --ignore-groups");
-  }
-  for (const auto& [id, broker] : context_.catalog.brokers()) {
-    if (const wire::SpaceReport* space = context_.health.space(id);
-        space && space->used > capacity_of(*space))
-      add_link_line(status.waits, name_of(id) +
-                                      " is above its disk.budget, which would delete records of "
-                                      "the promoted topics: raise it");
-  }
-  for (const wire::CopyReport& report : round.reports) {
-    if (context_.catalog.topic(report.where.topic) == nullptr) continue;
-    check_partition(round, report, request.verification != 0, status);
+  for (const PromotionBlocker& blocker : ready.blockers) explain(blocker, facts, round, status);
+  for (const PromotionFacts::Partition& one : facts.partitions) {
+    const wire::CopyReport& report = one.report;
     ready.ends[report.where.topic] += static_cast<uint64_t>(report.end);
+    if (report.expiring > 0)
+      add_link_line(status.notes, "within a day of the promotion, retention deletes the oldest " +
+                                      counted(report.expiring, "offset") + " of " +
+                                      source_partition(context_.catalog, report.where).text());
   }
-  if (status.waits.empty() &&
-      (status.total.partitions != round.source_ends.size() ||
-       status.total.partitions != linked_partitions(context_.catalog, link_).size()))
-    add_link_line(status.waits, "the link's partitions have just changed");
   co_return ready;
 }
 

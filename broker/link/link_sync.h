@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/link/group_sync.h"
+#include "broker/link/link_rules.h"
 #include "broker/link/link_status.h"
 #include "broker/link/topic_sync.h"
 
@@ -12,7 +13,8 @@ namespace strandlog::broker {
 class LinkSync {
  public:
   struct Readiness {
-    wire::LinkStatus status;  ///< it may be promoted if this has no `waits`
+    wire::LinkStatus status;
+    std::vector<PromotionBlocker> blockers;  ///< `status` has them as its `waits`
     std::map<TopicId, uint64_t> ends;  ///< see LinkProgress
   };
 
@@ -34,8 +36,9 @@ class LinkSync {
   Async<> run(SyncRound& round, uint64_t verification);
   Async<> follow(SyncRound& round, uint64_t verification);
   void note_changes(const SyncRound& round);
-  void check_partition(const SyncRound& round, const wire::CopyReport& report,
-                       bool needs_verification, wire::LinkStatus& status) const;
+  PromotionFacts promotion_facts(const SyncRound& round, const wire::LinkRequest& request) const;
+  void explain(const PromotionBlocker& blocker, const PromotionFacts& facts, const SyncRound& round,
+               wire::LinkStatus& status) const;
   Async<> watch_late_writes();
 
   LinkContext& context_;

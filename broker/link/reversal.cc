@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "base/quantity_text.h"
 #include "broker/link/fetched_batch.h"
+#include "broker/link/link_rules.h"
 #include "broker/link/link_status.h"
 #include "broker/link/topic_sync.h"
 
@@ -33,24 +34,28 @@ std::set<TopicId> fully_copied_topics(const SyncRound& round, const SourceConfig
 void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
   constexpr const char* kAdvice =
       "; save what you need with `strandlog consume`, and delete the topic here to copy it again";
-  const auto add = [&](const wire::CopyReport& one, const std::string& problem) {
-    add_link_line(round.problems, name_of(round.context.catalog, one.where) + ": " + problem);
-  };
-  std::set<TopicId> unsettled;  // their ends are unknown
-  for (const wire::CopyReport& one : round.reports) {
-    if (one.is_checked || one.needs_verification) continue;
-    if (!one.has_diverged) unsettled.insert(one.where.topic);
-    add(one, one.problem + (one.has_diverged ? kAdvice : ""));
-  }
-  for (const wire::CopyReport& one : round.reports) {
-    const CatalogTopic* topic = round.context.catalog.topic(one.where.topic);
-    if (!one.needs_verification || topic == nullptr || unsettled.contains(topic->id)) continue;
-    if (!copied.contains(topic->id)) {
-      add(one, one.problem + kAdvice);
-    } else if (round.unverified.insert(topic->name).second) {
-      round.note("the last record of topic " + topic->name +
-                 " is gone on one side: run `strandlog link verify " + round.link.name +
-                 "` after the reversal");
+  const Catalog& catalog = round.context.catalog;
+  const std::vector<ReversalVerdict> verdicts = judge_reversal(round.reports, copied);
+  for (size_t i = 0; i < verdicts.size(); ++i) {
+    const wire::CopyReport& one = round.reports[i];
+    const CatalogTopic* topic = catalog.topic(one.where.topic);
+    switch (verdicts[i]) {
+      case ReversalVerdict::kContinues:
+      case ReversalVerdict::kUndecided:
+        break;
+      case ReversalVerdict::kNeedsVerification:
+        if (topic != nullptr && round.unverified.insert(topic->name).second)
+          round.note("the last record of topic " + topic->name +
+                     " is gone on one side: run `strandlog link verify " + round.link.name +
+                     "` after the reversal");
+        break;
+      case ReversalVerdict::kUnsettled:
+        round.fail(name_of(catalog, one.where) + ": " + one.problem);
+        break;
+      case ReversalVerdict::kDiverged:
+      case ReversalVerdict::kMayHaveMore:
+        round.fail(name_of(catalog, one.where) + ": " + one.problem + kAdvice);
+        break;
     }
   }
 }

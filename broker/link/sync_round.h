@@ -26,16 +26,25 @@ struct SyncRound {
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
   /// By group or queue, a digest of its offsets at the source.
   std::map<std::string, uint64_t> positions = {};
-  /// Why consumers could skip or repeat records after a promotion.
-  std::vector<std::string> group_waits = {};
-  std::vector<std::string> notes = {};
-  /// Each keeps the link from being promoted.
-  std::vector<std::string> problems = {};
+  /// Consumers could skip or repeat records after a promotion.
+  bool has_doubtful_groups = false;
+  /// It keeps the link from being created or promoted.
+  bool has_failed = false;
+  // Lines for people:
+  std::vector<std::string> group_waits = {}, problems = {}, notes = {};
 
   void note(const std::string& line) { add_link_line(notes, line); }
+  void doubt_groups(const std::string& why) {
+    has_doubtful_groups = true;
+    add_link_line(group_waits, why);
+  }
+  void fail(const std::string& why) {
+    has_failed = true;
+    add_link_line(problems, why);
+  }
   template <class T>
   void check(const std::string& what, const Result<T>& result) {
-    if (!result.ok()) add_link_line(problems, what + ": " + result.error().text);
+    if (!result.ok()) fail(what + ": " + result.error().text);
   }
   /// Runs a step whose failure must not keep the later ones from running.
   Async<> attempt(std::string what, Async<> step) {

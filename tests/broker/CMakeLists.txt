@@ -51,6 +51,7 @@ strandlog_test(broker_test
     kafka/late_requests_test.cc
     kafka/served_batches_test.cc
     link/copy_test.cc
+    link/link_rules_test.cc
     partition/batch_scan_test.cc
     partition/disk_budget_test.cc
     partition/fence_test.cc

@@ -295,8 +295,7 @@ TEST(Link, APromotionWaitsForAnOpenTransactionAndReportsLateWrites) {
         story.reach(story.west, LinkAction::kDelete, "promoted");
         story.west.expect_healthy();
         return story.violations();
-      },
-      Mutant::kPromotionIgnoresLag);
+      });
 }
 
 TEST(Link, OffsetsAreCappedAndRewoundButNeverReplaceLocalOnes) {
