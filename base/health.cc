@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/broker_phase.h"
 #include "base/mutant.h"
 #include "base/quantity_text.h"
 
@@ -143,7 +144,8 @@ bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
     worsen(health, HealthState::kDegraded, who + " does not respond: " + status.error().text);
     return false;
   }
-  if (status->state.starts_with("starting") && !is_mutant(Mutant::kHeardMeansInSync))
+  if (phase_of_state(status->state) == BrokerPhase::kStarting &&
+      !is_mutant(Mutant::kHeardMeansInSync))
     worsen(health, HealthState::kDegraded, who + " is not ready: " + status->state);
   bool is_full = false;
   for (const Condition& condition : conditions_in(*status)) {

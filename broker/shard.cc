@@ -288,7 +288,7 @@ void Shard::send() {
   told_dropped_ = peers_.dropped();
 }
 
-std::string Shard::state() const { return listeners_->admin.state(); }
+BrokerStage Shard::stage() const { return listeners_->admin.stage(); }
 
 bool Shard::is_full() const { return cluster_->machine.is_full(); }
 

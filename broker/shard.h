@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/broker_phase.h"
 #include "base/env.h"
 #include "broker/common/counters.h"
 #include "broker/kafka/port.h"
@@ -54,7 +55,7 @@ class Shard {
   /// Set when the process must end at once. kStale: the store is an older copy, and nobody needs
   /// it; any other: the disk failed.
   const std::optional<Error>& failure() const { return broker_state_.failure; }
-  std::string state() const;
+  BrokerStage stage() const;
   /// The cluster this broker belongs to once its journal says so for good; nil before.
   ClusterId cluster() const;
   /// The disk took no records a moment ago.

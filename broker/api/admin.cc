@@ -311,40 +311,47 @@ std::vector<wire::DescribePartitionsAnswer::Replica> Admin::conditions(
   return out;
 }
 
-std::string Admin::state() const {
+BrokerStage Admin::stage() const {
+  using enum BrokerPhase;
   using wire::FoundingState;
   if (turn_.now < broker_state_.waits_until) {
-    return "waiting: another broker is running with this ID, or was recently; if it has stopped "
-           "permanently, restart this broker";
+    return {kWaiting,
+            "waiting: another broker is running with this ID, or was recently; if it has stopped "
+            "permanently, restart this broker"};
   }
   if (broker_state_.founding == FoundingState::kBlank) {
-    return "blank: waiting to join a cluster through its seeds; only for a new cluster, run "
-           "`strandlog cluster init -s` with the client address of every broker";
+    return {kBlank,
+            "blank: waiting to join a cluster through its seeds; only for a new cluster, run "
+            "`strandlog cluster init -s` with the client address of every broker"};
   }
-  if (!broker_state_.outcast.empty()) return broker_state_.outcast;
+  if (!broker_state_.outcast.empty()) return {kFenced, broker_state_.outcast};
   if (!broker_state_.unsupported_entry.empty())
-    return "unsupported: " + broker_state_.unsupported_entry;
+    return {kUnsupported, "unsupported: " + broker_state_.unsupported_entry};
   if (copy_guard_.held() > 0) {
     std::string brokers;
     for (BrokerId id : copy_guard_.awaited())
       brokers += (brokers.empty() ? "" : ", ") + name_of(id);
-    return "waiting: this data directory is a copy, and " + std::to_string(copy_guard_.held()) +
-           " of its replicas do not vote until they reach " + brokers +
-           "; if that is impossible, restart this broker with --accept-copied-directory "
-           "(a stale copy can lose acknowledged records)";
+    return {kWaiting,
+            "waiting: this data directory is a copy, and " + std::to_string(copy_guard_.held()) +
+                " of its replicas do not vote until they reach " + brokers +
+                "; if that is impossible, restart this broker with --accept-copied-directory "
+                "(a stale copy can lose acknowledged records)"};
   }
   if (broker_state_.founding == FoundingState::kPrepared) {
-    return "prepared: cluster initialization is in progress; if this state persists, run the same "
-           "`strandlog cluster init` again";
+    return {kPrepared,
+            "prepared: cluster initialization is in progress; if this state persists, run the same "
+            "`strandlog cluster init` again"};
   }
   if (catalog_.removed().contains(self_.address.store)) {
-    return "removed from the cluster: this broker can rejoin with an empty data directory";
+    return {kRemoved,
+            "removed from the cluster: this broker can rejoin with an empty data directory"};
   }
   if (!control_.follower().begun() || !locator_.leader_of(control_.follower().group())) {
-    return "starting: no controller is known yet";
+    return {kStarting, "starting: no controller is known yet"};
   }
-  if (control_.follower().registration()) return "starting: not registered in the catalog yet";
-  return "ready";
+  if (control_.follower().registration())
+    return {kStarting, "starting: not registered in the catalog yet"};
+  return {kReady, "ready"};
 }
 
 void Admin::handle(const ReplyTo& to, const wire::EventsRequest& request) {
@@ -385,7 +392,7 @@ wire::StatusAnswer Admin::check_conditions() {
   answer.cluster = broker_state_.cluster;
   answer.founding = broker_state_.founding;
   answer.version = kVersion;
-  answer.state = state();
+  answer.state = stage().text;
   answer.boot_epoch = self_.boot_epoch;
   answer.counters = metrics_.counters;
   for (const auto& counter : events_.counters()) answer.counters.insert(counter);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "base/broker_phase.h"
 #include "base/metrics.h"
 #include "broker/catalog/catalog.h"
 #include "broker/cluster/copy_guard.h"
@@ -50,8 +51,7 @@ class Admin {
   void handle(const ReplyTo& to, const wire::EventsRequest& request);
   /// Updates the conditions every few seconds, so that their events do not wait for a request.
   void tick();
-  /// One sentence; "ready" when the broker can serve.
-  std::string state() const;
+  BrokerStage stage() const;
   wire::DescribePartitionsAnswer::Item describe(const wire::TopicPartition& where) const;
 
  private:

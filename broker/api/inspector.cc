@@ -11,7 +11,8 @@ BrokerFacts Inspector::facts() const {
   BrokerFacts facts;
   facts.broker = self_.address.broker;
   facts.rack = self_.software.rack;
-  facts.state = broker_state_.is_stopping ? "stopping" : admin_.state();
+  facts.stage =
+      broker_state_.is_stopping ? BrokerStage{BrokerPhase::kStopping, "stopping"} : admin_.stage();
   facts.is_controller = locator_.leading_any(kCatalogPartition).replica != nullptr;
   facts.is_balancing_paused = catalog_.is_balancing_paused();
   facts.brokers = catalog_.brokers().size();

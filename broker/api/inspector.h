@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/broker_phase.h"
 #include "base/metrics.h"
 #include "broker/catalog/catalog.h"
 #include "broker/common/broker_state.h"
@@ -35,7 +36,7 @@ struct PartitionSurvey {
 struct BrokerFacts {
   BrokerId broker;
   std::string rack;
-  std::string state;  ///< Admin::state(), or "stopping"
+  BrokerStage stage;
   bool is_controller = false;
   bool is_balancing_paused = false;
   uint64_t brokers = 0;

@@ -189,7 +189,7 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
       publish_counters(shard, disk);
       shard.set_counter(counter_name("loop_busy_us_total"), busy_us);
       TRY(ports.refresh());
-      if (std::string state = shard.state(); state != reported) {
+      if (std::string state = shard.stage().text; state != reported) {
         LOG(kInfo, "state", kv("now", state));
         host_.on_state(state);
         reported = state;

@@ -201,10 +201,12 @@ void Broker::Impl::on_turn(const broker::Shard& shard) {
     produced_ = found->second;
   has_opened_ = true;
   stage_ = Stage::kOpen;
-  obstacle_ = shard.state();
-  if (obstacle_ == "ready" && awaits_feature_level(shard))
+  const BrokerStage reached = shard.stage();
+  if (reached.phase != BrokerPhase::kReady) {
+    obstacle_ = reached.text;
+  } else if (awaits_feature_level(shard)) {
     obstacle_ = "the cluster has not reached its feature level";
-  if (obstacle_ == "ready") {
+  } else {
     was_ready_ = true;
     const bool is_led = shard.is_led_everywhere();
     stage_ = is_led && has_all_replicas(shard.catalog()) ? Stage::kHealthy : Stage::kReady;

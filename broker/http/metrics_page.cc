@@ -77,7 +77,7 @@ void add_cluster(MetricWriter& out, const BrokerSurvey& survey, std::atomic<bool
            {"rack", facts.rack},
            {"version", kVersion}});
   out.add("ready", "1 while /health/ready succeeds.",
-          why_not_ready(survey, was_ready).empty() ? 1.0 : 0.0);
+          check_readiness(survey, was_ready) == broker::Readiness::kReady ? 1.0 : 0.0);
   out.add("controller", "1 on the broker that is the controller.", facts.is_controller ? 1.0 : 0.0);
   out.add("balancing_paused", "1 while balancing is paused.",
           facts.is_balancing_paused ? 1.0 : 0.0);

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <string>
 
-#include "broker/api/inspector.h"
+#include "broker/api/readiness.h"
 #include "broker/http/gateway.h"
 
 namespace strandlog::http {
@@ -15,9 +15,9 @@ struct BrokerSurvey {
 };
 Result<BrokerSurvey> survey_broker(Gateway& gateway);
 
-/// Why the broker is not ready; empty if it is. Until a broker has been ready once, every partition
-/// that it has a replica of must also have a leader. `was_ready` keeps that.
-std::string why_not_ready(const BrokerSurvey& survey, std::atomic<bool>& was_ready);
+/// Sets `was_ready` once the broker is.
+broker::Readiness check_readiness(const BrokerSurvey& survey, std::atomic<bool>& was_ready);
+std::string readiness_text(broker::Readiness readiness, const BrokerSurvey& survey);
 
 /// In Prometheus's text format.
 Result<std::string> metrics_page(Gateway& gateway, std::atomic<bool>& was_ready);

@@ -15,15 +15,26 @@ Result<BrokerSurvey> survey_broker(Gateway& gateway) {
   return survey;
 }
 
-std::string why_not_ready(const BrokerSurvey& survey, std::atomic<bool>& was_ready) {
+broker::Readiness check_readiness(const BrokerSurvey& survey, std::atomic<bool>& was_ready) {
+  const auto readiness = judge_readiness(survey.facts.stage.phase, survey.partitions, was_ready);
+  if (readiness == broker::Readiness::kReady) was_ready = true;
+  return readiness;
+}
+
+std::string readiness_text(broker::Readiness readiness, const BrokerSurvey& survey) {
   const broker::PartitionSurvey& found = survey.partitions;
-  if (survey.facts.state != "ready") return survey.facts.state;
-  if (found.rebuilding > 0) return "rebuilding " + counted(found.rebuilding, "replica");
-  if (found.lagging > 0) return "catching up with " + counted(found.lagging, "partition");
-  if (found.leaderless > 0 && !was_ready)
-    return "waiting for the leaders of " + counted(found.leaderless, "partition");
-  was_ready = true;
-  return "";
+  switch (readiness) {
+    case broker::Readiness::kRebuilding:
+      return "rebuilding " + counted(found.rebuilding, "replica");
+    case broker::Readiness::kCatchingUp:
+      return "catching up with " + counted(found.lagging, "partition");
+    case broker::Readiness::kAwaitingLeaders:
+      return "waiting for the leaders of " + counted(found.leaderless, "partition");
+    case broker::Readiness::kReady:
+    case broker::Readiness::kNotServing:
+      break;
+  }
+  return survey.facts.stage.text;
 }
 
 }  // namespace strandlog::http

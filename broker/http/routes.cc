@@ -226,9 +226,10 @@ Response Routes::session(const Request& request, const Caller& caller) {
 
 Response Routes::readiness() {
   const auto survey = survey_broker(gateway_);
-  const std::string why = survey.ok() ? why_not_ready(*survey, was_ready_) : survey.error().text;
-  if (!why.empty()) return make_response(503, kPlainText, why + "\n");
-  return make_response(200, kPlainText, "ready\n");
+  if (!survey.ok()) return make_response(503, kPlainText, survey.error().text + "\n");
+  const broker::Readiness found = check_readiness(*survey, was_ready_);
+  return make_response(found == broker::Readiness::kReady ? 200 : 503, kPlainText,
+                       readiness_text(found, *survey) + "\n");
 }
 
 Response Routes::metrics() {

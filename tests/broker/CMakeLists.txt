@@ -2,6 +2,7 @@ strandlog_test(broker_test
   SOURCES
     api/admin_test.cc
     api/native_listener_test.cc
+    api/readiness_test.cc
     backup/archive_expiry_test.cc
     balance/plans_test.cc
     catalog/access_tables_test.cc

@@ -45,7 +45,7 @@ void SimCluster::expect_deleted_replicas_kept() {
       for (const broker::CatalogPartition& partition : topic.partitions) {
         for (const wire::CatalogReplica& replica : partition.replicas) {
           if (replica.broker != one->config().id || catalog.is_lost(replica) ||
-              !partition.created || one->shard().state() != "ready")
+              !partition.created || one->shard().stage().phase != BrokerPhase::kReady)
             continue;
           const auto stored = one->store().replicas().find(replica.uid);
           if (stored == one->store().replicas().end() || stored->second.life == store::Life::kDead)

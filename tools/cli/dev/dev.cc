@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "base/broker_phase.h"
 #include "strandlog/admin.h"
 #include "tools/cli/backup/restoring.h"
 #include "tools/cli/dev/dev_cluster.h"
@@ -122,7 +123,7 @@ class Bringup {
   Result<void> wait_ready(const std::vector<int>& brokers) {
     for (int broker : brokers) {
       std::string last = sentence(cluster_, admin_, broker);
-      while (!last.starts_with("ready")) {
+      while (phase_of_state(last) != BrokerPhase::kReady) {
         TRY(still_waiting(broker, last.empty() ? "no response" : last));
         last = sentence(cluster_, admin_, broker);
       }
@@ -157,7 +158,8 @@ class Bringup {
                                         cluster_.log_path(broker) + ":\n" +
                                         cluster_.log_tail(broker, 10)};
     }
-    if (why.starts_with("removed")) return Error{Code::kConflict, who + ": " + why};
+    if (phase_of_state(why) == BrokerPhase::kRemoved)
+      return Error{Code::kConflict, who + ": " + why};
     if (Clock::now() >= deadline_) {
       return Error{Code::kTimeout, who + " is not ready after 30 s: " + why +
                                        "\n  see: strandlog dev logs " + std::to_string(broker) +

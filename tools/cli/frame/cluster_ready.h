@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/broker_phase.h"
 #include "strandlog/admin.h"
 
 namespace strandlog::tools {
@@ -23,7 +24,7 @@ inline std::string why_features_wait(client::Admin& admin,
     const auto status = admin.broker_status(broker.address);
     if (!status.ok()) continue;
     const auto applied = status->counters.find("feature_level");
-    if (status->state.starts_with("starting") ||
+    if (phase_of_state(status->state) == BrokerPhase::kStarting ||
         (applied != status->counters.end() && applied->second < level))
       return "waiting for broker " + std::to_string(broker.broker) + " to apply the catalog";
   }
