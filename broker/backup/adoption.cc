@@ -83,14 +83,13 @@ Async<std::optional<AdoptedRest>> expire_adopted_points(BackupContext& context,
     AWAIT_TRY(context.call(plan_adopted_archive(archive.id, {})));  // it was retired
     co_return rest;
   }
-  if (!are_known || oldest.steady_ms <= *adopted_ms) co_return rest;
-
+  const AdoptionFacts facts{are_known, *adopted_ms, oldest.steady_ms, newest.steady_ms};
+  if (judge_adopted_points(facts, {}) != PointExpiry::kExpired) co_return rest;  // saves a listing
   AWAIT_ASSIGN(const auto names, context.list_points(archive.points()));
+  if (judge_adopted_points(facts, names) != PointExpiry::kExpired) co_return rest;
+
   std::vector<std::string> points;
-  for (const store::PointName& name : names) {
-    if (newest.steady_ms - *adopted_ms < name.retention_ms) co_return rest;
-    points.push_back(name.url());
-  }
+  std::ranges::transform(names, std::back_inserter(points), &store::PointName::url);
   AWAIT_TRY(delete_objects(context, std::move(points)));
   AWAIT_ASSIGN(const ArchivePins pins, read_pins(context, archive));
   AWAIT_TRY(steady_ms_of_adoption(context, archive));  // an empty location has no pins either

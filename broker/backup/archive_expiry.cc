@@ -20,6 +20,27 @@ std::optional<store::PointName> oldest_point_to_keep(const std::vector<store::Po
   return *kept;
 }
 
+PointExpiry judge_points_before(const std::vector<store::PointName>& names, size_t at,
+                                int64_t steady_ms, const store::PointName& newest,
+                                int64_t newest_steady_ms) {
+  if (newest_steady_ms == 0) return PointExpiry::kExpired;  // oldest_point_to_keep() has decided
+  int64_t retention_ms = newest.retention_ms;
+  for (size_t i = 0; i < at; ++i) retention_ms = std::max(retention_ms, names[i].retention_ms);
+  const int64_t age_ms = newest_steady_ms - (steady_ms == 0 ? names[at].time_ms : steady_ms);
+  return age_ms < retention_ms ? PointExpiry::kWithinRetention : PointExpiry::kExpired;
+}
+
+PointExpiry judge_adopted_points(const AdoptionFacts& facts,
+                                 const std::vector<store::PointName>& names) {
+  if (!facts.are_own_needs_known) return PointExpiry::kOwnNeedsUnknown;
+  if (facts.oldest_own_ms <= facts.adopted_ms) return PointExpiry::kOwnPointsTooEarly;
+  const auto is_retained = [&](const store::PointName& name) {
+    return facts.newest_own_ms - facts.adopted_ms < name.retention_ms;
+  };
+  return std::ranges::any_of(names, is_retained) ? PointExpiry::kWithinRetention
+                                                 : PointExpiry::kExpired;
+}
+
 NeededObjects::NeededObjects(store::Archive archive, const store::RestorePoint& oldest,
                              const store::RestorePoint& newest,
                              const std::vector<store::RemoteSource>& pins)

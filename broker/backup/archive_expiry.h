@@ -14,6 +14,29 @@ std::optional<store::PointName> oldest_point_to_keep(const std::vector<store::Po
                                                      const store::PointName& newest,
                                                      bool skips_future = false);
 
+/// Why restore points stay.
+enum class PointExpiry {
+  kExpired,
+  kWithinRetention,
+  kOwnNeedsUnknown,    ///< this cluster's restore points do not list all that it needs of them
+  kOwnPointsTooEarly,  ///< one of this cluster's is from before the adoption
+};
+
+/// About all points before names[at], which has the steady time `steady_ms` (0: none). The longest
+/// retention counts, that of the `newest` or of one that would expire.
+PointExpiry judge_points_before(const std::vector<store::PointName>& names, size_t at,
+                                int64_t steady_ms, const store::PointName& newest,
+                                int64_t newest_steady_ms);
+
+struct AdoptionFacts {
+  bool are_own_needs_known = false;
+  // By this cluster's steady clock:
+  int64_t adopted_ms = 0, oldest_own_ms = 0, newest_own_ms = 0;
+};
+/// The points of an adopted archive expire together, and age from the adoption on.
+PointExpiry judge_adopted_points(const AdoptionFacts& facts,
+                                 const std::vector<store::PointName>& names);
+
 /// An object of a tiered partition is the only copy of its records. It is needed if any of this
 /// holds:
 /// - It has entries after its log's start in the oldest or the newest restore point.

@@ -88,10 +88,8 @@ Async<ArchiveSweep::Oldest> ArchiveSweep::find_oldest(const store::PointName& na
          high = bound ? static_cast<size_t>(std::ranges::find(names, *bound) - names.begin()) : 0;
   for (size_t at = high; low < high; at = (low + high + 1) / 2) {
     AWAIT_ASSIGN(store::RestorePoint point, context_.load(names[at]));
-    int64_t retention_ms = name.retention_ms;
-    for (size_t i = 0; i < at; ++i) retention_ms = std::max(retention_ms, names[i].retention_ms);
-    const int64_t steady_ms = point.steady_ms == 0 ? names[at].time_ms : point.steady_ms;
-    if (newest.steady_ms != 0 && newest.steady_ms - steady_ms < retention_ms) {
+    if (judge_points_before(names, at, point.steady_ms, name, newest.steady_ms) !=
+        PointExpiry::kExpired) {
       high = at - 1;
     } else {
       low = at;
@@ -116,6 +114,9 @@ Async<> ArchiveSweep::expire(const store::PointName& name, const store::RestoreP
   const store::Archive& archive = name.archive;
   AWAIT_ASSIGN(Oldest oldest, find_oldest(name, newest));
   if (oldest.expired.empty()) co_return {};
+  // The names come from the bucket, so a broken invariant is no reason to stop the broker.
+  if (oldest.number > name.number || std::ranges::count(oldest.expired, name.url()) > 0)
+    co_return Error{Code::kInternal, "the newest restore point would expire"};
   AWAIT_TRY(delete_objects(context_, oldest.expired));
   AWAIT_TRY(context_.identity.check_after());
   AWAIT_ASSIGN(const ArchivePins pins, read_pins(context_, archive));

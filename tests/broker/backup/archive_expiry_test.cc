@@ -26,6 +26,41 @@ TEST(ArchiveExpiry, KeepsTheLastPointBeforeTheRetention) {
   }
 }
 
+TEST(ArchiveExpiry, TheSteadyClockAndTheLongestRetentionDecide) {
+  using enum PointExpiry;
+  const struct {
+    int64_t first_retention, steady_ms, newest_steady_ms;
+    PointExpiry verdict;
+  } rows[] = {{10, 100, 110, kExpired},
+              {10, 100, 109, kWithinRetention},
+              {11, 100, 110, kWithinRetention},
+              {1, 100, 109, kWithinRetention},
+              {10, 0, 30, kExpired},
+              {10, 0, 29, kWithinRetention},
+              {10, 0, 0, kExpired}};
+  for (const auto& row : rows) {
+    const std::vector<store::PointName> names = {
+        {{}, 1, 10, row.first_retention}, {{}, 2, 20, 999}, {{}, 3, 9000, 10}};
+    EXPECT_EQ(judge_points_before(names, 1, row.steady_ms, names[2], row.newest_steady_ms),
+              row.verdict)
+        << &row - rows;
+  }
+}
+
+TEST(ArchiveExpiry, AdoptedPointsAgeFromTheAdoption) {
+  using enum PointExpiry;
+  const std::vector<store::PointName> names = {{{}, 1, 0, 50}, {{}, 2, 0, 10}};
+  const struct {
+    AdoptionFacts facts;
+    PointExpiry verdict;
+  } rows[] = {{{true, 100, 101, 150}, kExpired},
+              {{true, 100, 101, 149}, kWithinRetention},
+              {{true, 100, 100, 150}, kOwnPointsTooEarly},
+              {{false, 100, 101, 150}, kOwnNeedsUnknown}};
+  for (const auto& row : rows)
+    EXPECT_EQ(judge_adopted_points(row.facts, names), row.verdict) << &row - rows;
+}
+
 TEST(ArchiveExpiry, DeletesOnlyWhatNoPointAndNoPinNeeds) {
   enum Partition : uint8_t { kPlain, kRecovered, kTiered, kDeleted, kPurged, kPinned, kNew };
   const store::Archive archive{"file:///here", "own"};
