@@ -250,6 +250,7 @@ strandlog_library(broker
     view/partition_locator.cc
     view/peer_health.cc
     view/peer_links.cc
+    view/router.cc
     view/task_context.cc
     view/topic_expiry.cc
     listeners.cc

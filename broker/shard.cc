@@ -120,6 +120,7 @@ void Shard::run_once() {
   settle();
   for (Service* service : services_) service->run();
   do {  // a request to this broker may get its response at once, and lead to the next one
+    scheduler_.run(turn_.now);
     for (Service* service : services_) service->resume();
   } while (client_.exchange());
   settle();  // a Kafka request may have gone on to its next step
@@ -377,7 +378,7 @@ bool Shard::has_ended_all() const {
 
 Time Shard::next_deadline() const {
   if (is_sealing_) return turn_.now.plus_ms(config_.tick_ms);  // or the disk wakes it
-  Time next = next_tick_;
+  Time next = std::min(next_tick_, std::max(scheduler_.next_deadline(), turn_.now));
   for (const Service* service : services_)
     next = std::min(next, std::max(service->next_deadline(), turn_.now));
   if (client_.has_work() || store_.is_ready() || (store_.dirty() && !store_.writing()))

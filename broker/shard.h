@@ -74,6 +74,7 @@ class Shard {
   bool is_unverified_copy() const;
   /// For the HTTP port. Call them between turns, and run a turn afterwards.
   InternalClient& internal_client() { return client_; }
+  const Router& router() const { return context_.router; }
   const Inspector& inspector() const;
   /// For the HTTP port and the ZAP handler.
   Security& security() { return security_; }
@@ -124,9 +125,24 @@ class Shard {
   PeerHealth health_{self_, replicas_, catalog_};
   PartitionLocator locator_{self_, turn_, replicas_, catalog_, leaders_, health_.links()};
   InternalClient client_;
-  const ShardContext context_{config_,      self_,    broker_state_, catalog_, leaders_,  health_,
-                              state_store_, turn_,    random_,       store_,   replicas_, peers_,
-                              locator_,     metrics_, reporter_,     client_};
+  Scheduler scheduler_;  ///< of the router's tasks
+  const ShardContext context_{config_,
+                              self_,
+                              broker_state_,
+                              catalog_,
+                              leaders_,
+                              health_,
+                              state_store_,
+                              turn_,
+                              random_,
+                              store_,
+                              replicas_,
+                              peers_,
+                              locator_,
+                              metrics_,
+                              reporter_,
+                              client_,
+                              Router(turn_, locator_, client_, scheduler_)};
   SpaceAccount space_{config_, self_,    turn_,   store_,  replicas_,
                       peers_,  catalog_, health_, metrics_};
   Security security_{config_, turn_, broker_state_, catalog_, transport_, metrics_, reporter_};

@@ -58,8 +58,4 @@ struct BackupContext : TaskContext {
   ArchiveIdentity identity{*this};
 };
 
-inline wire::WireError to_wire_error(const Error& error) {
-  return {error.code, error.text, {}, {}};
-}
-
 }  // namespace strandlog::broker

@@ -14,6 +14,7 @@
 #include "broker/replication/replicas.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
+#include "broker/view/router.h"
 #include "store/state/state_store.h"
 #include "store/store.h"
 
@@ -40,6 +41,7 @@ struct ShardContext {
   Metrics& metrics;
   EventReporter& reporter;
   InternalClient& client;
+  Router router;
 };
 
 }  // namespace strandlog::broker

@@ -79,6 +79,7 @@ strandlog_test(broker_test
     security/quotas_test.cc
     space/space_account_test.cc
     tiering/tier_plan_test.cc
+    view/router_test.cc
     coordinator/queue_group_test.cc
     queue/delivery_state_test.cc
     queue/delivery_window_test.cc

@@ -188,9 +188,23 @@ class BrokerOne : public testing::Test {
                        [&](const ReplicaEvent& event) { return event.kind == kind; });
   }
   ShardContext context_with(store::StateStore& state) {
-    return {config_,  self_,    broker_state_, catalog_,        leaders_,  health_,
-            state,    turn_,    dice_,         *store_,         replicas_, peers_,
-            locator_, metrics_, reporter_,     internal_client_};
+    return {config_,
+            self_,
+            broker_state_,
+            catalog_,
+            leaders_,
+            health_,
+            state,
+            turn_,
+            dice_,
+            *store_,
+            replicas_,
+            peers_,
+            locator_,
+            metrics_,
+            reporter_,
+            internal_client_,
+            Router(turn_, locator_, internal_client_, scheduler_)};
   }
   ReplyTo client(uint64_t request) { return responder_.address(request); }
   std::vector<wire::Answer> answers() { return std::exchange(responder_.answers, {}); }
@@ -226,6 +240,7 @@ class BrokerOne : public testing::Test {
   Events broker_events_{1};
   FakeResponder responder_;
   InternalClient internal_client_;
+  Scheduler scheduler_;
   Turn turn_{config_.max_clock_skew_ms};
   BrokerState broker_state_;
   EventReporter reporter_{turn_, *store_, broker_events_};
