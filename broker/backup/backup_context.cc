@@ -138,40 +138,10 @@ Async<store::ReadResult> BackupContext::read(store::ReadRequest request) {
 }
 
 Async<std::vector<wire::BackupItem>> BackupContext::ask_leaders(wire::BackupStepRequest request) {
-  std::vector<wire::BackupItem> items = std::exchange(request.items, {});
-  std::map<BrokerId, std::vector<std::vector<size_t>>> batches;
-  for (size_t i = 0; i < items.size(); ++i) {
-    items[i].error.reset();
-    if (const auto leader = locator.broker_leading(items[i].where)) {
-      auto& own = batches[*leader];
-      if (own.empty() || own.back().size() == kItemsPerStep) own.emplace_back();
-      own.back().push_back(i);
-    } else {
-      items[i].error = to_wire_error({Code::kNoLeader, "it has no leader"});
-    }
-  }
-  std::list<std::pair<std::vector<size_t>, Async<wire::AnswerBody>>> calls;
-  for (const auto& [leader, own] : batches) {
-    for (const std::vector<size_t>& batch : own) {
-      request.items.clear();
-      for (const size_t i : batch) request.items.push_back(items[i]);
-      calls.emplace_back(batch, call(request, leader));
-    }
-  }
-  for (auto& one : calls) {
-    auto body = co_await one.second;
-    auto* answer = body.ok() ? std::get_if<wire::BackupStepAnswer>(&*body) : nullptr;
-    if (body.ok() && (!answer || answer->items.size() != one.first.size()))
-      co_return Error{Code::kInternal, "a leader's response does not fit the request"};
-    for (size_t i = 0; i < one.first.size(); ++i) {
-      if (answer) {
-        items[one.first[i]] = std::move(answer->items[i]);
-      } else {
-        items[one.first[i]].error = to_wire_error(body.error());
-      }
-    }
-  }
-  co_return items;
+  for (wire::BackupItem& item : request.items) item.error.reset();
+  auto asking =
+      router.ask_leaders<wire::BackupStepAnswer>(std::move(request), {.batch = kItemsPerStep});
+  co_return co_await asking;
 }
 
 }  // namespace strandlog::broker

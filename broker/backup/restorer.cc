@@ -304,9 +304,8 @@ Async<> Restorer::replay(wire::RequestBody request) {
   if (names_topics(request) && !context_.catalog.topic_named(wire::kGroupsTopic))
     AWAIT_TRY(context_.call(wire::CreateTopicRequest{wire::kGroupsTopic, 1, 0, {}}));
   for (const Time deadline = context_.turn.now.plus_ms(kAwaitCoordinatorMs);;) {
-    const auto broker =
-        offsets ? context_.locator.coordinator_of(offsets->commit.group) : std::nullopt;
-    auto calling = context_.call(request, broker.value_or(BrokerId{}));
+    auto calling = offsets ? context_.call_coordinator(offsets->commit.group, request)
+                           : context_.call(request);
     const auto answer = co_await calling;
     if (answer.ok()) {
       const auto* committed = std::get_if<wire::CommitOffsetsAnswer>(&*answer);

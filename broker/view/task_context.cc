@@ -37,17 +37,21 @@ Result<void> TaskContext::room_to_append(const Replica& leader, uint64_t bytes) 
 }
 
 Async<InternalClient::Response> TaskContext::exchange(InternalClient::Call request) {
-  Scheduler::Pending<InternalClient::Response> pending(
-      scheduler, turn.now.plus_ms(2 * int64_t{request.deadline_ms}));
-  client.send(std::move(request), pending.resolver());
-  auto response = co_await pending;
-  if (!response) co_return Error{Code::kTimeout, "a step took too long"};
-  if (const auto& error = response->error) co_return Error{error->code, error->text};
-  co_return std::move(*response);
+  auto calling = router.call_broker(std::move(request));
+  InternalClient::Response response = co_await calling;
+  if (response.error) co_return to_error(*response.error);
+  co_return response;
 }
 
 Async<wire::AnswerBody> TaskContext::call(wire::RequestBody body, BrokerId broker) {
   AWAIT_ASSIGN(InternalClient::Response response, exchange({broker, std::move(body)}));
+  co_return std::move(response.answer);
+}
+
+Async<wire::AnswerBody> TaskContext::call_coordinator(std::string name, wire::RequestBody body) {
+  auto calling = router.call_coordinator(name, std::move(body));
+  InternalClient::Response response = co_await calling;
+  if (response.error) co_return to_error(*response.error);
   co_return std::move(response.answer);
 }
 

@@ -10,7 +10,9 @@
 namespace strandlog::broker {
 
 struct TaskContext : ShardContext {
-  explicit TaskContext(const ShardContext& context) : ShardContext(context) {}
+  explicit TaskContext(const ShardContext& context) : ShardContext(context) {
+    router = router.on(scheduler);
+  }
 
   /// Null unless the replica leads in this term.
   Replica* led(Uid uid, Term term) const;
@@ -26,6 +28,8 @@ struct TaskContext : ShardContext {
 
   /// By default to this broker. So a deposed controller changes nothing in the catalog.
   Async<wire::AnswerBody> call(wire::RequestBody body, BrokerId broker = {});
+  /// One attempt, to the coordinator of a group or queue.
+  Async<wire::AnswerBody> call_coordinator(std::string name, wire::RequestBody body);
   /// Like call(), for a request with its own deadline or with records in its response.
   Async<InternalClient::Response> exchange(InternalClient::Call request);
 
