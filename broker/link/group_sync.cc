@@ -64,9 +64,9 @@ Async<bool> has_source_members(SyncRound& round, std::string address,
 }
 
 Async<std::vector<wire::CommittedOffset>> local_offsets(LinkContext& context, std::string group) {
-  AWAIT_ASSIGN(const BrokerId coordinator, context.find_coordinator(group));
+  AWAIT_TRY(context.ensure_coordinator(group));
   const wire::DescribeGroupsRequest request{0, std::vector(1, group), {}, true};
-  AWAIT_ASSIGN(auto described, context.ask<wire::DescribeGroupsAnswer>(request, coordinator));
+  AWAIT_ASSIGN(auto described, context.ask_coordinator<wire::DescribeGroupsAnswer>(group, request));
   if (described.groups.empty()) co_return std::vector<wire::CommittedOffset>();
   co_return std::move(described.groups.front().offsets);
 }
@@ -75,7 +75,7 @@ Async<std::vector<wire::CommittedOffset>> local_offsets(LinkContext& context, st
 Async<bool> commit_copies(SyncRound& round, std::string group,
                           std::vector<wire::CommittedOffset> offsets, bool removes = false) {
   while (!offsets.empty()) {
-    AWAIT_ASSIGN(const BrokerId coordinator, round.context.find_coordinator(group));
+    AWAIT_TRY(round.context.ensure_coordinator(group));
     if (!round.is_current()) break;
     // Neither a copy nor a removal may pass for what a consumer has committed here.
     CHECK(offsets.back().leader_epoch == wire::CommittedOffset::kCopied);
@@ -84,8 +84,8 @@ Async<bool> commit_copies(SyncRound& round, std::string group,
     for (; !offsets.empty() && request.commit.items.size() < kCopiedOffsetsPerCommit;
          offsets.pop_back())
       request.commit.items.push_back(offsets.back());
-    AWAIT_ASSIGN(const auto answer,
-                 round.context.ask<wire::CommitOffsetsAnswer>(std::move(request), coordinator));
+    AWAIT_ASSIGN(const auto answer, round.context.ask_coordinator<wire::CommitOffsetsAnswer>(
+                                        group, std::move(request)));
     if (!answer.refused.empty()) co_return false;
   }
   co_return true;
@@ -211,10 +211,9 @@ Async<> GroupSync::sweep(SyncRound& round) {
   if (log == nullptr || (context.turn.now < sweep_at_ && !round.is_thorough)) co_return {};
   for (wire::TopicPartition where{log->id, static_cast<uint32_t>(log->partitions.size())};
        where.partition-- > 0;) {
-    const BrokerId coordinator = context.locator.broker_leading(where).value_or(BrokerId{});
-    AWAIT_ASSIGN(const auto listed,
-                 context.ask<wire::DescribeGroupsAnswer>(
-                     wire::DescribeGroupsRequest{where.partition, {}}, coordinator));
+    const wire::DescribeGroupsRequest request{where.partition, {}};
+    AWAIT_ASSIGN(const auto listed, answer_of<wire::DescribeGroupsAnswer>(
+                                        context.router.call_leader(where, {{}, request})));
     for (const wire::GroupState& group : listed.groups) {
       if (group.members.empty() &&
           (round.view || group.used_ms < context.turn.wall_ms - renewal_ms(context.config)))

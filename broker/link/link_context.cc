@@ -46,12 +46,8 @@ void add_link_line(std::vector<std::string>& lines, const std::string& line) {
 }
 
 Async<> LinkContext::confirm_catalog() {
-  const auto controller = locator.broker_leading(kCatalogPartition);
-  if (!controller) co_return Error{Code::kNoLeader, "this cluster has no controller"};
-  // It changes nothing, and is answered only with quorum confirmation.
-  AWAIT_ASSIGN(const auto done, ask<wire::DoneAnswer>(wire::SetLogStartRequest{}, *controller));
-  AWAIT_TRY(until([&] { return catalog.applied().value >= done.catalog_index; },
-                  turn.now.plus_ms(kLinkStepMs)));
+  AWAIT_ASSIGN(const Index index, router.read_catalog_index());
+  AWAIT_TRY(router.wait_for_catalog(index, kLinkStepMs));
   co_return {};
 }
 
@@ -69,37 +65,12 @@ Async<> LinkContext::change_row(wire::ChangeConfigs change) {
 
 Task<std::vector<wire::CopyReport>> LinkContext::ask_leaders(wire::LinkStepRequest request) {
   request.catalog_index = catalog.applied().value;
-  std::vector<wire::CopyReport> reports;
-  std::map<BrokerId, std::vector<size_t>> by_leader;
-  for (const wire::TopicPartition& where : request.partitions) {
-    if (const auto leader = locator.broker_leading(where))
-      by_leader[*leader].push_back(reports.size());
-    reports.push_back({.where = where, .problem = "it has no leader here"});
-  }
-  std::list<std::pair<std::span<const size_t>, Async<InternalClient::Response>>> calls;
-  for (const auto& [leader, places] : by_leader) {
-    for (size_t first = 0; first < places.size(); first += kReportsPerStep) {
-      const auto some =
-          std::span(places).subspan(first, std::min(kReportsPerStep, places.size() - first));
-      request.partitions.clear();
-      for (const size_t place : some) request.partitions.push_back(reports[place].where);
-      calls.emplace_back(some, exchange({leader, request, Principal::broker(),
-                                         request.source.empty() ? kLinkStepMs : kSourceStepMs}));
-    }
-  }
-  for (auto& one : calls) {
-    auto response = co_await one.second;
-    auto* answer = response.ok() ? std::get_if<wire::LinkStepAnswer>(&response->answer) : nullptr;
-    for (size_t i = 0; i < one.first.size(); ++i) {
-      if (answer && i < answer->reports.size())
-        reports[one.first[i]] = std::move(answer->reports[i]);
-      if (!response.ok()) reports[one.first[i]].problem = response.error().text;
-    }
-  }
-  co_return reports;
+  const RouteLimits limits{.timeout_ms = request.source.empty() ? kLinkStepMs : kSourceStepMs,
+                           .batch = kReportsPerStep};
+  return router.ask_leaders<wire::LinkStepAnswer>(std::move(request), limits);
 }
 
-Async<BrokerId> LinkContext::find_coordinator(std::string group) {
+Async<> LinkContext::ensure_coordinator(std::string group) {
   if (!catalog.topic_named(wire::kGroupsTopic)) {
     auto creating = call(wire::CreateTopicRequest{wire::kGroupsTopic, 1, 0, {}});
     const auto created = co_await creating;
@@ -107,8 +78,7 @@ Async<BrokerId> LinkContext::find_coordinator(std::string group) {
     AWAIT_TRY(until([&] { return locator.coordinator_of(group).has_value(); },
                     turn.now.plus_ms(kLinkStepMs)));
   }
-  if (const auto coordinator = locator.coordinator_of(group)) co_return *coordinator;
-  co_return Error{Code::kNoLeader, "it has no coordinator here"};
+  co_return {};
 }
 
 Async<LinkContext::OwnRead> LinkContext::read_own(wire::TopicPartition where, Offset from,

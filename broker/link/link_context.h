@@ -26,12 +26,10 @@ struct LinkContext : TaskContext {
   LinkContext(const ShardContext& context, SourceNetwork* seam)
       : TaskContext(context), sources(seam) {}
 
-  /// Like call(), for a response of this type.
+  /// One attempt. Call ensure_coordinator() first.
   template <class Answer>
-  Async<Answer> ask(wire::RequestBody body, BrokerId broker = {}) {
-    AWAIT_ASSIGN(wire::AnswerBody answer, call(std::move(body), broker));
-    if (auto* typed = std::get_if<Answer>(&answer)) co_return std::move(*typed);
-    co_return Error{Code::kInternal, "a response does not fit its request"};
+  Async<Answer> ask_coordinator(const std::string& name, wire::RequestBody body) {
+    return answer_of<Answer>(router.call_coordinator(name, std::move(body)));
   }
   /// Waits until this broker's catalog has all that was committed before the call.
   Async<> confirm_catalog();
@@ -40,7 +38,7 @@ struct LinkContext : TaskContext {
   /// One report for each partition, in their order. One without a leader has a problem.
   Task<std::vector<wire::CopyReport>> ask_leaders(wire::LinkStepRequest request);
   /// Creates __groups if needed.
-  Async<BrokerId> find_coordinator(std::string group);
+  Async<> ensure_coordinator(std::string group);
 
   /// Committed batches of a partition that this broker leads. None only at its end.
   Async<OwnRead> read_own(wire::TopicPartition where, Offset from, uint32_t max_bytes);

@@ -47,21 +47,14 @@ using QueueStates = std::map<wire::TopicPartition, wire::QueueOffsetsAnswer::Ite
 
 Async<QueueStates> local_queue_states(LinkContext& context, wire::QueueOffsetsRequest request,
                                       std::vector<wire::CommittedOffset> starts) {
+  for (const wire::CommittedOffset& one : starts) request.items.push_back({one.where, one.offset});
+  auto asking = context.router.ask_leaders<wire::QueueOffsetsAnswer>(
+      std::move(request), {.batch = wire::kMaxQueueItems});
+  const auto items = co_await asking;
   QueueStates states;
-  std::map<BrokerId, std::vector<wire::QueueOffsetsRequest>> requests;
-  for (const wire::CommittedOffset& one : starts) {
-    auto& own = requests[context.locator.broker_leading(one.where).value_or(BrokerId{})];
-    if (own.empty() || own.back().items.size() == wire::kMaxQueueItems) own.push_back(request);
-    own.back().items.push_back({one.where, one.offset});
-  }
-  for (const auto& of_leader : requests) {
-    for (const wire::QueueOffsetsRequest& one : of_leader.second) {
-      AWAIT_ASSIGN(const auto answer, context.ask<wire::QueueOffsetsAnswer>(one, of_leader.first));
-      for (const auto& item : answer.items) {
-        if (item.error) co_return Error{item.error->code, item.error->text};
-        states[item.where] = item;
-      }
-    }
+  for (const auto& item : items) {
+    if (item.error) co_return to_error(*item.error);
+    states[item.where] = item;
   }
   co_return states;
 }
@@ -171,8 +164,8 @@ Async<std::string> copy_queue(SyncRound& round, std::string name,
   }
   AWAIT_ASSIGN(const auto configs, changed_queue_configs(round, name));
   adding.configs = configs.set;
-  AWAIT_ASSIGN(const BrokerId coordinator, context.find_coordinator(name));
-  auto calling = context.ask<wire::DoneAnswer>(std::move(adding), coordinator);
+  AWAIT_TRY(context.ensure_coordinator(name));
+  auto calling = context.ask_coordinator<wire::DoneAnswer>(name, std::move(adding));
   const auto added = co_await calling;
   if (!added.ok() && added.error().code == Code::kConflict)
     co_return "queue " + name + " is not copied: " + added.error().text;
