@@ -10,10 +10,10 @@ Coordinators::Coordinators(const ShardContext& context, PartitionServices& parti
       sweeper(context, logs),
       groups(context.config, context.turn, context.random, context.replicas, context.catalog, logs,
              context.metrics, context.reporter.conditions()),
-      transactions(context.config, context.turn, context.catalog, context.locator, logs,
-                   partitions.producer_ids, context.client, context.metrics, context.reporter),
+      transactions(context.config, context.turn, context.catalog, logs, partitions.producer_ids,
+                   context.router, context.metrics, context.reporter),
       transaction_gate(context.config, context.turn, context.catalog, context.locator,
-                       partitions.appends, partitions.produce, groups, context.client),
+                       partitions.appends, partitions.produce, groups, context.router),
       queues(context, logs),
       backups(Backups::create(context, objects, partitions.log, logs, transactions)),
       links(Links::create(context, sources)) {}

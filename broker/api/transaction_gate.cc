@@ -116,25 +116,25 @@ void TransactionGate::advance(const std::string& id) {
 
 void TransactionGate::ask(Held& held) {
   held.is_asked = true;
-  const auto coordinator = locator_.coordinator_of(held.question.id);
   if (const auto serial = permitted(held.question)) {
     held.serial = *serial;
-  } else if (!coordinator || held.deadline <= turn_.now) {
-    held.serial = Error{Code::kBusy, "the transaction has no coordinator now: retry"};
-  } else {
-    // It stays at the front of its queue until the response, which comes by a deadline at the
-    // latest.
-    client_.send({*coordinator, held.question}, [this, &held](InternalClient::Response response) {
-      ready_.insert(held.question.id);
-      const auto* answer = std::get_if<wire::TransactionAnswer>(&response.answer);
-      if (answer == nullptr) {
-        held.serial = refusal_for(response.error.value_or(wire::WireError{}));
-        return;
-      }
-      held.serial = answer->serial;
-      remember(held.question, answer->serial);
-    });
+    return;
   }
+  // It stays at the front of its queue until the response, which comes by a deadline at the latest.
+  const auto take = [this, &held](InternalClient::Response response) {
+    ready_.insert(held.question.id);
+    const auto* answer = std::get_if<wire::TransactionAnswer>(&response.answer);
+    if (answer == nullptr) {
+      held.serial = refusal_for(response.error.value_or(wire::WireError{}));
+      return;
+    }
+    held.serial = answer->serial;
+    remember(held.question, answer->serial);
+  };
+  const auto where = router_.groups_partition(held.question.id);
+  if (!where.ok() || held.deadline <= turn_.now ||
+      !router_.send_to_leader(*where, {{}, held.question}, take).ok())
+    held.serial = Error{Code::kBusy, "the transaction has no coordinator now: retry"};
 }
 
 std::optional<uint64_t> TransactionGate::permitted(const wire::TransactionRequest& question) const {

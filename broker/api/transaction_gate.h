@@ -7,6 +7,7 @@
 #include "broker/api/append_queue.h"
 #include "broker/common/internal_client.h"
 #include "broker/coordinator/groups.h"
+#include "broker/view/router.h"
 
 namespace strandlog::broker {
 
@@ -23,7 +24,7 @@ class TransactionGate {
  public:
   TransactionGate(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
                   const PartitionLocator& locator, AppendQueue& appends, Produce& produce,
-                  Groups& groups, InternalClient& client)
+                  Groups& groups, const Router& router)
       : config_(config),
         turn_(turn),
         catalog_(catalog),
@@ -31,7 +32,7 @@ class TransactionGate {
         appends_(appends),
         produce_(produce),
         groups_(groups),
-        client_(client) {}
+        router_(router) {}
 
   /// Each responds to `to` once, perhaps during the call. kBusy if too much waits here, or if the
   /// coordinator cannot be reached; nothing was written then.
@@ -76,7 +77,7 @@ class TransactionGate {
   AppendQueue& appends_;
   Produce& produce_;
   Groups& groups_;
-  InternalClient& client_;
+  const Router router_;
   std::map<std::string, std::deque<Held>> held_;
   uint64_t held_bytes_ = 0;
   std::set<std::string> ready_;

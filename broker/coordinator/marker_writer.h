@@ -3,37 +3,35 @@
 
 #include <set>
 
-#include "broker/common/internal_client.h"
-#include "broker/view/partition_locator.h"
+#include "broker/view/router.h"
 
 namespace strandlog::broker {
 
 class MarkerWriter {
  public:
   /// `prepared` is in the coordinator's log. `on_progress` is called when step() has more to do.
-  MarkerWriter(const wire::TransactionState& prepared, std::function<void()> on_progress);
+  MarkerWriter(const Router& router, const wire::TransactionState& prepared,
+               std::function<void()> on_progress);
+  MarkerWriter(const MarkerWriter&) = delete;
+  MarkerWriter& operator=(const MarkerWriter&) = delete;
 
   uint64_t serial() const { return marker_.serial; }
   /// Sends what is missing to the current leaders, unless requests are in flight or failed a moment
   /// ago. True once nothing is missing.
-  bool step(Time now, const Catalog& catalog, const PartitionLocator& locator,
-            InternalClient& client);
+  bool step();
 
  private:
-  /// Shared with the callbacks, which may outlive this object.
-  struct Missing {
-    std::set<wire::TopicPartition> partitions;
-    std::set<std::string> groups;
-    size_t in_flight = 0;
-    std::function<void()> on_progress;
-  };
+  Async<> send();
 
-  void send(BrokerId broker, wire::WriteMarkersRequest request, InternalClient& client);
-
+  const Router& router_;
   wire::WriteMarkersRequest marker_;
   uint64_t catalog_index_;
-  std::shared_ptr<Missing> missing_;
+  // Those that may lack the marker:
+  std::set<wire::TopicPartition> partitions_;
+  std::set<std::string> groups_;
+  std::function<void()> on_progress_;
   Time retry_at_;
+  std::optional<Async<>> sending_;
 };
 
 }  // namespace strandlog::broker

@@ -198,8 +198,9 @@ void TransactionCoordinator::advance(const std::string& id) {
     fail_waiting(live, turn_.now);
     if (applied == nullptr || !applied->is_prepared() || applied->serial != latest.serial) return;
     if (!live.markers || live.markers->serial() != latest.serial)
-      live.markers.emplace(*applied, [this, id] { ready_.insert(id); });
-    if (!live.markers->step(turn_.now, catalog_, locator_, client_)) return;
+      live.markers =
+          std::make_unique<MarkerWriter>(router_, *applied, [this, id] { ready_.insert(id); });
+    if (!live.markers->step()) return;
     if (!propose(*log, live, completed(latest, turn_.wall_ms)).ok()) return;
     const bool commits = latest.phase == wire::TransactionPhase::kPrepareCommit;
     ++metrics_.counters[commits ? counter_name("transactions_committed_total")

@@ -20,16 +20,14 @@ namespace strandlog::broker {
 class TransactionCoordinator {
  public:
   TransactionCoordinator(const BrokerConfig& config, const Turn& turn, const Catalog& catalog,
-                         const PartitionLocator& locator, CoordinatorLogs& logs,
-                         ProducerIds& producer_ids, InternalClient& client, Metrics& metrics,
-                         EventReporter& reporter)
+                         CoordinatorLogs& logs, ProducerIds& producer_ids, const Router& router,
+                         Metrics& metrics, EventReporter& reporter)
       : config_(config),
         turn_(turn),
         catalog_(catalog),
-        locator_(locator),
         logs_(logs),
         producer_ids_(producer_ids),
-        client_(client),
+        router_(router),
         metrics_(metrics),
         reporter_(reporter) {}
 
@@ -59,7 +57,7 @@ class TransactionCoordinator {
     Term term;
     wire::TransactionState latest;  ///< counts while `proposals` is above 0
     size_t proposals = 0;
-    std::optional<MarkerWriter> markers = {};
+    std::unique_ptr<MarkerWriter> markers = {};
     std::deque<Waiting> waiting = {};  ///< for the markers
   };
 
@@ -80,10 +78,9 @@ class TransactionCoordinator {
   const BrokerConfig& config_;
   const Turn& turn_;
   const Catalog& catalog_;
-  const PartitionLocator& locator_;
   CoordinatorLogs& logs_;
   ProducerIds& producer_ids_;
-  InternalClient& client_;
+  const Router router_;
   Metrics& metrics_;
   EventReporter& reporter_;
   std::map<std::string, Live> live_;
