@@ -218,10 +218,8 @@ void QueueCoordinator::advance_change(Live& live) {
     }
     return;
   }
-  const auto controller = context_.locator.broker_leading(kCatalogPartition);
-  if (change->is_sent || change->commands.empty() || !controller) return;
-  change->is_sent = true;
-  context_.client.send({*controller, change->commands.front()}, [change](const auto& response) {
+  if (change->is_sent || change->commands.empty()) return;
+  const auto take = [change](const InternalClient::Response& response) {
     change->is_sent = false;
     if (const auto* done = std::get_if<wire::DoneAnswer>(&response.answer)) {
       change->catalog_index = done->catalog_index;
@@ -229,7 +227,9 @@ void QueueCoordinator::advance_change(Live& live) {
     } else if (response.error && response.error->code != Code::kNotLeader) {
       change->error = response.error;
     }
-  });
+  };
+  change->is_sent =
+      context_.router.send_to_leader(kCatalogPartition, {{}, change->commands.front()}, take).ok();
 }
 
 wire::DescribeQueuesAnswer::Queue QueueCoordinator::describe(const std::string& queue,

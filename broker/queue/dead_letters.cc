@@ -101,14 +101,12 @@ Result<void> DeadLetters::send() {
     return Error{Code::kDenied, "the topic sets errors.deadletterqueue.group.enable=false"};
   const wire::TopicPartition where{
       topic->id, spec_.partition % static_cast<uint32_t>(topic->partitions.size())};
-  const auto leader = context_.locator.broker_leading(where);
-  if (!leader) return Error{Code::kNoLeader, "its partition has no leader"};
   wire::ProduceRequest request;
   request.items.push_back({where, 1, wire::kNoAttempt});
-  InternalClient::Call call{*leader, std::move(request)};
+  InternalClient::Call call{{}, std::move(request)};
   call.frames = {batch_};
-  produce_ = context_.call(spec_.uid, std::move(call));
-  return {};
+  return context_.router.send_to_leader(where, std::move(call),
+                                        context_.deliver(spec_.uid, produce_));
 }
 
 void DeadLetters::abandon() {

@@ -13,15 +13,7 @@ void GrowthWatch::advance(const Replica& replica) {
   const CatalogTopic* topic = context_.catalog.topic(spec_.topic);
   if (topic == nullptr) return;
   window_.follow_growth(static_cast<uint32_t>(topic->partitions.size()), replica.high_watermark);
-  if (!std::ranges::all_of(calls_, [](const PendingCall& call) { return call->has_value(); }))
-    return;
-  for (const PendingCall& call : std::exchange(calls_, {})) {
-    const auto* answer = std::get_if<wire::QueueOffsetsAnswer>(&(*call)->answer);
-    for (size_t i = 0; answer && i < answer->items.size(); ++i) {
-      const auto& item = answer->items[i];
-      if (!item.error) confirmed_[item.where.partition] = item.ordered_partitions;
-    }
-  }
+  if (confirming_ && !confirming_->is_done()) return;
   if (state.growths.empty()) return confirmed_.clear();
   const uint32_t partitions = state.growths.front().partitions;
   confirmed_[spec_.partition] = window_.ordered_partitions();
@@ -38,20 +30,22 @@ void GrowthWatch::ask(uint32_t partitions) {
   ask_again_ = context_.turn.now.plus_ms(kAskAboutGrowthMs);
   // A few at a time, so that the requests do not grow with the square of the partitions.
   constexpr size_t kMaxAsked = 32;
-  std::map<BrokerId, wire::QueueOffsetsRequest> by_leader;
-  size_t asked = 0;
-  for (uint32_t number = 0; number < partitions && asked < kMaxAsked; ++number) {
-    if (confirmed_[number] >= partitions) continue;
-    const wire::TopicPartition where{spec_.topic, number};
-    const auto leader = context_.locator.broker_leading(where);
-    if (leader) by_leader[*leader].items.push_back({where});
-    ++asked;
+  wire::QueueOffsetsRequest request{.queue = queue_,
+                                    .catalog_index = context_.catalog.applied().value};
+  for (uint32_t number = 0; number < partitions && request.items.size() < kMaxAsked; ++number) {
+    if (confirmed_[number] < partitions) request.items.push_back({{spec_.topic, number}});
   }
-  for (auto& [leader, request] : by_leader) {
-    request.queue = queue_;
-    request.catalog_index = context_.catalog.applied().value;
-    calls_.push_back(context_.call(spec_.uid, {leader, std::move(request)}));
+  confirming_.emplace(confirm(std::move(request)));
+}
+
+Async<> GrowthWatch::confirm(wire::QueueOffsetsRequest request) {
+  auto asking = context_.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), {});
+  const auto items = co_await asking;
+  for (const auto& item : items) {
+    if (!item.error) confirmed_[item.where.partition] = item.ordered_partitions;
   }
+  context_.changed.insert(spec_.uid);
+  co_return {};
 }
 
 }  // namespace strandlog::broker

@@ -21,14 +21,15 @@ class GrowthWatch {
 
  private:
   void ask(uint32_t partitions);
+  Async<> confirm(wire::QueueOffsetsRequest request);
 
   QueueContext& context_;
   const store::ReplicaSpec& spec_;
   const std::string& queue_;
   DeliveryWindow& window_;
   std::map<uint32_t, uint32_t> confirmed_;  ///< each partition's ordered_partitions()
-  std::vector<PendingCall> calls_;
   Time ask_again_;
+  std::optional<Async<>> confirming_;
 };
 
 }  // namespace strandlog::broker

@@ -51,13 +51,18 @@ struct QueueContext : ShardContext {
   uint64_t dead_letter_writes = 0;
   uint64_t bytes_on_full_disks = 0;
 
-  /// The response marks the partition as changed.
-  PendingCall call(Uid uid, InternalClient::Call request) {
-    auto pending = std::make_shared<PendingCall::element_type>();
-    client.send(std::move(request), [this, uid, pending](InternalClient::Response response) {
+  /// Fills `pending`, and marks the partition as changed.
+  InternalClient::Callback deliver(Uid uid, PendingCall& pending) {
+    pending = std::make_shared<PendingCall::element_type>();
+    return [this, uid, pending](InternalClient::Response response) {
       *pending = std::move(response);
       changed.insert(uid);
-    });
+    };
+  }
+  /// To this broker.
+  PendingCall call(Uid uid, wire::RequestBody request) {
+    PendingCall pending;
+    client.send({{}, std::move(request)}, deliver(uid, pending));
     return pending;
   }
   /// `what` is followed by "of queue … in …".

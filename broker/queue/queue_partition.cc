@@ -140,7 +140,7 @@ std::optional<Offset> QueuePartition::offset_at_age(const std::string& queue, in
   if (!lookup) {
     const wire::OffsetsForTimesRequest::Item item{
         {spec_.topic, spec_.partition}, std::max<int64_t>(context_.turn.wall_ms - age_ms, 0)};
-    lookup = context_.call(spec_.uid, {{}, wire::OffsetsForTimesRequest{{item}}});
+    lookup = context_.call(spec_.uid, wire::OffsetsForTimesRequest{{item}});
   }
   if (!*lookup) return std::nullopt;
   const auto found = only_item<wire::OffsetsForTimesAnswer>(**lookup);

@@ -49,7 +49,7 @@ void RecordCache::read(const Wanted& wanted, bool reads_committed) {
   request.items.push_back({{spec_.topic, spec_.partition}, wanted.from, request.max_bytes});
   request.reads_compacted = request.is_for_kafka = true;
   request.reads_committed = reads_committed;
-  fetch_ = context_.call(spec_.uid, {{}, std::move(request)});
+  fetch_ = context_.call(spec_.uid, std::move(request));
   job_ = std::make_shared<Job>();
   job_->input = {spec_.group, spec_.topic_name, queue_, wanted.from};
   job_->is_remote = wanted.is_remote;
