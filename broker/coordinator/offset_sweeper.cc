@@ -98,18 +98,17 @@ void OffsetSweeper::end_pass() {
     return context_.catalog.stored_topic(topic.first) == nullptr && !missing_.contains(topic.first);
   });
   suspects_.clear();
-  const auto controller = context_.locator.broker_leading(kCatalogPartition);
-  if (missing_.empty() || !controller) return;
+  if (!missing_.empty()) confirming_.emplace(confirm_missing());
+}
+
+Async<> OffsetSweeper::confirm_missing() {
   phase_ = Phase::kAsking;
-  // No topic has this name, and the controller says so only with quorum confirmation.
-  const wire::MetadataRequest request{.topics = {"."}, .complete = true};
-  context_.client.send({*controller, request}, [this](const InternalClient::Response& response) {
-    phase_ = Phase::kIdle;
-    const auto* metadata = std::get_if<wire::MetadataAnswer>(&response.answer);
-    if (response.error || metadata == nullptr) return;
-    suspects_ = missing_;
-    confirmed_index_ = Index{metadata->catalog_index};
-  });
+  auto reading = context_.router.read_catalog_index();
+  const Result<Index> confirmed = co_await reading;
+  phase_ = Phase::kIdle;
+  CO_ASSIGN(confirmed_index_, confirmed);
+  suspects_ = missing_;
+  co_return {};
 }
 
 }  // namespace strandlog::broker

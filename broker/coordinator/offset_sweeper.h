@@ -32,6 +32,7 @@ class OffsetSweeper {
   /// Returns how many offsets it has read.
   Result<size_t> sweep_group(const CoordinatorLogs::Led& log, const std::string& group);
   void end_pass();
+  Async<> confirm_missing();
 
   const ShardContext context_;
   CoordinatorLogs& logs_;
@@ -48,6 +49,7 @@ class OffsetSweeper {
   std::set<TopicId> missing_;    ///< found by this pass
   std::set<TopicId> suspects_;   ///< found before the controller had `confirmed_index_`
   Index confirmed_index_;
+  std::optional<Async<>> confirming_;
 };
 
 }  // namespace strandlog::broker
