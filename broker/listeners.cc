@@ -22,8 +22,8 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
            cluster.founding, cluster.control),
       peer(context, security.authenticator, gate, cluster, partitions.appends, repair, forwarder),
       kafka_backend(context.config, context.turn, context.broker_state, context.random,
-                    context.catalog, context.metrics, dispatcher, context.client, security,
-                    context.health, context.reporter.conditions()),
+                    context.catalog, context.metrics, dispatcher, context.client, context.router,
+                    security, context.health, context.reporter.conditions()),
       kafka(kafka_backend, ports.kafka, context.reporter.conditions()) {
   context.client.connect(
       [this, &self = context.self](InternalClient::Call call, const ReplyTo& to) {

@@ -37,12 +37,10 @@ Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Ti
       static_cast<uint32_t>(std::max<int64_t>(deadline.us - turn_.now.us, 0) / 1000);
   std::optional<Untyped> received = client_.send_now(
       {broker, std::move(body), principal_, left_ms, std::move(frames)}, response.resolver());
-  if (std::exchange(calls_->counted_turn, turn_.now) != turn_.now) calls_->immediate_calls = 0;
   if (!received) {
     received = co_await response;
-  } else if (++calls_->immediate_calls > kImmediateCallsPerTurn) {
-    Scheduler::Pending<bool> next_turn(scheduler(), Time{turn_.now.us + 1});
-    co_await next_turn;
+  } else if (has_used_up_turn()) {
+    co_await next_turn();
   }
   if (!received)
     received.emplace().error = wire::WireError{Code::kTimeout, "the request timed out", {}, {}};
@@ -50,23 +48,28 @@ Task<Backend::Untyped> Backend::send(BrokerId broker, wire::RequestBody body, Ti
 }
 
 Task<Backend::Untyped> Backend::send_to_controller(wire::RequestBody body, Time deadline) {
-  for (;;) {
-    if (const wire::LeaderNotice* controller = dispatcher_.controller()) {
-      const bool is_new_cluster = catalog_.feature_level() == 1;
-      auto task = send(controller->broker, body, deadline, {});
-      Untyped outcome = co_await task;
-      const bool awaits_level =
-          is_new_cluster && outcome.error && outcome.error->code == Code::kBusy;
-      const bool has_moved = outcome.error && (outcome.error->code == Code::kNotLeader ||
-                                               outcome.error->code == Code::kNoLeader);
-      if (!has_moved && (!awaits_level || turn_.now >= deadline)) co_return outcome;
-    }
-    const bool may_retry = co_await pause(deadline);
-    if (!may_retry) break;
-  }
-  Untyped outcome;
-  outcome.error = wire::WireError{Code::kTimeout, "the cluster has no controller", {}, {}};
+  const Time began = turn_.now;
+  const Router own = router();
+  RouteLimits limits = limits_until(deadline);
+  limits.is_repeatable = false;
+  auto calling = own.call_leader(kCatalogPartition, {{}, std::move(body)}, limits);
+  Untyped outcome = co_await calling;
+  if (turn_.now == began && has_used_up_turn()) co_await next_turn();
+  if (outcome.error &&
+      (outcome.error->code == Code::kNotLeader || outcome.error->code == Code::kNoLeader))
+    outcome.error = wire::WireError{Code::kTimeout, "the cluster has no controller", {}, {}};
   co_return outcome;
+}
+
+bool Backend::has_used_up_turn() {
+  if (std::exchange(calls_->counted_turn, turn_.now) != turn_.now) calls_->immediate_calls = 0;
+  return ++calls_->immediate_calls > kImmediateCallsPerTurn;
+}
+
+Task<bool> Backend::next_turn() {
+  Scheduler::Pending<bool> timer(scheduler(), Time{turn_.now.us + 1});
+  co_await timer;
+  co_return true;
 }
 
 Task<bool> Backend::pause(Time deadline) {

@@ -21,6 +21,7 @@
 #include "broker/kafka/fetch_session.h"
 #include "broker/kafka/late_requests.h"
 #include "broker/kafka/share_sessions.h"
+#include "broker/view/router.h"
 
 namespace strandlog::broker {
 
@@ -32,8 +33,8 @@ class Backend {
  public:
   Backend(const BrokerConfig& config, const Turn& turn, const BrokerState& broker_state,
           Random& random, const Catalog& catalog, Metrics& metrics, Dispatcher& dispatcher,
-          InternalClient& client, Security& security, const PeerHealth& health,
-          Conditions& conditions)
+          InternalClient& client, const Router& router, Security& security,
+          const PeerHealth& health, Conditions& conditions)
       : config_(config),
         turn_(turn),
         broker_state_(broker_state),
@@ -42,6 +43,7 @@ class Backend {
         metrics_(metrics),
         dispatcher_(dispatcher),
         client_(client),
+        router_(router),
         security_(security),
         health_(health),
         conditions_(conditions) {}
@@ -80,6 +82,13 @@ class Backend {
   bool is_ready() const;
   std::string new_id() { return random_.uuid<GroupId>().text(); }
 
+  /// With the connection's rights.
+  Router router() { return router_.on(scheduler()).as(principal_); }
+  /// It retries until the deadline.
+  RouteLimits limits_until(Time deadline) const {
+    const int64_t left_ms = std::max<int64_t>(deadline.us - turn_.now.us, 0) / 1000;
+    return {left_ms, left_ms};
+  }
   /// Sends the request to this broker.
   template <class Answer>
   Task<Outcome<Answer>> call(wire::RequestBody body, Time deadline,
@@ -107,9 +116,6 @@ class Backend {
     return dispatcher_.has_queue_session(principal_, id);
   }
   void close_fetch_session(uint64_t id) { dispatcher_.close_fetch_session(id); }
-  std::optional<BrokerId> leader_of(const wire::TopicPartition& where) const {
-    return dispatcher_.locator().broker_leading(where);
-  }
   bool has_controller() const { return dispatcher_.controller() != nullptr; }
   /// This broker has lost peers and the controller. It cannot tell whether the others are down, or
   /// are working without it.
@@ -164,6 +170,9 @@ class Backend {
   Task<Untyped> send(BrokerId broker, wire::RequestBody body, Time deadline,
                      std::vector<Bytes> frames);
   Task<Untyped> send_to_controller(wire::RequestBody body, Time deadline);
+  /// Counts a response that has come in the turn of its request.
+  bool has_used_up_turn();
+  Task<bool> next_turn();
 
   const BrokerConfig& config_;
   const Turn& turn_;
@@ -173,6 +182,7 @@ class Backend {
   Metrics& metrics_;
   Dispatcher& dispatcher_;
   InternalClient& client_;
+  const Router& router_;
   Security& security_;
   const PeerHealth& health_;
   Conditions& conditions_;
