@@ -85,14 +85,17 @@ Task<kafka::CreateAclsResponse> serve(const KafkaCall& call, kafka::CreateAclsRe
 // A filter must see every ACL that was created before, also through another broker.
 Task<kafka::DeleteAclsResponse> serve(const KafkaCall& call, kafka::DeleteAclsRequest request) {
   const Time deadline = call.backend.deadline_after(0);
-  auto asking = call.broker.call_controller<wire::DoneAnswer>(wire::AlterAccessRequest(), deadline);
-  const auto current = co_await asking;
-  const bool is_current =
-      co_await call.backend.wait_for_catalog(current.answer.catalog_index, deadline);
+  const Router router = call.broker.router();
+  auto asking = router.read_catalog_index(call.backend.limits_until(deadline));
+  const Result<Index> current = co_await asking;
+  bool is_current = current.ok();
+  if (is_current) is_current = co_await call.backend.wait_for_catalog(current->value, deadline);
   auto reading = read_access(call.broker, wire::DescribeAccessRequest::Part::kAcls);
   const auto outcome = co_await reading;
-  KafkaError error = access_error(current.error ? current.error : outcome.error);
-  if (!is_current) error = {kafka::ErrorCode::kRequestTimedOut, "this broker's catalog is lagging"};
+  KafkaError error = access_error(outcome.error);
+  if (!is_current && !error.is_error())
+    error = {kafka::ErrorCode::kRequestTimedOut,
+             current.ok() ? "this broker's catalog is lagging" : current.error().text};
   kafka::DeleteAclsResponse response;
   response.results.resize(request.filters.size());
   wire::ChangeAccess change;
