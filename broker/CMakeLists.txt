@@ -189,6 +189,7 @@ strandlog_library(broker
     log/partition_log_counts.cc
     log/remote_cache.cc
     log/remote_reader.cc
+    operations/catalog_changes.cc
     partition/fence.cc
     partition/fetch.cc
     partition/fetch_response.cc

@@ -65,7 +65,8 @@ void Inspector::add(PartitionSurvey& survey, const CatalogTopic* topic,
   if (!topic) return;
   survey.topic_bytes[topic->name] += replica->stored->bytes;
   survey.topic_remote_bytes[topic->name] += replica->stored->start.remote_bytes();
-  if (topic->name == wire::kGroupsTopic) survey.coordinated.push_back(replica->spec.partition);
+  if (topic->name == wire::kGroupsTopic)
+    survey.coordinated.push_back({topic->id, replica->spec.partition});
 }
 
 void Inspector::add_led(PartitionSurvey& survey, const CatalogPartition& partition,

@@ -30,7 +30,7 @@ struct PartitionSurvey {
   uint64_t move_bytes_left = 0;
   std::map<std::string, uint64_t> topic_bytes;  ///< of the partitions led here
   std::map<std::string, uint64_t> topic_remote_bytes;
-  std::vector<uint32_t> coordinated;            ///< the partitions of __groups that are led here
+  std::vector<wire::TopicPartition> coordinated;  ///< the partitions of __groups that are led here
 };
 
 struct BrokerFacts {
@@ -70,10 +70,9 @@ class Inspector {
   const CatalogTopic* topic_of(const wire::TopicPartition& where) const {
     return catalog_.partition(where) ? catalog_.topic(where.topic) : nullptr;
   }
-  /// Of a partition that exists; 0 if it has no reachable leader.
+  /// 0 if it has no reachable leader.
   BrokerId leader_of(const wire::TopicPartition& where) const {
-    const wire::LeaderNotice* notice = locator_.serving_leader_of(catalog_.partition(where)->group);
-    return notice ? notice->broker : BrokerId{};
+    return locator_.broker_leading(where).value_or(BrokerId{});
   }
   /// Adds the next kPartitionsPerStep partitions. True after the last one.
   bool advance(PartitionSurvey& survey) const;

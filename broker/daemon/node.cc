@@ -195,8 +195,8 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
         reported = state;
       }
     }
-    const auto http_wait =
-        gateway.serve({shard.inspector(), shard.internal_client(), shard.security()});
+    const auto http_wait = gateway.serve(
+        {shard.inspector(), shard.internal_client(), shard.router(), shard.security()});
     const Time deadline = shard.next_deadline(), ended = clock.now();
     busy_us += static_cast<uint64_t>(ended.us - began.us);
     const int64_t until = std::min(deadline.us - ended.us, http_wait.count());

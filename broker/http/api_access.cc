@@ -5,7 +5,7 @@ namespace strandlog::http {
 
 Result<Json> get_users(ClusterReader& cluster) {
   ASSIGN(const auto described,
-         cluster.call<wire::DescribeAccessAnswer>({}, wire::DescribeAccessRequest{}));
+         cluster.call<wire::DescribeAccessAnswer>(wire::DescribeAccessRequest{}));
   Json list = Json::array();
   for (const auto* users : {&described.admins, &described.users}) {
     for (const security::User& user : *users) {
@@ -24,7 +24,7 @@ Result<Json> get_users(ClusterReader& cluster) {
 
 Result<Json> get_acls(ClusterReader& cluster) {
   const wire::DescribeAccessRequest request{wire::DescribeAccessRequest::Part::kAcls};
-  ASSIGN(const auto described, cluster.call<wire::DescribeAccessAnswer>({}, request));
+  ASSIGN(const auto described, cluster.call<wire::DescribeAccessAnswer>(request));
   Json list = Json::array();
   for (const security::Acl& acl : described.acls) {
     list.push_back({{"user", acl.user},

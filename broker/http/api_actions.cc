@@ -32,24 +32,20 @@ std::optional<ByteView> bytes_or_null(const std::optional<std::string>& text) {
   return text ? std::optional(view_of(*text)) : std::nullopt;
 }
 
-/// Asks each partition's leader. `item` is the same for all but for its `where`.
+/// `item` is the same for all but for its `where`.
 template <class Request, class Answer>
 Result<std::map<uint32_t, typename Answer::Item>> ask_leaders(ClusterReader& cluster,
                                                               const Metadata::Topic& topic,
                                                               typename Request::Item item) {
-  constexpr uint32_t kItemsPerRequest = 1024;
-  std::map<std::pair<BrokerId, uint32_t>, Request> requests;
+  Request request;
   for (const auto& partition : topic.partitions) {
     item.where = {topic.id, partition.partition};
-    requests[{partition.leader, partition.partition / kItemsPerRequest}].items.push_back(item);
+    request.items.push_back(item);
   }
   std::map<uint32_t, typename Answer::Item> answers;
-  for (const auto& [to, request] : requests) {
-    ASSIGN(const Answer answer, cluster.call<Answer>(to.first, request));
-    for (const auto& one : answer.items) {
-      if (one.error) return Error{one.error->code, one.error->text};
-      answers[one.where.partition] = one;
-    }
+  for (const auto& one : cluster.ask_leaders<Answer>(request, true)) {
+    if (one.error) return broker::to_error(*one.error);
+    answers[one.where.partition] = one;
   }
   return answers;
 }
@@ -118,10 +114,14 @@ Result<Json> post_record(ClusterReader& cluster, const std::string& topic,
       key ? wire::key_hash(key->data(), key->size()) & INT32_MAX : record.timestamp_ms;
   const auto& partition =
       partitions[static_cast<size_t>(chosen.value_or(hash)) % partitions.size()];
-  wire::ProduceRequest request;
-  request.items.push_back({{metadata.topics.front().id, partition.partition}, 1, wire::kNoAttempt});
-  const auto stored = only_item(cluster.call<wire::ProduceAnswer>(
-      partition.leader, request, nullptr, {Bytes::take(std::move(batch))}));
+  const wire::TopicPartition where{metadata.topics.front().id, partition.partition};
+  broker::Router::Call call{{}, wire::ProduceRequest{.items = {{where, 1, wire::kNoAttempt}}}};
+  call.frames = {Bytes::take(std::move(batch))};
+  const auto stored = only_item(cluster.run<wire::ProduceAnswer>(
+      [where, call](const broker::Router& router, broker::RouteLimits limits) {
+        limits.is_repeatable = false;
+        return broker::answer_of<wire::ProduceAnswer>(router.call_leader(where, call, limits));
+      }));
   if (stored.ok())
     return Json{{"topic", topic},
                 {"partition", partition.partition},
@@ -148,7 +148,12 @@ Result<Json> post_offsets(ClusterReader& cluster, const std::string& group,
   request.commit.group = group;
   ASSIGN(request.commit.items, offsets_in(body, cluster, topic));
   if (!is_dry_run) {
-    ASSIGN(const auto answer, cluster.call<wire::CommitOffsetsAnswer>(before.coordinator, request));
+    ASSIGN(const auto answer,
+           cluster.run<wire::CommitOffsetsAnswer>(
+               [group, request](const broker::Router& router, const broker::RouteLimits& limits) {
+                 return broker::answer_of<wire::CommitOffsetsAnswer>(
+                     router.call_coordinator(group, request, limits));
+               }));
     if (!answer.refused.empty()) return active;
   }
   std::map<wire::TopicPartition, Json> previous;

@@ -25,9 +25,9 @@ Json restore_json(const wire::BackupAnswer::Restore& restore) {
 
 Result<Json> get_backups(ClusterReader& cluster) {
   using Action = wire::BackupRequest::Action;
-  ASSIGN(const Metadata metadata, cluster.brokers());
   const auto ask = [&](Action action) {
-    return cluster.call<wire::BackupAnswer>(metadata.catalog_leader, wire::BackupRequest{action});
+    return cluster.ask_leader<wire::BackupAnswer>(broker::kCatalogPartition,
+                                                  wire::BackupRequest{action});
   };
   ASSIGN(const auto status, ask(Action::kDescribe));
   // The status matters most when the archive cannot be listed.

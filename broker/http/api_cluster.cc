@@ -19,7 +19,7 @@ HealthFacts health_facts(ClusterReader& cluster, const Metadata& metadata) {
     added = {static_cast<int32_t>(broker.address.broker.value), broker.address.client_address,
              broker.alive, std::nullopt};
     if (!broker.alive) continue;
-    const Gateway::Reply& reply = statuses.at(broker.address.broker);
+    const BrokerReply& reply = statuses.at(broker.address.broker);
     if (const auto* status = std::get_if<wire::StatusAnswer>(&reply.answer)) {
       added.status = HealthFacts::Status{status->state, status->counters, status->conditions};
     } else if (reply.error) {
@@ -172,9 +172,9 @@ Result<Json> get_brokers(ClusterReader& cluster) {
 Result<Json> get_events(ClusterReader& cluster) {
   // A broker that is not in a cluster yet has events too.
   const auto metadata = cluster.brokers();
-  std::map<BrokerId, Gateway::Reply> replies;
+  std::map<BrokerId, BrokerReply> replies;
   if (metadata.ok()) replies = cluster.call_brokers(*metadata, wire::EventsRequest{});
-  ASSIGN(auto own, cluster.call<wire::EventsAnswer>({}, wire::EventsRequest{}));
+  ASSIGN(auto own, cluster.call<wire::EventsAnswer>(wire::EventsRequest{}));
   const BrokerId self = own.broker;
   replies[self].answer = std::move(own);
   std::vector<std::pair<BrokerId, const wire::Event*>> events;
@@ -208,10 +208,10 @@ Result<Json> get_rebuilds(ClusterReader& cluster) {
   const size_t total = rebuilds.size();
   std::ranges::stable_sort(rebuilds, std::greater(), &Rebuild::is_running);
   rebuilds.resize(std::min(total, kMaxRebuilds));
-  std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
+  std::vector<wire::TopicPartition> led;
   led.reserve(rebuilds.size());
   for (const Rebuild& rebuild : rebuilds)
-    led.push_back({rebuild.partition->leader, {rebuild.topic->id, rebuild.partition->partition}});
+    led.push_back({rebuild.topic->id, rebuild.partition->partition});
   const PartitionDetails details = cluster.describe(led);
   Json list = Json::array();
   for (const Rebuild& rebuild : rebuilds) list.push_back(rebuild_json(rebuild, details));
@@ -219,9 +219,8 @@ Result<Json> get_rebuilds(ClusterReader& cluster) {
 }
 
 Result<Json> get_balance(ClusterReader& cluster) {
-  ASSIGN(const Metadata metadata, cluster.brokers());
-  ASSIGN(const auto balance,
-         cluster.call<wire::BalanceAnswer>(metadata.catalog_leader, wire::BalanceRequest{}));
+  ASSIGN(const auto balance, cluster.ask_leader<wire::BalanceAnswer>(broker::kCatalogPartition,
+                                                                     wire::BalanceRequest{}));
   return Json{{"state", balance.state},
               {"reason", balance.reason},
               {"held_partitions", balance.held_partitions},

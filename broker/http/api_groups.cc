@@ -54,15 +54,17 @@ Result<Json> get_transactions(ClusterReader& cluster) {
   ASSIGN(const auto coordinators, cluster.coordinators());
   bool is_complete = true;
   std::vector<wire::TransactionState> all;
-  for (const auto& [partition, coordinator] : coordinators) {
-    const auto page = cluster.call<wire::DescribeTransactionsAnswer>(
-        coordinator, wire::DescribeTransactionsRequest{partition});
+  for (const auto& [where, coordinator] : coordinators) {
+    const auto page = cluster.ask_leader<wire::DescribeTransactionsAnswer>(
+        where, wire::DescribeTransactionsRequest{where.partition}, false);
     is_complete = is_complete && page.ok() && !page->has_more;
     if (page.ok()) all.insert(all.end(), page->transactions.begin(), page->transactions.end());
     if (!page.ok() || !page->has_more) continue;
-    const auto active = cluster.call<wire::DescribeTransactionsAnswer>(
-        coordinator, wire::DescribeTransactionsRequest{
-                         partition, {}, wire::DescribeTransactionsRequest::kActivePage});
+    const auto active = cluster.ask_leader<wire::DescribeTransactionsAnswer>(
+        where,
+        wire::DescribeTransactionsRequest{
+            where.partition, {}, wire::DescribeTransactionsRequest::kActivePage},
+        false);
     if (!active.ok()) continue;
     std::ranges::copy_if(active->transactions, std::back_inserter(all),
                          [&](const auto& one) { return one.id > page->transactions.back().id; });

@@ -16,8 +16,8 @@ Result<Json> describe_links(ClusterReader& cluster, const std::string& name) {
   ASSIGN(const Metadata metadata, cluster.brokers());
   Json links = Json::array();
   if (metadata.feature_level < kLevelLinks) return links;
-  ASSIGN(const auto answer,
-         cluster.call<wire::LinkAnswer>(metadata.catalog_leader, wire::LinkRequest{.name = name}));
+  ASSIGN(const auto answer, cluster.ask_leader<wire::LinkAnswer>(broker::kCatalogPartition,
+                                                                 wire::LinkRequest{.name = name}));
   for (const wire::LinkStatus& link : answer.links) {
     Json& shown = links.emplace_back(Json{{"link", link.name},
                                           {"source", link.source},

@@ -29,33 +29,22 @@ JobResults ask_queue_leaders(ClusterReader& cluster, const Metadata& metadata,
                              const DescribedQueue& queue, wire::QueueOffsetsRequest blank,
                              std::optional<Error>& failure, const ItemFor& item_for = all_jobs) {
   blank.queue = queue.name;
-  std::map<BrokerId, std::vector<wire::QueueOffsetsRequest>> by_leader;
   for (const auto& topic : metadata.topics) {
     if (!std::ranges::binary_search(queue.topics, topic.name)) continue;
     for (const auto& partition : topic.partitions) {
-      auto item = item_for(topic.name, {topic.id, partition.partition});
-      if (!item) continue;
-      auto& requests = by_leader[partition.leader];
-      if (requests.empty() || requests.back().items.size() == wire::kMaxQueueItems)
-        requests.push_back(blank);
-      requests.back().items.push_back(std::move(*item));
+      if (auto item = item_for(topic.name, {topic.id, partition.partition}))
+        blank.items.push_back(std::move(*item));
     }
   }
   JobResults results;
-  for (const auto& [leader, requests] : by_leader) {
-    for (const auto& request : requests) {
-      auto answer = cluster.call<wire::QueueOffsetsAnswer>(leader, request);
-      if (!answer.ok()) failure = answer.error();
-      for (size_t i = 0; answer.ok() && i < answer->items.size(); ++i) {
-        auto& item = answer->items[i];
-        if (item.error) {
-          failure = Error{item.error->code, item.error->text};
-        } else if (item.action != request.action) {
-          failure = Error{Code::kUnsupported, "a broker is too old for this: upgrade it"};
-        } else {
-          results.push_back(std::move(item));
-        }
-      }
+  for (auto& item :
+       cluster.ask_leaders<wire::QueueOffsetsAnswer>(blank, blank.action != JobAction::kNone)) {
+    if (item.error) {
+      failure = broker::to_error(*item.error);
+    } else if (item.action != blank.action) {
+      failure = Error{Code::kUnsupported, "a broker is too old for this: upgrade it"};
+    } else {
+      results.push_back(std::move(item));
     }
   }
   std::ranges::sort(results, {}, &wire::QueueOffsetsAnswer::Item::where);
@@ -83,8 +72,9 @@ Result<DescribedQueue> find_queue(ClusterReader& cluster, const std::string& nam
   if (coordinators.empty() || name.empty()) return missing;
   const uint32_t partition =
       wire::partition_of_group(name, static_cast<uint32_t>(coordinators.size()));
-  ASSIGN(auto found, cluster.call<wire::DescribeQueuesAnswer>(
-                         coordinators.at(partition), wire::DescribeQueuesRequest{0, name}));
+  ASSIGN(auto found,
+         cluster.ask_leader<wire::DescribeQueuesAnswer>(
+             {coordinators.begin()->first.topic, partition}, wire::DescribeQueuesRequest{0, name}));
   if (found.queues.empty()) return missing;
   return std::move(found.queues.front());
 }
@@ -128,8 +118,8 @@ Result<Json> get_queues(ClusterReader& cluster) {
   bool is_complete = true;
   std::vector<wire::DescribeQueuesAnswer::Queue> all;
   for (const auto& [partition, coordinator] : coordinators) {
-    const auto found = cluster.call<wire::DescribeQueuesAnswer>(
-        coordinator, wire::DescribeQueuesRequest{partition});
+    const auto found = cluster.ask_leader<wire::DescribeQueuesAnswer>(
+        partition, wire::DescribeQueuesRequest{partition.partition}, false);
     is_complete = is_complete && found.ok();
     if (found.ok()) all.insert(all.end(), found->queues.begin(), found->queues.end());
   }

@@ -119,7 +119,8 @@ Result<Offset> reach_back(ClusterReader& cluster, const TopicId& topic,
 Result<Offset> find_newest(ClusterReader& cluster, const TopicId& topic,
                            const Metadata::Partition& partition, uint32_t limit, Offset end) {
   const wire::CountRecordsRequest request{{{{topic, partition.partition}, end, limit}}};
-  const auto tail = only_item(cluster.call<wire::CountRecordsAnswer>(partition.leader, request));
+  const auto tail =
+      only_item(cluster.ask_leader<wire::CountRecordsAnswer>(request.items[0].where, request));
   // An older leader does not know the question.
   const uint64_t back = tail.ok() && tail->offsets_back > 0 ? tail->offsets_back : limit;
   const Offset from{end.value - std::min(end.value, back)};
@@ -166,13 +167,13 @@ Result<Json> get_records(ClusterReader& cluster, decoding::RecordDecoder* decode
     return Error{Code::kNotFound, "the topic has no partition " + std::to_string(query.partition)};
   const Metadata::Partition& partition = partitions[query.partition];
   const wire::TopicPartition where{metadata.topics.front().id, partition.partition};
-  ASSIGN(const auto log, only_item(cluster.call<wire::ListOffsetsAnswer>(
-                             partition.leader, wire::ListOffsetsRequest{{{where}}})));
+  ASSIGN(const auto log, only_item(cluster.ask_leader<wire::ListOffsetsAnswer>(
+                             where, wire::ListOffsetsRequest{{{where}}})));
   Offset from{query.offset.value_or(0)};
   if (query.time) {
     const wire::OffsetsForTimesRequest request{{{where, static_cast<int64_t>(*query.time)}}};
     ASSIGN(const auto found,
-           only_item(cluster.call<wire::OffsetsForTimesAnswer>(partition.leader, request)));
+           only_item(cluster.ask_leader<wire::OffsetsForTimesAnswer>(where, request)));
     from = found.offset;
   }
   from = std::min(std::max(from, log.start), log.end);

@@ -52,62 +52,43 @@ Result<std::vector<SearchRange>> continued_ranges(const Body& body, const Metada
   return ranges;
 }
 
-/// Updates the leaders in `topic` while some of the partitions have none that responds.
-Result<PartitionDetails> describe_logs(ClusterReader& cluster, Metadata::Topic& topic,
-                                       std::optional<int64_t> only, bool may_wait) {
-  while (true) {
-    std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
-    for (const auto& partition : topic.partitions) {
-      if (!only || partition.partition == *only)
-        led.push_back({partition.leader, {topic.id, partition.partition}});
-    }
-    PartitionDetails logs = cluster.describe(led);
-    if (logs.size() == led.size() || !may_wait || !cluster.wait_for_leader()) return logs;
-    ASSIGN(Metadata metadata, cluster.topic(topic.name));
-    if (metadata.topics.front().id == topic.id) topic = std::move(metadata.topics.front());
-  }
-}
-
 /// Moves one `bound` of each range to the first record with at least that timestamp.
 Result<void> narrow_by_time(ClusterReader& cluster, const Metadata::Topic& topic, int64_t time_ms,
                             uint64_t SearchRange::*bound, std::vector<SearchRange>& ranges) {
   constexpr size_t kPartitionsPerRequest = 256;
-  std::map<std::pair<BrokerId, size_t>, std::vector<SearchRange*>> batches;
+  wire::OffsetsForTimesRequest request;
+  std::vector<SearchRange*> asked;
   for (SearchRange& range : ranges) {
-    if (range.from < range.to)
-      batches[{topic.partitions.at(range.partition).leader,
-               range.partition / kPartitionsPerRequest}]
-          .push_back(&range);
+    if (range.from >= range.to) continue;
+    request.items.push_back({{topic.id, range.partition}, time_ms});
+    asked.push_back(&range);
   }
-  for (const auto& [key, batch] : batches) {
-    wire::OffsetsForTimesRequest request;
-    for (const SearchRange* range : batch)
-      request.items.push_back({{topic.id, range->partition}, time_ms});
-    ASSIGN(const auto found, cluster.call<wire::OffsetsForTimesAnswer>(key.first, request));
-    for (size_t i = 0; i < batch.size(); ++i) {
-      const auto& item = found.items.at(i);
-      if (item.error) return Error{item.error->code, item.error->text};
-      batch[i]->*bound = std::clamp(item.offset.value, batch[i]->from, batch[i]->to);
-    }
+  const auto found =
+      cluster.ask_leaders<wire::OffsetsForTimesAnswer>(request, true, kPartitionsPerRequest);
+  for (size_t i = 0; i < asked.size(); ++i) {
+    if (found[i].error) return broker::to_error(*found[i].error);
+    asked[i]->*bound = std::clamp(found[i].offset.value, asked[i]->from, asked[i]->to);
   }
   return {};
 }
 
 /// Adds `ends` and `unavailable` to the response.
 Result<std::vector<SearchRange>> first_ranges(const Body& body, ClusterReader& cluster,
-                                              Metadata::Topic& topic, uint64_t window,
+                                              const Metadata::Topic& topic, uint64_t window,
                                               Json& response) {
   ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
   ASSIGN(const auto since, rows_in(body, "since", 2, topic.partitions.size()));
   std::map<uint64_t, uint64_t> seen;
   for (const auto& row : since) seen[row[0]] = row[1];
+  std::vector<wire::TopicPartition> searched;
+  for (const auto& partition : topic.partitions) {
+    if (!only || partition.partition == *only) searched.push_back({topic.id, partition.partition});
+  }
   // A live tail does not wait: its next round reads what this one misses.
-  ASSIGN(const PartitionDetails logs, describe_logs(cluster, topic, only, since.empty()));
+  const PartitionDetails logs = cluster.describe(searched, since.empty());
   std::vector<SearchRange> ranges;
   Json ends = Json::array(), unavailable = Json::array();
-  for (const auto& partition : topic.partitions) {
-    if (only && partition.partition != *only) continue;
-    const wire::TopicPartition where{topic.id, partition.partition};
+  for (const wire::TopicPartition& where : searched) {
     uint64_t end = seen[where.partition];
     if (const auto log = logs.find(where); log != logs.end()) {
       const uint64_t from = std::max(end, log->second.start.value);
@@ -147,8 +128,8 @@ Result<Json> post_search(ClusterReader& cluster, decoding::RecordDecoder* decode
   TRY(cluster.require(broker::Access::topic(security::Operation::kRead, name)));
   if (broker::is_internal_topic(name))
     return Error{Code::kDenied, "an internal topic has no records to search"};
-  ASSIGN(Metadata metadata, cluster.topic(name));
-  Metadata::Topic& topic = metadata.topics.front();
+  ASSIGN(const Metadata metadata, cluster.topic(name));
+  const Metadata::Topic& topic = metadata.topics.front();
   Json response = {{"topic", name}, {"id", topic.id.text()}};
   const uint64_t window =
       filter.is_empty() ? limit / topic.partitions.size() + 1 : kFirstSearchWindow;

@@ -10,20 +10,19 @@ namespace strandlog::http {
 namespace {
 
 PartitionDetails describe_all(ClusterReader& cluster, const Metadata& metadata) {
-  std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
+  std::vector<wire::TopicPartition> led;
   for (const auto& topic : metadata.topics) {
-    for (const auto& partition : topic.partitions)
-      led.push_back({partition.leader, {topic.id, partition.partition}});
+    for (const auto& partition : topic.partitions) led.push_back({topic.id, partition.partition});
   }
   return cluster.describe(led);
 }
 
 RecordCounts count_all(ClusterReader& cluster, const Metadata& metadata) {
-  std::map<CountFrom, BrokerId> led;
+  std::set<CountFrom> led;
   for (const auto& topic : metadata.topics) {
     if (topic.name == broker::kCatalogName) continue;
     for (const auto& partition : topic.partitions)
-      led[{{topic.id, partition.partition}, {}}] = partition.leader;
+      led.insert({{topic.id, partition.partition}, {}});
   }
   return cluster.count(led);
 }

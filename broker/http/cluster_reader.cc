@@ -1,34 +1,33 @@
 #include "broker/http/cluster_reader.h"
 
 #include <algorithm>
-#include <thread>
 #include <tuple>
 
 #include "base/health.h"
 #include "broker/api/inspector.h"
+#include "broker/operations/catalog_changes.h"
 
 namespace strandlog::http {
 namespace {
 
 // Each limits what one request costs an event loop.
 constexpr uint32_t kPartitionsPerPage = 2048;
-constexpr size_t kPartitionsPerDescribe = 1024;
 constexpr size_t kGroupsPerDescribe = 16;
 
-constexpr std::chrono::milliseconds kLeaderWait{1000};
-constexpr std::chrono::milliseconds kLeaderRetryPause{25};
-
-/// Takes the items of one request for each broker out of `pending`.
-template <class Request, class Item>
-std::vector<Gateway::Call> next_calls(std::map<BrokerId, std::vector<Item>>& pending) {
-  std::vector<Gateway::Call> calls;
-  for (auto& [leader, items] : pending) {
-    const size_t kept = items.size() - std::min(items.size(), kPartitionsPerDescribe);
-    calls.push_back({leader, Request{{items.begin() + static_cast<ptrdiff_t>(kept), items.end()}}});
-    items.resize(kept);
+broker::Task<std::vector<BrokerReply>> call_each(const broker::Router& router,
+                                                 std::vector<BrokerId> brokers,
+                                                 broker::Router::Call call) {
+  std::list<broker::Task<BrokerReply>> calls;
+  for (const BrokerId id : brokers) {
+    call.broker = id;
+    calls.push_back(router.call_broker(call));
   }
-  std::erase_if(pending, [](const auto& entry) { return entry.second.empty(); });
-  return calls;
+  std::vector<BrokerReply> replies;
+  for (auto& one : calls) {
+    BrokerReply reply = co_await one;
+    replies.push_back(std::move(reply));
+  }
+  co_return replies;
 }
 
 }  // namespace
@@ -48,62 +47,50 @@ bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& pa
                                         partition.copies);
 }
 
-std::vector<Gateway::Reply> ClusterReader::call_all(std::vector<Gateway::Call> calls) {
-  std::vector<Gateway::Reply> replies(calls.size());
-  std::vector<Gateway::Call> sent;
-  std::vector<size_t> places;
-  for (size_t i = 0; i < calls.size(); ++i) {
-    if (std::ranges::count(silent_, calls[i].broker) > 0) {
-      replies[i].error = wire::WireError{Code::kTimeout, "the broker does not respond", {}, {}};
-      continue;
-    }
-    sent.push_back({calls[i].broker, std::move(calls[i].request), std::move(calls[i].frames)});
-    places.push_back(i);
-  }
-  auto received = gateway_.call(principal_, std::move(sent), timeout_);
-  for (size_t i = 0; i < places.size(); ++i) {
-    const auto& error = received[i].error;
-    if (error && error->code == Code::kTimeout) silent_.push_back(calls[places[i]].broker);
-    replies[places[i]] = std::move(received[i]);
-  }
-  return replies;
+std::vector<BrokerReply> ClusterReader::call_all(std::vector<BrokerId> brokers,
+                                                 wire::RequestBody request) {
+  const size_t count = brokers.size();
+  auto replies = run<std::vector<BrokerReply>>([brokers = std::move(brokers),
+                                                request = std::move(request)](
+                                                   const broker::Router& router,
+                                                   const broker::RouteLimits& limits) {
+    return call_each(
+        router, brokers,
+        {.broker = {}, .body = request, .deadline_ms = static_cast<uint32_t>(limits.timeout_ms)});
+  });
+  if (replies.ok()) return std::move(*replies);
+  return std::vector(count, BrokerReply{broker::to_wire_error(replies.error()), {}, {}});
 }
 
-std::map<BrokerId, Gateway::Reply> ClusterReader::call_brokers(const Metadata& metadata,
-                                                               const wire::RequestBody& request) {
-  std::vector<Gateway::Call> calls;
+// The controller's own errors may be those of a bucket or of a link's source.
+Result<BrokerReply> ClusterReader::call_leader(const wire::TopicPartition& where,
+                                               wire::RequestBody request, bool waits) {
+  return run<BrokerReply>([where, request = std::move(request), waits](const broker::Router& router,
+                                                                       broker::RouteLimits limits) {
+    if (!waits) limits.retry_ms = 0;
+    limits.is_repeatable = where != broker::kCatalogPartition;
+    return router.call_leader(where, {{}, request}, limits);
+  });
+}
+
+std::map<BrokerId, BrokerReply> ClusterReader::call_brokers(const Metadata& metadata,
+                                                            const wire::RequestBody& request) {
+  std::vector<BrokerId> alive;
   for (const auto& broker : metadata.brokers) {
-    if (broker.alive) calls.push_back({broker.address.broker, request});
+    if (broker.alive) alive.push_back(broker.address.broker);
   }
-  auto replies = call_all(calls);
-  std::map<BrokerId, Gateway::Reply> by_broker;
-  for (size_t i = 0; i < calls.size(); ++i) by_broker[calls[i].broker] = std::move(replies[i]);
+  auto replies = call_all(alive, request);
+  std::map<BrokerId, BrokerReply> by_broker;
+  for (size_t i = 0; i < alive.size(); ++i) by_broker[alive[i]] = std::move(replies[i]);
   return by_broker;
 }
 
 Result<void> ClusterReader::change_catalog(wire::RequestBody request) {
-  ASSIGN(const Metadata metadata, brokers());
-  const Gateway::Reply reply = call_all({{metadata.catalog_leader, std::move(request)}}).front();
-  if (reply.error) return Error{reply.error->code, reply.error->text};
-  const auto* created = std::get_if<wire::CreateTopicAnswer>(&reply.answer);
-  const Index index{created ? created->catalog_index
-                            : std::get<wire::DoneAnswer>(reply.answer).catalog_index};
-  for (const auto deadline = Gateway::Clock::now() + timeout_; Gateway::Clock::now() < deadline;) {
-    Index applied;
-    const auto seen = gateway_.inspect(
-        [&](const broker::Inspector& here) { applied = here.catalog().applied(); });
-    if (!seen.ok() || applied >= index) break;
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
+  TRY(run<Index>([request = std::move(request)](const broker::Router& router,
+                                                const broker::RouteLimits& limits) {
+    return broker::change_catalog(router, request, limits);
+  }));
   return {};
-}
-
-bool ClusterReader::wait_for_leader() {
-  const auto now = Gateway::Clock::now();
-  if (!retries_until_) retries_until_ = now + kLeaderWait;
-  if (now >= *retries_until_) return false;
-  std::this_thread::sleep_for(kLeaderRetryPause);
-  return true;
 }
 
 Result<void> ClusterReader::require(const broker::Access& access) {
@@ -117,11 +104,11 @@ Result<void> ClusterReader::require(const broker::Access& access) {
 Result<Metadata> ClusterReader::everything() {
   wire::MetadataRequest request{.topics = {broker::kCatalogName}, .all = true};
   request.page_partitions = kPartitionsPerPage;
-  ASSIGN(Metadata whole, call<Metadata>({}, request));
+  ASSIGN(Metadata whole, call<Metadata>(request));
   request.topics.clear();
   while (!whole.continue_after.empty()) {
     request.after = whole.continue_after;
-    ASSIGN(Metadata page, call<Metadata>({}, request));
+    ASSIGN(Metadata page, call<Metadata>(request));
     std::ranges::move(page.topics, std::back_inserter(whole.topics));
     whole.continue_after = page.continue_after;
   }
@@ -129,56 +116,37 @@ Result<Metadata> ClusterReader::everything() {
 }
 
 Result<Metadata> ClusterReader::topic(const std::string& name) {
-  ASSIGN(Metadata metadata, call<Metadata>({}, wire::MetadataRequest{.topics = {name}}));
+  ASSIGN(Metadata metadata, call<Metadata>(wire::MetadataRequest{.topics = {name}}));
   if (!metadata.topics.at(0).partitions.empty()) return metadata;
   if (const auto& error = metadata.topics.front().error; error && error->code == Code::kDenied)
     return Error{error->code, error->text};
   return Error{Code::kNotFound, "this broker knows no topic \"" + name + "\""};
 }
 
-PartitionDetails ClusterReader::describe(
-    const std::vector<std::pair<BrokerId, wire::TopicPartition>>& led) {
-  std::map<BrokerId, std::vector<wire::TopicPartition>> pending;
-  for (const auto& [leader, where] : led) {
-    if (leader != BrokerId{}) pending[leader].push_back(where);
-  }
+PartitionDetails ClusterReader::describe(std::vector<wire::TopicPartition> partitions, bool waits) {
   PartitionDetails details;
-  while (!pending.empty()) {
-    for (Gateway::Reply& reply : call_all(next_calls<wire::DescribePartitionsRequest>(pending))) {
-      auto* answer = std::get_if<wire::DescribePartitionsAnswer>(&reply.answer);
-      if (!answer) continue;
-      for (auto& item : answer->items) {
-        const wire::TopicPartition where = item.where;
-        if (!item.error) details.emplace(where, std::move(item));
-      }
-    }
+  for (auto& item : ask_leaders<wire::DescribePartitionsAnswer>(
+           wire::DescribePartitionsRequest{std::move(partitions)}, waits)) {
+    const wire::TopicPartition where = item.where;
+    if (!item.error) details.emplace(where, std::move(item));
   }
   return details;
 }
 
-RecordCounts ClusterReader::count(const std::map<CountFrom, BrokerId>& led) {
-  std::map<BrokerId, std::vector<wire::CountRecordsRequest::Item>> pending;
-  for (const auto& [asked, leader] : led) {
-    if (leader != BrokerId{}) pending[leader].push_back({asked.first, asked.second});
-  }
+RecordCounts ClusterReader::count(const std::set<CountFrom>& wanted) {
+  wire::CountRecordsRequest request;
+  for (const auto& [where, from] : wanted) request.items.push_back({where, from});
   RecordCounts counts;
-  std::vector<std::pair<BrokerId, wire::TopicPartition>> on_older_brokers;
-  while (!pending.empty()) {
-    const auto calls = next_calls<wire::CountRecordsRequest>(pending);
-    const auto replies = call_all(calls);
-    for (size_t i = 0; i < calls.size(); ++i) {
-      const auto& asked = std::get<wire::CountRecordsRequest>(calls[i].request).items;
-      const auto* answer = std::get_if<wire::CountRecordsAnswer>(&replies[i].answer);
-      for (size_t n = 0; n < asked.size(); ++n) {
-        if (answer && !answer->items.at(n).error)
-          counts[{asked[n].where, asked[n].from}] = answer->items[n];
-        if (replies[i].error && replies[i].error->code == Code::kUnsupported)
-          on_older_brokers.emplace_back(calls[i].broker, asked[n].where);
-      }
-    }
+  std::vector<wire::TopicPartition> on_older_brokers;
+  auto next = wanted.begin();
+  for (const auto& item : ask_leaders<wire::CountRecordsAnswer>(std::move(request), false)) {
+    if (!item.error) counts[*next] = item;
+    if (item.error && item.error->code == Code::kUnsupported)
+      on_older_brokers.push_back(item.where);
+    ++next;
   }
-  const PartitionDetails logs = describe(on_older_brokers);
-  for (const auto& [asked, leader] : led) {
+  const PartitionDetails logs = describe(std::move(on_older_brokers));
+  for (const CountFrom& asked : wanted) {
     const auto log = logs.find(asked.first);
     if (log == logs.end()) continue;
     const Offset end = log->second.high_watermark;
@@ -188,37 +156,38 @@ RecordCounts ClusterReader::count(const std::map<CountFrom, BrokerId>& led) {
   return counts;
 }
 
-Result<void> ClusterReader::read_groups(BrokerId coordinator, uint32_t partition,
+Result<void> ClusterReader::read_groups(const Coordinators::value_type& coordinator,
                                         const std::vector<std::string>& names,
                                         std::vector<GroupDetails>& groups) {
   using Answer = wire::DescribeGroupsAnswer;
   for (size_t next = 0; next < names.size();) {
-    wire::DescribeGroupsRequest request{partition, {}};
+    wire::DescribeGroupsRequest request{coordinator.first.partition, {}};
     while (next < names.size() && request.names.size() < kGroupsPerDescribe)
       request.names.push_back(names[next++]);
-    ASSIGN(Answer described, call<Answer>(coordinator, std::move(request)));
-    for (auto& state : described.groups) groups.push_back({std::move(state), coordinator, {}});
+    ASSIGN(Answer described, ask_leader<Answer>(coordinator.first, std::move(request), false));
+    for (auto& state : described.groups)
+      groups.push_back({std::move(state), coordinator.second, {}});
   }
   return {};
 }
 
-Result<std::map<uint32_t, BrokerId>> ClusterReader::coordinators() {
-  ASSIGN(const Metadata metadata, call<Metadata>({}, wire::MetadataRequest{{wire::kGroupsTopic}}));
+Result<Coordinators> ClusterReader::coordinators() {
+  ASSIGN(const Metadata metadata, call<Metadata>(wire::MetadataRequest{{wire::kGroupsTopic}}));
   if (const auto& error = metadata.topics.at(0).error; error && error->code == Code::kDenied)
     return Error{Code::kDenied,
                  "user " + principal_.name + " has no describe permission on any group"};
-  std::map<uint32_t, BrokerId> leaders;
+  Coordinators leaders;
   for (const auto& partition : metadata.topics.at(0).partitions)
-    leaders[partition.partition] = partition.leader;
+    leaders[{metadata.topics.at(0).id, partition.partition}] = partition.leader;
   return leaders;
 }
 
-Result<std::vector<GroupDetails>> ClusterReader::groups(
-    const std::map<uint32_t, BrokerId>& coordinators, bool& is_complete) {
-  std::vector<std::tuple<bool, int64_t, uint32_t, std::string>> ranked;
+Result<std::vector<GroupDetails>> ClusterReader::groups(const Coordinators& coordinators,
+                                                        bool& is_complete) {
+  std::vector<std::tuple<bool, int64_t, wire::TopicPartition, std::string>> ranked;
   for (const auto& [partition, coordinator] : coordinators) {
-    const auto listed =
-        call<wire::DescribeGroupsAnswer>(coordinator, wire::DescribeGroupsRequest{partition, {}});
+    const auto listed = ask_leader<wire::DescribeGroupsAnswer>(
+        partition, wire::DescribeGroupsRequest{partition.partition, {}}, false);
     is_complete = is_complete && listed.ok();
     if (!listed.ok()) continue;
     for (const wire::GroupState& group : listed->groups)
@@ -227,13 +196,12 @@ Result<std::vector<GroupDetails>> ClusterReader::groups(
   std::ranges::sort(ranked, std::greater());
   is_complete = is_complete && ranked.size() <= kMaxGroups;
   ranked.resize(std::min(ranked.size(), kMaxGroups));
-  std::map<uint32_t, std::vector<std::string>> chosen;
+  std::map<wire::TopicPartition, std::vector<std::string>> chosen;
   for (auto& [has_members, used_ms, partition, name] : ranked)
     chosen[partition].push_back(std::move(name));
   std::vector<GroupDetails> groups;
   for (const auto& [partition, names] : chosen) {
-    if (!read_groups(coordinators.at(partition), partition, names, groups).ok())
-      is_complete = false;
+    if (!read_groups(*coordinators.find(partition), names, groups).ok()) is_complete = false;
   }
   TRY(add_positions(groups));
   return groups;
@@ -243,11 +211,15 @@ Result<GroupDetails> ClusterReader::group(const std::string& name) {
   Error missing{Code::kNotFound, "group \"" + name + "\" does not exist"};
   ASSIGN(const auto leaders, coordinators());
   if (leaders.empty()) return missing;
-  const uint32_t partition = wire::partition_of_group(name, static_cast<uint32_t>(leaders.size()));
-  const BrokerId coordinator = leaders.at(partition);
-  ASSIGN(auto described, call<wire::DescribeGroupsAnswer>(
-                             coordinator, wire::DescribeGroupsRequest{partition, {name}}));
+  const wire::TopicPartition where{
+      leaders.begin()->first.topic,
+      wire::partition_of_group(name, static_cast<uint32_t>(leaders.size()))};
+  ASSIGN(auto described, ask_leader<wire::DescribeGroupsAnswer>(
+                             where, wire::DescribeGroupsRequest{where.partition, {name}}));
   if (described.groups.empty()) return missing;
+  BrokerId coordinator;  // it may have been elected meanwhile
+  TRY(gateway_.inspect(
+      [&](const broker::Inspector& here) { coordinator = here.leader_of(where); }));
   std::vector<GroupDetails> groups = {{std::move(described.groups.front()), coordinator, {}}};
   TRY(add_positions(groups));
   return std::move(groups.front());
@@ -256,7 +228,7 @@ Result<GroupDetails> ClusterReader::group(const std::string& name) {
 Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups) {
   struct Topic {
     std::string name;
-    std::vector<BrokerId> leaders;  ///< empty if the topic was deleted
+    size_t partitions = 0;  ///< 0 if the topic was deleted
   };
   std::map<TopicId, Topic> topics;
   for (const GroupDetails& group : groups) {
@@ -268,20 +240,17 @@ Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups) {
       for (size_t seen = 0; seen < kPartitionsPerPage && next != topics.end(); ++seen, ++next) {
         const broker::CatalogTopic* topic = inspector.topic_of({next->first, 0});
         if (!topic) continue;
-        next->second.name = topic->name;
-        for (uint32_t number = 0; number < topic->partitions.size(); ++number, ++seen)
-          next->second.leaders.push_back(inspector.leader_of({topic->id, number}));
+        next->second = {topic->name, topic->partitions.size()};
       }
     }));
   }
-  const auto partitions_of = [&](const TopicId& id) { return topics.at(id).leaders.size(); };
-  std::map<CountFrom, BrokerId> led;
+  const auto partitions_of = [&](const TopicId& id) { return topics.at(id).partitions; };
+  std::set<CountFrom> wanted;
   for (const GroupDetails& group : groups) {
     for (const auto& [where, one] : wire::positions_of(group.state, partitions_of))
-      led[{where, one.committed.value_or(Offset{})}] =
-          topics.at(where.topic).leaders[where.partition];
+      wanted.insert({where, one.committed.value_or(Offset{})});
   }
-  const RecordCounts counts = count(led);
+  const RecordCounts counts = count(wanted);
   for (GroupDetails& group : groups) {
     for (const auto& [where, one] : wire::positions_of(group.state, partitions_of)) {
       GroupDetails::Position& position = group.positions.emplace_back();

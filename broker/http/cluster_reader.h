@@ -1,9 +1,10 @@
-// ClusterReader: the requests that the HTTP handlers send to the cluster, as blocking calls.
+// ClusterReader: how the HTTP handlers run operations and requests, as blocking calls.
 #pragma once
 
 #include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,11 +14,15 @@
 namespace strandlog::http {
 
 using Metadata = wire::MetadataAnswer;
+using BrokerReply = broker::Router::Response;
 using PartitionDetails = std::map<wire::TopicPartition, wire::DescribePartitionsAnswer::Item>;
 
 /// A partition, and the offset from which its records are counted.
 using CountFrom = std::pair<wire::TopicPartition, Offset>;
 using RecordCounts = std::map<CountFrom, wire::CountRecordsAnswer::Item>;
+
+/// The leaders of partitions of __groups.
+using Coordinators = std::map<wire::TopicPartition, BrokerId>;
 
 struct GroupDetails {
   struct Position {
@@ -40,65 +45,123 @@ class ClusterReader {
   /// Of groups() in all. Those with members come first, and then the most recently used.
   static constexpr size_t kMaxGroups = 10'000;
 
-  ClusterReader(Gateway& gateway, std::chrono::milliseconds timeout,
-                broker::Principal principal = broker::Principal::broker())
-      : gateway_(gateway), timeout_(timeout), principal_(std::move(principal)) {}
+  static constexpr std::chrono::milliseconds kLeaderWait{1000};
+  static constexpr size_t kPartitionsPerStep = 1024;  ///< limits what one task costs an event loop
 
-  template <class Answer>
-  Result<Answer> call(BrokerId broker, wire::RequestBody request,
-                      std::vector<Bytes>* records = nullptr, std::vector<Bytes> frames = {}) {
-    Gateway::Reply reply =
-        std::move(call_all({{broker, std::move(request), std::move(frames)}}).front());
-    if (reply.error) return Error{reply.error->code, reply.error->text};
-    if (records) *records = std::move(reply.records);
-    if (auto* answer = std::get_if<Answer>(&reply.answer)) return std::move(*answer);
-    return Error{Code::kInternal, "the response has another type"};
+  ClusterReader(Gateway& gateway, std::chrono::milliseconds timeout,
+                broker::Principal principal = broker::Principal::broker(),
+                std::chrono::milliseconds leader_wait = kLeaderWait)
+      : gateway_(gateway),
+        limits_{timeout.count(), leader_wait.count()},
+        principal_(std::move(principal)) {}
+
+  /// Runs `start(router, limits)`, which calls a coroutine, on the event loop with the caller's
+  /// rights. `start` must capture by value.
+  template <class T, class Start>
+  Result<T> run(Start start) {
+    const auto result = std::make_shared<std::optional<Result<T>>>();
+    const auto begin = [&](const broker::Router& router) {
+      const auto inputs = std::make_shared<std::pair<Start, broker::Router>>(
+          std::move(start), router.as(principal_, silent_));
+      return keep_result(inputs->first(inputs->second, limits_), inputs, result);
+    };
+    TRY(gateway_.run_operation(begin, std::chrono::milliseconds(limits_.timeout_ms)));
+    return std::move(**result);
   }
-  /// Sends it to the controller, and waits up to the timeout until this broker has applied it.
+
+  /// Asks this broker.
+  template <class Answer>
+  Result<Answer> call(wire::RequestBody request) {
+    return broker::answer_in<Answer>(std::move(call_all({BrokerId{}}, std::move(request)).front()));
+  }
+  /// Without `waits`, it does not wait for a new leader.
+  template <class Answer>
+  Result<Answer> ask_leader(const wire::TopicPartition& where, wire::RequestBody request,
+                            bool waits = true, std::vector<Bytes>* records = nullptr) {
+    ASSIGN(BrokerReply response, call_leader(where, std::move(request), waits));
+    if (records) *records = std::move(response.records);
+    return broker::answer_in<Answer>(std::move(response));
+  }
+  /// Router::ask_leaders(), in steps.
+  template <class Answer, class Request>
+  broker::ItemsOf<Answer> ask_leaders(Request request, bool waits,
+                                      size_t step = kPartitionsPerStep);
+  /// See broker::change_catalog().
   Result<void> change_catalog(wire::RequestBody request);
   /// Sends the request to every reachable broker at once.
-  std::map<BrokerId, Gateway::Reply> call_brokers(const Metadata& metadata,
-                                                  const wire::RequestBody& request);
-
-  /// Pauses before a retry, while a leadership moves. False from a second after the first pause.
-  bool wait_for_leader();
+  std::map<BrokerId, BrokerReply> call_brokers(const Metadata& metadata,
+                                               const wire::RequestBody& request);
 
   /// For what is read from gateway() without a request. kDenied, with an audit event.
   Result<void> require(const broker::Access& access);
   Gateway& gateway() { return gateway_; }
 
   /// The brokers, and no topics.
-  Result<Metadata> brokers() { return call<Metadata>({}, wire::MetadataRequest{}); }
+  Result<Metadata> brokers() { return call<Metadata>(wire::MetadataRequest{}); }
   /// The brokers and all topics, including the catalog.
   Result<Metadata> everything();
   /// The brokers and this one topic. kNotFound if it does not exist.
   Result<Metadata> topic(const std::string& name);
   /// Asks the leaders. Partitions whose leader does not respond are missing from the result.
-  PartitionDetails describe(const std::vector<std::pair<BrokerId, wire::TopicPartition>>& led);
+  PartitionDetails describe(std::vector<wire::TopicPartition> partitions, bool waits = false);
   /// The same for the numbers of records.
-  RecordCounts count(const std::map<CountFrom, BrokerId>& led);
-  /// The groups of these partitions of __groups, by partition with its leader. `is_complete`
-  /// becomes false if some are missing.
-  Result<std::vector<GroupDetails>> groups(const std::map<uint32_t, BrokerId>& coordinators,
-                                           bool& is_complete);
-  /// The leaders of __groups by partition; empty before the first group.
-  Result<std::map<uint32_t, BrokerId>> coordinators();
+  RecordCounts count(const std::set<CountFrom>& wanted);
+  /// The groups of these coordinators. `is_complete` becomes false if some are missing.
+  Result<std::vector<GroupDetails>> groups(const Coordinators& coordinators, bool& is_complete);
+  /// Empty before the first group.
+  Result<Coordinators> coordinators();
   /// kNotFound if it has neither members nor offsets.
   Result<GroupDetails> group(const std::string& name);
 
  private:
-  std::vector<Gateway::Reply> call_all(std::vector<Gateway::Call> calls);
-  Result<void> read_groups(BrokerId coordinator, uint32_t partition,
+  /// `inputs` is what the operation refers to.
+  template <class T, class Value>
+  static broker::Async<> keep_result(broker::Task<Value> started,
+                                     [[maybe_unused]] std::shared_ptr<void> inputs,
+                                     std::shared_ptr<std::optional<Result<T>>> result) {
+    auto operation = std::move(started);  // so that it ends before `inputs`
+    auto value = co_await operation;
+    result->emplace(std::move(value));
+    co_return {};
+  }
+  std::vector<BrokerReply> call_all(std::vector<BrokerId> brokers, wire::RequestBody request);
+  Result<BrokerReply> call_leader(const wire::TopicPartition& where, wire::RequestBody request,
+                                  bool waits);
+  Result<void> read_groups(const Coordinators::value_type& coordinator,
                            const std::vector<std::string>& names,
                            std::vector<GroupDetails>& groups);
   Result<void> add_positions(std::vector<GroupDetails>& groups);
 
   Gateway& gateway_;
-  std::chrono::milliseconds timeout_;
+  broker::RouteLimits limits_;
   broker::Principal principal_;
-  std::vector<BrokerId> silent_;
-  std::optional<Gateway::Clock::time_point> retries_until_;
+  /// Only the event loop uses it.
+  std::shared_ptr<broker::Router::Brokers> silent_ = std::make_shared<broker::Router::Brokers>();
 };
+
+template <class Answer, class Request>
+broker::ItemsOf<Answer> ClusterReader::ask_leaders(Request request, bool waits, size_t step) {
+  const auto asked = std::exchange(request.items, {});
+  broker::ItemsOf<Answer> all;
+  for (auto next = asked.begin(); next != asked.end(); next += std::ssize(request.items)) {
+    request.items.assign(next, next + std::min(static_cast<ptrdiff_t>(step), asked.end() - next));
+    auto items = run<broker::ItemsOf<Answer>>(
+        [request, waits](const broker::Router& router, broker::RouteLimits limits) {
+          if (!waits) limits.retry_ms = 0;
+          return router.ask_leaders<Answer>(request, limits);
+        });
+    if (!items.ok()) {
+      all.emplace_back().error = broker::to_wire_error(items.error());
+      all.resize(asked.size(), all.back());
+      break;
+    }
+    waits = waits && std::ranges::none_of(*items, [](const auto& item) {
+              return item.error.has_value();
+            });  // it waits once
+    std::ranges::move(*items, std::back_inserter(all));
+  }
+  return all;
+}
 
 /// The only item of a response, unless it has an error.
 template <class Answer>

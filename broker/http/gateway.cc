@@ -16,6 +16,7 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kInspectTimeout{3000};
+constexpr milliseconds kOperationGrace{5000};
 constexpr milliseconds kStalledAfter{30'000};
 // Each task uses up ten times its CPU time of an allowance that grows with the clock.
 constexpr int kTimePerWork = 10;
@@ -44,6 +45,7 @@ void Gateway::detach() {
   const std::lock_guard lock(mutex_);
   is_attached_ = false;
   tasks_.clear();
+  running_.clear();
   changed_.notify_all();
 }
 
@@ -69,14 +71,14 @@ void Gateway::wait(std::unique_lock<std::mutex>& lock, const void* owner, millis
 }
 
 Result<void> Gateway::inspect(const std::function<void(const broker::Inspector&)>& look) {
-  return run([&](const Loop& loop) { look(loop.inspector); });
+  return run([&](const Loop& loop) { look(loop.inspector); }, kInspectTimeout);
 }
 
 Result<void> Gateway::with_security(const std::function<void(broker::Security&)>& use) {
-  return run([&](const Loop& loop) { use(loop.security); });
+  return run([&](const Loop& loop) { use(loop.security); }, kInspectTimeout);
 }
 
-Result<void> Gateway::run(const Task& task) {
+Result<void> Gateway::run(const Task& task, milliseconds timeout) {
   bool has_run = false;
   std::unique_lock lock(mutex_);
   enqueue(&has_run, [&](const Loop& loop) {
@@ -84,55 +86,35 @@ Result<void> Gateway::run(const Task& task) {
     has_run = true;
     changed_.notify_all();
   });
-  wait(lock, &has_run, kInspectTimeout, [&] { return has_run; });
+  wait(lock, &has_run, timeout, [&] { return has_run; });
   if (has_run) return {};
   return why_unanswered();
 }
 
-std::vector<Gateway::Reply> Gateway::call(const broker::Principal& principal,
-                                          std::vector<Call> calls, milliseconds timeout) {
-  // A response may arrive after this function has returned.
-  const auto slots = std::make_shared<std::vector<std::optional<Reply>>>(calls.size());
+Result<void> Gateway::run_operation(const Start& start, milliseconds timeout) {
+  const auto is_done = std::make_shared<bool>(false);
+  const auto begin = [&](const Loop& loop) {
+    running_.push_back({start(loop.router), is_done});
+    loop.client.exchange();  // the first handlers run inside the task, so that serve() charges them
+  };
+  TRY(run(begin, timeout));
   std::unique_lock lock(mutex_);
-  for (size_t i = 0; i < calls.size(); ++i) {
-    enqueue(slots.get(), [&, i](const Loop& loop) {
-      // The handler must run inside the task, so that serve() charges its CPU time.
-      auto immediate =
-          loop.client.send_now({calls[i].broker, std::move(calls[i].request), principal,
-                                static_cast<uint32_t>(timeout.count()), std::move(calls[i].frames)},
-                               [this, slots, i](Reply reply) {
-                                 const std::lock_guard held(mutex_);
-                                 (*slots)[i] = std::move(reply);
-                                 changed_.notify_all();
-                               });
-      if (!immediate) return;
-      (*slots)[i] = std::move(immediate);  // serve() holds the mutex
-      changed_.notify_all();
-    });
-  }
-  wait(lock, slots.get(), timeout, [&] {
-    return std::ranges::all_of(*slots, [](const auto& slot) { return slot.has_value(); });
-  });
-  const Error why = why_unanswered();
-  std::vector<Reply> replies(calls.size());
-  for (size_t i = 0; i < calls.size(); ++i) {
-    if (auto& slot = (*slots)[i]) {
-      replies[i] = std::move(*slot);
-    } else {
-      replies[i].error = wire::WireError{why.code, why.text, {}, {}};
-    }
-  }
-  return replies;
+  wait(lock, is_done.get(), 3 * timeout + kOperationGrace, [&] { return *is_done; });
+  if (*is_done) return {};
+  return why_unanswered();
 }
 
 microseconds Gateway::serve(const Loop& loop) {
   const Clock::time_point now = Clock::now();
   last_turn_.store(now, std::memory_order_relaxed);
-  if (!has_tasks_) return microseconds::max();
+  const auto has_ended = [](const Running& one) { return one.task.is_done(); };
+  if (!has_tasks_ && std::ranges::none_of(running_, has_ended)) return microseconds::max();
   const std::unique_lock lock(mutex_, std::try_to_lock);
   eventfd_t ignored = 0;
   eventfd_read(wake_fd_, &ignored);
   if (!lock.owns_lock()) return kSmallestCharge;
+  for (const Running& one : running_) *one.is_done = has_ended(one);
+  if (running_.remove_if(has_ended) > 0) changed_.notify_all();
   if (tasks_.empty()) {
     has_tasks_ = false;
     return microseconds::max();

@@ -6,13 +6,14 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
+#include <list>
 #include <mutex>
 #include <vector>
 
 #include "base/metrics.h"
 #include "broker/catalog/catalog.h"
-#include "broker/common/internal_client.h"
 #include "broker/security/security.h"
+#include "broker/view/router.h"
 
 namespace strandlog::broker {
 class Inspector;
@@ -25,16 +26,13 @@ namespace strandlog::http {
 class Gateway {
  public:
   using Clock = std::chrono::steady_clock;
-  using Reply = broker::Outcome<wire::AnswerBody>;
-  struct Call {
-    BrokerId broker;  ///< 0: this one
-    wire::RequestBody request;
-    std::vector<Bytes> frames = {};
-  };
+  /// It must call a coroutine, and own all that this uses: the coroutine may outlive its caller.
+  using Start = std::function<broker::Async<>(const broker::Router&)>;
   /// What tasks can use.
   struct Loop {
     const broker::Inspector& inspector;
     broker::InternalClient& client;
+    const broker::Router& router;
     broker::Security& security;
   };
 
@@ -44,9 +42,9 @@ class Gateway {
   Gateway& operator=(const Gateway&) = delete;
 
   // ---- HTTP threads
-  /// Sends all requests, and waits for their responses up to `timeout`.
-  std::vector<Reply> call(const broker::Principal& principal, std::vector<Call> calls,
-                          std::chrono::milliseconds timeout);
+  /// Waits up to `timeout` for the operation to start on the event loop. Its steps have their own
+  /// deadlines, and it waits for three such steps and 5 s. After kTimeout, it may still be running.
+  Result<void> run_operation(const Start& start, std::chrono::milliseconds timeout);
   /// Runs `look` on the event loop. After an error it has not run, and never will.
   Result<void> inspect(const std::function<void(const broker::Inspector&)>& look);
   /// Like inspect(), for logins and permissions.
@@ -71,7 +69,12 @@ class Gateway {
     Task task;
   };
 
-  Result<void> run(const Task& task);
+  struct Running {
+    broker::Async<> task;
+    std::shared_ptr<bool> is_done;  ///< under the mutex
+  };
+
+  Result<void> run(const Task& task, std::chrono::milliseconds timeout);
   void enqueue(const void* owner, Task task);
   /// Waits until `is_done`, and then removes the owner's tasks that have not run.
   void wait(std::unique_lock<std::mutex>& lock, const void* owner,
@@ -85,7 +88,8 @@ class Gateway {
   Clock::time_point rests_until_;  ///< of the loop's thread
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::deque<Queued> tasks_;  ///< each waiting thread has at most one task per broker
+  std::deque<Queued> tasks_;    ///< each waiting thread has one
+  std::list<Running> running_;  ///< of the loop's thread
 };
 
 }  // namespace strandlog::http

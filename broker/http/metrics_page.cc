@@ -131,8 +131,8 @@ void add_topic_sizes(MetricWriter& out, const broker::PartitionSurvey& found) {
 }
 
 void add_lag(MetricWriter& out, Gateway& gateway, const BrokerSurvey& survey) {
-  std::map<uint32_t, BrokerId> coordinated;
-  for (const uint32_t partition : survey.partitions.coordinated)
+  Coordinators coordinated;
+  for (const wire::TopicPartition& partition : survey.partitions.coordinated)
     coordinated[partition] = survey.facts.broker;
   bool is_complete = true;
   auto read = ClusterReader(gateway, kLagTimeout).groups(coordinated, is_complete);
@@ -226,8 +226,8 @@ Result<std::string> metrics_page(Gateway& gateway, std::atomic<bool>& was_ready)
   ASSIGN(const BrokerSurvey survey, survey_broker(gateway));
   Metrics metrics;
   TRY(gateway.inspect([&](const broker::Inspector& inspector) { metrics = inspector.metrics(); }));
-  ASSIGN(auto status, ClusterReader(gateway, kOwnStatusTimeout)
-                          .call<wire::StatusAnswer>({}, wire::StatusRequest{}));
+  ASSIGN(auto status,
+         ClusterReader(gateway, kOwnStatusTimeout).call<wire::StatusAnswer>(wire::StatusRequest{}));
   MetricWriter out;
   add_cluster(out, survey, was_ready);
   add_durations(out, metrics);

@@ -12,7 +12,8 @@ Result<void> RecordReader::fetch(uint32_t max_bytes, uint32_t wait_ms) {
   request.reads_compacted = request.reads_thinned = request.reads_large = true;
   request.reads_committed = is_stable_;
   request.max_wait_ms = wait_ms;
-  const auto fetched = cluster_.call<wire::FetchAnswer>(partition_.leader, request, &runs);
+  const auto fetched =
+      cluster_.ask_leader<wire::FetchAnswer>(request.items[0].where, request, true, &runs);
   if (!fetched.ok() && fetched.error().code == Code::kTooLarge) {
     return Error{Code::kTooLarge, "this batch is too large to forward: use the HTTP port of " +
                                       broker::name_of(partition_.leader)};

@@ -1,6 +1,7 @@
 #include "broker/http/routes.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "base/option_types.h"
 #include "broker/http/api.h"
@@ -15,7 +16,7 @@ using Path = std::vector<std::string>;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kApiTimeout{2000};
-constexpr milliseconds kActionTimeout{10'000};
+constexpr milliseconds kActionTimeout{10'000}, kActionLeaderWait{8000};
 constexpr milliseconds kProbeLifetime{50};
 constexpr milliseconds kPageLifetime{500};
 constexpr milliseconds kLongestLifetime{5000};
@@ -98,16 +99,15 @@ Result<Json> call_endpoint(ClusterReader& cluster, decoding::RecordDecoder* deco
   return no_such_page();
 }
 
-/// Runs `handler` again while a leadership moves. After kStale, a change may have been made.
-Result<Json> following_leaders(ClusterReader& cluster, bool is_change,
-                               const std::function<Result<Json>()>& handler) {
-  while (true) {
-    auto document = handler();
-    if (document.ok()) return document;
-    const Code code = document.error().code;
-    const bool has_moved =
-        code == Code::kNotLeader || code == Code::kNoLeader || (code == Code::kStale && !is_change);
-    if (!has_moved || !cluster.wait_for_leader()) return document;
+/// A new leader may not have committed all that the search's cursor covers.
+Result<Json> search_patiently(ClusterReader& cluster, decoding::RecordDecoder* decoder,
+                              const Request& request) {
+  constexpr milliseconds kPause{25};
+  for (const auto deadline = Gateway::Clock::now() + ClusterReader::kLeaderWait;;
+       std::this_thread::sleep_for(kPause)) {
+    auto found = post_search(cluster, decoder, request.target.path[3], request.body);
+    if (found.ok() || found.error().code != Code::kStale || Gateway::Clock::now() >= deadline)
+      return found;
   }
 }
 
@@ -191,11 +191,11 @@ Response Routes::post(const Request& request, const Caller& caller) {
   if (is_change && !may_write(caller))
     return error_response({Code::kDenied, "changes need a login, or http.anonymous.writes=true"});
   if (const auto same = check_same_origin(request); !same.ok()) return error_response(same.error());
-  ClusterReader cluster(gateway_, is_change ? kActionTimeout : kApiTimeout, caller.principal);
-  const auto document = following_leaders(cluster, is_change, [&] {
-    if (!is_change) return post_search(cluster, policy_.decoder, path[3], request.body);
-    return post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body);
-  });
+  ClusterReader cluster(gateway_, is_change ? kActionTimeout : kApiTimeout, caller.principal,
+                        is_change ? kActionLeaderWait : ClusterReader::kLeaderWait);
+  const auto document =
+      is_change ? post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body)
+                : search_patiently(cluster, policy_.decoder, request);
   if (!document.ok()) return error_response(document.error());
   if (is_change) {
     const std::lock_guard lock(mutex_);
@@ -240,8 +240,7 @@ Response Routes::metrics() {
 
 Response Routes::api(const Target& target, const broker::Principal& principal) {
   ClusterReader cluster(gateway_, kApiTimeout, principal);
-  const auto document = following_leaders(
-      cluster, false, [&] { return call_endpoint(cluster, policy_.decoder, target); });
+  const auto document = call_endpoint(cluster, policy_.decoder, target);
   return document.ok() ? json_response(*document) : error_response(document.error());
 }
 
