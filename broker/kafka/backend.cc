@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/operations/catalog_changes.h"
+
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kDefaultTimeoutMs = 30'000;
@@ -10,6 +12,11 @@ constexpr int64_t kRetryPauseMs = 10;
 constexpr size_t kImmediateCallsPerTurn = 64;
 // A handler responds at the deadline, or when a disk read ends. Its error is the better one.
 constexpr int64_t kResponseGraceMs = 2000;
+
+wire::WireError controller_error(const wire::WireError& error) {
+  if (error.code != Code::kNotLeader && error.code != Code::kNoLeader) return error;
+  return {Code::kTimeout, "the cluster has no controller", {}, {}};
+}
 }  // namespace
 
 Time Backend::deadline_after(int32_t timeout_ms) const {
@@ -55,9 +62,7 @@ Task<Backend::Untyped> Backend::send_to_controller(wire::RequestBody body, Time 
   auto calling = own.call_leader(kCatalogPartition, {{}, std::move(body)}, limits);
   Untyped outcome = co_await calling;
   if (turn_.now == began && has_used_up_turn()) co_await next_turn();
-  if (outcome.error &&
-      (outcome.error->code == Code::kNotLeader || outcome.error->code == Code::kNoLeader))
-    outcome.error = wire::WireError{Code::kTimeout, "the cluster has no controller", {}, {}};
+  if (outcome.error) outcome.error = controller_error(*outcome.error);
   co_return outcome;
 }
 
@@ -90,25 +95,14 @@ Task<bool> Backend::wait_for_catalog(uint64_t index, Time deadline) {
 Task<std::optional<wire::WireError>> Backend::alter_everywhere(wire::RequestBody request) {
   constexpr int32_t kAlterTimeoutMs =
       25'000;  // the requests have no timeout, and clients wait 30 s
-  constexpr int64_t kSpreadMs = 2000;
-  auto altering =
-      call_controller<wire::DoneAnswer>(std::move(request), deadline_after(kAlterTimeoutMs));
-  const auto altered = co_await altering;
-  const Time deadline = turn_.now.plus_ms(kSpreadMs);
-  std::vector<BrokerId> brokers;
-  for (const auto& [id, broker] : catalog_.brokers()) brokers.push_back(id);
-  while (!altered.error && !brokers.empty()) {
-    auto asking =
-        call_broker<wire::MetadataAnswer>(brokers.back(), wire::MetadataRequest{}, deadline);
-    const auto known = co_await asking;
-    if (known.error || known.answer.catalog_index >= altered.answer.catalog_index) {
-      brokers.pop_back();
-      continue;
-    }
-    const bool may_retry = co_await pause(deadline);
-    if (!may_retry) break;
-  }
-  co_return altered.error;
+  const Time began = turn_.now;
+  const Router own = router();
+  auto changing =
+      change_catalog(own, std::move(request), limits_until(deadline_after(kAlterTimeoutMs)));
+  const Result<Index> changed = co_await changing;
+  if (turn_.now == began && has_used_up_turn()) co_await next_turn();
+  if (changed.ok()) co_return std::nullopt;
+  co_return controller_error(to_wire_error(changed.error()));
 }
 
 }  // namespace strandlog::broker
