@@ -1,5 +1,4 @@
 // ShareGroupDescribe, and the requests that describe, alter and delete a share group's offsets.
-#include <list>
 #include <numeric>
 
 #include "broker/catalog/queue_registry.h"
@@ -7,6 +6,7 @@
 #include "broker/kafka/group_lookup.h"
 #include "broker/kafka/partitions.h"
 #include "broker/kafka/topics.h"
+#include "broker/operations/queue_operations.h"
 #include "broker/security/authorized_operations.h"
 
 namespace strandlog::broker {
@@ -39,32 +39,16 @@ Task<KafkaError> alter_share_group(Backend& backend, wire::AlterQueueRequest req
       outcome.error->text};
 }
 
-/// Sends each item to its leader. One that has no result by the deadline is missing.
+/// An item that has no final result by the deadline is missing.
 Task<ShareOffsets> ask_share_leaders(Backend& backend, wire::QueueOffsetsRequest request,
                                      Time deadline) {
-  ShareOffsets results;
   request.catalog_index = backend.catalog().applied().value;
-  auto open = std::exchange(request.items, {});
-  for (bool may_retry = true; may_retry && !open.empty();) {
-    std::map<BrokerId, wire::QueueOffsetsRequest> by_leader;
-    for (const auto& item : open) {
-      const auto leader = backend.leader_of(item.where);
-      if (!leader) continue;
-      auto& items = by_leader.try_emplace(*leader, request).first->second.items;
-      if (items.size() < wire::kMaxQueueItems) items.push_back(item);
-    }
-    std::list<Task<Outcome<wire::QueueOffsetsAnswer>>> tasks;
-    for (auto& [leader, part] : by_leader)
-      tasks.push_back(
-          backend.call_broker<wire::QueueOffsetsAnswer>(leader, std::move(part), deadline));
-    for (auto& task : tasks) {
-      const auto outcome = co_await task;
-      for (const auto& item : outcome.answer.items) {
-        if (!item.error || !is_retriable(item.error->code)) results[item.where] = item;
-      }
-    }
-    std::erase_if(open, [&](const auto& item) { return results.contains(item.where); });
-    if (!open.empty()) may_retry = co_await backend.pause(deadline);
+  const Router router = backend.router();
+  auto asking = ask_queue_leaders(router, std::move(request), backend.limits_until(deadline));
+  const QueueItems items = co_await asking;
+  ShareOffsets results;
+  for (const auto& item : items) {
+    if (!item.error || !is_retriable(item.error->code)) results[item.where] = item;
   }
   co_return results;
 }
