@@ -190,6 +190,7 @@ strandlog_library(broker
     log/remote_cache.cc
     log/remote_reader.cc
     operations/catalog_changes.cc
+    operations/group_operations.cc
     operations/queue_operations.cc
     partition/fence.cc
     partition/fetch.cc

@@ -4,6 +4,7 @@
 #include "broker/api/topic_configs.h"
 #include "broker/http/api.h"
 #include "broker/http/body.h"
+#include "broker/operations/group_operations.h"
 #include "wire/kafka/key_hash.h"
 
 namespace strandlog::http {
@@ -32,45 +33,23 @@ std::optional<ByteView> bytes_or_null(const std::optional<std::string>& text) {
   return text ? std::optional(view_of(*text)) : std::nullopt;
 }
 
-/// `item` is the same for all but for its `where`.
-template <class Request, class Answer>
-Result<std::map<uint32_t, typename Answer::Item>> ask_leaders(ClusterReader& cluster,
-                                                              const Metadata::Topic& topic,
-                                                              typename Request::Item item) {
-  Request request;
-  for (const auto& partition : topic.partitions) {
-    item.where = {topic.id, partition.partition};
-    request.items.push_back(item);
-  }
-  std::map<uint32_t, typename Answer::Item> answers;
-  for (const auto& one : cluster.ask_leaders<Answer>(request, true)) {
-    if (one.error) return broker::to_error(*one.error);
-    answers[one.where.partition] = one;
-  }
-  return answers;
-}
-
-Result<std::vector<wire::CommittedOffset>> offsets_in(const Body& body, ClusterReader& cluster,
-                                                      const Metadata::Topic& topic) {
+Result<broker::OffsetReset> reset_in(const Body& body, const std::string& group,
+                                     const Metadata::Topic& topic) {
+  broker::OffsetReset reset{group};
+  ASSIGN(reset.is_dry_run, body.flag("dry_run"));
+  ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
   ASSIGN(const auto to, body.text("to"));
   ASSIGN(const auto offset, body.number("offset", 0, Body::kMaxNumber));
   ASSIGN(const auto time, body.number("time", 0, Body::kMaxNumber));
   if ((to ? 1 : 0) + (offset ? 1 : 0) + (time ? 1 : 0) != 1 || (to && to != "start" && to != "end"))
     return Error{Code::kInvalidArgument, "give one of to (start or end), offset and time"};
-  std::vector<wire::CommittedOffset> offsets;
-  if (time) {
-    ASSIGN(const auto found,
-           (ask_leaders<wire::OffsetsForTimesRequest, wire::OffsetsForTimesAnswer>(cluster, topic,
-                                                                                   {{}, *time})));
-    for (const auto& [number, one] : found) offsets.push_back({one.where, one.offset});
-    return offsets;
+  reset.offset = {to == "end" ? UINT64_MAX : static_cast<uint64_t>(offset.value_or(0))};
+  reset.time_ms = time;
+  for (const auto& partition : topic.partitions) {
+    if (!only || partition.partition == *only)
+      reset.partitions.push_back({topic.id, partition.partition});
   }
-  ASSIGN(const auto logs,
-         (ask_leaders<wire::ListOffsetsRequest, wire::ListOffsetsAnswer>(cluster, topic, {})));
-  const Offset wanted{to == "end" ? UINT64_MAX : static_cast<uint64_t>(offset.value_or(0))};
-  for (const auto& [number, log] : logs)
-    offsets.push_back({log.where, std::min(std::max(wanted, log.start), log.end)});
-  return offsets;
+  return reset;
 }
 
 }  // namespace
@@ -135,36 +114,23 @@ Result<Json> post_offsets(ClusterReader& cluster, const std::string& group,
                           const std::string& text) {
   ASSIGN(const Body body,
          Body::parse(text, {"topic", "partition", "to", "offset", "time", "dry_run"}));
-  ASSIGN(const bool is_dry_run, body.flag("dry_run"));
   ASSIGN(const std::string name, topic_in(body));
-  ASSIGN(Metadata metadata, cluster.topic(name));
-  Metadata::Topic& topic = metadata.topics.front();
-  ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
-  std::erase_if(topic.partitions, [&](const auto& one) { return only && one.partition != *only; });
-  ASSIGN(const GroupDetails before, cluster.group(group));
-  Error active{Code::kConflict, "the group has members: stop its consumers first"};
-  if (!before.state.members.empty()) return active;
-  wire::CommitOffsetsRequest request;
-  request.commit.group = group;
-  ASSIGN(request.commit.items, offsets_in(body, cluster, topic));
-  if (!is_dry_run) {
-    ASSIGN(const auto answer,
-           cluster.run<wire::CommitOffsetsAnswer>(
-               [group, request](const broker::Router& router, const broker::RouteLimits& limits) {
-                 return broker::answer_of<wire::CommitOffsetsAnswer>(
-                     router.call_coordinator(group, request, limits));
-               }));
-    if (!answer.refused.empty()) return active;
-  }
-  std::map<wire::TopicPartition, Json> previous;
-  for (const auto& one : before.state.offsets) previous[one.where] = one.offset.value;
+  ASSIGN(const Metadata metadata, cluster.topic(name));
+  ASSIGN(const broker::OffsetReset reset, reset_in(body, group, metadata.topics.front()));
+  ASSIGN(const auto moved,
+         cluster.run<std::vector<broker::MovedOffset>>(
+             [reset](const broker::Router& router, const broker::RouteLimits& limits) {
+               return reset_offsets(router, reset, limits);
+             }));
   Json offsets = Json::array();
-  for (const auto& one : request.commit.items)
+  for (const broker::MovedOffset& one : moved)
     offsets.push_back({{"partition", one.where.partition},
-                       {"previous", previous[one.where]},
+                       {"previous", one.previous ? Json(one.previous->value) : Json()},
                        {"offset", one.offset.value}});
-  return Json{
-      {"group", group}, {"topic", name}, {"dry_run", is_dry_run}, {"offsets", std::move(offsets)}};
+  return Json{{"group", group},
+              {"topic", name},
+              {"dry_run", reset.is_dry_run},
+              {"offsets", std::move(offsets)}};
 }
 
 }  // namespace strandlog::http
