@@ -1,4 +1,5 @@
 // The endpoint about backups.
+#include "base/shared_json.h"
 #include "broker/http/api.h"
 
 namespace strandlog::http {
@@ -10,15 +11,12 @@ Json text_or_null(const std::optional<wire::WireError>& error) {
 
 Json restore_json(const wire::BackupAnswer::Restore& restore) {
   if (restore.state.empty()) return {};
-  return {{"state", restore.state},
-          {"point_time_ms", restore.point.time_ms},
-          {"partitions", restore.partitions},
-          {"partitions_done", restore.partitions_done},
-          {"bytes", restore.bytes},
-          {"bytes_done", restore.bytes_done},
-          {"omitted", restore.omitted},
-          {"warnings", restore.warnings},
-          {"error", text_or_null(restore.error)}};
+  Json shown{{"state", restore.state}, {"point_time_ms", restore.point.time_ms}};
+  add_restore_progress(shown, restore);
+  shown.update({{"omitted", restore.omitted},
+                {"warnings", restore.warnings},
+                {"error", text_or_null(restore.error)}});
+  return shown;
 }
 
 }  // namespace

@@ -1,15 +1,14 @@
 // The endpoints about links.
 
+#include "base/shared_json.h"
 #include "broker/http/api.h"
 
 namespace strandlog::http {
 namespace {
 
-Json linked_topic_json(const wire::LinkedTopic& topic) {
-  return {{"partitions", topic.partitions},
-          {"lag", topic.lag < 0 ? Json() : Json(topic.lag)},
-          {"lag_ms", topic.lag_ms},
-          {"bytes", topic.bytes}};
+void add_progress(Json& object, const wire::LinkedTopic& topic) {
+  add_link_progress(object, topic,
+                    topic.lag < 0 ? std::nullopt : std::optional<uint64_t>(topic.lag));
 }
 
 Result<Json> describe_links(ClusterReader& cluster, const std::string& name) {
@@ -19,17 +18,16 @@ Result<Json> describe_links(ClusterReader& cluster, const std::string& name) {
   ASSIGN(const auto answer, cluster.ask_leader<wire::LinkAnswer>(broker::kCatalogPartition,
                                                                  wire::LinkRequest{.name = name}));
   for (const wire::LinkStatus& link : answer.links) {
-    Json& shown = links.emplace_back(Json{{"link", link.name},
-                                          {"source", link.source},
-                                          {"state", link.state},
-                                          {"groups", link.groups},
-                                          {"notes", link.notes},
-                                          {"problems", link.problems},
-                                          {"waits", link.waits}});
-    shown.update(linked_topic_json(link.total));
+    Json& shown = links.emplace_back();
+    add_link_identity(shown, link);
+    shown["groups"] = link.groups;
+    add_link_findings(shown, link);
+    add_progress(shown, link.total);
     if (!name.empty()) shown["topics"] = Json::array();
-    for (const wire::LinkedTopic& topic : link.topics)
-      shown["topics"].emplace_back(linked_topic_json(topic))["topic"] = topic.name;
+    for (const wire::LinkedTopic& topic : link.topics) {
+      add_progress(shown["topics"].emplace_back(), topic);
+      shown["topics"].back()["topic"] = topic.name;
+    }
   }
   return links;
 }

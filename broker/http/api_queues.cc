@@ -1,6 +1,7 @@
 // The endpoints about queues.
 #include <array>
 
+#include "base/shared_json.h"
 #include "broker/http/api.h"
 #include "broker/http/body.h"
 #include "broker/operations/queue_operations.h"
@@ -21,16 +22,10 @@ Json queue_summary(const broker::QueueProgress& progress) {
   const DescribedQueue& queue = progress.queue;
   QueueCounts counts;
   for (const auto& item : progress.partitions) counts.add(item.counts);
-  return {{"queue", queue.name},
-          {"topics", queue.topics},
-          {"member_count", queue.member_count},
-          {"waiting", counts.waiting},
-          {"in_flight", counts.in_flight},
-          {"delayed", counts.delayed},
-          {"dying", counts.dying},
-          {"dead", counts.dead},
-          {"oldest_ms", counts.oldest_ms},
-          {"revivable", counts.revivable}};
+  Json summary{
+      {"queue", queue.name}, {"topics", queue.topics}, {"member_count", queue.member_count}};
+  add_job_counts(summary, counts, static_cast<int64_t>(counts.oldest_ms));
+  return summary;
 }
 
 Json listed_jobs(const wire::ListedJobs& jobs, const DescribedQueue& queue) {

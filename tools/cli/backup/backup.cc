@@ -1,4 +1,5 @@
 // backup: creates, lists, verifies and restores restore points.
+#include "base/shared_json.h"
 #include "store/archive/inventory.h"
 #include "store/archive/verifier.h"
 #include "store/bucket/buckets.h"
@@ -20,15 +21,12 @@ Json error_text_json(const std::optional<client::Error>& error) {
 }
 
 Json restore_json(const Backups::Restore& restore) {
-  return {{"state", restore.state},
-          {"point", point_json(restore.point)},
-          {"partitions", restore.partitions},
-          {"partitions_done", restore.partitions_done},
-          {"bytes", restore.bytes},
-          {"bytes_done", restore.bytes_done},
-          {"error", error_text_json(restore.error)},
-          {"omitted", restore.omitted},
-          {"warnings", restore.warnings}};
+  Json shown{{"state", restore.state}, {"point", point_json(restore.point)}};
+  add_restore_progress(shown, restore);
+  shown.update({{"error", error_text_json(restore.error)},
+                {"omitted", restore.omitted},
+                {"warnings", restore.warnings}});
+  return shown;
 }
 
 Report backups_report(const Backups& backups) {

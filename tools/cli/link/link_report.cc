@@ -2,27 +2,19 @@
 
 #include "base/printable.h"
 #include "base/quantity_text.h"
+#include "base/shared_json.h"
 
 namespace strandlog::tools {
 namespace {
 
-Json progress_json(const client::LinkDescription::Topic& topic) {
-  return {{"partitions", topic.partitions},
-          {"lag", topic.lag ? Json(*topic.lag) : Json()},
-          {"lag_ms", topic.lag_ms},
-          {"bytes", topic.bytes}};
-}
-
 Json link_json(const client::LinkDescription& link) {
-  Json shown{{"link", link.name}, {"source", link.source}, {"state", link.state}};
-  shown.update(progress_json(link.total));
-  shown.update(Json{{"groups", link.groups},
-                    {"topics", Json::array()},
-                    {"notes", link.notes},
-                    {"problems", link.problems},
-                    {"waits", link.waits}});
+  Json shown;
+  add_link_identity(shown, link);
+  add_link_progress(shown, link.total, link.total.lag);
+  shown.update({{"groups", link.groups}, {"topics", Json::array()}});
+  add_link_findings(shown, link);
   for (const auto& topic : link.topics)
-    shown["topics"].emplace_back(Json{{"topic", topic.name}}).update(progress_json(topic));
+    add_link_progress(shown["topics"].emplace_back(Json{{"topic", topic.name}}), topic, topic.lag);
   return shown;
 }
 

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/option_types.h"
+#include "base/shared_json.h"
 #include "tools/cli/frame/ask.h"
 
 namespace strandlog::tools {
@@ -15,13 +16,7 @@ std::string with_commas(const std::vector<std::string>& items) {
 }
 
 Json with_progress(Json object, const client::QueueProgress& progress) {
-  object.update({{"waiting", progress.waiting},
-                 {"in_flight", progress.in_flight},
-                 {"delayed", progress.delayed},
-                 {"dying", progress.dying},
-                 {"dead", progress.dead},
-                 {"oldest_ms", progress.oldest.count()},
-                 {"revivable", progress.revivable}});
+  add_job_counts(object, progress, progress.oldest.count());
   return object;
 }
 
