@@ -31,9 +31,9 @@ const char* InboundLimits::exceeded_limit(Connection& connection, bool has_recei
   // Otherwise each flood would start from the memory of the one before, and they would add up.
   const bool may_be_flood =
       !has_received && connection.backlog * kMostMemoryPerByte > options_.memory_growth_bytes;
-  if (may_be_flood && recent_close_) {
+  if (may_be_flood) {
     connection.resident_baseline =
-        std::min(connection.resident_baseline, recent_close_->resident_baseline);
+        std::min({connection.resident_baseline, closed_baseline(), now.other_closed_baseline});
   }
   connection.resident_baseline = std::min(connection.resident_baseline, now.resident_bytes);
   const uint64_t growth = now.resident_bytes - connection.resident_baseline;
@@ -42,11 +42,12 @@ const char* InboundLimits::exceeded_limit(Connection& connection, bool has_recei
   return is_costly ? "memory used for a backlog" : nullptr;
 }
 
-void InboundLimits::remove_closed(int fd) {
+void InboundLimits::remove_closed(int fd, const Observation& now) {
   const uint64_t baseline = connections_.at(fd).resident_baseline;
   // A baseline that was only inherited does not start the period again: large messages would keep
   // closing each other in a process that has grown for another reason.
-  if (!recent_close_ || baseline < recent_close_->resident_baseline) recent_close_ = {baseline, 0};
+  if (baseline < std::min(closed_baseline(), now.other_closed_baseline))
+    recent_close_ = {baseline, 0};
   remove(fd);
 }
 
@@ -88,7 +89,7 @@ std::vector<InboundLimits::Violation> InboundLimits::check(const Observation& no
       total -= largest->backlog;
     }
   }
-  for (const Violation& violation : violations) remove_closed(violation.fd);
+  for (const Violation& violation : violations) remove_closed(violation.fd, now);
   return violations;
 }
 

@@ -28,6 +28,7 @@ class InboundLimits {
     uint64_t resident_bytes = 0;       ///< of the process
     uint64_t elapsed_ms = 0;           ///< since the last check()
     std::function<std::optional<uint64_t>(int fd)> bytes_read;
+    uint64_t other_closed_baseline = UINT64_MAX;  ///< closed_baseline() of the other listener
   };
   struct Violation {
     int fd = -1;
@@ -43,6 +44,10 @@ class InboundLimits {
 
   /// The connections to close. They are removed.
   std::vector<Violation> check(const Observation& now);
+  /// The size of the process without the connections that were closed recently, or UINT64_MAX.
+  uint64_t closed_baseline() const {
+    return recent_close_ ? recent_close_->resident_baseline : UINT64_MAX;
+  }
 
  private:
   struct Connection {
@@ -57,7 +62,7 @@ class InboundLimits {
     uint64_t age_ms = 0;
   };
 
-  void remove_closed(int fd);
+  void remove_closed(int fd, const Observation& now);
   const char* exceeded_limit(Connection& connection, bool has_received, const Observation& now);
 
   Options options_;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <bit>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
@@ -27,6 +28,8 @@ namespace {
 constexpr int kGuardTickMs = 20;
 constexpr uint64_t kGrowthBetweenChecks = 4u << 20;
 constexpr auto kLongestBetweenChecks = std::chrono::milliseconds(500);
+// On a busy machine, ZeroMQ needs seconds to free the frames of a closed connection.
+constexpr unsigned kLastTrimTick = 512;
 
 /// Zero if `statm`, the open /proc/self/statm, cannot be read.
 uint64_t resident_bytes(int statm) {
@@ -59,10 +62,11 @@ std::optional<uint64_t> bytes_read_from(int fd) {
 
 }  // namespace
 
-InboundGuard::InboundGuard(Source monitor, InboundLimits::Options limits,
+InboundGuard::InboundGuard(Source monitor, InboundLimits::Options limits, ClosedBaselines baselines,
                            std::function<size_t()> max_connections, bool owns_process)
     : monitor_(std::move(monitor)),
       limits_(limits),
+      baselines_(baselines),
       max_connections_(std::move(max_connections)),
       owns_process_(owns_process),
       stop_fd_(::eventfd(0, EFD_CLOEXEC)) {
@@ -132,11 +136,12 @@ void InboundGuard::run() {
   std::array<pollfd, 2> waits{{{stop_fd_, POLLIN, 0}, {monitor_.fd, POLLIN, 0}}};
   auto checked_at = std::chrono::steady_clock::now();
   uint64_t checked_resident = 0;
-  int ticks_to_trim = 0;
+  unsigned ticks_since_close = kLastTrimTick;
   while (waits[0].revents == 0) {
     // What ZeroMQ frees after a close must leave the process, or the next growth would start
     // higher.
-    if (ticks_to_trim > 0 && --ticks_to_trim % 2 == 0) ::malloc_trim(0);
+    if (ticks_since_close < kLastTrimTick && std::has_single_bit(++ticks_since_close))
+      ::malloc_trim(0);
     InboundLimits::Observation now;
     now.resident_bytes = resident_bytes(statm);
     const auto time = std::chrono::steady_clock::now();
@@ -153,16 +158,21 @@ void InboundGuard::run() {
       const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(time - checked_at);
       now.elapsed_ms = static_cast<uint64_t>(elapsed.count());
       now.bytes_read = bytes_read_from;
-      for (const auto& violation : limits_.check(now)) {
+      now.other_closed_baseline = baselines_.other;
+      const std::vector<InboundLimits::Violation> violations = limits_.check(now);
+      baselines_.own = limits_.closed_baseline();
+      for (const auto& violation : violations) {
         close_connection(violation);
-        if (owns_process_) ticks_to_trim = 10;
+        if (owns_process_) ticks_since_close = 0;
       }
       checked_at = time;
       checked_resident = now.resident_bytes;
     }
-    (void)::poll(waits.data(), waits.size(),
-                 limits_.size() > 0 || ticks_to_trim > 0 ? kGuardTickMs : -1);
+    const bool has_work =
+        limits_.size() > 0 || ticks_since_close < kLastTrimTick || baselines_.own != UINT64_MAX;
+    (void)::poll(waits.data(), waits.size(), has_work ? kGuardTickMs : -1);
   }
+  baselines_.own = UINT64_MAX;
   if (statm >= 0) ::close(statm);
 }
 

@@ -16,8 +16,15 @@ namespace strandlog::wire {
 /// event loop is busy. The methods belong to the transport's thread.
 class InboundGuard {
  public:
+  /// Both listeners use the memory of one process. Each guard writes its own
+  /// InboundLimits::closed_baseline(), and reads the other's.
+  struct ClosedBaselines {
+    std::atomic<uint64_t>& own;
+    const std::atomic<uint64_t>& other;
+  };
+
   /// `monitor` reports ZMQ_EVENT_ACCEPTED and ZMQ_EVENT_DISCONNECTED of the listener.
-  InboundGuard(Source monitor, InboundLimits::Options limits,
+  InboundGuard(Source monitor, InboundLimits::Options limits, ClosedBaselines baselines,
                std::function<size_t()> max_connections, bool owns_process);
   ~InboundGuard();
   InboundGuard(const InboundGuard&) = delete;
@@ -43,6 +50,7 @@ class InboundGuard {
   // Of the guard's thread.
   Source monitor_;
   InboundLimits limits_;
+  const ClosedBaselines baselines_;
   const std::function<size_t()> max_connections_;
   bool is_full_ = false;
 

@@ -185,6 +185,7 @@ class ZmqTransport::Impl {
   zmq::context_t context_;
   int wake_fd_;
   std::optional<ZapHandler> zap_;
+  std::atomic<uint64_t> client_baseline_ = UINT64_MAX, peer_baseline_ = UINT64_MAX;
   std::map<ListenerKind, Listener> listeners_;
   std::optional<NameResolver> resolver_;
   std::map<LinkId, std::unique_ptr<OutgoingLink>> outgoing_;
@@ -267,6 +268,8 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
             .connection_bytes = is_for_clients ? options_.client_backlog + for_large : backlog,
             .listener_bytes = backlog,
             .memory_growth_bytes = options_.backlog_memory + for_large},
+        is_for_clients ? InboundGuard::ClosedBaselines{client_baseline_, peer_baseline_}
+                       : InboundGuard::ClosedBaselines{peer_baseline_, client_baseline_},
         [limit = options_.max_connections, kind] { return limit ? limit(kind) : SIZE_MAX; },
         options_.owns_process);
     for (const std::string& host : *hosts) {

@@ -126,6 +126,15 @@ TEST_F(AfterAClosedFloodTest, TheNextFloodCannotStartFromItsMemory) {
   EXPECT_EQ(check(), "4 memory used for a backlog");
 }
 
+TEST_F(AfterAClosedFloodTest, AFloodOnTheOtherPortCannotEither) {
+  InboundLimits other({16 * kMiB, 64 * kMiB, 100 * kMiB, 128 * kMiB});
+  other.add(4);
+  read_[4] = 5 * kMiB;
+  now_.other_closed_baseline = limits_.closed_baseline();
+  EXPECT_EQ(other.check(now_).size(), 1U);
+  EXPECT_EQ(other.closed_baseline(), UINT64_MAX) << "the ports would prolong each other's period";
+}
+
 TEST_F(AfterAClosedFloodTest, MemoryThatStaysIsNotHeldAgainstLaterMessages) {
   now_.elapsed_ms = 10'000;
   read_[4] = 5 * kMiB;
