@@ -4,9 +4,9 @@
 #include <cstddef>
 #include <utility>
 
-#include "broker/common/internal_client.h"
 #include "broker/replication/replica_sweep.h"
 #include "broker/replication/replicas.h"
+#include "broker/view/router.h"
 
 namespace strandlog::broker {
 
@@ -21,7 +21,7 @@ class SizeReporter {
   explicit SizeReporter(Replicas& replicas) : sweep_(replicas) {}
 
   /// A new controller knows no sizes. Its election moves the `catalog` index, so it gets all.
-  void tick(Time now, Index catalog, BrokerId controller, InternalClient& client) {
+  void tick(Time now, Index catalog, const Router& router) {
     wire::ReportSizesRequest report;
     sweep_.start(now, kPeriodMs, catalog);
     sweep_.step(now, [&](const Replica& replica) {
@@ -30,9 +30,11 @@ class SizeReporter {
       return !replica.stored->trims.empty();
     });
     if (report.items.empty()) return;
-    client.send({controller, std::move(report)}, [this](const InternalClient::Response& response) {
+    const auto on_response = [this](const Router::Response& response) {
       if (response.error) sweep_.include_all();
-    });
+    };
+    if (!router.send_to_leader(kCatalogPartition, {{}, std::move(report)}, on_response).ok())
+      sweep_.include_all();
   }
 
  private:

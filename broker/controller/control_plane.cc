@@ -92,7 +92,7 @@ void ControlPlane::send_reports() {
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
   if (catalog_.feature_level() >= kLevelBalancing)
-    sizes_.tick(turn_.now, catalog_.applied(), notice->broker, context_.client);
+    sizes_.tick(turn_.now, catalog_.applied(), context_.router);
   if (notice->broker == self_.address.broker) {
     for (const auto& one : members) on_members(one);
     return;
@@ -180,9 +180,10 @@ void ControlPlane::report_sizes(const ReplyTo& to, const wire::ReportSizesReques
 }
 
 void ControlPlane::hold(const wire::TopicPartition& where) {
-  const wire::LeaderNotice* notice = leader();
-  if (notice && where != kCatalogPartition && catalog_.feature_level() >= kLevelBalancing)
-    context_.client.send({notice->broker, wire::ReassignRequest{{{where}}}});
+  if (where == kCatalogPartition || catalog_.feature_level() < kLevelBalancing) return;
+  (void)context_.router
+      .send_to_leader(kCatalogPartition, {{}, wire::ReassignRequest{{{where}}}}, {})
+      .ok();
 }
 
 void ControlPlane::when_current(const ReplyTo& to, uint32_t deadline_ms, ConfirmedReads::Then then,
