@@ -123,6 +123,7 @@ strandlog_test(sim_test
     link_test.cc
     recovered_commits_test.cc
     timers_test.cc
+    routed_operations_test.cc
     story.cc  # last, because other files of its unity batch would shadow its constants
   DEPS sim)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})

@@ -130,6 +130,7 @@ void SimBroker::turn(uint64_t boot) {
 void SimBroker::end() {
   if (!process_) return;
   stalled_before_ = stalled_operations();
+  process_->operations.clear();
   process_->shard.reset();
   process_->store.reset();
   process_->transport.reset();

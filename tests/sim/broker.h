@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -131,6 +132,11 @@ class SimBroker {
   /// Starts on another host from now on, with the same directory, number and ports.
   void move_to(const std::string& host, const std::vector<std::string>& seeds = {});
 
+  /// Starts an operation on the event loop, as the HTTP port does. It ends with the process.
+  void start_operation(const std::function<broker::Async<>(const broker::Router&)>& start) {
+    process_->operations.push_back(start(process_->shard->router()));
+    wake(schedule_.now());
+  }
   /// As a reload of log.cleaner.io.max.bytes.per.second=0 does.
   void unthrottle_compaction() {
     if (is_up()) process_->shard->config().cleaner.bytes_per_second = 0;
@@ -182,6 +188,7 @@ class SimBroker {
     std::unique_ptr<SimObjectStore> objects;
     std::unique_ptr<broker::SourceNetwork> sources;
     std::unique_ptr<broker::Shard> shard;
+    std::list<broker::Async<>> operations;
     Time next_turn{INT64_MAX};
     uint64_t errors_before = 0;  ///< made up by the disk
     RoundNumber looked_in;       ///< for deleted replicas
