@@ -1,6 +1,7 @@
 // HTTP requests and responses, as the handlers see them.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
@@ -30,6 +31,7 @@ struct Request {
   std::string origin = {};
   std::string fetch_site = {};
   std::string body = {};  ///< only with POST
+  std::chrono::steady_clock::time_point arrived = std::chrono::steady_clock::now();
 };
 
 struct Response {

@@ -117,6 +117,7 @@ Queue Routes::queue_of(const Request& request) const {
   const Path& path = request.target.path;
   if (path == Path{"health", "ready"}) return Queue::kProbe;
   if (path == Path{"metrics"}) return Queue::kMetrics;
+  if (request.method == Method::kPost && post_handler_of(path)) return Queue::kActions;
   return is_api(path) ? Queue::kApi : Queue::kImmediate;
 }
 
@@ -191,8 +192,12 @@ Response Routes::post(const Request& request, const Caller& caller) {
   if (is_change && !may_write(caller))
     return error_response({Code::kDenied, "changes need a login, or http.anonymous.writes=true"});
   if (const auto same = check_same_origin(request); !same.ok()) return error_response(same.error());
+  // Otherwise the waits of queued actions would add up.
+  const auto queued =
+      std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - request.arrived);
+  const milliseconds leader_wait = std::max(kActionLeaderWait - queued, ClusterReader::kLeaderWait);
   ClusterReader cluster(gateway_, is_change ? kActionTimeout : kApiTimeout, caller.principal,
-                        is_change ? kActionLeaderWait : ClusterReader::kLeaderWait);
+                        is_change ? leader_wait : ClusterReader::kLeaderWait);
   const auto document =
       is_change ? post_handler_of(path)(cluster, path.size() > 3 ? path[3] : "", request.body)
                 : search_patiently(cluster, policy_.decoder, request);

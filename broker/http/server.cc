@@ -1,5 +1,6 @@
 #include "broker/http/server.h"
 
+#include <poll.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -97,6 +98,14 @@ struct Connection {
 };
 using ConnectionPtr = std::shared_ptr<Connection>;
 
+// Its client may have continued without the change, and would not expect it later. One that only
+// closes its sending side after the request looks the same, so a prompt action always runs.
+bool is_abandoned(const Request& action, int socket) {
+  pollfd closed{socket, POLLRDHUP, 0};
+  return std::chrono::steady_clock::now() > action.arrived + Server::kAbandonedAfter &&
+         ::poll(&closed, 1, 0) > 0;
+}
+
 class BeastServer : public Server {
  public:
   BeastServer(Handler& handler, wire::TlsSource tls) : handler_(handler), tls_(std::move(tls)) {}
@@ -127,7 +136,7 @@ class BeastServer : public Server {
   std::list<tcp::acceptor> acceptors_;
   std::list<ConnectionPtr> connections_;  ///< the least recently active first
   std::atomic<uint64_t> connection_count_ = 0;
-  std::array<Threads, 3> workers_;
+  std::array<Threads, 4> workers_;
 };
 
 Result<void> BeastServer::bind(const std::string& ip, uint16_t port) {
@@ -148,6 +157,7 @@ void BeastServer::start() {
   workers_of(Queue::kProbe).start(1);
   workers_of(Queue::kMetrics).start(1);
   workers_of(Queue::kApi).start(2);
+  workers_of(Queue::kActions).start(kActionThreads);
   io_.start(1);
 }
 
@@ -164,10 +174,9 @@ void BeastServer::accept(tcp::acceptor& acceptor) {
 
 void BeastServer::admit(tcp::socket socket) {
   if (connections_.size() >= kMaxConnections) {
-    static_assert(3 * kMaxQueued < kMaxConnections);  // so some connection is not being handled
-    const ConnectionPtr oldest =
-        *std::ranges::find(connections_, false, &Connection::is_being_handled);
-    close(oldest);
+    const auto oldest = std::ranges::find(connections_, false, &Connection::is_being_handled);
+    if (oldest == connections_.end()) return;  // every queue is full
+    close(ConnectionPtr(*oldest));
   }
   beast::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
@@ -262,8 +271,13 @@ void BeastServer::on_request(const ConnectionPtr& connection, beast::error_code 
     return refuse({Code::kBusy, "too many HTTP requests are waiting: retry"});
   ++workers.queued;
   connection->is_being_handled = true;
+  const int socket = connection->stream.socket().native_handle();
   asio::post(workers.context, [=, this, &workers, request = std::move(request)] {
-    asio::post(io_.context, [=, this, &workers, response = handle(request)] {
+    const Response response =
+        queue == Queue::kActions && is_abandoned(request, socket)
+            ? error_response({Code::kBusy, "the connection was closed before the action began"})
+            : handle(request);
+    asio::post(io_.context, [=, this, &workers] {
       --workers.queued;
       connection->is_being_handled = false;
       write(connection, response, keeps_alive);

@@ -1,6 +1,7 @@
 // Server: the HTTP port's connections and threads. The only user of Boost.Beast.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -18,6 +19,7 @@ enum class Queue {
   kProbe,
   kMetrics,
   kApi,
+  kActions,  ///< changes, which may wait for a leader
 };
 
 class Handler {
@@ -37,6 +39,9 @@ class Server {
   static constexpr size_t kMaxConnections = 128;
   /// Of each queue; further requests get 503.
   static constexpr size_t kMaxQueued = 32;
+  static constexpr size_t kActionThreads = 4;
+  /// An action that has been queued for longer is dropped if its client has closed the connection.
+  static constexpr std::chrono::seconds kAbandonedAfter{1};
 
   /// kInvalidArgument if the address cannot be used. `handler` must outlive the server. With `tls`,
   /// a client may begin with a TLS handshake; the handler decides what the others get.

@@ -94,3 +94,7 @@ add_executable(balance_plan_bench EXCLUDE_FROM_ALL ../bench/balance_plan.cc)
 target_link_libraries(balance_plan_bench PRIVATE strandlog_broker)
 # In a unity batch, its kMiB would collide with that of the broker's settings.
 set_source_files_properties(replication/restore_pace_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+strandlog_test(http_server_test
+  SOURCES http_server_test.cc
+  DEPS strandlog_http)
