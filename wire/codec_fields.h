@@ -144,7 +144,8 @@ void read_struct(Reader reader, bool /*is_given*/, T& value, Reading& reading) {
 }
 template <class Reader, class T>
 void read_struct(Reader reader, bool is_given, std::optional<T>& value, Reading& reading) {
-  if (is_given) read_fields(reader, value.emplace(), reading);
+  // Clang takes a nested struct with member initializers for one without a default constructor.
+  if (is_given) read_fields(reader, value.emplace(T{}), reading);
 }
 
 template <class List, class T>
@@ -157,7 +158,7 @@ template <class List, class T>
 void read_list(List list, std::map<std::string, T>& items, Reading& reading) {
   if (!reading.admit(list.size())) return;
   for (const auto one : list) {
-    std::pair<std::string, T> item;
+    std::pair item(std::string(), T{});
     read_fields(one, item, reading);
     if (!items.insert(std::move(item)).second)
       reading.fail(Code::kInvalidArgument, "twice the same key");
