@@ -28,6 +28,8 @@ std::string without_blanks(std::string_view text) {
 }
 
 AwsProfiles parse_aws_profiles(std::string_view text, AwsProfiles earlier) {
+  std::string parent;  // the last setting, if it has no value
+  size_t parent_indent = 0;
   for (std::string section = "default"; !text.empty();) {
     const std::string_view whole = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(text.size(), whole.size() + 1));
@@ -35,11 +37,20 @@ AwsProfiles parse_aws_profiles(std::string_view text, AwsProfiles earlier) {
         whole.substr(0, std::min({whole.find(" #"), whole.find("\t#"), whole.find(" ;")})));
     if (line.starts_with('#') || line.starts_with(';')) continue;
     if (line.starts_with('[')) {
+      parent.clear();
       section = without_word("profile ", without_blanks(line.substr(1, line.find(']') - 1)));
     } else if (const size_t equals = line.find('='); equals != std::string::npos) {
       std::string name = without_word("export ", without_blanks(line.substr(0, equals)));
       for (char& one : name) one = static_cast<char>(std::tolower(static_cast<uint8_t>(one)));
-      earlier[section][name] = without_quotes(without_blanks(line.substr(equals + 1)));
+      const std::string value = without_quotes(without_blanks(line.substr(equals + 1)));
+      const size_t indent = whole.find_first_not_of(" \t");
+      if (!parent.empty() && indent > parent_indent) {
+        name.insert(0, parent + ".");
+      } else {
+        parent = equals + 1 == line.size() ? name : "";
+        parent_indent = indent;
+      }
+      earlier[section][name] = value;
     }
   }
   return earlier;

@@ -14,7 +14,7 @@ struct S3Credentials {
   bool operator==(const S3Credentials&) const = default;
 };
 
-/// By their names in lower case.
+/// By their names in lower case. A nested one has a name such as "s3.endpoint_url".
 using AwsProfile = std::map<std::string, std::string>;
 using AwsProfiles = std::map<std::string, AwsProfile>;
 

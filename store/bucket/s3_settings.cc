@@ -23,15 +23,24 @@ Result<void> normalize_server(std::string& url, const std::string& what) {
   return Error{Code::kInvalidArgument, what + " must be http://HOST[:PORT] or https://HOST[:PORT]"};
 }
 
+/// In the order of the AWS tools. `service` is in lower case. Empty if none is configured.
+std::string configured_endpoint(AwsProfiles profiles, const std::string& name,
+                                const std::string& service, const char* service_variable) {
+  AwsProfile& profile = profiles[name];
+  const std::string ignores =
+      variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", profile["ignore_configured_endpoint_urls"]);
+  if (strcasecmp(ignores.c_str(), "true") == 0) return {};
+  const std::string own = profiles["services " + profile["services"]][service + ".endpoint_url"];
+  return variable(service_variable,
+                  variable("AWS_ENDPOINT_URL", own.empty() ? profile["endpoint_url"] : own));
+}
+
 void read_credential_variables(S3Settings& settings) {
   settings.environment = {variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
                           variable("AWS_SESSION_TOKEN")};
   settings.token_file = variable("AWS_WEB_IDENTITY_TOKEN_FILE");
   settings.role = variable("AWS_ROLE_ARN");
   settings.role_session = variable("AWS_ROLE_SESSION_NAME", "strandlog");
-  settings.token_service =
-      variable("AWS_ENDPOINT_URL_STS",
-               variable("AWS_ENDPOINT_URL", "https://" + settings.amazon_host("sts")));
   const std::string path = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
   settings.container_url =
       path.empty() ? variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") : "http://169.254.170.2" + path;
@@ -61,15 +70,23 @@ Result<S3Settings> S3Settings::from(const OptionValues& values) {
     settings.shared_files = {variable("AWS_CONFIG_FILE", folder + "config"),
                              variable("AWS_SHARED_CREDENTIALS_FILE", folder + "credentials")};
   }
-  AwsProfile profile = read_aws_profiles(settings.shared_files)[settings.profile];
+  AwsProfiles profiles = read_aws_profiles(settings.shared_files);
+  AwsProfile profile = profiles[settings.profile];
   profile.try_emplace("region", "us-east-1");
   settings.endpoint = option(
-      "endpoint",
-      variable("AWS_ENDPOINT_URL_S3", variable("AWS_ENDPOINT_URL", profile["endpoint_url"])));
+      "endpoint", configured_endpoint(profiles, settings.profile, "s3", "AWS_ENDPOINT_URL_S3"));
   settings.region =
       option("region", variable("AWS_REGION", variable("AWS_DEFAULT_REGION", profile["region"])));
   settings.authorities = option("ca.file", variable("AWS_CA_BUNDLE", profile["ca_bundle"]));
   settings.addressing = option("addressing");
+  if (const std::string style = profile["s3.addressing_style"];
+      (settings.addressing.empty() || settings.addressing == "auto") &&
+      (style == "path" || style == "virtual"))
+    settings.addressing = style;
+  settings.token_service =
+      configured_endpoint(profiles, settings.profile, "sts", "AWS_ENDPOINT_URL_STS");
+  if (settings.token_service.empty())
+    settings.token_service = "https://" + settings.amazon_host("sts");
   settings.kms_key = option("kms.key.id");
   settings.encryption = option("encryption", settings.kms_key.empty() ? "" : "aws:kms");
   if (settings.encryption == "aes256") settings.encryption = "AES256";

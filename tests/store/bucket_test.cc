@@ -2,8 +2,10 @@
 #include <gmock/gmock.h>
 
 #include <filesystem>
+#include <fstream>
 #include <random>
 
+#include "store/archive/s3_options.h"
 #include "store/bucket/buckets.h"
 #include "store/bucket/curl_library.h"
 #include "store/bucket/s3_protocol.h"
@@ -117,6 +119,34 @@ TEST(Bucket, CredentialsFilesAreReadAsPeopleWriteThem) {
     EXPECT_THAT(parse_s3_credentials(text).error().text,
                 testing::HasSubstr("no profile [default]"));
   }
+}
+
+TEST(Bucket, NestedSettingsOfAProfileBelongToTheirService) {
+  const std::string path = testing::TempDir() + "aws-config-" + std::to_string(getpid());
+  const auto settings_of = [&](const std::string& text) {
+    std::ofstream(path) << text;
+    const S3Settings settings = S3Settings::from(parse_options(s3_options(), {}).value()).value();
+    std::filesystem::remove(path);
+    return settings;
+  };
+  for (const char* name : {"AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3",
+                           "AWS_ENDPOINT_URL_STS", "AWS_REGION", "AWS_DEFAULT_REGION"})
+    unsetenv(name);
+  setenv("AWS_CONFIG_FILE", path.c_str(), 1);
+  const std::string other = "sqs =\n  endpoint_url = http://sqs\n  region = r\n";
+  const std::string services = "[services own]\ns3 =\n\tendpoint_url = http://s3\n" + other +
+                               "sts=\n endpoint_url=http://sts\n";
+
+  EXPECT_EQ(settings_of("[default]\n" + other).endpoint, "");
+  EXPECT_EQ(settings_of("[default]\n" + other + "region = eu-west-1").region, "eu-west-1");
+  EXPECT_EQ(settings_of("[default]\ns3 =\n  addressing_style = path").addressing, "path");
+  EXPECT_EQ(settings_of("[default]\nendpoint_url = http://all\n" + services).endpoint,
+            "http://all");
+  const std::string chosen = services + "[default]\nendpoint_url = http://all\nservices = own\n";
+  EXPECT_EQ(settings_of(chosen).endpoint, "http://s3");
+  EXPECT_EQ(settings_of(chosen).token_service, "http://sts");
+  EXPECT_EQ(settings_of(chosen + "ignore_configured_endpoint_urls = true").endpoint, "");
+  unsetenv("AWS_CONFIG_FILE");
 }
 
 TEST(Bucket, SettingsChooseTheAddressAndTheEncryption) {
