@@ -7,7 +7,7 @@
 namespace strandlog::store {
 namespace {
 
-constexpr uint32_t kFirstPointFormat = 1, kPointFormat = 2;
+constexpr uint32_t kFirstPointFormat = 1, kPackedPointFormat = 2, kPointFormat = 3;
 
 Error corrupt_point() { return {Code::kCorruption, "the restore point is corrupt"}; }
 
@@ -108,6 +108,43 @@ void get_extension(FieldReader& reader, RestorePoint& point) {
   for (TopicPoint& topic : point.topics) topic.expiry_paused_until_ms = reader.number<int64_t>();
 }
 
+void put_position(FieldWriter& writer, const LogPosition& position) {
+  writer.uuid(position.group).varint(position.end.term.value).varint(position.end.last.value);
+}
+
+LogPosition get_position(FieldReader& reader) {
+  return {reader.uuid<GroupId>(), {{reader.varint()}, {reader.varint()}}};
+}
+
+void put_origins(FieldWriter& writer, const RestorePoint& point) {
+  put_position(writer, *point.catalog);
+  writer.varint(point.group_logs.size());
+  for (const LogPosition& position : point.group_logs) put_position(writer, position);
+  for (const TopicPoint& topic : point.topics) {
+    writer.varint(topic.epoch_base).varint(topic.former_queues.size());
+    for (const TopicPoint::FormerQueue& one : topic.former_queues)
+      writer.blob(view_of(one.queue)).uuid(one.topic).varint(one.subscription.value);
+  }
+}
+
+void get_origins(FieldReader& reader, RestorePoint& point) {
+  point.catalog = get_position(reader);
+  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left)
+    point.group_logs.push_back(get_position(reader));
+  for (TopicPoint& topic : point.topics) {
+    topic.epoch_base = reader.varint();
+    if (topic.epoch_base > kMaxNumber) reader.fail();
+    for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left)
+      topic.former_queues.push_back(
+          {std::string(text_of(reader.blob())), reader.uuid<TopicId>(), {reader.varint()}});
+  }
+}
+
+uint32_t format_of(const RestorePoint& point) {
+  if (point.steady_ms == 0) return kFirstPointFormat;
+  return point.catalog ? kPointFormat : kPackedPointFormat;
+}
+
 Result<TopicPoint> get_topic(FieldReader& reader) {
   TopicPoint topic{reader.uuid<TopicId>(),
                    std::string(text_of(reader.blob())),
@@ -164,7 +201,7 @@ Result<PartitionPoint> PartitionPoint::decode(std::string_view bytes) {
 
 Bytes RestorePoint::encode() const {
   FieldWriter writer;
-  writer.number<uint32_t>(0).number(steady_ms == 0 ? kFirstPointFormat : kPointFormat);
+  writer.number<uint32_t>(0).number(format_of(*this));
   writer.uuid(cluster).varint(next_creation).varint(producer_range).varint(topics.size());
   for (const TopicPoint& topic : topics) {
     writer.uuid(topic.id).blob(view_of(topic.name));
@@ -178,7 +215,8 @@ Bytes RestorePoint::encode() const {
   }
   writer.varint(requests.size());
   for (const std::string& request : requests) writer.blob(view_of(request));
-  if (steady_ms != 0) put_extension(writer, *this);
+  if (format_of(*this) >= kPackedPointFormat) put_extension(writer, *this);
+  if (format_of(*this) >= kPointFormat) put_origins(writer, *this);
   std::vector<uint8_t> bytes = writer.take();
   store_le<uint32_t>(bytes.data(), crc32c(ByteView(bytes).subspan(sizeof(uint32_t))));
   return Bytes::take(std::move(bytes));
@@ -189,7 +227,7 @@ Result<RestorePoint> RestorePoint::decode(ByteView bytes) {
   const auto crc = reader.number<uint32_t>();
   const auto format = reader.number<uint32_t>();
   if (!reader.ok() || crc != crc32c(bytes.subspan(sizeof crc))) return corrupt_point();
-  if (format != kFirstPointFormat && format != kPointFormat)
+  if (format < kFirstPointFormat || format > kPointFormat)
     return Error{Code::kUnsupported, "a newer version of Strandlog wrote this restore point"};
   RestorePoint point{reader.uuid<ClusterId>(), reader.varint(), reader.varint()};
   for (uint64_t left = reader.varint(); left > 0; --left) {
@@ -197,7 +235,8 @@ Result<RestorePoint> RestorePoint::decode(ByteView bytes) {
   }
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left)
     point.requests.emplace_back(text_of(reader.blob()));
-  if (format == kPointFormat) get_extension(reader, point);
+  if (format >= kPackedPointFormat) get_extension(reader, point);
+  if (format >= kPointFormat) get_origins(reader, point);
   if (!reader.finished()) return corrupt_point();
   return point;
 }

@@ -57,7 +57,24 @@ struct TopicPoint {
   std::vector<PartitionPoint> partitions = {};
   Offset min_offset = {};              ///< of new records, if it was itself restored
   int64_t expiry_paused_until_ms = 0;  ///< from format 2
+  // From format 3:
+  /// An earlier restore has brought the state of a queue from this subscription.
+  struct FormerQueue {
+    std::string queue;
+    TopicId topic;
+    Index subscription;
+    bool operator==(const FormerQueue&) const = default;
+  };
+  uint64_t epoch_base = 0;
+  std::vector<FormerQueue> former_queues = {};
   bool operator==(const TopicPoint&) const = default;
+};
+
+/// The last entry of an internal log whose effect a restore point has.
+struct LogPosition {
+  GroupId group = {};  ///< nil: it is not known
+  LogEnd end = {};
+  bool operator==(const LogPosition&) const = default;
 };
 
 struct RestorePoint {
@@ -75,6 +92,9 @@ struct RestorePoint {
   std::vector<std::string> restored_from = {};  ///< see OtherRoots
   std::optional<int64_t> old_groups_ms =
       {};  ///< as PartitionPoint::old_ms, for some groups' offsets
+  // From format 3, whose requests also have links, adoptions and the configs of single brokers:
+  std::optional<LogPosition> catalog = {};   ///< without it, the point has an earlier format
+  std::vector<LogPosition> group_logs = {};  ///< of each partition of __groups
   bool operator==(const RestorePoint&) const = default;
 
   Bytes encode() const;

@@ -141,6 +141,12 @@ void add_log_states(std::vector<Seed>& seeds) {
   store::RemoteLog remote;
   CHECK(store::append_objects(remote, {"s3://b", "a"}, {{.name = "1", .end = {{3}, 9, 3}}}).ok());
   seeds.push_back({"archive", remote.encode()});
+  store::RestorePoint whole = point;
+  whole.steady_ms = 1;
+  whole.catalog = whole.group_logs.emplace_back(store::LogPosition{{{1}}, {{2}, {3}}});
+  whole.topics.front().former_queues.push_back({"q", {{4}}, {5}});
+  const std::string third_format(whole.encode().text().substr(4));
+  seeds.push_back({"archive", {third_format.begin(), third_format.end()}});
   for (const char* rest : {"=5,7", ".ends1=3,4,", "=t,3,9"}) {
     const std::string row = TopicId{}.text() + rest;
     seeds.push_back({"catalog_state", {row.begin(), row.end()}});

@@ -100,6 +100,12 @@ TEST(Archive, RestorePointsDecodeOnlyUnchanged) {
                             {i % 3, partition},
                             {},
                             point.steady_ms});
+    if (i >= 30) {  // format 3
+      point.catalog = {{{4}}, {{i}, {random()}}};
+      point.group_logs.push_back({{{static_cast<uint8_t>(i % 2)}}, {{random()}, {i}}});
+      point.topics.back().epoch_base = i;
+      point.topics.back().former_queues.assign(i % 3, {"q", {{5}}, {random()}});
+    }
     point.requests.emplace_back(random() % 50, '\0');
     std::string bytes(point.encode().text());
     EXPECT_EQ(RestorePoint::decode(view_of(bytes)).value(), point);
