@@ -103,12 +103,14 @@ bool RecordCache::poll(const DeliveryWindow& window) {
 
 void RecordCache::insert(RecordChunk chunk, const DeliveryWindow& window) {
   const Offset end = chunk.end();
-  if (chunk.has_loss()) {
+  // A new leader reads past an old loss again to find the parked jobs before it.
+  if (chunk.has_loss() && (chunk.is_unreadable() || end > window.state().start())) {
     ++context_.metrics.counters[counter_name("queue_dropped_records_total")];  // at least one
     context_.reporter.tell_of(spec_.uid, events::kQueueRecordsDropped,
                               {kv("queue", queue_), kv("why", "lost"), kv("below", end)});
-    context_.raise(condition_kind("queue-jobs-dropped"), "may have lost unfinished jobs", queue_,
-                   spec_);
+    if (chunk.is_unreadable())
+      context_.raise(condition_kind("queue-jobs-dropped"), "may have lost unfinished jobs", queue_,
+                     spec_);
   }
   for (auto at = chunks_.upper_bound(chunk.begin());
        at != chunks_.end() && at->second.chunk.begin() < end;)

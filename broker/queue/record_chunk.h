@@ -29,11 +29,14 @@ class RecordChunk {
   /// Stops early at 4 MiB of memory, but not inside a batch.
   explicit RecordChunk(const Input& input);
   /// For offsets whose records no replica has.
-  RecordChunk(Offset begin, Offset end) : begin_(begin), end_(end), has_loss_(true) {}
+  RecordChunk(Offset begin, Offset end)
+      : begin_(begin), end_(end), has_loss_(true), is_unreadable_(true) {}
 
   Offset begin() const { return begin_; }
   Offset end() const { return end_; }
   bool has_loss() const { return has_loss_; }
+  /// Otherwise a loss is that of a marker, whose forced recovery or restore has reported it.
+  bool is_unreadable() const { return is_unreadable_; }
   size_t memory_bytes() const { return batch_bytes_ + records_.size() * sizeof(Record); }
   std::span<const Record> records_from(Offset offset) const;
   /// Null if the offset has no record.
@@ -51,6 +54,7 @@ class RecordChunk {
 
   Offset begin_, end_;
   bool has_loss_ = false;
+  bool is_unreadable_ = false;
   std::vector<Batch> batches_;
   std::vector<Record> records_;
   size_t batch_bytes_ = 0;
