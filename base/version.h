@@ -65,7 +65,10 @@ constexpr uint32_t kLevelExternalNames = 16;
 constexpr uint32_t kLevelLinks = 17;
 /// The catalog stores the bases of leader epochs, and fetched batches carry those epochs.
 constexpr uint32_t kLevelEpochBases = 18;
-constexpr uint32_t kSupportedFeatureLevel = 18;
+/// Restore points of format 3, the command RestoreState, and forced recoveries that take the state
+/// of a newer restore point.
+constexpr uint32_t kLevelStateImage = 19;
+constexpr uint32_t kSupportedFeatureLevel = 19;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

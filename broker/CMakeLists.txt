@@ -29,17 +29,22 @@ strandlog_library(broker
     backup/archive_sweep.cc
     backup/backup_context.cc
     backup/backup_controller.cc
-    backup/catalog_point.cc
+    backup/groups_recovery.cc
     backup/leader_steps.cc
     backup/listing.cc
     backup/log_extension.cc
+    backup/log_preview.cc
     backup/log_replay.cc
     backup/packed_tail.cc
     backup/partition_restores.cc
     backup/point_contents.cc
     backup/point_writer.cc
+    backup/recovery_planner.cc
+    backup/recovery_sources.cc
+    backup/recovery_steps.cc
     backup/remote_objects.cc
     backup/restorer.cc
+    backup/state_recovery.cc
     backup/uploader.cc
     backup/uploader_packs.cc
     balance/cluster_load.cc
@@ -50,6 +55,7 @@ strandlog_library(broker
     catalog/catalog.cc
     catalog/catalog_assignment.cc
     catalog/catalog_deletion.cc
+    catalog/catalog_recovery.cc
     catalog/catalog_tables.cc
     catalog/dynamic_configs.cc
     catalog/ended_sessions.cc
@@ -57,6 +63,7 @@ strandlog_library(broker
     catalog/leader_epochs.cc
     catalog/link_rows.cc
     catalog/queue_registry.cc
+    catalog/row_classes.cc
     catalog/state_tables.cc
     cluster/catalog_follower.cc
     cluster/catalog_news.cc
@@ -245,6 +252,16 @@ strandlog_library(broker
     security/quotas.cc
     space/room.cc
     space/space_account.cc
+    state/access_state.cc
+    state/offset_state.cc
+    state/queue_state.cc
+    state/recovery_plan.cc
+    state/retention_check.cc
+    state/row_state.cc
+    state/state_image.cc
+    state/state_kinds.cc
+    state/state_move.cc
+    state/topic_state.cc
     tiering/remote_scrub.cc
     tiering/tier_plan.cc
     tiering/tier_step.cc
@@ -261,7 +278,7 @@ strandlog_library(broker
   DEPS strandlog_raft strandlog_store strandlog_archive strandlog_wire strandlog_kafka_codec strandlog_security
     strandlog_base
   PRIVATE_DEPS strandlog_re2)
-strandlog_batch_by_folder(strandlog_broker kafka link "backup tiering" "coordinator queue"
+strandlog_batch_by_folder(strandlog_broker kafka link state "backup tiering" "coordinator queue"
   "balance catalog cluster controller security" "compaction log partition repair replication space view")
 
 add_subdirectory(http)

@@ -48,7 +48,7 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
                 coordinators_->backups.get(),
                 coordinators_->links.get(),
                 listeners_.get()} {
-  follow_topic_expiry(replicas_.trim_gate(), catalog_, config_, turn_);
+  follow_topic_expiry(replicas_.trim_gate(), catalog_, config_, turn_, broker_state_);
 }
 
 Shard::~Shard() = default;

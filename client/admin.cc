@@ -155,6 +155,15 @@ Result<std::vector<StrandedPartition>> Admin::list_stranded() {
 Result<void> Admin::write_off(const std::string& topic, int32_t partition) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).write_off(topic, partition);
 }
+Result<void> Admin::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).write_off(topic, partition, archive);
+}
+Result<StatePlan> Admin::plan_recovery(ArchiveUse archive) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_recovery(archive);
+}
+Result<RecoveryProgress> Admin::follow_recovery(ArchiveUse archive) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).follow_recovery(archive);
+}
 Result<std::vector<GroupDescription>> Admin::list_groups() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).list_groups();
 }
@@ -240,10 +249,10 @@ Result<BackupDescription> Admin::create_restore_point(uint64_t wanted) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).backup({BackupAction::kCreate, wanted});
 }
 Result<BackupDescription> Admin::begin_restore(const RestoreSpec& spec) {
-  return AdminCore(impl_->runtime, timeouts(impl_->config))
-      .backup({BackupAction::kRestore, 0, spec.url, spec.archive, spec.at_ms, spec.topic,
-               spec.new_name.empty() ? spec.topic : spec.new_name, false, spec.skips_jump,
-               spec.restores_offsets});
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).backup(restore_request(spec));
+}
+Result<StatePlan> Admin::plan_restore(const RestoreSpec& spec) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_restore(spec);
 }
 Result<BackupDescription> Admin::cancel_restore() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).backup({BackupAction::kCancelRestore});

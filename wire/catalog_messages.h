@@ -116,6 +116,7 @@ struct WriteOff {
   TopicPartition where;  ///< the nil topic: the catalog's own group
   uint64_t creation = 0;
   std::vector<CatalogReplica> lost;
+  ArchiveUse archive = ArchiveUse::kIfReadable;  ///< from feature level 19
   bool operator==(const WriteOff&) const = default;
 };
 
@@ -166,7 +167,7 @@ using CommandVariant =
     std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
-                 PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion>;
+                 PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion, RestoreState>;
 using Command = LargeVariant<CommandVariant>;
 
 /// The topic that the command takes away from clients; null for other commands.
@@ -193,6 +194,7 @@ struct TableHead {
   uint32_t feature_level = kFirstFeatureLevel;
   bool is_balancing_paused = false;
   uint64_t next_epoch_base = 0;
+  uint64_t subscription_base = 0;
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {
@@ -211,6 +213,8 @@ struct TopicRow {
   int64_t created_ms = 0;
   Index deletion = {};  ///< from feature level 10; not 0: this entry has deleted it
   uint64_t epoch_base = 0;
+  uint32_t wanted_replicas = 0;
+  std::vector<FormerSubscription> former = {};
   bool operator==(const TopicRow&) const = default;
 };
 struct PartitionRow {
@@ -231,6 +235,7 @@ struct PartitionRow {
   Offset deleted_below = {};
   std::vector<BrokerId> assigned = {};
   int64_t held_until_ms = 0;
+  std::optional<PartitionRecovery> recovery = {};
   bool operator==(const PartitionRow&) const = default;
 };
 /// A replica of a deleted topic whose store has not confirmed its destruction.

@@ -267,6 +267,7 @@ struct ProducerIdRequest {
 struct WriteOffRequest {
   TopicPartition where;
   bool dry_run = false;  ///< only says whether it could begin
+  ArchiveUse archive = ArchiveUse::kIfReadable;
   bool operator==(const WriteOffRequest&) const = default;
 };
 
@@ -303,17 +304,19 @@ struct ReportSizesRequest {
   bool operator==(const ReportSizesRequest&) const = default;
 };
 
-using RequestVariant = std::variant<
-    MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest, CreateTopicRequest,
-    DeleteTopicRequest, DescribePartitionsRequest, StatusRequest, FoundRequest, AlterTopicRequest,
-    TrimRequest, WantBrokerRequest, MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest,
-    WriteOffRequest, ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
-    DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
-    SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest, AlterAccessRequest,
-    DescribeAccessRequest, CompactRequest, TransactionRequest, WriteMarkersRequest,
-    DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest,
-    QueueFetchRequest, QueueOffsetsRequest, QueueHeartbeatRequest, AlterQueueRequest,
-    DescribeQueuesRequest, BackupRequest, BackupStepRequest, LinkRequest, LinkStepRequest>;
+using RequestVariant =
+    std::variant<MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest,
+                 CreateTopicRequest, DeleteTopicRequest, DescribePartitionsRequest, StatusRequest,
+                 FoundRequest, AlterTopicRequest, TrimRequest, WantBrokerRequest,
+                 MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
+                 ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
+                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
+                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
+                 AlterAccessRequest, DescribeAccessRequest, CompactRequest, TransactionRequest,
+                 WriteMarkersRequest, DescribeTransactionsRequest, ChangeConfigs,
+                 UndeleteTopicRequest, CountRecordsRequest, QueueFetchRequest, QueueOffsetsRequest,
+                 QueueHeartbeatRequest, AlterQueueRequest, DescribeQueuesRequest, BackupRequest,
+                 BackupStepRequest, LinkRequest, LinkStepRequest, RestoreState>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {

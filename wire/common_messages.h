@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/version.h"
+#include "wire/backup/recovery_state.h"
 #include "wire/topic_partition.h"
 
 namespace strandlog::wire {

@@ -183,12 +183,16 @@ class AccessRules {
   // ---- backups. A restore can read any topic, and so can whoever may change ACLs.
   Result<void> check(const wire::BackupRequest& request) {
     using enum wire::BackupRequest::Action;
-    const bool only_reads =
-        request.action <= kList || (request.action == kRecover && request.dry_run);
+    const bool only_reads = request.action <= kList || request.action == kPlanRecovery ||
+                            (request.action == kRecover && request.dry_run);
     return on_cluster(only_reads ? Operation::kDescribe : Operation::kAlter);
   }
   Result<void> check(const wire::BackupStepRequest&) {
     return Error{Code::kDenied, "only the controller can send the steps of a backup"};
+  }
+
+  Result<void> check(const wire::RestoreState&) {
+    return Error{Code::kDenied, "only the controller can restore state"};
   }
 
   // ---- links. Even a plan uses the source's credentials.

@@ -4,6 +4,7 @@
 #include "broker/backup/archive_repair.h"
 #include "broker/backup/backup_controller.h"
 #include "broker/backup/leader_steps.h"
+#include "broker/backup/recovery_planner.h"
 #include "broker/tiering/remote_scrub.h"
 #include "broker/tiering/tiering.h"
 
@@ -23,10 +24,12 @@ class BackupService final : public Backups {
 
   void handle(const ReplyTo& to, wire::BackupRequest request) override {
     using enum wire::BackupRequest::Action;
-    if (request.action == kCheck || request.action == kRecover) {
+    if (request.action == kCheck || request.action == kRecover || request.action == kPlanRecovery) {
       if (local_requests_.size() >= kMaxBackupRequests)
         return to.fail(Code::kBusy, "the broker is busy: retry");
       if (request.action == kCheck) return local_requests_.push_back({to, check_storage(context_)});
+      if (request.action == kPlanRecovery)
+        return local_requests_.push_back({to, planner_.serve(std::move(request))});
       return local_requests_.push_back({to, recovery_.serve(std::move(request))});
     }
     follow_leadership();
@@ -84,6 +87,7 @@ class BackupService final : public Backups {
       context_.point_seen_at = context_.turn.now;
     context_.identity.run();
     recovery_.run();
+    planner_.run();
     uploader_.run();
     restores_.run();
     tiering_.run();
@@ -114,6 +118,7 @@ class BackupService final : public Backups {
   Tiering tiering_{context_, uploader_};
   RemoteScrub scrub_;
   ArchiveRecovery recovery_{context_};
+  RecoveryPlanner planner_{context_};
   ArchiveRepair repair_;
   LeaderSteps steps_;
   std::optional<BackupController> controller_;

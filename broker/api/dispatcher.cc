@@ -28,6 +28,21 @@ bool waits_for_restore(const wire::RequestBody& body) {
   return is_one_of(static_cast<const Waiting*>(nullptr));
 }
 
+// The state of a restore point would undo these changes.
+bool waits_for_recovery(const wire::RequestBody& body) {
+  return waits_for_restore(body) || std::holds_alternative<wire::AlterTopicRequest>(body) ||
+         std::holds_alternative<wire::DeleteTopicRequest>(body) ||
+         std::holds_alternative<wire::UndeleteTopicRequest>(body) ||
+         std::holds_alternative<wire::ChangeConfigs>(body) ||
+         std::holds_alternative<wire::AlterAccessRequest>(body);
+}
+
+bool reaches_records(const wire::RequestBody& body) {
+  return std::holds_alternative<wire::ProduceRequest>(body) ||
+         std::holds_alternative<wire::FetchRequest>(body) ||
+         std::holds_alternative<wire::QueueFetchRequest>(body);
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(const ShardContext& context, Security& security, Admin& admin,
@@ -98,7 +113,7 @@ void Dispatcher::dispatch_classic(const Principal& principal, const Request& req
                                   const KafkaClient& client, KafkaReply<Request> reply) {
   ++requests_total_;
   if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka ||
-      is_cluster_being_restored(catalog_)) {
+      is_cluster_being_restored(catalog_) || catalog_.awaits_recovery()) {
     return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});
   }
   if (!authorize(principal, Access::group(security::Operation::kRead, request.group)).ok())
@@ -188,6 +203,11 @@ Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& p
   if (principal.kind != Principal::Kind::kBroker && waits_for_restore(body) &&
       is_cluster_being_restored(catalog_))
     return Error{Code::kNoLeader, "the cluster is being restored: see `strandlog backup status`"};
+  // The surviving ACLs may allow what the restore point's have revoked.
+  if (principal.kind != Principal::Kind::kBroker && catalog_.awaits_recovery() &&
+      (waits_for_recovery(body) ||
+       (reaches_records(body) && !security_.authorizer.is_unrestricted(principal))))
+    return Error{Code::kNoLeader, "a forced recovery of the catalog is still running: retry"};
   return check_in_cluster();
 }
 
@@ -350,6 +370,10 @@ void Dispatcher::route(const Call& call, const wire::FoundRequest& request) {
 }
 
 void Dispatcher::route(const Call& call, const wire::AlterAccessRequest& request) {
+  cluster_.control.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::RestoreState& request) {
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 

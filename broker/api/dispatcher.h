@@ -97,6 +97,7 @@ class Dispatcher {
   void route(const Call& call, const wire::FoundRequest& request);
   void route(const Call& call, const wire::AlterAccessRequest& request);
   void route(const Call& call, const wire::ChangeConfigs& request);
+  void route(const Call& call, const wire::RestoreState& request);
   void route(const Call& call, const wire::DescribeAccessRequest& request);
   void route(const Call& call, const wire::CompactRequest& request);
   void route(const Call& call, const wire::TransactionRequest& request);

@@ -29,7 +29,7 @@ class LinkService final : public Links {
   void tick() override {
     follow_leadership();
     if (term_) term_->controller.tick();
-    led_.tick();
+    if (!context_.catalog.awaits_recovery()) led_.tick();
   }
 
   void on_event(const ReplicaEvent& event, const Replica* /*replica*/) override {
@@ -71,6 +71,7 @@ class LinkService final : public Links {
 
   void follow_leadership() {
     end_lost_term();
+    if (context_.catalog.awaits_recovery()) return;  // a link may have ended
     if (const Replica* catalog = term_ ? nullptr : context_.led_catalog())
       term_.emplace(context_, *catalog);
   }

@@ -27,7 +27,7 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
                 context.replicas, context.catalog, context.locator, context.health, context.metrics,
                 context.reporter),
       compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
-                 context.health, space, context.metrics},
+                 context.health, space, context.metrics, context.broker_state},
                 context.locator, context.reporter, worker),
       queues(Queues::create(context, log, pool)) {}
 

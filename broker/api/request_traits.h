@@ -135,6 +135,9 @@ constexpr RequestTraits traits_of(const wire::WriteMarkersRequest*) {
 constexpr RequestTraits traits_of(const wire::DescribeTransactionsRequest*) {
   return {"DescribeTransactions", Needs::kCluster, Audit::kNone, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::RestoreState*) {
+  return {"RestoreState", Needs::kCluster, Audit::kNone, "only the controller can restore state"};
+}
 constexpr RequestTraits traits_of(const wire::ChangeConfigs*) {
   return {"ChangeConfigs", Needs::kCluster, Audit::kChanges, kAnyClient};
 }

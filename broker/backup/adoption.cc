@@ -4,6 +4,7 @@
 #include "broker/backup/archive_pins.h"
 #include "broker/backup/listing.h"
 #include "broker/common/tier_settings.h"
+#include "broker/state/state_image.h"
 
 namespace strandlog::broker {
 namespace {
@@ -21,6 +22,32 @@ Async<int64_t> steady_ms_of_adoption(BackupContext& context, const store::Archiv
   co_return *steady_ms;
 }
 
+Async<> fence_and_adopt(BackupContext& context, store::Archive archive) {
+  const std::vector<Bytes> body(1, Bytes::copy(std::to_string(context.row().steady_ms)));
+  AWAIT_TRY(context.send({store::ObjectRequest::Kind::kPut, archive.fence(), body}));
+  AWAIT_TRY(context.call(plan_adopted_archive(archive.id, archive.root)));
+  co_return {};
+}
+
+/// Those that the archive's cluster had adopted, and that nobody expires any more.
+Async<std::vector<store::Archive>> inherited_adoptions(BackupContext& context,
+                                                       store::Archive archive) {
+  AWAIT_ASSIGN(const BackupContext::TimedPoint newest, context.load_newest(archive, std::nullopt));
+  CO_ASSIGN(const StateImage image, StateImage::of(newest.point, newest.name));
+  std::vector<store::Archive> inherited;
+  for (const auto& one : image.configs.tables().other_archives.adopted) {
+    if (one.first == context.row().id ||
+        other_archives(context.catalog).adopted.contains(one.first))
+      continue;
+    const store::Archive earlier{one.second, one.first};
+    auto reading = steady_ms_of_adoption(context, earlier);
+    const Result<int64_t> fence = co_await reading;
+    if (fence.ok()) inherited.push_back(earlier);
+    if (!fence.ok() && fence.error().code != Code::kNotFound) co_return fence.error();
+  }
+  co_return inherited;
+}
+
 }  // namespace
 
 Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequest request) {
@@ -34,8 +61,6 @@ Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequ
     co_return Error{
         Code::kConflict,
         "this cluster needs a restore point of its own first: run `strandlog backup create`"};
-  if (other_archives(context.catalog).adopted.size() >= kMaxAdoptedArchives)
-    co_return Error{Code::kTooLarge, "a cluster can have 64 adopted archives at a time"};
   AWAIT_ASSIGN(const ArchiveOwners owners, list_owners(context, archive, 0));
   if (!owners.newest_claim)
     co_return Error{Code::kNotFound,
@@ -43,10 +68,14 @@ Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequ
   AWAIT_ASSIGN(const auto names, context.list_points(archive.points()));
   wire::BackupAnswer answer{archive.root, archive.id};
   if (!names.empty()) answer.points.push_back({names.back().number, names.back().time_ms});
+  AWAIT_ASSIGN(const std::vector<store::Archive> inherited, inherited_adoptions(context, archive));
+  if (other_archives(context.catalog).adopted.size() + inherited.size() >= kMaxAdoptedArchives)
+    co_return Error{Code::kTooLarge, "a cluster can have 64 adopted archives at a time"};
+  for (const store::Archive& earlier : inherited)
+    answer.sources += earlier.id + " at " + earlier.root + "\n";
   if (request.dry_run) co_return answer;
-  const std::vector<Bytes> body(1, Bytes::copy(std::to_string(context.row().steady_ms)));
-  AWAIT_TRY(context.send({store::ObjectRequest::Kind::kPut, archive.fence(), body}));
-  AWAIT_TRY(context.call(plan_adopted_archive(archive.id, archive.root)));
+  for (const store::Archive& earlier : inherited) AWAIT_TRY(fence_and_adopt(context, earlier));
+  AWAIT_TRY(fence_and_adopt(context, archive));
   co_return answer;
 }
 

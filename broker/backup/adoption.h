@@ -7,7 +7,8 @@
 namespace strandlog::broker {
 
 /// It fences the archive first. If its cluster is alive after all, that one pins what it needs and
-/// starts another archive, long before its restore points expire.
+/// starts another archive, long before its restore points expire. The adoption includes the
+/// archives that this one's cluster had adopted, which the response lists as `sources`.
 Async<wire::BackupAnswer> adopt_archive(BackupContext& context, wire::BackupRequest request);
 
 /// Only the catalog changes, so it works for an archive that cannot be reached.

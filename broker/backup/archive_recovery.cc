@@ -36,6 +36,9 @@ Async<wire::AnswerBody> ArchiveRecovery::serve(wire::BackupRequest request) {
   if (topic == nullptr || request.number >= topic->partitions.size())
     co_return Error{Code::kStale, "this broker does not know that partition: retry"};
   wire::BackupAnswer answer{context_.archive().root, context_.archive().id};
+  // A newer archive.enable may yet come back.
+  answer.recovery.is_running =
+      !request.dry_run && !is_archived(*topic) && context_.catalog.awaits_recovery();
   const ArchiveRow& row = context_.row();
   if (answer.url.empty() && is_archived(*topic) && row.point != 0 &&
       context_.turn.wall_ms - row.point_ms < context_.config.archive.retention_ms)

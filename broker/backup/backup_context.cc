@@ -116,6 +116,7 @@ Async<BackupContext::TimedPoint> BackupContext::load_newest(store::Archive from,
     if (!point.ok() && point.error().code == Code::kCorruption) continue;
     CO_ASSIGN(newest.point, std::move(point));
     newest.time_ms = name.time_ms;
+    newest.name = name;
     break;
   }
   if (!row().url.empty()) AWAIT_TRY(identity.check_after());

@@ -42,6 +42,7 @@ struct BackupContext : TaskContext {
   struct TimedPoint {
     store::RestorePoint point;
     int64_t time_ms = 0;
+    store::PointName name = {};
   };
   /// The newest up to that number that is not corrupt. It has no topics if there is none.
   Async<TimedPoint> load_newest(store::Archive from, std::optional<uint64_t> number);

@@ -28,8 +28,10 @@ BackupController::~BackupController() {
 
 void BackupController::tick() {
   if (context_.catalog.feature_level() < kLevelBackups) return;
-  if (!check_backup_rows(context_.catalog).ok()) return;
+  recovery_.tick();
+  if (!check_backup_rows(context_.catalog).ok() || context_.catalog.awaits_recovery()) return;
   schedule_restore();
+  report_incomplete_restore();
   if (!context_.config.archive.url.empty()) schedule_points();
 }
 
@@ -53,7 +55,8 @@ void BackupController::schedule_points() {
   const bool is_due =
       is_requested || (has_begun && (row.point == 0 || age_ms >= interval_ms || is_point_urgent()));
   if (writing_ || !is_due || is_replacing_archive_ || context_.turn.now < retry_point_at_ ||
-      context_.turn.clock.is_worth_waiting_for() || is_cluster_being_restored(context_.catalog))
+      context_.turn.clock.is_worth_waiting_for() || is_cluster_being_restored(context_.catalog) ||
+      recovery_.holds_internal_log())
     return;
   if (is_requested) points_until_sweep_ = 0;
   is_checking_ = is_requested || row.point == 0;
@@ -136,6 +139,24 @@ void BackupController::schedule_restore() {
     restoring_.emplace(restorer_.emplace(context_, progress_).run());
 }
 
+void BackupController::report_incomplete_restore() {
+  const Catalog& catalog = context_.catalog;
+  const RestoreRow& restore = catalog.configs().tables().restore;
+  if (restore.phase == RestoreRow::Phase::kNone) return;
+  if (std::exchange(restores_checked_at_, catalog.applied()) != catalog.applied()) {
+    incomplete_topic_.clear();
+    for (const auto& [id, topic] : catalog.topics()) {
+      if (is_being_restored(topic) &&
+          !(restore.is_running() && is_being_restored_by(topic, restore)))
+        incomplete_topic_ = topic.name;
+    }
+  }
+  if (!incomplete_topic_.empty())
+    context_.reporter.conditions().raise(
+        condition_kind("restore-incomplete"),
+        "has topic " + incomplete_topic_ + ", which a cancelled restore has left unreadable");
+}
+
 Async<> BackupController::change_restore(wire::BackupRequest request) {
   RestoreRow row = RestoreRow::of(context_.catalog);
   if (request.action == wire::BackupRequest::Action::kRestore) {
@@ -152,13 +173,20 @@ Async<> BackupController::change_restore(wire::BackupRequest request) {
 Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   using enum wire::BackupRequest::Action;
   CO_TRY(require_feature_level(context_.catalog, kLevelBackups, "a backup"));
+  if (request.action == kFollowRecovery) {
+    AWAIT_ASSIGN(wire::AnswerBody followed, recovery_.follow(request.archive_use));
+    co_return followed;
+  }
   CO_TRY(check_backup_rows(context_.catalog));
+  if (context_.catalog.awaits_recovery() && request.action > kList)
+    co_return Error{Code::kBusy, "a forced recovery of the catalog is still running: retry"};
   const store::Archive archive = context_.archive();
   const bool changes_archives = request.action == kStartArchive || request.action == kAdopt;
   if (changes_archives || request.skips_jump || request.restores_offsets)
     CO_TRY(require_feature_level(context_.catalog, kLevelArchiveIdentity, "this request"));
-  const bool uses_own = changes_archives || request.action == kList || request.action == kCreate ||
-                        (request.action == kRestore && request.url.empty());
+  const bool uses_own =
+      changes_archives || request.action == kList || request.action == kCreate ||
+      ((request.action == kRestore || request.action == kPlanRestore) && request.url.empty());
   if (uses_own && archive.root.empty())
     co_return Error{Code::kConflict, "backups are off: set archive.url on all brokers"};
   if (request.action == kRestore || request.action == kCancelRestore) {
@@ -174,6 +202,9 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   if (request.action == kDisown) AWAIT_TRY(disown_archive(context_, request));
   if (request.action == kAdopt) {
     AWAIT_ASSIGN(answer, adopt_archive(context_, request));
+  }
+  if (request.action == kPlanRestore) {
+    AWAIT_ASSIGN(answer.plan, plan_restore(context_, request));
   }
   if (request.action == kCreate) {
     if (is_cluster_being_restored(context_.catalog))

@@ -4,6 +4,7 @@
 #include "broker/backup/archive_sweep.h"
 #include "broker/backup/point_writer.h"
 #include "broker/backup/restorer.h"
+#include "broker/backup/state_recovery.h"
 
 namespace strandlog::broker {
 
@@ -27,6 +28,7 @@ class BackupController {
   void finish_sweep(const Result<ArchiveAudit::Findings>& result);
   Async<> replace_archive(std::string id);
   void schedule_restore();
+  void report_incomplete_restore();
   Async<> change_restore(wire::BackupRequest request);
   wire::BackupAnswer describe() const;
 
@@ -52,6 +54,10 @@ class BackupController {
   std::optional<Async<>> restoring_;
   bool is_changing_restore_ = false;
   Time retry_restore_at_;
+  Index restores_checked_at_;
+  std::string incomplete_topic_;
+
+  StateRecovery recovery_{context_};
 };
 
 }  // namespace strandlog::broker

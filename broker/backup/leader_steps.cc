@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "broker/common/counters.h"
+#include "broker/state/offset_state.h"
 #include "store/codec.h"
 #include "wire/codec.h"
 
@@ -12,7 +13,6 @@ constexpr int64_t kMaxHoldMs = 2000;
 constexpr int64_t kKeepOffsetsMs = 60'000;
 constexpr int64_t kStepWaitMs = 500, kStepPollMs = 25;
 constexpr size_t kOffsetPageBytes = 256u << 10;
-constexpr size_t kOffsetsPerCommit = 200;  // each may have 4 KiB of metadata
 
 /// A page holds encoded commits, each with its length.
 std::vector<std::string> offset_pages_of(const GroupTable& table) {
@@ -93,6 +93,17 @@ Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
       if (request.url != context_.config.archive.url)
         co_return Error{Code::kConflict, name_of(context_.config.id) + " has another archive.url"};
       for (wire::BackupItem& item : request.items) describe_leader(context_, item);
+      break;
+    case kSurvey:
+      for (wire::BackupItem& item : request.items) survey_replica(context_, item);
+      break;
+    case kReadGroups:
+      if (request.attempt != 0) AWAIT_TRY(confirm_leaderships(request.items));
+      for (wire::BackupItem& item : request.items)
+        AWAIT_TRY(read_groups(context_, logs_, request.attempt != 0, preview_, item));
+      break;
+    case kWriteGroups:
+      for (wire::BackupItem& item : request.items) AWAIT_TRY(write_groups(context_, logs_, item));
       break;
     case kRestore:
       AWAIT_TRY(update_soon(request.items, [&](Replica& replica, store::PartitionPoint& point,
@@ -183,6 +194,8 @@ Result<void> LeaderSteps::take_positions(wire::BackupStepRequest& request) {
     if (log) held->offset_pages = offset_pages_of(log->log->table());
     if (!logs_.led(held->uid)) return Error{Code::kNoLeader, "the coordinator is loading its log"};
     item.number = held->offset_pages.size();
+    const Index applied = log->log->applied();
+    item.question = {log->replica->spec.group, term_in(*log->replica->stored, applied), applied};
   }
   return {};
 }

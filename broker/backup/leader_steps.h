@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/backup/partition_restores.h"
+#include "broker/backup/recovery_steps.h"
 #include "broker/backup/uploader.h"
 #include "broker/coordinator/transaction_coordinator.h"
 
@@ -54,6 +55,7 @@ class LeaderSteps {
   Time held_at_;
   bool is_holding_ = false;
   std::map<wire::TopicPartition, HeldLog> held_;
+  std::shared_ptr<const GroupsPreview> preview_;
 };
 
 }  // namespace strandlog::broker

@@ -1,8 +1,21 @@
 #include "broker/backup/point_contents.h"
 
+#include "broker/catalog/backup_rows.h"
+#include "broker/state/state_kinds.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
+
+store::RestorePoint point_of(const Catalog& catalog, const BrokerConfig& config) {
+  store::RestorePoint point = capture_state({catalog, config}).to_point();
+  const ArchiveRow row = ArchiveRow::of(catalog);
+  point.cluster = catalog.founding()->cluster;
+  point.next_creation = catalog.next_creation();
+  point.first_pack = row.first_pack;
+  point.origin = row.origin;
+  point.restored_from = other_archives(catalog).locations;
+  return point;
+}
 
 void carry_partition(const store::PartitionPoint* previous, int64_t previous_ms,
                      const std::string& root, store::PartitionPoint& partition) {
@@ -21,6 +34,10 @@ Result<void> carry_offsets(const store::RestorePoint& previous, int64_t previous
                            const std::set<uint32_t>& coordinators, uint32_t count,
                            store::RestorePoint& point) {
   point.old_groups_ms = previous.topics.empty() ? 0 : previous.old_groups_ms.value_or(previous_ms);
+  for (const uint32_t number : coordinators) {
+    if (number < std::min(previous.group_logs.size(), point.group_logs.size()))
+      point.group_logs[number] = previous.group_logs[number];
+  }
   for (const std::string& encoded : previous.requests) {
     ASSIGN(const wire::Request request, wire::decode_request(view_of(encoded)));
     const auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&request.body);
@@ -28,6 +45,24 @@ Result<void> carry_offsets(const store::RestorePoint& previous, int64_t previous
       point.requests.push_back(encoded);
   }
   return {};
+}
+
+Result<std::string> with_offsets_past_jumps(
+    std::string_view encoded, const Catalog& catalog,
+    const std::map<wire::TopicPartition, store::PartitionPoint*>& partitions) {
+  ASSIGN(wire::Request request, wire::decode_request(view_of(encoded)));
+  auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&request.body);
+  if (offsets == nullptr) return std::string(encoded);
+  for (wire::CommittedOffset& one : offsets->commit.items) {
+    const auto partition = partitions.find(one.where);
+    if (partition == partitions.end()) continue;
+    const Offset target =
+        std::min(partition->second->end, RestoredTopic::of(catalog, one.where.topic).min_offset);
+    if (one.offset >= target) continue;
+    const auto jump = restored_end(catalog, one.where.topic, one.where.partition);
+    if (jump && one.offset >= *jump) one.offset = target;
+  }
+  return std::string(wire::encode(request).text());
 }
 
 uint64_t first_pack_of(const store::RestorePoint& point, uint64_t claim) {

@@ -3,8 +3,8 @@
 #include "base/decimal.h"
 #include "broker/backup/archive_audit.h"
 #include "broker/backup/archive_claim.h"
-#include "broker/backup/catalog_point.h"
 #include "broker/backup/point_contents.h"
+#include "broker/backup/recovery_steps.h"
 #include "store/codec.h"
 
 namespace strandlog::broker {
@@ -100,8 +100,15 @@ PointWriter::Items PointWriter::partition_items(
 Result<void> PointWriter::outline(const std::optional<BackupContext::TimedPoint>& previous) {
   const Catalog& catalog = context_.catalog;
 
-  point_ = point_of(catalog);
-  point_.topics = topic_points_of(catalog, context_.config);
+  const CatalogTopic* groups = catalog.topic_named(wire::kGroupsTopic);
+  point_ = point_of(catalog, context_.config);
+  if (catalog.feature_level() >= kLevelStateImage) {
+    const Replica* own = context_.replicas.find(catalog.partition(kCatalogPartition)->group);
+    if (own == nullptr) return Error{Code::kNoLeader, "the controller has changed"};
+    point_.catalog = {own->spec.group,
+                      {term_in(*own->stored, catalog.applied()), catalog.applied()}};
+    point_.group_logs.resize(groups ? groups->partitions.size() : 0);
+  }
   for (store::TopicPoint& topic : point_.topics) {
     using enum store::TopicPoint::State;
     for (uint32_t i = 0; topic.state != kHidden && i < topic.partitions.size(); ++i) {
@@ -117,7 +124,6 @@ Result<void> PointWriter::outline(const std::optional<BackupContext::TimedPoint>
       has_old_ = true;
     }
   }
-  const CatalogTopic* groups = catalog.topic_named(wire::kGroupsTopic);
   for (uint32_t i = 0; previous && groups && i < groups->partitions.size(); ++i) {
     if (!is_led({groups->id, i})) old_coordinators_.insert(i);
   }
@@ -207,6 +213,9 @@ Async<> PointWriter::collect_offsets(Items coordinators) {
   const bool has_jumps = std::ranges::any_of(
       point_.topics, [](const store::TopicPoint& topic) { return topic.min_offset != Offset{}; });
   for (const wire::BackupItem& coordinator : coordinators) {
+    if (coordinator.question && coordinator.where.partition < point_.group_logs.size())
+      point_.group_logs[coordinator.where.partition] = {
+          coordinator.question->group, {coordinator.question->term, coordinator.question->index}};
     Items page(1, {coordinator.where});
     for (; page.front().number < coordinator.number; ++page.front().number) {
       AWAIT_ASSIGN(const Items read, ask_all(Step::kOffsets, page));

@@ -3,11 +3,10 @@
 #include "base/quantity_text.h"
 #include "broker/backup/archive_claim.h"
 #include "broker/backup/archive_pins.h"
-#include "broker/backup/catalog_point.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/space/room.h"
-#include "wire/codec.h"
+#include "broker/state/state_kinds.h"
 
 namespace strandlog::broker {
 namespace {
@@ -78,22 +77,68 @@ bool has_objects_elsewhere(const store::RestorePoint& point, const std::string& 
   return false;
 }
 
-bool names_topics(const wire::RequestBody& request) {
+/// Queues and offsets live in __groups, which a new cluster does not have yet.
+bool needs_coordinators(const wire::RequestBody& request) {
   const auto* configs = std::get_if<wire::ChangeConfigs>(&request);
   return configs ? is_queue_row(*configs)
                  : std::holds_alternative<wire::CommitOffsetsRequest>(request);
 }
 
+Result<std::string> points_url_for(const BackupContext& context,
+                                   const wire::BackupRequest& request) {
+  if (!request.topic.empty()) {
+    TRY(check_topic_name(request.topic));
+    TRY(check_topic_name(request.new_name));
+  }
+  if (!request.url.empty()) return store::points_url(request.url, request.archive);
+  return store::points_url(context.archive().root,
+                           request.archive.empty() ? context.archive().id : request.archive);
+}
+
+Async<BackupContext::TimedPoint> load_checked_point(BackupContext& context, std::string url,
+                                                    const wire::BackupRequest& request) {
+  AWAIT_ASSIGN(const auto names, context.list_points(std::move(url)));
+  BackupContext::TimedPoint chosen;
+  CO_ASSIGN(chosen.name, store::choose_point(names, request.at_ms));
+  AWAIT_ASSIGN(chosen.point, context.load(chosen.name));
+  // Any controller must be able to continue the restore.
+  if (chosen.point.steady_ms != 0)
+    CO_TRY(require_feature_level(context.catalog,
+                                 chosen.point.catalog ? kLevelStateImage : kLevelArchiveIdentity,
+                                 "this restore point"));
+  CO_TRY(check_restore(context.catalog, request, chosen.point));
+  CO_TRY(check_room(context, request.topic, chosen.point));
+  co_return chosen;
+}
+
+RestoreRow restore_row_for(const Catalog& catalog, const wire::BackupRequest& request,
+                           const store::PointName& name) {
+  return {RestoreRow::Phase::kMetadata,
+          std::to_string(catalog.applied().value),
+          name.url(),
+          request.topic,
+          request.new_name,
+          request.at_ms,
+          "",
+          "",
+          request.skips_jump,
+          request.restores_offsets};
+}
+
+StateMove restoring_move(const BackupContext& context, const StateImage& image,
+                         const RestoreRow& row) {
+  return {row.topic.empty() ? Move::kClusterRestore : Move::kTopicRestore,
+          image,
+          context.catalog,
+          context.config,
+          context.turn.wall_ms,
+          row};
+}
+
 }  // namespace
 
 Async<> begin_restore(BackupContext& context, wire::BackupRequest request) {
-  if (!request.topic.empty()) {
-    CO_TRY(check_topic_name(request.topic));
-    CO_TRY(check_topic_name(request.new_name));
-  }
-  if (request.url.empty() && request.archive.empty()) request.archive = context.archive().id;
-  if (request.url.empty()) request.url = context.archive().root;
-  CO_ASSIGN(const std::string url, store::points_url(request.url, request.archive));
+  CO_ASSIGN(const std::string url, points_url_for(context, request));
   const RestoreRow last = RestoreRow::of(context.catalog);
   const bool is_same = last.point.starts_with(url) && last.topic == request.topic &&
                        last.new_name == request.new_name && last.at_ms == request.at_ms;
@@ -103,42 +148,54 @@ Async<> begin_restore(BackupContext& context, wire::BackupRequest request) {
   if (last.is_running())
     co_return Error{Code::kConflict, "another restore is running: see `strandlog backup status`"};
 
-  AWAIT_ASSIGN(const auto names, context.list_points(url));
-  CO_ASSIGN(const store::PointName name, store::choose_point(names, request.at_ms));
-  AWAIT_ASSIGN(const store::RestorePoint point, context.load(name));
-  if (point.steady_ms != 0)
-    CO_TRY(require_feature_level(context.catalog, kLevelArchiveIdentity, "this restore point"));
-  CO_TRY(check_restore(context.catalog, request, point));
-  CO_TRY(check_room(context, request.topic, point));
-  const RestoreRow row{RestoreRow::Phase::kMetadata,
-                       std::to_string(context.catalog.applied().value),
-                       name.url(),
-                       request.topic,
-                       request.new_name,
-                       request.at_ms,
-                       "",
-                       "",
-                       request.skips_jump,
-                       request.restores_offsets};
-  AWAIT_TRY(context.call(row.change()));
+  AWAIT_ASSIGN(const auto chosen, load_checked_point(context, url, request));
+  AWAIT_TRY(context.call(restore_row_for(context.catalog, request, chosen.name).change()));
   co_return {};
+}
+
+Async<wire::BackupAnswer::Plan> plan_restore(BackupContext& context, wire::BackupRequest request) {
+  CO_ASSIGN(const std::string url, points_url_for(context, request));
+  AWAIT_ASSIGN(const auto chosen, load_checked_point(context, url, request));
+  const store::PointName& name = chosen.name;
+  CO_ASSIGN(const StateImage image, StateImage::of(chosen.point, name));
+  wire::BackupAnswer::Plan plan{{name.number, name.time_ms}, name.archive.id, true};
+  plan.effects =
+      effects_of(restoring_move(context, image, restore_row_for(context.catalog, request, name)));
+  for (const store::TopicPoint& topic : image.topics) {
+    const bool is_old = std::ranges::any_of(
+        topic.partitions, [](const store::PartitionPoint& one) { return one.old_ms.has_value(); });
+    if (!is_old || topic.state != TopicState::kArchived ||
+        (!request.topic.empty() && topic.name != request.topic))
+      continue;
+    plan.is_exact = false;
+    plan.effects.push_back(
+        {effects::kStale, "topic", topic.name,
+         "partitions without a leader have an earlier state, so transactions may be incomplete"});
+  }
+  if (chosen.point.old_groups_ms) {
+    plan.is_exact = false;
+    plan.effects.push_back(
+        {effects::kRepeated, "group", "",
+         "groups without a coordinator have earlier offsets, so they may repeat records"});
+  }
+  limit_effects(plan.effects);
+  co_return plan;
 }
 
 Async<> Restorer::run() {
   const store::PointName name = store::PointName::parse(row_.point).value();
   AWAIT_ASSIGN(point_, context_.load(name));
+  CO_ASSIGN(const StateImage image, StateImage::of(point_, name));
   std::erase_if(point_.topics, [this](const store::TopicPoint& topic) {
-    if (!row_.topic.empty() && topic.name != row_.topic) return true;
-    if (topic.state == TopicState::kOptedOut)
-      omit("topic " + topic.name + ": it had archive.enable=false");
-    return topic.state != TopicState::kArchived;
+    return topic.state != TopicState::kArchived ||
+           (!row_.topic.empty() && topic.name != row_.topic);
   });
   AWAIT_TRY(follow_moved_objects(name.archive.root));
   if (row_.phase == RestoreRow::Phase::kMetadata) {
     if (const std::string old = point_.describe_old(name.time_ms); !old.empty())
       warn(old + "transactions of that time may be incomplete");
     AWAIT_TRY(record_locations(name.archive.root));
-    AWAIT_TRY(restore_metadata(name.time_ms));
+    AWAIT_TRY(restore_metadata(image));
     AWAIT_TRY(pin_remote_logs(name));
     row_.phase = RestoreRow::Phase::kRecords;
     AWAIT_TRY(context_.call(row_.change()));
@@ -162,43 +219,18 @@ void Restorer::omit(const std::string& what) { add_line(row_.omitted, what); }
 
 void Restorer::warn(const std::string& what) { add_line(row_.warnings, what); }
 
-Async<> Restorer::restore_metadata(int64_t point_ms) {
-  if (row_.topic.empty()) {
-    AWAIT_TRY(context_.call(
-        plan_producer_range(std::max(point_.producer_range, producer_range_of(context_.catalog)))));
-    AWAIT_TRY(replay_requests(false));
+Async<> Restorer::restore_metadata(const StateImage& image) {
+  const StateMove move = restoring_move(context_, image, row_);
+  for (const StateKind& kind : state_kinds()) {
+    StateChanges changes = kind.changes_for(move);
+    for (const wire::PlanEffect& one : changes.effects) {
+      if (one.effect == effects::kOmitted)
+        omit(one.name.empty() ? one.text : one.kind + " " + one.name + ": " + one.text);
+    }
+    for (wire::RequestBody& command : changes.commands) AWAIT_TRY(replay(std::move(command)));
   }
   for (const store::TopicPoint& topic : point_.topics) {
-    if (!target_of(topic))
-      AWAIT_TRY(context_.call(plan_restored_topic(topic, row_, context_.catalog, context_.config)));
-    const CatalogTopic* target = target_of(topic);
-    if (target == nullptr) co_return Error{Code::kStale, "a topic was deleted"};
-    const RestoredTopic restored{
-        0, row_.skips_jump ? Offset{} : min_offset_after(topic, context_.turn.wall_ms - point_ms)};
-    const TopicId id = target->id;
-    AWAIT_TRY(context_.call(restored.change(context_.catalog, id)));
-    std::vector<Offset> ends(topic.partitions.size());
-    std::ranges::transform(topic.partitions, ends.begin(), &store::PartitionPoint::end);
-    const std::vector<wire::ChangeConfigs> changes = plan_restored_ends(id, ends);
-    for (const wire::ChangeConfigs& change : changes) AWAIT_TRY(context_.call(change));
-  }
-  // Under another name, the groups would show a lag in a topic that they do not read.
-  const bool brings_offsets = (row_.restores_offsets || row_.new_name == row_.topic) &&
-                              context_.catalog.feature_level() >= kLevelArchiveIdentity;
-  if (row_.topic.empty() || brings_offsets) AWAIT_TRY(replay_requests(true));
-  if (!row_.topic.empty()) AWAIT_TRY(subscribe_queues());
-  co_return {};
-}
-
-// A queue's coordinator would do this only when a worker connects. LogReplay must find the
-// subscription, or the queue would start over and repeat its accepted jobs.
-Async<> Restorer::subscribe_queues() {
-  const Catalog& catalog = context_.catalog;
-  const std::vector<std::string> queues = queue_names(catalog), topics(1, row_.new_name);
-  for (const std::string& queue : queues) {
-    if (!std::ranges::binary_search(topics_of_queue(catalog, queue), row_.new_name)) continue;
-    const auto command = plan_subscriptions(catalog, queue, topics);
-    if (command && check_subscriptions(catalog, *command).ok()) AWAIT_TRY(context_.call(*command));
+    if (target_of(topic) == nullptr) co_return Error{Code::kStale, "a topic was deleted"};
   }
   co_return {};
 }
@@ -262,46 +294,10 @@ Async<> Restorer::pin_remote_logs(store::PointName name) {
   co_return {};
 }
 
-Async<> Restorer::replay_requests(bool with_topics) {
-  std::map<TopicId, TopicId> new_ids;
-  for (const store::TopicPoint& topic : point_.topics) {
-    if (const CatalogTopic* target = target_of(topic)) new_ids[topic.id] = target->id;
-  }
-  for (const std::string& encoded : point_.requests) {
-    CO_ASSIGN(wire::Request request, wire::decode_request(view_of(encoded)));
-    if (names_topics(request.body) != with_topics) continue;
-    auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&request.body);
-    if (!offsets && !row_.topic.empty()) continue;
-    if (offsets && is_queue(context_.catalog, offsets->commit.group)) continue;
-    if (offsets) limit_offsets(*offsets);
-    if (with_topics) request.body = with_new_topics(std::move(request.body), new_ids);
-    AWAIT_TRY(replay(std::move(request.body)));
-  }
-  co_return {};
-}
-
-void Restorer::limit_offsets(wire::CommitOffsetsRequest& request) const {
-  for (wire::CommittedOffset& one : request.commit.items) {
-    const auto topic = std::ranges::find(point_.topics, one.where.topic, &store::TopicPoint::id);
-    if (topic == point_.topics.end() || one.where.partition >= topic->partitions.size()) continue;
-    const store::PartitionPoint& partition = topic->partitions[one.where.partition];
-    if (partition.old_ms) one.offset = std::min(one.offset, partition.end);
-  }
-}
-
 Async<> Restorer::replay(wire::RequestBody request) {
   const auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&request);
   const bool is_access = std::holds_alternative<wire::AlterAccessRequest>(request);
-  if (!offsets && !is_access && !std::holds_alternative<wire::ChangeConfigs>(request))
-    co_return Error{Code::kUnsupported, row_.point + ": it has an unknown kind of metadata"};
-  if (is_access && !context_.config.security.is_on()) {
-    omit(
-        "users, ACLs and their quotas: this cluster has no security, so anyone who reaches it can "
-        "read all topics");
-    co_return {};
-  }
-  if (offsets && offsets->commit.items.empty()) co_return {};
-  if (names_topics(request) && !context_.catalog.topic_named(wire::kGroupsTopic))
+  if (needs_coordinators(request) && !context_.catalog.topic_named(wire::kGroupsTopic))
     AWAIT_TRY(context_.call(wire::CreateTopicRequest{wire::kGroupsTopic, 1, 0, {}}));
   for (const Time deadline = context_.turn.now.plus_ms(kAwaitCoordinatorMs);;) {
     auto calling = offsets ? context_.call_coordinator(offsets->commit.group, request)
@@ -317,7 +313,8 @@ Async<> Restorer::replay(wire::RequestBody request) {
       omit("a user: " + answer.error().text);
       co_return {};
     }
-    if (!is_retriable(answer.error().code) || context_.turn.now > deadline)
+    if (!is_retriable(answer.error().code) || context_.turn.now > deadline ||
+        std::holds_alternative<wire::CreateTopicRequest>(request))
       co_return answer.error();
     AWAIT_TRY(context_.pause(kRestorePollMs));
   }

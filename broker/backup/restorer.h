@@ -2,12 +2,16 @@
 #pragma once
 
 #include "broker/backup/backup_context.h"
+#include "broker/state/state_move.h"
 
 namespace strandlog::broker {
 
 /// Chooses the restore point, checks the request, and commits the RestoreRow. A request for the
 /// restore that is running, or that has made this cluster, changes nothing. One at a time.
 Async<> begin_restore(BackupContext& context, wire::BackupRequest request);
+
+/// Checks the request in the same way, and says what the restore would not carry exactly.
+Async<wire::BackupAnswer::Plan> plan_restore(BackupContext& context, wire::BackupRequest request);
 
 /// Carries out the catalog's running RestoreRow. Each step can be repeated, by any controller.
 class Restorer {
@@ -18,13 +22,8 @@ class Restorer {
   Async<> run();
 
  private:
-  Async<> restore_metadata(int64_t point_ms);
-  Async<> subscribe_queues();
+  Async<> restore_metadata(const StateImage& image);
   Async<> pin_remote_logs(store::PointName name);
-  /// Either those that name topics by their IDs, or the others.
-  Async<> replay_requests(bool with_topics);
-  /// A group may have read further than a partition's old state reaches.
-  void limit_offsets(wire::CommitOffsetsRequest& request) const;
   Async<> replay(wire::RequestBody request);
   Async<> restore_records(std::string url);
   Async<> open_topic(const store::TopicPoint& source, int64_t point_ms);

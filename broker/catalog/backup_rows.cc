@@ -84,17 +84,6 @@ Result<void> check_backup_rows(const Catalog& catalog) {
   return catalog.configs().tables().check(wire::ConfigEntity::Kind::kBackup);
 }
 
-std::vector<wire::ChangeConfigs> restorable_configs(const Catalog& catalog) {
-  using Kind = wire::ConfigEntity::Kind;
-  std::vector<wire::ChangeConfigs> changes;
-  for (const auto& [entity, values] : catalog.configs().rows()) {
-    const bool is_one_brokers = entity.kind == Kind::kBroker && !entity.name.empty();
-    if (entity.kind != Kind::kBackup && entity.kind != Kind::kLink && !is_one_brokers)
-      changes.push_back({entity, values});
-  }
-  return changes;
-}
-
 wire::ChangeConfigs plan_pinned_archive(const std::string& id, std::optional<std::string> root) {
   return change_archive_key("pinned", id, std::move(root));
 }

@@ -10,8 +10,6 @@ constexpr const char* kRestoreId = "restore.id";
 
 /// kCorruption if a row about backups is malformed.
 Result<void> check_backup_rows(const Catalog& catalog);
-/// The commands that recreate the configs and queues that belong in a restore point.
-std::vector<wire::ChangeConfigs> restorable_configs(const Catalog& catalog);
 
 inline const OtherArchives& other_archives(const Catalog& catalog) {
   return catalog.configs().tables().other_archives;
@@ -43,7 +41,8 @@ std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,
 std::optional<Offset> restored_end(const Catalog& catalog, const TopicId& topic,
                                    uint32_t partition);
 
-/// Records what a link had copied into a topic when it ended (`digest_of_ends`). A backup omits it.
+/// Records what a link had copied into a topic when it ended (`digest_of_ends`). A restore omits
+/// it.
 wire::ChangeConfigs plan_copied_digest(const Catalog& catalog, const TopicId& topic,
                                        std::string digest);
 /// Empty if there is none.

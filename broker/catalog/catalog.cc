@@ -62,6 +62,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.next_uid_ = state.next_uid;
   catalog.next_creation_ = state.next_creation;
   catalog.next_epoch_base_ = state.next_epoch_base;
+  catalog.subscription_base_ = state.subscription_base;
   catalog.chain_ = state.chain;
   catalog.feature_level_ = state.feature_level;
   catalog.is_balancing_paused_ = state.is_balancing_paused;
@@ -69,6 +70,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.access_version_ = state.applied;
   catalog.configs_ = DynamicConfigs(std::move(state.configs));
   catalog.note_move(kCatalogPartition, catalog.own_);
+  catalog.note_recovery(kCatalogPartition, catalog.own_);
   for (const auto& [id, topic] : catalog.topics_) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
       catalog.note_move({id, number}, topic.partitions[number]);
@@ -117,9 +119,10 @@ void Catalog::apply_one(const wire::ChangeAccess& command) {
 }
 
 void Catalog::apply_one(const wire::ChangeConfigs& command) {
-  configs_.apply(command.entity.kind == wire::ConfigEntity::Kind::kQueue
-                     ? with_subscription_ids(command, configs_.of(command.entity), applied_)
-                     : command);
+  configs_.apply(
+      command.entity.kind == wire::ConfigEntity::Kind::kQueue
+          ? with_subscription_ids(command, configs_.of(command.entity), last_subscription_id())
+          : command);
   if (!command.set.empty() || !is_mutant(Mutant::kConfigDeletionNotSaved))
     changes_.configs.insert(command.entity);
 }
@@ -127,13 +130,6 @@ void Catalog::apply_one(const wire::ChangeConfigs& command) {
 SettingMap Catalog::settings_of(const CatalogTopic& topic, BrokerId broker) const {
   return is_internal_topic(topic.name) ? topic.settings
                                        : configs_.with_defaults(topic.settings, broker);
-}
-
-void Catalog::lose(Index index) {
-  constexpr uint64_t kMany = 1'000'000;
-  applied_ = index;
-  next_uid_ = next_uid_.plus(kMany);
-  next_creation_ += kMany;
 }
 
 void Catalog::apply_one(const wire::catalog::Found& command) {
@@ -230,6 +226,7 @@ void Catalog::apply_one(const wire::catalog::AlterTopic& command) {
   if (!is_next || !have_fresh_numbers(command.partitions)) return;  // the proposer plans again
   for (const std::string& name : command.unset) topic.settings.erase(name);
   for (const auto& [name, value] : command.set) topic.settings[name] = value;
+  release_retention(topic, command);
   add_partitions(topic, command.partitions);
   changes_.topics.insert(command.topic);
 }
@@ -243,6 +240,7 @@ void Catalog::apply_one(const wire::catalog::RestartCreation& command) {
   if (!has_fresh_numbers(command.next)) return;
   unindex({command.topic, command.partition}, partition);
   const CatalogPartition before = std::exchange(partition, begun(command.next));
+  partition.recovery = before.recovery;
   if (before.is_pinned()) {  // it moves there once those brokers are back
     partition.assigned = before.assigned;
     partition.held_until_ms = CatalogPartition::kPinned;
@@ -273,6 +271,7 @@ void Catalog::apply_one(const wire::catalog::ReplicaCreated& command) {
 void Catalog::index(const wire::TopicPartition& where, const CatalogPartition& partition) {
   by_creation_.emplace(partition.creation, where);
   if (!partition.created) creating_.insert(where);
+  note_recovery(where, partition);
 }
 
 void Catalog::unindex(const wire::TopicPartition& where, const CatalogPartition& partition) {
@@ -280,6 +279,7 @@ void Catalog::unindex(const wire::TopicPartition& where, const CatalogPartition&
   while (at->second != where) ++at;
   by_creation_.erase(at);
   creating_.erase(where);
+  recovering_.erase(where);
 }
 
 // One at a time for a partition.
@@ -391,6 +391,9 @@ void Catalog::apply_one(const wire::catalog::WriteOff& command) {
   }
   partition->configuration = Index{};  // those that are left may have a shorter log
   changes_.partitions.insert(command.where);
+  if (const CatalogTopic* owner = topic(command.where.topic);
+      owner != nullptr && owner->name == wire::kGroupsTopic)
+    begin_recovery(command.where, *partition, command.archive);
   forget_lost_in_tombstones();
   cancel_lost_moves();
 }

@@ -43,12 +43,14 @@ struct CatalogPartition {
   /// The brokers of the last reassignment, in its order. A move to another broker clears them.
   std::vector<BrokerId> assigned = {};
   int64_t held_until_ms = 0;  ///< the balancer leaves the partition alone until then
+  wire::PartitionRecovery recovery = {};
   bool operator==(const CatalogPartition&) const = default;
 
   /// As `held_until_ms`: it was created on the `assigned` brokers, and is held while it has those.
   static constexpr int64_t kPinned = INT64_MAX;
   bool is_pinned() const { return held_until_ms == kPinned; }
   void clear_assignment();
+  bool awaits_recovery() const { return recovery.step == wire::PartitionRecovery::Step::kPending; }
 
   /// Every copy there is: `replicas`, and one on its way that may vote already.
   std::vector<wire::CatalogReplica> copies_made() const;
@@ -77,6 +79,9 @@ struct CatalogTopic {
   int64_t created_ms = 0;
   Index deletion = {};      ///< not 0: this entry has deleted it, and it is not purged yet
   uint64_t epoch_base = 0;  ///< 0 if it took its name below kLevelEpochBases; see LeaderEpochs
+  /// It had more replicas before a restore, and gets them once there are enough brokers. 0: no.
+  uint32_t wanted_replicas = 0;
+  std::vector<wire::FormerSubscription> former = {};
   bool operator==(const CatalogTopic&) const = default;
 };
 
@@ -114,6 +119,7 @@ struct CatalogState {
   AccessTables access;
   DynamicConfigs::Rows configs;
   uint64_t next_epoch_base = 0;
+  uint64_t subscription_base = 0;
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -141,7 +147,7 @@ class Catalog {
   void skip(Index index) { applied_ = index; }
   /// Moves past a loss marker: commands that were committed may be missing here. Numbers that those
   /// may have handed out are not handed out again.
-  void lose(Index index);
+  void lose(Index index, wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
   /// Whether this entry comes next in the log that all before it came from: one that was written
   /// off and one that went on without it may both have an entry there.
   bool continues_with(const EntryHeader& entry) const {
@@ -194,6 +200,12 @@ class Catalog {
   const std::set<wire::TopicPartition>& creating() const { return creating_; }
   /// Where a replica is on its way.
   const std::set<wire::TopicPartition>& moving() const { return moving_; }
+  /// The logs for which a forced recovery has something left to do.
+  const std::set<wire::TopicPartition>& recovering() const { return recovering_; }
+  /// It has lost commands, and a restore point may yet bring their effects back.
+  bool awaits_recovery() const { return own_.awaits_recovery(); }
+  /// No subscription of a queue has a higher ID, not even one that a forced recovery has lost.
+  Index last_subscription_id() const { return applied_.plus(subscription_base_); }
   /// Whether a replica of this topic, or of any when it is nil, is to be destroyed.
   bool is_doomed(const TopicId& topic, Uid uid) const;
   /// True when the store this replica was bound to is not its broker's store any more.
@@ -235,6 +247,11 @@ class Catalog {
   void apply_one(const wire::ChangeAccess& command);
   void apply_one(const wire::ChangeConfigs& command);
   void apply_one(const wire::catalog::ChangeDeletion& command);
+  void apply_one(const wire::RestoreState& command);
+  void begin_recovery(const wire::TopicPartition& where, CatalogPartition& partition,
+                      wire::ArchiveUse archive);
+  void note_recovery(const wire::TopicPartition& where, const CatalogPartition& partition);
+  void release_retention(CatalogTopic& topic, const wire::catalog::AlterTopic& command);
   void hide_topic(const TopicId& id, uint64_t next_epoch_base);
   void undelete_topic(const TopicId& id, uint64_t epoch_base);
   void raise_epoch_base(CatalogTopic& topic, uint64_t planned) const;
@@ -267,6 +284,7 @@ class Catalog {
   CatalogPartition own_;
   std::set<wire::TopicPartition> moving_;
   std::set<wire::TopicPartition> creating_;
+  std::set<wire::TopicPartition> recovering_;
   std::multimap<uint64_t, wire::TopicPartition> by_creation_;
   std::map<TopicId, Tombstone> tombstones_;
   std::set<StoreId> removed_;
@@ -274,6 +292,7 @@ class Catalog {
   Uid next_uid_{1};
   uint64_t next_creation_ = 1;
   uint64_t next_epoch_base_ = 0;
+  uint64_t subscription_base_ = 0;
   uint64_t chain_ = 0;
   uint32_t feature_level_ = kFirstFeatureLevel;
   bool is_balancing_paused_ = false;

@@ -40,6 +40,10 @@ void Catalog::apply_one(const wire::catalog::Reassign& command) {
     CatalogPartition* partition = item.where == kCatalogPartition ? nullptr : find(item.where);
     if (!partition) continue;
     reassign(item, *partition);
+    const bool sets_factor = item.action == wire::Reassignment::Action::kSetCopies ||
+                             item.action == wire::Reassignment::Action::kAssign;
+    if (sets_factor && std::exchange(topics_.at(item.where.topic).wanted_replicas, 0) != 0)
+      changes_.topics.insert(item.where.topic);
     partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
     changes_.partitions.insert(item.where);
   }

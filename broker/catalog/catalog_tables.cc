@@ -93,6 +93,7 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
   row.deleted_below = partition.deleted_below;
   row.assigned = partition.assigned;
   row.held_until_ms = partition.held_until_ms;
+  if (partition.recovery != wire::PartitionRecovery{}) row.recovery = partition.recovery;
   row.written_off = {partition.written_off.begin(), partition.written_off.end()};
   return row;
 }
@@ -108,8 +109,15 @@ class Reader {
   }
   void operator()(wire::catalog::TopicRow row) {
     sizes_[row.topic] = row.partitions;
-    state_.topics[row.topic] = {row.topic,      std::move(row.name), std::move(row.settings), {},
-                                row.created_ms, row.deletion,        row.epoch_base};
+    state_.topics[row.topic] = {row.topic,
+                                std::move(row.name),
+                                std::move(row.settings),
+                                {},
+                                row.created_ms,
+                                row.deletion,
+                                row.epoch_base,
+                                row.wanted_replicas,
+                                std::move(row.former)};
   }
   void operator()(wire::catalog::PartitionRow row) {
     CatalogPartition partition{row.group,
@@ -124,6 +132,7 @@ class Reader {
     partition.deleted_below = row.deleted_below;
     partition.assigned = std::move(row.assigned);
     partition.held_until_ms = row.held_until_ms;
+    partition.recovery = row.recovery.value_or(wire::PartitionRecovery{});
     partition.written_off = {row.written_off.begin(), row.written_off.end()};
     wire::TopicPartition where{row.topic, row.number};
     (where == kCatalogPartition ? state_.own : partitions_[where]) = std::move(partition);
@@ -168,6 +177,7 @@ class Reader {
     state_.next_uid = head->next_uid;
     state_.next_creation = head->next_creation;
     state_.next_epoch_base = head->next_epoch_base;
+    state_.subscription_base = head->subscription_base;
     return Catalog::from(std::move(state_));
   }
 
@@ -176,6 +186,15 @@ class Reader {
   std::map<TopicId, uint32_t> sizes_;
   std::map<wire::TopicPartition, CatalogPartition> partitions_;
 };
+
+Result<Reader> read_snapshot_rows(const std::vector<std::string>& rows) {
+  Reader reader;
+  for (const std::string& kept : rows) {
+    ASSIGN(wire::catalog::Row row, wire::decode_catalog_row(view_of(kept)));
+    std::visit([&](auto& one) { reader(std::move(one)); }, row);
+  }
+  return reader;
+}
 
 Result<void> check_owner(const std::optional<wire::catalog::TableHead>& head,
                          const wire::FoundingDocument& document) {
@@ -217,6 +236,12 @@ void add_access_rows(const AccessTables& tables, const AccessChanges& changes,
 }  // namespace
 
 std::string catalog_key(const wire::catalog::Row& row) { return std::visit(KeyOf(), row); }
+
+Result<Catalog> catalog_of_rows(const std::vector<std::string>& rows, Index applied) {
+  ASSIGN(Reader reader, read_snapshot_rows(rows));
+  if (!reader.head) return Error{Code::kCorruption, "the header row is missing"};
+  return reader.finish(applied);
+}
 
 Result<Catalog> CatalogTables::read(std::optional<Index> durable) const {
   ASSIGN(Index applied, state_.applied(kMachine));
@@ -292,11 +317,7 @@ bool CatalogTables::read_rows(const Catalog& catalog, TopicId& next, size_t byte
 }
 
 Result<Catalog> CatalogTables::restore(const std::vector<std::string>& rows, Index applied) {
-  Reader reader;
-  for (const std::string& kept : rows) {
-    ASSIGN(wire::catalog::Row row, wire::decode_catalog_row(view_of(kept)));
-    std::visit([&](auto& one) { reader(std::move(one)); }, row);
-  }
+  ASSIGN(Reader reader, read_snapshot_rows(rows));
   TRY(check_owner(reader.head, document_));
   TRY(check_feature_level(reader.head->feature_level, kSupportedFeatureLevel));
   ASSIGN(Catalog catalog, reader.finish(applied));
@@ -320,7 +341,8 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                catalog.chain(),
                                catalog.feature_level(),
                                catalog.is_balancing_paused(),
-                               catalog.next_epoch_base()});
+                               catalog.next_epoch_base(),
+                               catalog.last_subscription_id().value - catalog.applied().value});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {
@@ -335,7 +357,8 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
     if (const CatalogTopic* topic = catalog.stored_topic(id)) {
       put(wire::catalog::TopicRow{id, topic->name, topic->settings,
                                   static_cast<uint32_t>(topic->partitions.size()),
-                                  topic->created_ms, topic->deletion, topic->epoch_base});
+                                  topic->created_ms, topic->deletion, topic->epoch_base,
+                                  topic->wanted_replicas, topic->former});
     } else {
       batch.erase(topic_key(id));
     }

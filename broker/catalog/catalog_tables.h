@@ -55,6 +55,9 @@ class CatalogTables {
   Index flushed_;  ///< where the last flush was begun
 };
 
+/// The catalog in a snapshot of this cluster. It changes no table.
+Result<Catalog> catalog_of_rows(const std::vector<std::string>& rows, Index applied);
+
 /// The key of a row.
 std::string catalog_key(const wire::catalog::Row& row);
 

@@ -1,20 +1,39 @@
-// The replicas that the internal logs lack after a cluster has grown.
+// The replicas that the internal logs and restored topics lack after a cluster has grown.
 #pragma once
 
 #include <algorithm>
 #include <vector>
 
-#include "broker/catalog/catalog.h"
+#include "broker/catalog/backup_rows.h"
 
 namespace strandlog::broker {
 
 /// Two replicas survive the loss of no broker, so the logs go from one straight to three.
 constexpr uint32_t kInternalReplicas = 3;
 
+inline uint32_t active_broker_count(const Catalog& catalog) {
+  return static_cast<uint32_t>(std::ranges::count_if(catalog.brokers(), [](const auto& broker) {
+    return broker.second.wanted == wire::Wanted::kActive;
+  }));
+}
+
 inline bool can_replicate_internal_logs(const Catalog& catalog) {
-  return std::ranges::count_if(catalog.brokers(), [](const auto& broker) {
-           return broker.second.wanted == wire::Wanted::kActive;
-         }) >= kInternalReplicas;
+  return active_broker_count(catalog) >= kInternalReplicas;
+}
+
+/// For the first topic whose CatalogTopic::wanted_replicas now fit.
+inline std::vector<wire::Reassignment> plan_wanted_growth(const Catalog& catalog) {
+  std::vector<wire::Reassignment> items;
+  const uint32_t brokers = active_broker_count(catalog);
+  for (const auto& [id, topic] : catalog.topics()) {
+    if (topic.wanted_replicas == 0 || topic.wanted_replicas > brokers || is_being_restored(topic))
+      continue;
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number)
+      items.push_back(
+          {{id, number}, wire::Reassignment::Action::kSetCopies, topic.wanted_replicas});
+    break;
+  }
+  return items;
 }
 
 /// Raises the replication factor of __groups. It leaves out what an operator has assigned or has

@@ -5,20 +5,17 @@
 namespace strandlog::broker {
 namespace {
 
-// For elections that the controller has not heard of when it plans a command.
-constexpr uint64_t kUnheardTerms = 100;
-
-uint64_t epoch_base_at(int64_t time_ms) {
-  constexpr int64_t kStartOf2026 = 1'767'225'600, kHighest = 2'000'000'000;
-  return static_cast<uint64_t>(std::clamp<int64_t>(time_ms / 1000 - kStartOf2026, 0, kHighest));
-}
-
 // Clients accept an epoch that stays the same, so reaching the limit does no harm.
 int32_t leader_epoch(uint64_t base, Term term) {
   return static_cast<int32_t>(std::min<uint64_t>(base + term.value, INT32_MAX));
 }
 
 }  // namespace
+
+uint64_t epoch_base_at(int64_t time_ms) {
+  constexpr int64_t kStartOf2026 = 1'767'225'600, kHighest = 2'000'000'000;
+  return static_cast<uint64_t>(std::clamp<int64_t>(time_ms / 1000 - kStartOf2026, 0, kHighest));
+}
 
 // At kLevelLinks, a broker of 0.4.0 may lead next. It adds the creation time in Metadata, but sends
 // batches with bare terms. So a batch has no epoch there, unless its client would take that for a

@@ -26,6 +26,11 @@ class LeaderEpochs {
   std::optional<uint64_t> batch_base_;
 };
 
+/// For elections that the controller has not heard of when it plans a command.
+constexpr uint64_t kUnheardTerms = 100;
+/// The base that the clock alone gives.
+uint64_t epoch_base_at(int64_t time_ms);
+
 // For the controller's commands. Both give 0 below kLevelEpochBases.
 /// A base above every epoch that clients can see of the topic until it is deleted.
 uint64_t epoch_base_after(const Catalog& catalog, const Leaders& leaders,

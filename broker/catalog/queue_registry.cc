@@ -58,6 +58,27 @@ QueueRule queue_rule_of(const Catalog& catalog, const std::string& queue) {
   return queue_rule_of(catalog.configs().of({wire::ConfigEntity::Kind::kGroup, queue}));
 }
 
+std::vector<wire::FormerSubscription> former_subscriptions(const Catalog& catalog,
+                                                           const CatalogTopic& topic) {
+  std::vector<wire::FormerSubscription> all = topic.former;
+  std::erase_if(all, [&](const wire::FormerSubscription& one) {
+    const auto current = find_subscription(catalog, one.queue, topic.id);
+    return !current || current->id != one.id;
+  });
+  return all;
+}
+
+std::vector<std::string> former_ids_of(const Catalog& catalog, const std::string& queue,
+                                       const TopicId& topic) {
+  std::vector<std::string> names;
+  const CatalogTopic* found = catalog.topic(topic);
+  if (found == nullptr) return names;
+  for (const wire::FormerSubscription& one : former_subscriptions(catalog, *found)) {
+    if (one.queue == queue) names.push_back(subscription_name(one.former_topic, one.former_id));
+  }
+  return names;
+}
+
 std::optional<wire::ChangeConfigs> plan_subscriptions(const Catalog& catalog,
                                                       const std::string& queue,
                                                       const std::vector<std::string>& topics) {
@@ -135,6 +156,7 @@ wire::ChangeConfigs with_subscription_ids(wire::ChangeConfigs change, const Sett
                                           Index index) {
   for (auto& [topic, value] : change.set) {
     const auto old = row.find(topic);
+    if (std::ranges::count(value, ',') == 2) continue;
     if (old != row.end()) {
       value = old->second;
     } else {

@@ -31,6 +31,16 @@ std::vector<std::string> topics_of_queue(const Catalog& catalog, const std::stri
 std::optional<QueueSubscription> find_subscription(const Catalog& catalog, const std::string& queue,
                                                    const TopicId& id);
 QueueRule queue_rule_of(const Catalog& catalog, const std::string& queue);
+/// As a dead letter names the subscription that keeps its job.
+inline std::string subscription_name(const TopicId& topic, Index id) {
+  return topic.text() + "/" + std::to_string(id.value);
+}
+/// Those whose state the queue's current subscription has taken over in restores.
+std::vector<wire::FormerSubscription> former_subscriptions(const Catalog& catalog,
+                                                           const CatalogTopic& topic);
+/// The same for one queue, as names.
+std::vector<std::string> former_ids_of(const Catalog& catalog, const std::string& queue,
+                                       const TopicId& topic);
 
 /// The command that creates the queue and adds `topics`. Of those that do not exist yet, it lists
 /// only the names. Nothing if it would change nothing.
@@ -41,7 +51,8 @@ wire::ChangeConfigs plan_removal(const Catalog& catalog, const std::string& queu
                                  const std::vector<std::string>& topics);
 /// kTooLarge if the command would exceed a limit.
 Result<void> check_subscriptions(const Catalog& catalog, const wire::ChangeConfigs& change);
-/// What the command at `index` changes. A repeated command leaves the IDs as they are.
+/// What the command at `index` changes. A repeated command leaves the IDs as they are, and a
+/// forced recovery's command brings its own.
 wire::ChangeConfigs with_subscription_ids(wire::ChangeConfigs change, const SettingMap& row,
                                           Index index);
 

@@ -72,7 +72,7 @@ Result<void> CatalogFollower::apply(const EntryView& entry) {
   const bool is_replay = index <= known_at_start_;
   if (is_replay) ++metrics_.counters[counter_name("catalog_entries_replayed")];
   if (entry.header.kind == EntryKind::kLossMarker) {
-    catalog_.lose(index);
+    catalog_.lose(index, wire::archive_use_in(strandlog::text_of(entry.body)));
   } else if (entry.header.kind != EntryKind::kCatalog) {
     TRY(check_kind_is_known(entry.header));
     catalog_.skip(index);
@@ -109,6 +109,8 @@ Result<void> CatalogFollower::restore(const std::vector<std::string>& rows,
 void CatalogFollower::reset() {
   catalog_ = tables_.drop("entry " + std::to_string(catalog_.applied().value) +
                           " was replaced after the catalog lost its majority");
+  constexpr int64_t kReplayMs = 30'000;
+  broker_state_.replays_catalog_until = turn_.now.plus_ms(kReplayMs);
   ++replacements_;
   duty_.wake();
 }

@@ -21,6 +21,8 @@ struct BrokerState {
   std::string unsupported_entry;
   /// Shard: the catalog has this process's registration, and so all users and ACLs from before.
   bool is_registered = false;
+  /// CatalogFollower: it replays a recovered catalog, whose earlier configs must delete nothing.
+  Time replays_catalog_until;
   /// Shard: a clean stop has begun.
   bool is_stopping = false;
   /// Shard and PeerGate: the process must end at once.

@@ -149,6 +149,11 @@ constexpr EventKind kEntriesRestored{
     "entries that were corrupt on every replica were repaired from the archive"};
 constexpr EventKind kBackupFailed{"backup-failed", LogLevel::kError,
                                   "restore points cannot be created or expired: retrying"};
+constexpr EventKind kStateRecovered{"state-recovered", LogLevel::kInfo,
+                                    "a forced recovery took newer state from a restore point"};
+constexpr EventKind kStateNotRecovered{
+    "state-not-recovered", LogLevel::kWarn,
+    "a forced recovery went on without a part of a restore point"};
 constexpr EventKind kBackupRestored{"backup-restored", LogLevel::kInfo,
                                     "finished a restore from a backup"};
 

@@ -32,7 +32,9 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
   if (replica == nullptr || replica->group == nullptr) return std::nullopt;
   const BrokerConfig& config = context_.config;
   const CatalogTopic* topic = context_.catalog.topic(replica->spec.topic);
-  if (topic == nullptr || is_being_restored(*topic)) return std::nullopt;
+  if (topic == nullptr || is_being_restored(*topic) || context_.catalog.awaits_recovery() ||
+      context_.turn.now < context_.broker_state.replays_catalog_until)
+    return std::nullopt;
   const SettingMap settings = context_.catalog.settings_of(*topic, config.id);
   if (!is_compacted(settings) || replica->has_remote()) return std::nullopt;
   CompactionRule rule{cleanup_policy_of(settings)};

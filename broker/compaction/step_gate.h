@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/metrics.h"
+#include "broker/common/broker_state.h"
 #include "broker/compaction/schedule.h"
 #include "broker/space/space_account.h"
 
@@ -17,6 +18,7 @@ struct CompactionContext {
   const PeerHealth& health;
   SpaceAccount& space;
   Metrics& metrics;
+  const BrokerState& broker_state;
 };
 
 /// The replicas of one partition that lack entries which a step wants to replace.

@@ -71,7 +71,7 @@ Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
 // Nobody can commit anything: each replica that is left is told by itself, and judges by who speaks
 // for the others' brokers now. Of several the one with the newest configuration knows who they are:
 // the answer says how new it is.
-void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run) {
+void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::ArchiveUse archive) {
   const Replica* replica = follower_.own();
   if (!replica || !replica->group) {
     return to.fail(Code::kStale, "this broker has no replica of the catalog: try another broker");
@@ -88,7 +88,7 @@ void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run) {
   if (!dry_run) {
     reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(losses->lost))});
     written_off_ = losses->lost;
-    replicas_.go_on_with(replica->spec.uid, losses->left);
+    replicas_.go_on_with(replica->spec.uid, losses->left, archive);
   }
   to.answer(wire::DoneAnswer{0, replica->group->membership().index});
 }

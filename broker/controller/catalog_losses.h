@@ -50,7 +50,8 @@ class CatalogRecovery {
   void observe(const wire::PeerMessage& message);
   /// Makes the local replica continue without the voters whose disks were replaced. Fails with
   /// kStale if another broker should do that, and with kConflict if no broker may.
-  void write_off_catalog(const ReplyTo& to, bool dry_run);
+  void write_off_catalog(const ReplyTo& to, bool dry_run,
+                         wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
   /// On the new controller: commits which stores were given up, so that they cannot return.
   void tell_what_is_written_off(CatalogWriter& writer);
 

@@ -262,6 +262,11 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::ChangeConfigs& 
   return {request};
 }
 
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::RestoreState& request) const {
+  TRY(require_feature_level(catalog_, kLevelStateImage, "restoring this state"));
+  return {request};
+}
+
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveRequest& request) const {
   const CatalogPartition* partition = catalog_.partition(request.where);
   if (!partition) return not_there(catalog_, request.where);
@@ -295,7 +300,8 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::WriteOffRequest
     return partition->written_off.contains(replica.uid);
   });
   if (is_done || request.dry_run) return {std::nullopt};
-  return {wire::catalog::WriteOff{request.where, partition->creation, std::move(losses.lost)}};
+  return {wire::catalog::WriteOff{request.where, partition->creation, std::move(losses.lost),
+                                  request.archive}};
 }
 
 }  // namespace strandlog::broker

@@ -160,7 +160,7 @@ bool ControlPlane::can_spare(BrokerId broker, const StoreId& store, bool is_doub
 void ControlPlane::force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,
                                   uint32_t deadline_ms) {
   if (request.where == kCatalogPartition && follower_.begun() && !leader()) {
-    return recovery_.write_off_catalog(to, request.dry_run);
+    return recovery_.write_off_catalog(to, request.dry_run, request.archive);
   }
   operate(to, request, deadline_ms);
 }

@@ -54,6 +54,10 @@ void Controller::lead() {
     next_supervision_ = turn_.now.plus_ms(kSuperviseMs);
     if (auto items = plan_groups_growth(catalog_, turn_.wall_ms); !items.empty())
       writer_.propose_once("grow groups", wire::catalog::Reassign{std::move(items), 0});
+    if (auto items = plan_wanted_growth(catalog_); !items.empty()) {
+      const std::string key = "grow " + items.front().where.topic.text();
+      writer_.propose_once(key, wire::catalog::Reassign{std::move(items), 0});
+    }
     supervisor_.replace_replicas();
     registry_.forget_brokers();
     supervisor_.cancel_moves();
@@ -118,6 +122,7 @@ void Controller::end_term() {
 
 void Controller::shorten_log() {
   if (!writer_.leads()) return;  // a proposal may have found the replica faulty
+  if (catalog_.awaits_recovery()) return;  // its log shows whether a restore point is newer
   if (writer_.replica().group->committed_in_term() && catalog_.founding() &&
       !follower_.is_stopped())
     writer_.shorten_log(catalog_.applied());

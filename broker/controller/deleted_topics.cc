@@ -61,6 +61,7 @@ std::vector<ChangeDeletion> plan_purges(const BrokerConfig& config, const Catalo
     });
   };
   std::vector<ChangeDeletion> purges;
+  if (catalog.awaits_recovery()) return purges;  // a lost command may have undeleted a topic
   size_t partitions = 0;
   for (const CatalogTopic* topic : deleted_last_first(catalog)) {
     partitions += topic->partitions.size();

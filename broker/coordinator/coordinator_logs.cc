@@ -45,6 +45,10 @@ std::optional<CoordinatorLogs::Led> CoordinatorLogs::find(uint32_t number, wire:
     error = located.error;
     return std::nullopt;
   }
+  if (awaits_recovery(*located.replica)) {
+    error = {Code::kNoLeader, "a forced recovery of the groups is still running: retry", {}, {}};
+    return std::nullopt;
+  }
   GroupLog& log = open(*located.replica);
   log.advance();
   if (!log.is_loaded(*located.replica) && !is_mutant(Mutant::kCoordinatorReadsLater)) {
@@ -60,8 +64,29 @@ std::optional<CoordinatorLogs::Led> CoordinatorLogs::find(uint32_t number, wire:
 std::optional<CoordinatorLogs::Led> CoordinatorLogs::led(Uid uid) const {
   const GroupLog* log = log_of(uid);
   Replica* replica = context_.replicas.find(uid);
-  if (!log || !replica || !replica->leads() || !log->is_loaded(*replica)) return std::nullopt;
+  if (!log || !replica || !replica->leads() || !log->is_loaded(*replica) ||
+      awaits_recovery(*replica))
+    return std::nullopt;
   return led_by(*replica, *log);
+}
+
+bool CoordinatorLogs::awaits_recovery(const Replica& replica) const {
+  if (context_.catalog.recovering().empty()) return false;
+  const auto* partition = context_.catalog.partition({replica.spec.topic, replica.spec.partition});
+  return partition != nullptr && partition->awaits_recovery();
+}
+
+std::optional<CoordinatorLogs::Led> CoordinatorLogs::led_in_recovery(Replica& replica) {
+  GroupLog& log = open(replica);
+  log.advance();
+  if (!replica.leads() || !log.is_loaded(replica)) return std::nullopt;
+  return led_by(replica, log);
+}
+
+const GroupLog& CoordinatorLogs::applied_log(const Replica& replica) {
+  GroupLog& log = open(replica);
+  log.advance();
+  return log;
 }
 
 std::vector<CoordinatorLogs::Led> CoordinatorLogs::all_led() const {

@@ -56,6 +56,10 @@ class CoordinatorLogs {
   std::optional<Led> find(uint32_t number, wire::WireError& error);
   std::optional<Led> led(Uid uid) const;
   std::vector<Led> all_led() const;
+  /// Those three omit a log until its forced recovery has brought back what it can. This does not.
+  std::optional<Led> led_in_recovery(Replica& replica);
+  /// As far as this replica, which need not lead, knows its log to be committed.
+  const GroupLog& applied_log(const Replica& replica);
   /// Null if this broker has no such log. It may be a follower's.
   const GroupLog* log_of(Uid uid) const;
 
@@ -94,6 +98,7 @@ class CoordinatorLogs {
   };
 
   GroupLog& open(const Replica& replica);
+  bool awaits_recovery(const Replica& replica) const;
   Result<EntryHeader> append_entry(Replica& leader, const wire::groups::Command& command,
                                    ByteView body);
   bool reserve_deferral(const std::string& name, size_t bytes);

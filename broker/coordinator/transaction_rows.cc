@@ -41,6 +41,16 @@ std::vector<wire::TopicPartition> TransactionRows::unstable(const std::string& g
   return {partitions.begin(), partitions.end()};
 }
 
+std::vector<wire::WriteMarkersRequest> TransactionRows::aborts_of_pending_offsets() const {
+  std::vector<wire::WriteMarkersRequest> markers;
+  for (const auto& [key, pending] : offsets_) {
+    if (!pending.offsets.empty())
+      markers.push_back(
+          {.producer = pending.producer, .serial = pending.serial, .group = pending.group});
+  }
+  return markers;
+}
+
 void TransactionRows::set(const wire::TransactionState& state) {
   changed_states_.insert(state.id);
   if (const wire::TransactionState* before = find(state.id))

@@ -1,8 +1,9 @@
 #include "broker/link/topic_release.h"
 
 #include "base/mutant.h"
-#include "broker/backup/catalog_point.h"
+#include "broker/catalog/backup_rows.h"
 #include "broker/common/task_group.h"
+#include "broker/state/topic_state.h"
 
 namespace strandlog::broker {
 namespace {

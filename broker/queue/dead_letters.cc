@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/mutant.h"
+#include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
@@ -85,7 +86,7 @@ void DeadLetters::add_letter(BatchBuilder& builder, Offset offset, const RecordC
        {"__dlq.errors.delivery.count", std::to_string(range.deliveries)},
        {"__dlq.errors.message", cause_of_death(range.status)}}};
   for (const auto& [name, value] : added) letter.headers.push_back({name, view_of(value)});
-  const std::string kept_by = spec_.topic.text() + "/" + std::to_string(id_.value);
+  const std::string kept_by = subscription_name(spec_.topic, id_);
   if (are_kept_) letter.headers.push_back({"__dlq.errors.revivable", view_of(kept_by)});
   CHECK(builder.add(letter).ok());
 }

@@ -1,6 +1,8 @@
 #include "broker/queue/queue_offsets.h"
 
+#include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/queue_registry.h"
 
 namespace strandlog::broker {
 namespace {
@@ -132,6 +134,12 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
   result.start = window.state().first_unfinished();
   result.counts = (*reader)->counts().value_or(QueueCounts{});
   result.subscription = (*reader)->id().value;
+  result.former_ids = former_ids_of(context_.catalog, request.queue, result.where.topic);
+  if (!result.former_ids.empty())
+    result.former_end =
+        std::min(restored_end(context_.catalog, result.where.topic, result.where.partition)
+                     .value_or(Offset{}),
+                 context_.replicas.log_start(*led.replica));
   result.ordered_partitions = window.ordered_partitions();
   pending.steps[item] = {led.replica->spec.uid, led.queues->term(), led.queues->log().barrier()};
 }

@@ -28,7 +28,9 @@ QueuePartition::QueuePartition(QueueContext& context, const Replica& replica)
 
 // A catalog from before a restart may have outdated configs.
 bool QueuePartition::load(const Replica& replica) {
-  if (!replica.group->committed_in_term() || !context_.broker_state.is_registered) return false;
+  if (!replica.group->committed_in_term() || !context_.broker_state.is_registered ||
+      context_.catalog.awaits_recovery())
+    return false;
   auto loaded = log_.load(replica);
   if (!loaded) return false;
   is_loaded_ = true;
@@ -49,7 +51,9 @@ bool QueuePartition::load(const Replica& replica) {
 // The next snapshot omits a deleted queue. Until then, every leader drops it here.
 void QueuePartition::follow_catalog() {
   const Catalog& catalog = context_.catalog;
+  if (catalog.awaits_recovery()) return;  // it may lack subscriptions that will come back
   if (std::exchange(followed_, catalog.applied()) == catalog.applied()) return;
+  last_known_id_ = catalog.last_subscription_id();
   for (auto next = readers_.begin(); next != readers_.end();) {
     auto& [name, reader] = *next;
     const auto known = find_subscription(catalog, name, spec_.topic);
@@ -57,7 +61,7 @@ void QueuePartition::follow_catalog() {
     reader.is_active = is_current && catalog.topic(spec_.topic) != nullptr;
     if (!reader.is_active) reader.suspend();
     if (is_current) reader.set_rule(queue_rule_of(catalog, name));
-    const bool stays = is_current || followed_ < reader.id();
+    const bool stays = is_current || last_known_id_ < reader.id();
     if (!stays) release_hold(name);
     next = stays ? std::next(next) : readers_.erase(next);
   }
@@ -76,7 +80,7 @@ void QueuePartition::open_subscriptions(const Replica& replica) {
 }
 
 void QueuePartition::update_hold(const std::string& queue, const QueueReader& reader) {
-  const bool may_hold = reader.window().rule().holds_retention || followed_ < reader.id();
+  const bool may_hold = reader.window().rule().holds_retention || last_known_id_ < reader.id();
   if (!may_hold || is_mutant(Mutant::kQueueHoldsNoRecords)) return release_hold(queue);
   const Offset from = reader.window().held_from();
   const auto [held, is_new] = holds_.try_emplace(queue, from);

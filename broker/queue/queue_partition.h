@@ -57,6 +57,7 @@ class QueuePartition {
   QueueLog log_;
   bool is_loaded_ = false;
   Index followed_;  ///< in the catalog
+  Index last_known_id_;  ///< a later subscription is not in the catalog yet
   std::map<std::string, QueueReader> readers_;
   std::map<std::string, PendingCall> time_lookups_;
   std::map<std::string, Offset> holds_;  ///< by queue, as the trim gate has them

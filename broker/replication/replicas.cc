@@ -202,9 +202,11 @@ void Replicas::read_index(Replica& replica, uint64_t token) {
   host_.touch(replica.spec.uid);
 }
 
-void Replicas::go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left) {
+void Replicas::go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left,
+                          wire::ArchiveUse archive) {
   Replica* replica = find(uid);
   if (!replica || !replica->group) return;
+  replica->archive_use = archive;
   wire::Configuration configuration;
   configuration.voters = left;
   replica->group->go_on_with(from_wire(configuration, Index{}).voters);
@@ -432,8 +434,10 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
   if (output.noop) replica.own_loss_marker = output.loss_marker.value_or(Index{});
   if (output.loss_marker) {
     const bool has_producers = replica.spec.topic_name == wire::kGroupsTopic;
-    append_own(replica, EntryKind::kLossMarker, *output.loss_marker,
-               has_producers ? view_of(kRetiresProducers) : ByteView());
+    replica.appended_before_loss_ms = replica.stored->last_append_time_ms;
+    append_own(
+        replica, EntryKind::kLossMarker, *output.loss_marker,
+        view_of(has_producers ? kRetiresProducers : wire::loss_marker_body(replica.archive_use)));
   }
   if (output.configuration) {
     append_own(replica, EntryKind::kConfiguration, output.configuration->index,

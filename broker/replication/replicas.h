@@ -65,6 +65,8 @@ struct Replica {
   uint64_t hurried_at = 0;          ///< in ticks: its store, by a leader's word without entries
   Time elected_at;                  ///< when it last became leader
   Index own_loss_marker;            ///< that it appended then; 0 without a forced recovery
+  int64_t appended_before_loss_ms = 0;  ///< of the last entry before that marker
+  wire::ArchiveUse archive_use = wire::ArchiveUse::kIfReadable;  ///< for the catalog's next marker
   Time gives_way_again;             ///< as a leader that cannot read what somebody needs
   RoundNumber trimmed_in;
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
@@ -184,7 +186,8 @@ class Replicas {
   bool recover_start(Replica& replica, const store::LogStart& start);
   void read_index(Replica& replica, uint64_t token);
   /// As raft::Group::go_on_with().
-  void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left);
+  void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left,
+                  wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
 
   void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo = true);
   bool is_heard(BrokerId broker) const { return host_.is_heard(broker); }

@@ -13,14 +13,18 @@ ExpiryRule configured_retention(const SettingMap& settings, const BrokerConfig& 
 }
 
 void follow_topic_expiry(TrimGate& gate, const Catalog& catalog, const BrokerConfig& config,
-                         const Turn& turn) {
-  gate.set_topic_rule([&catalog, &config, &turn](const Replica& replica) {
+                         const Turn& turn, const BrokerState& state) {
+  gate.set_topic_rule([&catalog, &config, &turn, &state](const Replica& replica) {
     ExpiryRule rule;
     const CatalogTopic* topic = catalog.topic(replica.spec.topic);
     if (topic == nullptr) return rule;
     if (!is_linked(*topic))
       rule = configured_retention(catalog.settings_of(*topic, config.id), config);
     rule.is_paused = is_expiry_paused(catalog, topic->id, turn.wall_ms);
+    if (const CatalogPartition* partition = catalog.partition({topic->id, replica.spec.partition});
+        turn.now < state.replays_catalog_until ||
+        (partition != nullptr && partition->recovery.step != wire::PartitionRecovery::Step::kNone))
+      rule = {.is_paused = true};  // the configs may be outdated
     rule.is_frozen = is_linked(*topic) || is_being_restored(*topic);
     if (rule.ms < 0 || rule.is_paused || rule.is_frozen || !turn.clock.is_confirmed())
       rule.ages_below = {};

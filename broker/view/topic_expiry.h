@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/catalog/catalog.h"
+#include "broker/common/broker_state.h"
 #include "broker/common/config.h"
 #include "broker/common/turn.h"
 #include "broker/replication/trim_gate.h"
@@ -13,6 +14,6 @@ ExpiryRule configured_retention(const SettingMap& settings, const BrokerConfig& 
 
 /// Makes the gate follow the catalog. The arguments must outlive its last use.
 void follow_topic_expiry(TrimGate& gate, const Catalog& catalog, const BrokerConfig& config,
-                         const Turn& turn);
+                         const Turn& turn, const BrokerState& state);
 
 }  // namespace strandlog::broker

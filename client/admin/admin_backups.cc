@@ -35,7 +35,94 @@ const wire::BrokerAddress* recovering_broker(const wire::MetadataAnswer& metadat
   return any;
 }
 
+StatePlan public_plan(const wire::BackupAnswer::Plan& planned) {
+  StatePlan plan{{}, planned.archive, planned.is_exact};
+  if (planned.point.number != 0) plan.point = {planned.point.number, planned.point.time_ms};
+  for (const wire::PlanEffect& one : planned.effects) {
+    plan.effects.push_back({one.effect, one.kind, one.name, one.text});
+    for (const wire::PlanEffect::Range& range : one.ranges)
+      plan.effects.back().ranges.push_back({range.topic, static_cast<int32_t>(range.partition),
+                                            static_cast<int64_t>(range.begin.value),
+                                            static_cast<int64_t>(range.end.value)});
+  }
+  return plan;
+}
+
+/// An older broker would drop these requests as malformed.
+Result<void> require_state_image(const wire::MetadataAnswer& metadata) {
+  if (metadata.feature_level >= kLevelStateImage) return {};
+  return public_error(
+      strandlog::Code::kUnsupported,
+      "this needs feature level 19, and the cluster has " + std::to_string(metadata.feature_level));
+}
+
 }  // namespace
+
+wire::BackupRequest restore_request(const RestoreSpec& spec) {
+  return {wire::BackupRequest::Action::kRestore,
+          0,
+          spec.url,
+          spec.archive,
+          spec.at_ms,
+          spec.topic,
+          spec.new_name.empty() ? spec.topic : spec.new_name,
+          false,
+          spec.skips_jump,
+          spec.restores_offsets};
+}
+
+wire::ArchiveUse to_wire(ArchiveUse archive) {
+  if (archive == ArchiveUse::kIfReadable) return wire::ArchiveUse::kIfReadable;
+  return archive == ArchiveUse::kRequired ? wire::ArchiveUse::kRequired
+                                          : wire::ArchiveUse::kIgnored;
+}
+
+Result<StatePlan> AdminCore::plan_restore(const RestoreSpec& spec) {
+  const auto known = metadata({});
+  if (!known.ok()) return known.error();
+  if (const auto able = require_state_image(*known); !able.ok()) return able.error();
+  wire::BackupRequest request = restore_request(spec);
+  request.action = wire::BackupRequest::Action::kPlanRestore;
+  const auto answer = body_of<wire::BackupAnswer>(
+      port_.ask_any(std::move(request), timeouts_.request_ms, timeouts_.request_ms));
+  if (!answer.ok()) return answer.error();
+  return public_plan(answer->plan.value_or(wire::BackupAnswer::Plan{}));
+}
+
+// The broker holds each request for half a second. One without a controller may not know its own
+// feature level.
+Result<StatePlan> AdminCore::plan_recovery(ArchiveUse archive) {
+  constexpr int kMaxRequests = 1200;
+  const auto known = metadata({});
+  if (known.ok() && known->catalog_leader != BrokerId{}) {
+    if (const auto able = require_state_image(*known); !able.ok()) return able.error();
+  }
+  const wire::BackupRequest request{.action = wire::BackupRequest::Action::kPlanRecovery,
+                                    .archive_use = to_wire(archive)};
+  for (int sent = 0; sent < kMaxRequests; ++sent) {
+    const auto answer = body_of<wire::BackupAnswer>(
+        port_.ask_any(request, timeouts_.request_ms, timeouts_.request_ms));
+    if (!answer.ok()) return answer.error();
+    if (answer->plan) return public_plan(*answer->plan);
+  }
+  return public_error(strandlog::Code::kTimeout, "the plan has taken more than 10 minutes");
+}
+
+Result<RecoveryProgress> AdminCore::follow_recovery(ArchiveUse archive) {
+  const auto known = what_is_known();
+  if (!known.ok()) return known.error();
+  if (known->catalog_leader == BrokerId{})
+    return public_error(strandlog::Code::kNoLeader, "the cluster has no controller yet: retry");
+  if (!require_state_image(*known).ok()) return RecoveryProgress{};
+  const wire::BackupRequest request{.action = wire::BackupRequest::Action::kFollowRecovery,
+                                    .archive_use = to_wire(archive)};
+  const auto answer = body_of<wire::BackupAnswer>(
+      port_.ask_any(request, timeouts_.request_ms, timeouts_.request_ms));
+  if (!answer.ok()) return answer.error();
+  RecoveryProgress progress{answer->recovery.is_running, {}, split_lines(answer->restore.omitted)};
+  if (answer->error) progress.error = public_error(answer->error->code, answer->error->text);
+  return progress;
+}
 
 Result<BackupDescription> AdminCore::backup(wire::BackupRequest request) {
   auto answer = body_of<wire::BackupAnswer>(

@@ -50,7 +50,11 @@ class AdminCore {
   Result<ArchiveRecovery> recover_from_archive(const std::string& topic, int32_t partition,
                                                bool dry_run);
   Result<std::vector<StrandedPartition>> list_stranded();
-  Result<void> write_off(const std::string& topic, int32_t partition);
+  Result<void> write_off(const std::string& topic, int32_t partition,
+                         ArchiveUse archive = ArchiveUse::kIfReadable);
+  Result<StatePlan> plan_recovery(ArchiveUse archive);
+  Result<RecoveryProgress> follow_recovery(ArchiveUse archive);
+  Result<StatePlan> plan_restore(const RestoreSpec& spec);
   Result<std::vector<GroupDescription>> list_groups();
   Result<GroupDescription> describe_group(const std::string& name);
   Result<std::map<TopicPartition, PartitionLag>> group_lag(const std::string& name);
@@ -104,7 +108,8 @@ class AdminCore {
   bool lacks_newcomer(const wire::MetadataAnswer& metadata, const wire::TopicPartition& where,
                       const wire::MetadataAnswer::Partition& partition);
   std::set<std::string> all_addresses(const wire::MetadataAnswer& metadata);
-  Result<void> write_off_catalog(const wire::MetadataAnswer& metadata, bool dry_run);
+  Result<void> write_off_catalog(const wire::MetadataAnswer& metadata, bool dry_run,
+                                 wire::ArchiveUse archive = {});
   struct FoundQueue {
     wire::DescribeQueuesAnswer::Queue described;
     uint64_t catalog_index = 0;
@@ -123,5 +128,8 @@ class AdminCore {
 };
 
 ClusterDescription cluster_of(const wire::MetadataAnswer& metadata);
+
+wire::BackupRequest restore_request(const RestoreSpec& spec);
+wire::ArchiveUse to_wire(ArchiveUse archive);
 
 }  // namespace strandlog::client

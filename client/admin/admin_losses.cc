@@ -64,6 +64,9 @@ void add_copy(const wire::DescribePartitionsAnswer::Item& item, StrandedPartitio
 Result<Answered> AdminCore::what_is_known() {
   port_.require_catalog(1);
   auto answer = metadata(about_everything(false));
+  // Its tables may end after the first entry, which is an election and not the initialization.
+  if (answer.ok() && answer->brokers.empty())
+    return public_error(strandlog::Code::kStale, "the broker has not applied the catalog yet");
   bool is_led = answer.ok() && answer->catalog_leader != BrokerId{};
   return is_led ? metadata(about_everything(true)) : answer;  // that tells of all there are
 }
@@ -144,11 +147,12 @@ std::set<std::string> AdminCore::all_addresses(const Answered& metadata) {
 
 // A copy may be one that the group replaced while its broker was away. So all are asked first: one
 // that objects, or does not answer, is enough. Only those with the newest configuration are told.
-Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run) {
+Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run,
+                                          wire::ArchiveUse archive) {
   std::map<std::string, Index> configurations;
   auto ask = [&](const std::string& address, bool only_asks) {
     return body_of<wire::DoneAnswer>(
-        port_.call(address, wire::WriteOffRequest{{}, only_asks}, kPatienceMs), address);
+        port_.call(address, wire::WriteOffRequest{{}, only_asks, archive}, kPatienceMs), address);
   };
   for (const std::string& address : all_addresses(metadata)) {
     auto answer = ask(address, true);
@@ -170,17 +174,17 @@ Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run
   return {};
 }
 
-Result<void> AdminCore::write_off(const std::string& topic, int32_t partition) {
+Result<void> AdminCore::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
   if (topic == kCatalogTopic) {
     auto answer = what_is_known();
     if (answer.ok() && answer->catalog_leader == BrokerId{}) {
-      return write_off_catalog(*answer, false);
+      return write_off_catalog(*answer, false, to_wire(archive));
     }
-    return operate(wire::WriteOffRequest{{}, false});
+    return operate(wire::WriteOffRequest{{}, false, to_wire(archive)});
   }
   auto place = find_partition(topic, partition);
   if (!place.ok()) return place.error();
-  return operate(wire::WriteOffRequest{place->where, false});
+  return operate(wire::WriteOffRequest{place->where, false, to_wire(archive)});
 }
 
 }  // namespace strandlog::client

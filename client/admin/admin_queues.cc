@@ -128,7 +128,8 @@ Result<QueueDescription> AdminCore::describe_queue(const FoundQueue& found) {
   QueueCounts total;
   for (const auto& [where, item] : *results) {
     queue.partitions[where] = {progress_of(item.counts), static_cast<int64_t>(item.start.value),
-                               item.subscription};
+                               item.subscription, item.former_ids,
+                               static_cast<int64_t>(item.former_end.value)};
     total.add(item.counts);
   }
   queue.total = progress_of(total);

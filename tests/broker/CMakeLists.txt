@@ -4,6 +4,7 @@ strandlog_test(broker_test
     api/native_listener_test.cc
     api/readiness_test.cc
     backup/archive_expiry_test.cc
+    state/state_kinds_test.cc
     balance/plans_test.cc
     catalog/access_tables_test.cc
     catalog/catalog_moves_test.cc
@@ -87,6 +88,8 @@ strandlog_test(broker_test
     queue/parking_test.cc
     queue/queue_members_test.cc
   DEPS strandlog_broker fake_disk)
+set_source_files_properties(state/state_kinds_test.cc PROPERTIES
+  COMPILE_DEFINITIONS STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 strandlog_batch_by_folder(broker_test "coordinator queue" "balance catalog cluster controller"
   "compaction partition repair replication space")
 

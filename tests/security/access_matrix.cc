@@ -65,7 +65,7 @@ void collect_errors(const Message& message, std::set<int>& errors) {
   if constexpr (requires { message.items; }) in_all(message.items);
   if constexpr (requires { message.topics; }) in_all(message.topics);
   if constexpr (requires { message.partitions.begin(); }) in_all(message.partitions);
-  if constexpr (requires { message.groups; }) in_all(message.groups);
+  if constexpr (requires { message.groups.begin(); }) in_all(message.groups);
   if constexpr (requires { message.members; }) in_all(message.members);
   if constexpr (requires { message.resources; }) in_all(message.resources);
   if constexpr (requires { message.results; }) in_all(message.results);

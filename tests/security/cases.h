@@ -233,6 +233,9 @@ class Cases {
             reaching(wire::BackupRequest{kList}, describes, Code::kConflict),
             reaching(wire::BackupRequest{kCreate}, cluster(kAlter), Code::kConflict),
             reaching(wire::BackupRequest{kRestore}, cluster(kAlter), Code::kConflict),
+            reaching(wire::BackupRequest{kPlanRestore}, cluster(kAlter), Code::kConflict),
+            {{kPlanRecovery}, {describes}},
+            {{kFollowRecovery}, {cluster(kAlter)}},
             {{kCancelRestore}, {cluster(kAlter)}}};
   }
   List<wire::LinkRequest> of(Type<wire::LinkRequest>) const {
@@ -251,6 +254,9 @@ class Cases {
   }
   List<wire::BackupStepRequest> of(Type<wire::BackupStepRequest>) const {
     return {reaching(wire::BackupStepRequest{}, cluster(kAll), Code::kDenied)};
+  }
+  List<wire::RestoreState> of(Type<wire::RestoreState>) const {
+    return {reaching(wire::RestoreState{}, cluster(kAll), Code::kDenied)};
   }
 
   // ---- queues

@@ -122,6 +122,10 @@ strandlog_test(sim_test
     archive_test.cc
     link_test.cc
     recovered_commits_test.cc
+    state_cluster.cc
+    state_model.cc
+    state_moves_test.cc
+    state_recovery_test.cc
     timers_test.cc
     routed_operations_test.cc
     story.cc  # last, because other files of its unity batch would shadow its constants

@@ -135,6 +135,19 @@ ChangeAccess sample_access_change() {
           {{"alice", 0, INT64_MAX, std::nullopt}}};
 }
 
+RestoreState sample_restored_state() {
+  return {{{uuid<TopicId>(1), 3, kBig, {{"q", {4}, uuid<TopicId>(5), {6}}}}},
+          {{where(1), {PartitionRecovery::Step::kHeld, ArchiveUse::kIgnored, 7, -8}}}};
+}
+
+BackupItem sample_recovery_item() {
+  return {
+      .where = where(1),
+      .question = SurveyQuestion{uuid<GroupId>(1), {2}, {3}, 4, 5, kBig},
+      .survey = ReplicaSurvey{true, true, true, true, {1}, {2}, {3}, {4}, {5}, 6, 7, 8, 9, 10, 11},
+      .groups = GroupsPage{"g", 1, true, {{"g", "", {{where(1), {2}}}}}, {{"t"}}, {{1, 2, 3}}}};
+}
+
 }  // namespace
 
 GroupState sample_group() {
@@ -249,7 +262,7 @@ std::vector<Request> sample_requests() {
       TransferLeaderRequest{},
       TransferLeaderRequest{where(1), {2}},
       WriteOffRequest{},
-      WriteOffRequest{where(1), true},
+      WriteOffRequest{where(1), true, ArchiveUse::kIgnored},
       QueueFetchRequest{"q",
                         "m",
                         {{where(1), true, {{{kBig}, 2, Acknowledgement::Kind::kRenew}}}},
@@ -276,7 +289,11 @@ std::vector<Request> sample_requests() {
       BackupStepRequest{BackupStepRequest::Step::kRestore, kBig, "s3://b", 3, {{where(1), "d", 4}}},
       LinkRequest{
           LinkRequest::Action::kDelete, "n", true, "s", {"a*"}, {"b"}, true, 3, kBig, 5, true},
-      LinkStepRequest{LinkStepRequest::Step::kCompareEnds, kBig, {where(1)}, 2, "s", "c"}};
+      LinkStepRequest{LinkStepRequest::Step::kCompareEnds, kBig, {where(1)}, 2, "s", "c"},
+      BackupRequest{.action = BackupRequest::Action::kPlanRestore,
+                    .archive_use = ArchiveUse::kRequired},
+      BackupStepRequest{BackupStepRequest::Step::kWriteGroups, 1, "", 2, {sample_recovery_item()}},
+      sample_restored_state()};
   std::vector<Request> out = {Request{}};
   for (RequestBody& body : bodies) out.push_back(request(std::move(body)));
   return out;
@@ -351,7 +368,11 @@ std::vector<Answer> sample_answers() {
                    "s",
                    {{"n", "p", true}},
                    {{1}, {2}, true}},
-      BackupStepAnswer{{{where(1), "d", 4, not_leader()}}},
+      BackupStepAnswer{{{where(1), "d", 4, not_leader()}, sample_recovery_item()}},
+      BackupAnswer{.plan =
+                       BackupAnswer::Plan{
+                           {1, 2}, "a", true, {{"e", "k", "n", "t", {{"o", 3, {4}, {kBig}}}}}}},
+      QueueOffsetsAnswer{{{.where = where(1), .former_ids = {"a/1"}, .former_end = {kBig}}}},
       LinkAnswer{{{"n",
                    "s",
                    "copying",
@@ -490,7 +511,8 @@ std::vector<catalog::Command> sample_commands() {
           catalog::MoveReplica{{}, 1, {2}, {}, 99},
           catalog::RegisterBroker{{}, {3}, {"9.1.0", 5, 4, "host:9092", "east"}},
           catalog::WriteOff{},
-          catalog::WriteOff{{uuid<TopicId>(1), 2}, 3, replicas(30)},
+          catalog::WriteOff{{uuid<TopicId>(1), 2}, 3, replicas(30), ArchiveUse::kRequired},
+          sample_restored_state(),
           catalog::SnapshotPart{},
           catalog::SnapshotPart{1, 2, {"", std::string("a\0b", 3), "row"}}};
 }
@@ -499,6 +521,7 @@ std::vector<catalog::Row> sample_catalog_rows() {
   catalog::PartitionRow partition;
   partition.topic = uuid<TopicId>(1);
   partition.number = 2;
+  partition.recovery = sample_restored_state().partitions[0].recovery;
   partition.group = uuid<GroupId>(3);
   partition.creation = 4;
   partition.replicas = replicas(30);
@@ -524,6 +547,7 @@ std::vector<catalog::Row> sample_catalog_rows() {
           catalog::BrokerRow{address(1), {2}, Wanted::kDraining, 3},
           catalog::TopicRow{},
           catalog::TopicRow{uuid<TopicId>(1), "orders", settings(), 7, -8},
+          catalog::TopicRow{{}, "t", {}, 1, 2, {}, 3, 4, sample_restored_state().topics[0].former},
           catalog::PartitionRow{},
           partition,
           sample_user(),

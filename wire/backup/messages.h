@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "wire/common_messages.h"
+#include "wire/group_messages.h"
 
 namespace strandlog::wire {
 
@@ -23,6 +24,10 @@ struct BackupRequest {
     kCheck = 7,
     kRecover = 8,  ///< extends its replica of partition `number` of `topic` from the archive
     kDisown = 9,   ///< for the controller: undoes kAdopt
+    // Repeat these two while `recovery.is_running`. They need feature level 19.
+    kPlanRecovery = 10,    ///< kStale unless this broker has the newest replica of the catalog
+    kFollowRecovery = 11,  ///< for the controller; `archive_use` can end its wait for the archive
+    kPlanRestore = 12,     ///< as kRestore, but it changes nothing
   };
   Action action = Action::kDescribe;
   uint64_t number = 0;  ///< kCreate: 0 at first, and then BackupAnswer::wanted
@@ -35,7 +40,24 @@ struct BackupRequest {
   bool dry_run = false;  ///< for kAdopt and kRecover
   bool skips_jump = false;
   bool restores_offsets = false;  ///< also under a new name
+  ArchiveUse archive_use = ArchiveUse::kIfReadable;
   bool operator==(const BackupRequest&) const = default;
+};
+
+/// One thing that a move does not carry exactly. strandlog/backup.h lists the effects and kinds.
+struct PlanEffect {
+  struct Range {
+    std::string topic;
+    uint32_t partition = 0;
+    Offset begin = {}, end = {};
+    bool operator==(const Range&) const = default;
+  };
+  std::string effect;
+  std::string kind;
+  std::string name;
+  std::string text;
+  std::vector<Range> ranges = {};
+  bool operator==(const PlanEffect&) const = default;
 };
 
 struct BackupAnswer {
@@ -66,6 +88,13 @@ struct BackupAnswer {
     bool is_running = false;
     bool operator==(const Recovery&) const = default;
   };
+  struct Plan {
+    Point point = {};  ///< number 0: there is none
+    std::string archive = {};
+    bool is_exact = false;
+    std::vector<PlanEffect> effects = {};
+    bool operator==(const Plan&) const = default;
+  };
   std::string url = {};  ///< empty: backups are off
   std::string archive = {};
   std::vector<Point> points = {};  ///< oldest first; without kList, only the newest
@@ -77,7 +106,50 @@ struct BackupAnswer {
   std::string sources = {};  ///< a line for each other archive or location that it needs
   std::vector<Check> checks = {};
   Recovery recovery = {};
+  std::optional<Plan> plan = {};
   bool operator==(const BackupAnswer&) const = default;
+};
+
+/// What a forced recovery wants to know of a replica.
+struct SurveyQuestion {
+  GroupId group;
+  Term term = {};  ///< whether its log has this entry
+  Index index = {};
+  int64_t began_ms = 0;   ///< when retention was stopped; 0: it still runs
+  int64_t producer = -1;  ///< whether it has the commit marker of this transaction
+  uint64_t serial = 0;
+  bool operator==(const SurveyQuestion&) const = default;
+};
+
+struct ReplicaSurvey {
+  bool is_voter = false, leads = false;
+  bool has_entry = false, has_commit = false;  ///< the answers to the question
+  Term term = {};                              ///< of its last entry
+  Index last = {};
+  Offset start = {}, end = {};
+  Index last_queue_entry = {};
+  uint32_t open_transactions = 0;
+  uint64_t bytes = 0;
+  int64_t oldest_ms = 0;  ///< when its first segment ended; 0: it has no records
+  int64_t newest_ms = 0;
+  /// Retention is known to have run after this time, and has left so many bytes from before it.
+  int64_t checked_ms = 0;
+  uint64_t checked_bytes = 0;
+  bool operator==(const ReplicaSurvey&) const = default;
+};
+
+/// A part of the state in one partition of __groups, or changes to it.
+struct GroupsPage {
+  enum class Part : uint8_t { kOffsets = 0, kTransactions = 1, kPendingOffsets = 2 };
+  /// The next page begins with this group or transactional ID, after so many of its offsets.
+  std::string after = {};
+  uint64_t skip = 0;
+  bool has_more = false;
+  std::vector<groups::Commit> offsets = {};
+  std::vector<TransactionState> transactions = {};
+  std::vector<WriteMarkersRequest> markers =
+      {};  ///< when read: those that would end pending offsets
+  bool operator==(const GroupsPage&) const = default;
 };
 
 struct BackupItem {
@@ -85,6 +157,9 @@ struct BackupItem {
   std::string data = {};
   uint64_t number = 0;
   std::optional<WireError> error = {};
+  std::optional<SurveyQuestion> question = {};
+  std::optional<ReplicaSurvey> survey = {};
+  std::optional<GroupsPage> groups = {};
   bool operator==(const BackupItem&) const = default;
 };
 
@@ -93,7 +168,8 @@ struct BackupItem {
 struct BackupStepRequest {
   enum class Step : uint8_t {
     kHold = 0,       ///< for partitions of __groups, without data; `number` 1: markers may be stuck
-    kPositions = 1,  ///< for those too; `number` in the response counts their pages of offsets
+    kPositions = 1,  ///< for those too; `number` in the response counts their pages of offsets,
+                     ///< and `question` has their position
     kEnds = 2,
     kRelease = 3,  ///< as kHold
     kOffsets = 4,  ///< `number` chooses a page, and the response has it as `data`
@@ -101,6 +177,11 @@ struct BackupStepRequest {
     kRestore = 6,  ///< kBusy until it is done; `number` in the response counts the bytes so far
     kProbe = 7,    ///< from a tiered partition's leader, without items: reads the object at `url`
     kLocate = 8,   ///< from level 16: `url` must be its archive.url; `number` 1: it leads the item
+    // From level 19, without data. Any broker serves the first two from its own replica.
+    kSurvey = 9,        ///< gives a `survey` for each `question`, if it has such a replica
+    kReadGroups = 10,   ///< `number` is a GroupsPage::Part, and `groups` says where to go on.
+                        ///< With `attempt` 1, the broker must confirm that it leads
+    kWriteGroups = 11,  ///< commits the changes in `groups`
   };
   Step step = Step::kHold;
   uint64_t attempt = 0;

@@ -186,6 +186,9 @@ struct QueueOffsetsAnswer {
     uint64_t subscription = 0;  ///< the ID under which the queue reads the topic
     /// It has finished the jobs from before its topic grew to this many partitions.
     uint32_t ordered_partitions = 0;
+    /// "TOPIC-ID/SUBSCRIPTION" of the subscriptions whose state a restore has brought here.
+    std::vector<std::string> former_ids = {};
+    Offset former_end = {};  ///< that state covers the deleted records below it
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

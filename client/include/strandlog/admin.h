@@ -44,6 +44,9 @@ struct QueueDescription : QueueSpec {
   struct Partition : QueueProgress {
     int64_t start = 0;          ///< all records below it are finished
     uint64_t subscription = 0;  ///< changes when the topic is added to the queue again
+    /// "TOPIC-ID/SUBSCRIPTION" of the subscriptions whose state a restore has brought here.
+    std::vector<std::string> former_ids = {};
+    int64_t former_end = 0;  ///< that state covers the deleted records below this offset
   };
   uint32_t members = 0;
   QueueProgress total = {};
@@ -405,6 +408,15 @@ class STRANDLOG_API Admin {
   /// log leads; new replicas come by themselves. Returns when it is decided. kConflict unless a
   /// majority of its disks is gone for good, which their brokers prove by running with others.
   Result<void> write_off(const std::string& topic, int32_t partition);
+  /// The same, where that one has ArchiveUse::kIfReadable.
+  Result<void> write_off(const std::string& topic, int32_t partition, ArchiveUse archive);
+  /// What write_off() of all partitions in list_stranded() would do with configs, offsets, jobs and
+  /// access. It waits up to 10 minutes. kUnsupported below feature level 19, where those come only
+  /// from the surviving replicas.
+  Result<StatePlan> plan_recovery(ArchiveUse archive = ArchiveUse::kRequired);
+  /// Call it after write_off(), and again while it is running. ArchiveUse::kIgnored ends a wait for
+  /// the archive.
+  Result<RecoveryProgress> follow_recovery(ArchiveUse archive = ArchiveUse::kRequired);
   /// Without their offsets, by name.
   Result<std::vector<GroupDescription>> list_groups();
   /// kNotFound when it has neither members nor offsets.
@@ -484,6 +496,8 @@ class STRANDLOG_API Admin {
   /// The cluster carries it out by itself; describe_backups() shows how far it is. kConflict while
   /// another one runs.
   Result<BackupDescription> begin_restore(const RestoreSpec& spec);
+  /// What begin_restore() would not carry exactly. It fails where that would, and changes nothing.
+  Result<StatePlan> plan_restore(const RestoreSpec& spec);
   /// Its topics stay unreadable until they are deleted.
   Result<BackupDescription> cancel_restore();
   /// Has every broker try what the archive needs.
@@ -492,6 +506,7 @@ class STRANDLOG_API Admin {
   /// to a new one.
   Result<BackupDescription> start_new_archive(const std::string& current);
   /// This cluster then expires the archive of one that is gone. The result describes that archive.
+  /// Its `sources` are the archives that its cluster had adopted, which are adopted too.
   /// An empty `url` is the cluster's own.
   Result<BackupDescription> adopt_archive(const std::string& archive, const std::string& url = {},
                                           bool dry_run = false);

@@ -64,4 +64,50 @@ struct ArchiveRecovery {
   bool is_running = false;
 };
 
+/// Whether a forced recovery of the catalog or the groups takes the state of a newer restore point.
+enum class ArchiveUse {
+  kIfReadable,  ///< it waits 10 seconds for the archive
+  kRequired,    ///< groups and changes to topics wait until the archive can be read
+  kIgnored,
+};
+
+/// What a restore or a forced recovery will do with the state around the records.
+struct StatePlan {
+  struct Range {
+    std::string topic;
+    int32_t partition = 0;
+    int64_t begin = 0, end = 0;  ///< `end` is the offset after the last one
+  };
+  struct Effect {
+    /// Later versions may add others:
+    /// - repeated: applications may process this again.
+    /// - missing: the output for this input may be lost, although the input counts as processed.
+    /// - aborted: open transactions are aborted, even if their commit was acknowledged.
+    /// - stale: an earlier state may return.
+    /// - changed: it differs from what the surviving replica or the source had.
+    /// - deleted: a config deletes records.
+    /// - held: retention waits until an operator sets the topic's limits.
+    /// - restorable: only the archive has it, and a restore of the topic brings it back.
+    /// - lost, omitted, dropped: it does not come back.
+    std::string effect;
+    std::string kind;  ///< topic, group, queue, link, broker, archive, access or cluster
+    std::string name;  ///< empty: it is about all of that kind
+    std::string text;
+    std::vector<Range> ranges = {};  ///< of a group; a very large plan omits them
+  };
+  std::optional<BackupDescription::Point> point = {};  ///< nothing: no restore point is used
+  std::string archive = {};
+  /// Every log stands at `point`. What happened later is lost as a whole, so nothing is stored
+  /// twice.
+  bool is_exact = false;
+  std::vector<Effect> effects = {};
+};
+
+/// What the controller still does after Admin::write_off().
+struct RecoveryProgress {
+  bool is_running = false;
+  std::optional<Error> error = {};        ///< the cluster keeps trying
+  std::vector<std::string> omitted = {};  ///< what it has gone on without, and why
+};
+
 }  // namespace strandlog::client

@@ -6,6 +6,7 @@
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
+#include "broker/catalog/row_classes.h"
 #include "broker/controller/config_changes.h"
 #include "tests/dice.h"
 
@@ -67,7 +68,7 @@ TEST(StateTables, TheRowsOfOtherArchivesKeepTheirStoredForm) {
   EXPECT_EQ(archives.successors.at("old"), "new");
   EXPECT_EQ(archives.locations, std::vector<std::string>{"s3://d"});
   EXPECT_EQ(copied_digest(catalog, {}), "77");
-  EXPECT_TRUE(restorable_configs(catalog).empty());
+  EXPECT_TRUE(plan_whole_rows(catalog.configs(), rows_of(RowClass::kClusterConfigs)).empty());
 }
 
 TEST(StateTables, TheRowsOfALinkKeepTheirStoredForm) {

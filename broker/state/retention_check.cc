@@ -1,0 +1,51 @@
+#include "broker/state/retention_check.h"
+
+#include <algorithm>
+
+#include "broker/catalog/link_rows.h"
+
+namespace strandlog::broker {
+
+RetentionCheck RetentionCheck::of(const TopicId& topic, const SettingMap& settings,
+                                  const DynamicConfigs& configs, const BrokerConfig& config,
+                                  int64_t now_ms) {
+  const SettingMap all = configs.with_defaults(settings, config.id);
+  const CleanupPolicy policy = cleanup_policy_of(all);
+  const StateTables& tables = configs.tables();
+  const bool is_copy =
+      settings.contains(kLinkId) && std::ranges::any_of(tables.links, [&](const auto& one) {
+        return one.second.is_copying() && one.second.id == settings.at(kLinkId);
+      });
+  if (!policy.deletes || is_copy) return {};
+  const auto& restored = tables.restored.at(StateTables::restored_row_of(topic)).topics;
+  const bool is_paused =
+      restored.contains(topic) && restored.at(topic).expiry_paused_until_ms > now_ms;
+  return {is_paused ? -1 : retention_of(all, kRetentionMs).value_or(config.retention_ms),
+          retention_of(all, kRetentionBytes).value_or(config.retention_bytes), policy.segment_ms,
+          policy.compacts,
+          restored.contains(topic) ||
+              std::ranges::any_of(tables.subscriptions,
+                                  [&](const auto& queue) { return queue.second.contains(topic); })};
+}
+
+bool RetentionCheck::was_exceeded(const wire::ReplicaSurvey& log) const {
+  constexpr uint64_t kSmallestSegmentBytes = 256u << 10;
+  if (log.oldest_ms == 0 || is_compacted) return false;
+  const auto limit = static_cast<uint64_t>(bytes);
+  if (bytes >= 0 && log.checked_bytes > limit + std::max(limit / 2, kSmallestSegmentBytes))
+    return true;
+  if (ms < 0 || may_keep_old_records) return false;
+  const int64_t expired_before_ms = log.checked_ms - ms;
+  return log.newest_ms < expired_before_ms ||
+         (log.oldest_ms < expired_before_ms && expired_before_ms - log.oldest_ms > segment_ms);
+}
+
+std::string RetentionCheck::deleting_config(const wire::ReplicaSurvey& log, int64_t now_ms) const {
+  if (bytes >= 0 && log.bytes > static_cast<uint64_t>(bytes))
+    return kRetentionBytes + ("=" + std::to_string(bytes));
+  if (ms >= 0 && log.oldest_ms != 0 && log.oldest_ms < now_ms - ms)
+    return kRetentionMs + ("=" + std::to_string(ms));
+  return {};
+}
+
+}  // namespace strandlog::broker

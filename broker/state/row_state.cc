@@ -1,0 +1,106 @@
+#include "broker/state/row_state.h"
+
+#include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
+#include "broker/catalog/row_classes.h"
+
+namespace strandlog::broker {
+namespace {
+
+// The source's brokers may have started again after the restore point.
+constexpr uint64_t kProducerRangeMargin = 1'000'000;
+
+void capture_rows(const StateSource& source, RowClass wanted, StateImage& image) {
+  for (const auto& row : plan_whole_rows(source.catalog.configs(), rows_of(wanted)))
+    image.configs.apply(row);
+}
+
+void copy_rows(const StateMove& move, const RowFilter& choose, StateChanges& changes) {
+  changes.add_all(
+      plan_row_changes(move.image.configs, move.catalog.configs(), choose, move.is_recovery()));
+}
+
+}  // namespace
+
+void capture_producer_ids(const StateSource& source, StateImage& image) {
+  const Catalog& catalog = source.catalog;
+  image.producer_range = producer_range_of(catalog) + catalog.applied().value +
+                         catalog.next_uid().value + kProducerRangeMargin;
+}
+
+void apply_producer_ids(const StateMove& move, StateChanges& changes) {
+  if (move.image.producer_range > producer_range_of(move.catalog))
+    changes.commands.emplace_back(plan_producer_range(move.image.producer_range));
+}
+
+void capture_cluster_configs(const StateSource& source, StateImage& image) {
+  capture_rows(source, RowClass::kClusterConfigs, image);
+}
+
+void apply_cluster_configs(const StateMove& move, StateChanges& changes) {
+  copy_rows(move, rows_of(RowClass::kClusterConfigs), changes);
+}
+
+void capture_broker_configs(const StateSource& source, StateImage& image) {
+  if (image.is_complete) capture_rows(source, RowClass::kBrokerConfigs, image);
+}
+
+void apply_broker_configs(const StateMove& move, StateChanges& changes) {
+  if (!move.image.is_complete) return;
+  if (!move.is_recovery()) {
+    for (const auto& row : plan_whole_rows(move.image.configs, rows_of(RowClass::kBrokerConfigs)))
+      changes.note(effects::kDropped, "broker", row.entity.name, "its dynamic configs are dropped");
+    return;
+  }
+  std::set<wire::ConfigEntity> known;
+  for (const auto& [id, broker] : move.catalog.brokers())
+    known.insert(DynamicConfigs::of_broker(id));
+  copy_rows(
+      move, [&](const wire::ConfigEntity& entity) { return known.contains(entity); }, changes);
+}
+
+void capture_links(const StateSource& source, StateImage& image) {
+  if (image.is_complete) capture_rows(source, RowClass::kLinks, image);
+}
+
+// A link that the destination does not know has no topics there, so it never arrives. A drill
+// then cannot read from production either.
+void apply_links(const StateMove& move, StateChanges& changes) {
+  if (!move.image.is_complete) return;
+  std::set<std::string> shared;
+  for (const auto& [name, link] : move.image.configs.tables().links) {
+    const LinkRow* present = move.is_recovery() ? find_link(move.catalog, name) : nullptr;
+    if (present != nullptr && present->id == link.id) {
+      shared.insert(name);
+    } else if (link.is_copying()) {
+      changes.note(effects::kDropped, "link", name,
+                   "it is dropped, and its topics come back as writable ones");
+    }
+  }
+  if (!move.is_recovery()) return;
+  for (const auto& [name, link] : links_of(move.catalog)) {
+    if (!shared.contains(name)) changes.add_all(plan_link_removal(move.catalog, name));
+  }
+  copy_rows(
+      move,
+      [&](const wire::ConfigEntity& entity) {
+        return class_of(entity) == RowClass::kLinks && shared.contains(link_of_row(entity));
+      },
+      changes);
+}
+
+void capture_adoptions(const StateSource& source, StateImage& image) {
+  if (image.is_complete) capture_rows(source, RowClass::kOtherArchives, image);
+}
+
+// A restored cluster takes them over only with its source's archive (adoption.h), so that a drill
+// expires nothing.
+void apply_adoptions(const StateMove& move, StateChanges& changes) {
+  if (!move.image.is_complete) return;
+  if (move.is_recovery()) return copy_rows(move, rows_of(RowClass::kOtherArchives), changes);
+  for (const auto& [id, root] : move.image.configs.tables().other_archives.adopted)
+    changes.note(effects::kDropped, "archive", id,
+                 "nothing in it expires until this cluster adopts archive " + move.image.archive);
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,68 @@
+// StateMove: one application of a StateImage to a catalog. Pure.
+#pragma once
+
+#include "broker/common/config.h"
+#include "broker/state/state_image.h"
+
+namespace strandlog::broker {
+
+enum class Move { kClusterRestore, kTopicRestore, kUndelete, kForcedRecovery, kCount };
+
+/// The values of wire::PlanEffect::effect. strandlog/backup.h explains them.
+namespace effects {
+constexpr const char* kAborted = "aborted";
+constexpr const char* kChanged = "changed";
+constexpr const char* kDeleted = "deleted";
+constexpr const char* kDropped = "dropped";
+constexpr const char* kHeld = "held";
+constexpr const char* kLost = "lost";
+constexpr const char* kMissing = "missing";
+constexpr const char* kOmitted = "omitted";
+constexpr const char* kRepeated = "repeated";
+constexpr const char* kRestorable = "restorable";
+constexpr const char* kStale = "stale";
+}  // namespace effects
+
+/// What a kind of state needs so that the destination has it, and what the plan must say about it.
+/// The effects do not depend on the commands of other kinds, so a plan can list them beforehand.
+struct StateChanges {
+  std::vector<wire::RequestBody> commands = {};
+  std::vector<wire::PlanEffect> effects = {};
+
+  template <class Command>
+  void add_all(std::vector<Command> more) {
+    for (Command& command : more) commands.emplace_back(std::move(command));
+  }
+  void note(const char* effect, const char* kind, std::string name, std::string text) {
+    effects.push_back({effect, kind, std::move(name), std::move(text)});
+  }
+};
+
+struct StateSource {
+  const Catalog& catalog;
+  const BrokerConfig& config;
+};
+
+struct StateMove {
+  Move move;
+  const StateImage& image;
+  const Catalog& catalog;  ///< the destination
+  const BrokerConfig& config;
+  int64_t now_ms = 0;
+  RestoreRow restore = {};  ///< the scope of a restore
+
+  bool is_recovery() const { return move == Move::kForcedRecovery; }
+  bool has_level() const { return catalog.feature_level() >= kLevelStateImage; }
+  /// The image's topics that the move is about.
+  std::vector<const store::TopicPoint*> topics() const;
+  const std::string& name_for(const store::TopicPoint& source) const {
+    return move == Move::kTopicRestore ? restore.new_name : source.name;
+  }
+  /// The topic that takes the source's state; null if it does not exist. Deleting a topic takes it
+  /// out of a restore.
+  const CatalogTopic* target_of(const store::TopicPoint& source) const;
+  /// By the IDs of their sources.
+  std::map<TopicId, TopicId> target_ids() const;
+};
+
+}  // namespace strandlog::broker

@@ -1,0 +1,76 @@
+// What restores and forced recoveries leave in the catalog. From feature level 19.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "wire/topic_partition.h"
+
+namespace strandlog::wire {
+
+/// Whether a forced recovery of an internal log takes the state of the newest restore point.
+enum class ArchiveUse : uint8_t {
+  kIfReadable = 0,  ///< it waits 10 seconds for the archive
+  kRequired = 1,    ///< it waits until the archive can be read
+  kIgnored = 2,
+};
+
+/// The catalog's loss marker carries the choice, because no controller exists to commit it.
+constexpr std::string_view loss_marker_body(ArchiveUse use) {
+  if (use == ArchiveUse::kIfReadable) return {};
+  return use == ArchiveUse::kRequired ? "A" : "N";
+}
+constexpr ArchiveUse archive_use_in(std::string_view marker_body) {
+  for (const ArchiveUse use : {ArchiveUse::kRequired, ArchiveUse::kIgnored}) {
+    if (marker_body == loss_marker_body(use)) return use;
+  }
+  return ArchiveUse::kIfReadable;
+}
+
+/// What a forced recovery has yet to do for one log. docs/design/state.md describes the steps.
+struct PartitionRecovery {
+  enum class Step : uint8_t {
+    kNone = 0,
+    /// Clients cannot use the state of an internal log. In a topic, retention waits for its check.
+    kPending = 1,
+    kSettling = 2,  ///< of __groups: lost transactions may have left offsets pending
+    kHeld = 3,      ///< of a topic: retention waits until an operator has set its config
+  };
+  Step step = Step::kNone;
+  ArchiveUse archive = ArchiveUse::kIfReadable;
+  int64_t began_ms = 0;  ///< 0 until a controller has seen it
+  int64_t ended_ms = 0;  ///< of the last one; an older restore point has nothing to add
+  bool operator==(const PartitionRecovery&) const = default;
+};
+
+/// A restore has moved the state of `queue` from another topic into subscription `id`. Dead letters
+/// name the subscription that kept their job when it died.
+struct FormerSubscription {
+  std::string queue;
+  Index id;
+  TopicId former_topic;
+  Index former_id;
+  bool operator==(const FormerSubscription&) const = default;
+};
+
+/// A request of the controller to itself, and a catalog command. It can be repeated.
+struct RestoreState {
+  struct Topic {
+    TopicId topic;
+    uint32_t wanted_replicas = 0;                 ///< 0: unchanged
+    uint64_t epoch_base = 0;                      ///< it only rises
+    std::vector<FormerSubscription> former = {};  ///< added to those that it has
+    bool operator==(const Topic&) const = default;
+  };
+  struct Partition {
+    TopicPartition where;
+    PartitionRecovery recovery;
+    bool operator==(const Partition&) const = default;
+  };
+  std::vector<Topic> topics = {};
+  std::vector<Partition> partitions = {};
+  bool operator==(const RestoreState&) const = default;
+};
+
+}  // namespace strandlog::wire
