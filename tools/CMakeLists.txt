@@ -21,6 +21,7 @@ strandlog_library(tools
     cli/backup/check.cc
     cli/backup/recovering.cc
     cli/backup/restoring.cc
+    cli/backup/state_plan.cc
     cli/completion.cc
     cli/dev/dev.cc
     cli/dev/dev_cluster.cc

@@ -6,6 +6,7 @@
 #include "tools/cli/admin/orphans.h"
 #include "tools/cli/admin/partition.h"
 #include "tools/cli/backup/recovering.h"
+#include "tools/cli/backup/state_plan.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/frame/waiting.h"
@@ -85,8 +86,9 @@ LastRecords last_records(client::Client& client, client::Admin& admin, const Str
   return last;
 }
 
-Report stranded_report(const Stranded& stranded, const LastRecords& last,
-                       ArchivedRecords& archive) {
+/// `effects` gets the text about configs, offsets, jobs and access.
+Report stranded_report(const Stranded& stranded, const LastRecords& last, ArchivedRecords& archive,
+                       std::string& effects) {
   Report report{.document = Json::array()};
   Table table(
       {"PARTITION", "LOST ON", "UNREACHABLE", "LEFT ON", "LAST RECORD", "ARCHIVE", "STATE"});
@@ -121,6 +123,9 @@ Report stranded_report(const Stranded& stranded, const LastRecords& last,
   }
   report.table =
       stranded.empty() ? "every partition has a majority of its replicas\n" : table.text();
+  const auto plan = stranded.empty() ? std::nullopt : archive.plan();
+  add_recovery_fields(plan, report.document);
+  if (plan) effects = recovery_text(*plan);
   return report;
 }
 
@@ -145,8 +150,12 @@ Result<Exit> plan(Invocation& invocation) {
   TRY(check_partitions(invocation, admin));
   const auto stranded = list_stranded(invocation, admin);
   if (!stranded.ok()) return explained(invocation, stranded.error());
-  ArchivedRecords archive(admin, true);
-  invocation.print(stranded_report(*stranded, last_records(client, admin, *stranded), archive));
+  ArchivedRecords archive(admin, client::ArchiveUse::kRequired);
+  std::string effects;
+  Report report =
+      stranded_report(*stranded, last_records(client, admin, *stranded), archive, effects);
+  report.table += effects;
+  invocation.print(report);
   return Exit::kDone;
 }
 
@@ -160,8 +169,21 @@ bool has_no_copy(const client::StrandedPartition& partition) {
 Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedRecords& archive,
                    Stranded& stranded, Recovered& recovered) {
   ASSIGN(stranded, list_stranded(invocation, admin));
-  std::string words;
-  bool is_done = true;
+  const bool has_controller =
+      std::ranges::count(stranded, "__catalog", &client::StrandedPartition::topic) == 0;
+  Step state_step{true};
+  if (has_controller) {
+    const Result<Step> taken = archive.take_state();
+    if (!taken.ok() && (taken.error().code != Code::kNoLeader || !recovered.empty()))
+      return taken.error();
+    if (taken.ok()) state_step = *taken;
+    // A broker that has just taken over the catalog lists nothing until it has applied its log.
+    if (stranded.empty() && state_step.done) {
+      ASSIGN(stranded, list_stranded(invocation, admin));
+    }
+  }
+  std::string words = state_step.words;
+  bool is_done = state_step.done;
   for (const auto& partition : stranded) {
     std::string state = what_to_do(partition.state);
     ArchivedRecords::Progress archived;
@@ -173,7 +195,7 @@ Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedR
       state = archived.waiting;
     } else if (partition.state == "ready" || archived.has_records) {
       state = what_to_do("ready");
-      const auto done = lift(admin.write_off(partition.topic, partition.partition));
+      const auto done = lift(admin.write_off(partition.topic, partition.partition, archive.use()));
       if (!done.ok() && done.error().code != Code::kConflict) return done.error();
       if (!done.ok()) state = done.error().text;
       recovered[partition.topic].insert(partition.partition);
@@ -183,6 +205,17 @@ Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedR
   return Step{is_done, words};
 }
 
+// Giving up the records of some topics does not give up the state of the whole cluster.
+client::ArchiveUse archive_use_of(const Invocation& invocation) {
+  if (!invocation.values.flag("without-archive")) return client::ArchiveUse::kRequired;
+  const auto is_internal = [](const std::string& name) {
+    return name.starts_with("__catalog/") || name.starts_with("__groups/");
+  };
+  return invocation.positionals.empty() || std::ranges::any_of(invocation.positionals, is_internal)
+             ? client::ArchiveUse::kIgnored
+             : client::ArchiveUse::kIfReadable;
+}
+
 Result<Exit> force(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
@@ -190,16 +223,19 @@ Result<Exit> force(Invocation& invocation) {
   const auto stranded = list_stranded(invocation, admin);
   if (!stranded.ok()) return explained(invocation, stranded.error());
   const bool act = invocation.values.flag("yes");
-  ArchivedRecords archive(admin, !invocation.values.flag("without-archive"));
+  ArchivedRecords archive(admin, archive_use_of(invocation));
+  std::string effects;
   Report report = stranded_report(
-      *stranded, act ? LastRecords() : last_records(client, admin, *stranded), archive);
+      *stranded, act ? LastRecords() : last_records(client, admin, *stranded), archive, effects);
   if (!act && !stranded->empty()) {
     report.table +=
         "Forced recovery permanently discards any records after the end of the longest surviving "
         "replica\nand of the archive, even if they were acknowledged. Consumers see a gap, and new "
         "offsets start "
-        "after it.\nThe lost replicas can never rejoin.\n";
+        "after it.\nThe lost replicas can never rejoin.\n" +
+        effects;
   }
+  if (act && !effects.empty()) invocation.note(effects.substr(0, effects.size() - 1));
   Stranded left;
   if (act) {
     Recovered recovered;
@@ -213,7 +249,10 @@ Result<Exit> force(Invocation& invocation) {
     report.table += "recovered: every partition listed has a leader again\n";
   invocation.print(report);
   for (const auto& one : left) invocation.note(stranded_name(one) + ": " + what_to_do(one.state));
-  if (!left.empty()) return Exit::kPartial;
+  // With --without-archive, the operator expects that.
+  const bool lacks_state =
+      archive.has_omitted_state() && archive.use() == client::ArchiveUse::kRequired;
+  if (!left.empty() || lacks_state) return Exit::kPartial;
   if (act || stranded->empty()) return Exit::kDone;
   invocation.note("dry run: nothing was discarded; add --yes to force recovery");
   return Exit::kUsage;
@@ -226,7 +265,8 @@ std::vector<Command> loss_commands() {
       R"([{"topic","partition","lost":[broker],"silent":[broker],)"
       R"("left":[{"broker","end","bytes","last_ms"|null}],"archive_end"|null,)"
       R"("state":"ready|broker_silent|damaged|)"
-      R"(catalog_first|no_copy"},…])";
+      R"(catalog_first|no_copy","exact"|null,"point":{"number","time","archive"}|null,"effects":[)" +
+      std::string(kEffectShape) + "]},…]";
   const Positional names{
       .name = "PARTITION",
       .help = "TOPIC/NUMBER, such as orders/0 (default: all affected partitions)",
@@ -239,7 +279,8 @@ std::vector<Command> loss_commands() {
            "force recovery, which can lose acknowledged records; without this, only show the plan"},
       {.name = "without-archive",
        .type = OptionType::kBool,
-       .help = "do not take records from the archive, such as when it cannot be read"},
+       .help = "take neither records nor configs and offsets from the archive, such as when it "
+               "cannot be read"},
       {.name = "wait-timeout",
        .type = OptionType::kDuration,
        .unit = "s",
@@ -266,10 +307,12 @@ std::vector<Command> loss_commands() {
        .positionals = {names},
        .examples = {"strandlog restore force", "strandlog restore force --yes"},
        .json = shape,
-       .exits = asking(
-           {{Exit::kDone, "every affected partition has a leader"},
-            {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was discarded"},
-            {Exit::kPartial, "some partitions have no replica left; the others have a leader"}}),
+       .exits =
+           asking({{Exit::kDone, "every affected partition has a leader"},
+                   {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was discarded"},
+                   {Exit::kPartial,
+                    "some partitions have no replica left, or a config was refused; the others "
+                    "have a leader"}}),
        .handler = force},
   };
 }

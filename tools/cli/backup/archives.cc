@@ -159,6 +159,9 @@ Result<Exit> adopt_archive(Invocation& invocation) {
          lift(client.admin().adopt_archive(invocation.positionals.front(), url, !acts)));
   const std::string newest =
       adopted.points.empty() ? "none" : rfc3339(adopted.points.back().time_ms);
+  for (const std::string& earlier : adopted.sources)
+    invocation.note("this includes archive " + printable(earlier) +
+                    ", which that cluster had adopted");
   return report_archive_change(
       invocation, adopted.archive, {{"newest", adopted.points.empty() ? Json() : Json(newest)}},
       (acts ? "adopted" : "would adopt") + (" the archive (newest restore point: " + newest) +

@@ -4,6 +4,7 @@
 #include "store/archive/verifier.h"
 #include "store/bucket/buckets.h"
 #include "tools/cli/backup/restoring.h"
+#include "tools/cli/backup/state_plan.h"
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/frame/waiting.h"
 
@@ -202,11 +203,39 @@ Result<Exit> restore_topic(Invocation& invocation) {
   return Exit::kDone;
 }
 
+Result<Exit> show_restore_plan(Invocation& invocation) {
+  ASSIGN(client::RestoreSpec spec, restore_spec_of(invocation, "url"));
+  if (!invocation.positionals.empty()) spec.topic = invocation.positionals.front();
+  if (invocation.values.has("as")) spec.new_name = invocation.values.text("as");
+  spec.restores_offsets = invocation.values.flag("offsets");
+  if (spec.topic.empty() &&
+      (!spec.new_name.empty() || spec.restores_offsets || !invocation.positionals.empty()))
+    return Error{Code::kInvalidArgument, "name the topic"};
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  ASSIGN(const client::StatePlan plan, plan_of_restore(admin, spec));
+  Json effects = Json::array();
+  for (const client::StatePlan::Effect& one : plan.effects) effects.push_back(effect_json(one));
+  const std::string time = rfc3339(plan.point.value_or(Backups::Point{}).time_ms);
+  invocation.print(
+      {{{"point", plan_point_json(plan)}, {"exact", plan.is_exact}, {"effects", effects}},
+       "a restore brings back the state of " + time +
+           (plan.effects.empty() ? "\n" : ", except:\n") + effects_text(plan),
+       {time}});
+  return Exit::kDone;
+}
+
 }  // namespace
 
 std::vector<Command> backup_commands() {
   const Option url{
       .name = "url", .unit = "URL", .help = "an archive.url (default: the cluster's own)"};
+  const OptionTable topic_options{
+      {.name = "as", .unit = "NAME", .help = "the name of the new topic (default: the same)"},
+      {.name = "offsets",
+       .type = OptionType::kBool,
+       .help = "also with --as, give the groups their offsets in the new topic"},
+      url};
   const OptionTable reading = with_bucket_options(with_point_options({}));
   const std::string restore =
       R"({"state","point":{"number","time"},"partitions","partitions_done","bytes","bytes_done","error","omitted","warnings"})";
@@ -248,12 +277,7 @@ std::vector<Command> backup_commands() {
       backup_check_command(),
       {.path = "backup restore-topic",
        .summary = "bring one topic back from a restore point, with its offsets",
-       .options = with_restore_options(
-           {{.name = "as", .unit = "NAME", .help = "the name of the new topic (default: the same)"},
-            {.name = "offsets",
-             .type = OptionType::kBool,
-             .help = "also with --as, give the groups their offsets in the new topic"},
-            url}),
+       .options = with_restore_options(topic_options),
        .positionals = {{.name = "TOPIC", .help = "its name at that time"}},
        .examples = {"strandlog backup restore-topic orders --at=-7d --as orders-old"},
        .json = restore,
@@ -268,6 +292,21 @@ std::vector<Command> backup_commands() {
        .json = status,
        .exits = asking({{Exit::kConflict, "no restore is running"}}),
        .handler = cancel_restore},
+      {.path = "backup plan",
+       .summary = "show what a restore of a topic, or of a whole cluster into this empty one, "
+                  "would not carry exactly",
+       .options = with_point_options(topic_options),
+       .positionals = {{.name = "TOPIC",
+                        .help = "its name at that time (default: the whole cluster)",
+                        .required = false}},
+       .examples = {"strandlog backup plan orders --as orders-old",
+                    "strandlog backup plan --url s3://backups/prod"},
+       .json = std::string(R"({"point":{"number","time","archive"},"exact","effects":[)") +
+               kEffectShape + "]}",
+       .exits = asking({{Exit::kNotFound, "no such restore point, or it lacks the topic"},
+                        {Exit::kConflict, "the name is taken, or the cluster has topics"},
+                        damaged}),
+       .handler = show_restore_plan},
   };
 }
 

@@ -44,9 +44,33 @@ Result<ArchivedRecords::Progress> ArchivedRecords::take(
                   "reading the archive, at offset " + std::to_string(recovery->recovered_end)};
 }
 
+std::optional<client::StatePlan> ArchivedRecords::plan() {
+  if (has_failed_) return std::nullopt;
+  auto planned = lift(admin_.plan_recovery(use_));
+  has_point_ = planned.ok() && planned->point;
+  if (planned.ok()) return std::move(*planned);
+  print_warning(planned.error().code == Code::kUnsupported
+                    ? "below feature level 19, configs, ACLs and offsets come only from the "
+                      "surviving replicas, so old ones can return"
+                    : "cannot tell what happens to configs, ACLs and offsets: " +
+                          planned.error().text);
+  return std::nullopt;
+}
+
+Result<Step> ArchivedRecords::take_state() {
+  ASSIGN(const client::RecoveryProgress progress, lift(admin_.follow_recovery(use())));
+  for (const std::string& what : progress.omitted) {
+    if (omitted_.insert(what).second) print_warning("not recovered: " + what);
+  }
+  if (!progress.is_running) return Step{true};
+  return Step{false, "recovering configs and offsets" +
+                         (progress.error ? ": " + progress.error->text : "")};
+}
+
 void ArchivedRecords::request_restore_point() {
   constexpr std::chrono::seconds kPatience{15};
-  if (std::ranges::none_of(finished_, [](const auto& one) { return one.second.has_records; }))
+  if (!has_point_ &&
+      std::ranges::none_of(finished_, [](const auto& one) { return one.second.has_records; }))
     return;
   uint64_t wanted = 0;
   for (const auto deadline = std::chrono::steady_clock::now() + kPatience;

@@ -2,19 +2,29 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "strandlog/admin.h"
-#include "tools/cli/frame/command.h"
+#include "tools/cli/frame/waiting.h"
 
 namespace strandlog::tools {
 
 class ArchivedRecords {
  public:
-  ArchivedRecords(client::Admin& admin, bool is_used) : admin_(admin), is_used_(is_used) {}
+  /// `use` is for the catalog and the groups. Records are taken only with kRequired.
+  ArchivedRecords(client::Admin& admin, client::ArchiveUse use)
+      : admin_(admin), use_(use), is_used_(use == client::ArchiveUse::kRequired) {}
 
   /// The partition's end offset in the archive; 0 if it has nothing. After a failure it warns, and
   /// gives nothing for all partitions.
   std::optional<int64_t> end_of(const client::StrandedPartition& partition);
+
+  client::ArchiveUse use() const { return use_; }
+  bool has_omitted_state() const { return !omitted_.empty(); }
+  /// What the recovery will do with configs, offsets, jobs and access. It warns if it cannot tell.
+  std::optional<client::StatePlan> plan();
+  /// Waits for the controller, which brings those back. Call it until the step is done.
+  Result<Step> take_state();
 
   struct Progress {
     bool has_records = false;
@@ -31,8 +41,11 @@ class ArchivedRecords {
   Result<client::ArchiveRecovery> ask(const client::StrandedPartition& partition, bool dry_run);
 
   client::Admin& admin_;
+  const client::ArchiveUse use_;
   const bool is_used_;
   bool has_failed_ = false;
+  bool has_point_ = false;
+  std::set<std::string> omitted_;
   std::map<client::TopicPartition, Progress> finished_, failed_;
   std::map<client::TopicPartition, int64_t> reached_;
 };

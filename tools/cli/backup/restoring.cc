@@ -2,6 +2,7 @@
 
 #include "store/archive/layout.h"
 #include "store/archive/s3_options.h"
+#include "tools/cli/backup/state_plan.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/time_text.h"
 
@@ -14,6 +15,16 @@ constexpr std::chrono::seconds kProgressEvery{1}, kStuckAfter{5}, kUnreachableAf
 constexpr const char* kRestoreGoesOn =
     "\n  the cluster keeps trying: repeat this command to wait, delete the topic to go on without "
     "it, or run `strandlog backup cancel-restore`";
+
+// A restore that has begun has no plan any more, and Admin::begin_restore() reports other errors.
+void show_plan(const Invocation& invocation, client::Admin& admin,
+               const client::RestoreSpec& spec) {
+  const auto plan = plan_of_restore(admin, spec);
+  const std::string text = plan.ok() ? effects_text(*plan) : "";
+  if (!text.empty())
+    invocation.note("the restore does not carry everything exactly:\n" +
+                    text.substr(0, text.size() - 1));
+}
 
 // A new cluster takes a moment to elect a controller and to reach its feature level.
 Result<void> begin_restore(client::Admin& admin, const client::RestoreSpec& spec) {
@@ -91,6 +102,17 @@ Result<std::optional<client::RestoreSpec>> from_backup_of(const Invocation& invo
   return {std::nullopt};
 }
 
+Result<client::StatePlan> plan_of_restore(client::Admin& admin, const client::RestoreSpec& spec) {
+  for (const auto start = SteadyClock::now();
+       SteadyClock::now() - start < kStuckAfter && !interrupted();
+       sleep_or_interrupt(kRestorePoll)) {
+    const auto cluster = admin.describe_cluster();
+    if (cluster.ok() ? cluster->feature_level > 1 : !is_retriable(base_code(cluster.error().code)))
+      break;
+  }
+  return lift(admin.plan_restore(spec));
+}
+
 std::string progress_text(const client::BackupDescription::Restore& restore) {
   if (restore.partitions == 0) return "restoring topics, settings and offsets";
   return "restored " + std::to_string(restore.partitions_done) + " of " +
@@ -101,6 +123,7 @@ std::string progress_text(const client::BackupDescription::Restore& restore) {
 Result<client::BackupDescription::Restore> restore_backup(const Invocation& invocation,
                                                           client::Admin& admin,
                                                           const client::RestoreSpec& spec) {
+  show_plan(invocation, admin, spec);
   TRY(begin_restore(admin, spec));
   std::string shown;
   for (auto well_at = SteadyClock::now(), shown_at = well_at - kProgressEvery; !interrupted();

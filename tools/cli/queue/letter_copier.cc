@@ -183,7 +183,10 @@ Result<bool> LetterCopier::needs_copy(const client::ConsumedRecord& letter, cons
   const std::string topic = topic_ids_[job.first.topic] + "/";
   if (kept_by.starts_with(topic))
     return kept_by != topic + std::to_string(partition->second.subscription);
-  // A restored topic has a new ID too, but it has the record, and the queue's state with it.
+  const client::QueueDescription::Partition& state = partition->second;
+  if (std::ranges::count(state.former_ids, kept_by) > 0 && job.second < state.former_end)
+    return false;
+  // A restored topic has a new ID too. If it has the record, it has the queue's state with it.
   ASSIGN(const Records original, read_original(job.first, job.second, letter.timestamp_ms));
   return original.empty();
 }
