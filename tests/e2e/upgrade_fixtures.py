@@ -9,6 +9,7 @@ A name is format-N, where N is the feature level.
 
 import glob
 import os
+import pathlib
 import shutil
 import struct
 import subprocess
@@ -290,7 +291,23 @@ def add_backup(k, programs):
     archive_steps.await_eviction(k, "tiered")
     k.on_cluster("backup", "create")
     k.on_cluster("backup", "restore-topic", "jobs", "--as=restored")
+    k.on_cluster("topic", "delete", "ordered")  # feature level 19: a queue with a former subscription
+    k.on_cluster("backup", "restore-topic", "ordered")
+    k.on_cluster("backup", "create")
     shutil.copytree(k.path("archive"), os.path.join(k.data(1), "archive"))
+
+
+def check_state_image(k, restored):
+    """Feature level 19: restore points of format 3, which name the link that a restore drops."""
+    points = glob.glob(f"{k.data(1)}/archive/points/*/*")
+    formats = {struct.unpack_from("<I", pathlib.Path(point).read_bytes(), 4)[0] for point in points}
+    c.require(formats == {3}, formats)
+    with Daemons() as empty:
+        start(empty)
+        empty.wait_healthy()
+        effects = empty.json("backup", "plan", f"--url=file://{k.data(1)}/archive")["effects"]
+    c.require(("dropped", "link", "old") in [tuple(one.values())[:3] for one in effects], effects)
+    check_ordered_queue(restored)
 
 
 def check_backup(k, level):
@@ -301,6 +318,8 @@ def check_backup(k, level):
         other.wait_healthy()
         other.on_cluster("cluster", "init", f"--from-backup=file://{k.data(1)}/archive")
         check_queue(other)
+        if level >= 19:
+            check_state_image(k, other)
         c.require(level < 13 or other.lines("tiered") == k.lines("tiered") == KEYED, "tiered differs")
         c.require(other.lines("large") == LARGE, "the archived records differ")
         for words in (("acl", "list"), ("offsets", "get", "readers")):
