@@ -23,6 +23,13 @@ bool is_refusal(const wire::RequestBody& command, const Error& error, int64_t wa
          (change != nullptr && change->partitions != 0 && waited_ms > kAwaitPartitionsMs);
 }
 
+// The last known leader may be on a lost disk.
+bool has_live_leader(const BackupContext& context, const CatalogPartition& partition) {
+  const wire::LeaderNotice* notice = context.locator.serving_leader_of(partition.group);
+  const wire::CatalogReplica* leader = notice != nullptr ? partition.find(notice->leader) : nullptr;
+  return leader != nullptr && !context.catalog.is_lost(*leader);
+}
+
 }  // namespace
 
 bool StateRecovery::is_internal(const wire::TopicPartition& where) const {
@@ -44,7 +51,7 @@ StateRecovery::Partitions StateRecovery::led_groups(Step step) const {
   for (uint32_t i = 0; groups != nullptr && i < groups->partitions.size(); ++i) {
     const CatalogPartition& partition = groups->partitions[i];
     if (partition.recovery.step == step && partition.written_off.empty() &&
-        context_.locator.broker_leading({groups->id, i}))
+        has_live_leader(context_, partition))
       led.push_back({groups->id, i});
   }
   return led;
@@ -66,10 +73,7 @@ StateRecovery::Partitions StateRecovery::partitions_to_check() const {
   for (const wire::TopicPartition& where : catalog.recovering()) {
     const CatalogPartition& partition = *catalog.partition(where);
     if (is_internal(where) || !partition.awaits_recovery()) continue;
-    const wire::LeaderNotice* notice = context_.locator.serving_leader_of(partition.group);
-    const wire::CatalogReplica* leader =
-        notice != nullptr ? partition.find(notice->leader) : nullptr;
-    if (leader != nullptr && !catalog.is_lost(*leader)) {
+    if (has_live_leader(context_, partition)) {
       led.push_back(where);
     } else if (!has_waited) {
       incomplete.insert(where.topic);

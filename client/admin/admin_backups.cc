@@ -205,7 +205,9 @@ Result<ArchiveRecovery> AdminCore::recover_from_archive(const std::string& topic
   ArchiveRecovery recovery{static_cast<int64_t>(answer->recovery.end.value),
                            static_cast<int64_t>(answer->recovery.recovered_end.value),
                            answer->recovery.is_running};
-  if (dry_run || !lacks_replica || recovery.end == 0) return recovery;
+  // Groups cannot be deleted like a topic, so their partition starts over even without an archive.
+  if (dry_run || !lacks_replica || (recovery.end == 0 && topic != wire::kGroupsTopic))
+    return recovery;
   const bool had_replica = std::ranges::any_of(
       stranded.replicas, [&](const auto& one) { return one.broker == broker->broker; });
   const auto added = operate(

@@ -144,8 +144,10 @@ bool StateCluster::recover_ready_partitions(client::ArchiveUse use) {
   const bool has_records = std::ranges::any_of(
       *stranded, [](const auto& one) { return !broker::is_internal_topic(one.topic); });
   for (const client::StrandedPartition& one : *stranded) {
-    if (one.state != "ready" || (one.topic == wire::kGroupsTopic && has_records)) continue;
-    if (!broker::is_internal_topic(one.topic) && use == client::ArchiveUse::kRequired) {
+    if (one.state != "ready" && one.state != "no_copy") continue;
+    if (one.topic == wire::kGroupsTopic && has_records) continue;
+    if (one.state == "no_copy" ||
+        (!broker::is_internal_topic(one.topic) && use == client::ArchiveUse::kRequired)) {
       const auto taken = cluster.admin().recover_from_archive(one.topic, one.partition, false);
       if (!taken.ok() || taken->is_running) continue;
     }

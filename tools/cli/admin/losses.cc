@@ -117,7 +117,7 @@ Report stranded_report(const Stranded& stranded, const LastRecords& last, Archiv
     table.add({stranded_name(partition), numbers_text(partition.lost),
                numbers_text(partition.silent), copies_text(partition.left), furthest.second,
                has_archived ? "up to " + std::to_string(*archived) : (archived ? "-" : "unknown"),
-               has_archived && partition.state == "no_copy"
+               (has_archived && partition.state == "no_copy") || starts_over(partition)
                    ? "ready for forced recovery from the archive"
                    : what_to_do(partition.state)});
   }

@@ -6,7 +6,8 @@ namespace strandlog::tools {
 
 Result<client::ArchiveRecovery> ArchivedRecords::ask(const client::StrandedPartition& partition,
                                                      bool dry_run) {
-  if (!is_used_ || partition.topic == "__catalog" || partition.topic == "__groups")
+  if (partition.topic == "__groups" ? !starts_over(partition)
+                                    : !is_used_ || partition.topic == "__catalog")
     return client::ArchiveRecovery{};
   return lift(admin_.recover_from_archive(partition.topic, partition.partition, dry_run));
 }
@@ -37,7 +38,8 @@ Result<ArchivedRecords::Progress> ArchivedRecords::take(
                    recovery.error().text};
   }
   if (!recovery->is_running)
-    return finished_[where] = {recovery->end > 0 || recovery->recovered_end > 0};
+    return finished_[where] = {recovery->end > 0 || recovery->recovered_end > 0 ||
+                               starts_over(partition)};
   if (failed_.contains(where) && recovery->recovered_end == reached_[where]) return failed_[where];
   reached_[where] = recovery->recovered_end;
   return Progress{true,

@@ -9,6 +9,11 @@
 
 namespace strandlog::tools {
 
+/// It gets an empty replica, and then the offsets of the restore point if there is one.
+inline bool starts_over(const client::StrandedPartition& partition) {
+  return partition.topic == "__groups" && partition.state == "no_copy";
+}
+
 class ArchivedRecords {
  public:
   /// `use` is for the catalog and the groups. Records are taken only with kRequired.
