@@ -110,6 +110,7 @@ Async<ArchiveRecovery::Archived> ArchiveRecovery::find(wire::TopicPartition wher
     const store::PartitionPoint* point = newest->find(where.topic, where.partition, empty.group);
     if (point && point->old_ms != 0) {
       archived = {archive.logs() + point->folder(), *point, point->end};
+      if (!point->tail.empty()) archived.end = std::max(archived.end, point->tail.back().end);
       break;
     }
     const auto earlier =

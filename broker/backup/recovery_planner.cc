@@ -113,6 +113,11 @@ Async<> RecoveryPlanner::add_later_uploads(const Catalog& catalog, const Recover
     const std::string folder =
         point.name.archive.logs() + store::log_folder(partition.creation, partition.group);
     const Index after = archived.contains(where) ? archived[where]->commit.last : Index{};
+    // The restore point's last slice can reach beyond it, and the recovery takes all of that.
+    if (archived.contains(where) && !archived[where]->tail.empty()) {
+      log.uploaded_end = archived[where]->tail.back().end;
+      log.uploaded_last = archived[where]->tail.back().last.index;
+    }
     listings.add([this, folder, after] { return context_.list_log(folder, after); });
     logs.push_back(&log);
   }
@@ -120,6 +125,7 @@ Async<> RecoveryPlanner::add_later_uploads(const Catalog& catalog, const Recover
     AWAIT_ASSIGN(const store::ArchivedLog later, listings.next());
     for (const auto& one : later.connected()) {
       log->uploaded_end = std::max(log->uploaded_end, one.second.end);
+      log->uploaded_last = std::max(log->uploaded_last, one.second.last.index);
       if (!log->replica || one.second.end > log->replica->end)
         log->uploaded_bytes += context_.config.archive.object_bytes;
     }

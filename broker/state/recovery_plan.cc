@@ -54,6 +54,7 @@ class RecoveryEffects {
       name_stale_catalog();
     }
     name_open_transactions();
+    name_lost_topics();
     if (!is_exact) {
       for (const auto& [group, items] : facts_.offsets) name_group(group, items);
       for (const std::string& group : facts_.unstable_groups) {
@@ -108,6 +109,9 @@ class RecoveryEffects {
   bool has_later_jobs(const wire::TopicPartition& where) const {
     const store::PartitionPoint* point = point_of(where);
     const wire::ReplicaSurvey* replica = kept_replica(where);
+    if (point != nullptr && !point->subscriptions.empty() &&
+        log_of(where).uploaded_last > point->commit.last)
+      return true;
     if (replica == nullptr) return false;
     if (point == nullptr) return replica->last_queue_entry != Index{};
     return replica->last_queue_entry >
@@ -204,8 +208,12 @@ class RecoveryEffects {
       std::string limit;
       bool is_held = false;
       for_each_partition(topic, [&](const wire::TopicPartition& where) {
-        const wire::ReplicaSurvey log = recovered_log(where);
+        wire::ReplicaSurvey log = recovered_log(where);
         if (limit.empty()) limit = check.deleting_config(log, now_ms_);
+        // A promise to hold must not rest on an estimate: the first upload may overlap, or be
+        // small.
+        log.bytes -=
+            std::min<uint64_t>(log_of(where).uploaded_bytes, 2 * config_.archive.object_bytes);
         is_held |= check.was_exceeded(log);
       });
       if (limit.empty()) continue;
@@ -216,7 +224,7 @@ class RecoveryEffects {
                        "you set both retention.ms and retention.bytes with `strandlog topic set`");
       } else {
         plan_.note(effects::kDeleted, "topic", topic.name,
-                   limit + " applies, and deletes its oldest records beyond that limit");
+                   limit + " applies, and can delete its oldest records at once");
       }
     }
   }
@@ -224,6 +232,10 @@ class RecoveryEffects {
   void name_stale_catalog() {
     plan_.note(effects::kStale, "cluster", "",
                "changes to topics, configs and queues after " + since() + " may be lost");
+    if (facts_.takes_catalog)
+      plan_.note(
+          effects::kChanged, "archive", facts_.image->archive,
+          "the cluster leaves it for a new one, so nothing in it expires until you adopt it");
     if (config_.security.is_on())
       plan_.note(effects::kStale, "access", "",
                  "users, passwords, keys and ACLs that were revoked after " + since() +
@@ -234,6 +246,25 @@ class RecoveryEffects {
         plan_.note(effects::kStale, "link", name,
                    "it copies again, even if it has ended since, and stops for topics that differ "
                    "from their source");
+    }
+  }
+
+  void name_lost_topics() {
+    for (const auto& [id, topic] : topics_) {
+      bool has_lost = false;
+      for_each_partition(*topic,
+                         [&](const wire::TopicPartition& where) { has_lost |= is_lost(where); });
+      if (!has_lost || is_internal_topic(topic->name)) continue;
+      if (const LinkRow* link = link_of(catalog_, *topic); link != nullptr && link->is_copying())
+        plan_.note(effects::kChanged, "topic", topic->name,
+                   "link " + link->name +
+                       " cannot go on copying it, because its offsets jump: delete it, and it is "
+                       "copied again");
+      const auto archived = archived_.find(id);
+      if (archived != archived_.end() &&
+          archived->second->state != store::TopicPoint::State::kArchived)
+        plan_.note(effects::kLost, "topic", topic->name,
+                   "it is not archived, so it keeps only the records of its surviving replicas");
     }
   }
 

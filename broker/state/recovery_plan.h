@@ -12,6 +12,7 @@ struct LogFacts {
   BrokerId broker = {};                             ///< of that replica
   // Of a lost log, the uploads after the restore point:
   Offset uploaded_end = {};
+  Index uploaded_last = {};
   uint64_t uploaded_bytes = 0;  ///< an upper bound
 };
 

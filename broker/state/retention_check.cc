@@ -34,6 +34,8 @@ bool RetentionCheck::was_exceeded(const wire::ReplicaSurvey& log) const {
   const auto limit = static_cast<uint64_t>(bytes);
   if (bytes >= 0 && log.checked_bytes > limit + std::max(limit / 2, kSmallestSegmentBytes))
     return true;
+  // Producers would have to write twice the limit between two runs of retention.
+  if (bytes >= 0 && log.bytes / 4 > limit + kSmallestSegmentBytes) return true;
   if (ms < 0 || may_keep_old_records) return false;
   const int64_t expired_before_ms = log.checked_ms - ms;
   return log.newest_ms < expired_before_ms ||

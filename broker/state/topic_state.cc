@@ -100,6 +100,21 @@ void recover_configs(const store::TopicPoint& source, const CatalogTopic& topic,
   changes.commands.emplace_back(std::move(request));
 }
 
+size_t partitions_only_in(const StateMove& move, const store::TopicPoint& source) {
+  size_t count = 0;
+  for (uint32_t i = 0; i < source.partitions.size(); ++i)
+    count += is_same_log(move.catalog, source, i) ? 0 : 1;
+  return count;
+}
+
+/// A partition that starts over must not repeat its offsets. The jump is one for the whole topic.
+void add_offset_jump(const StateMove& move, const store::TopicPoint& source,
+                     StateChanges& changes) {
+  const RestoredTopic jump{source.expiry_paused_until_ms,
+                           min_offset_after(source, move.now_ms - move.image.time_ms)};
+  changes.commands.emplace_back(jump.change(move.catalog, source.id));
+}
+
 void recover_topic(const StateMove& move, const store::TopicPoint& source, StateChanges& changes) {
   const CatalogTopic* topic = move.catalog.stored_topic(source.id);
   const bool is_deleted = move.catalog.is_deleted(source.id);
@@ -114,15 +129,15 @@ void recover_topic(const StateMove& move, const store::TopicPoint& source, State
   }
   recover_configs(source, *topic, changes);
   const auto count = static_cast<uint32_t>(source.partitions.size());
+  const size_t missing = partitions_only_in(move, source);
+  if (missing == 0) return;
+  add_offset_jump(move, source, changes);
   if (count > topic->partitions.size())
     changes.commands.emplace_back(wire::AlterTopicRequest{topic->name, {}, {}, count});
-  size_t missing = 0;
-  for (uint32_t i = 0; i < count; ++i) missing += is_same_log(move.catalog, source, i) ? 0 : 1;
-  if (missing > 0)
-    offer_restore(move, source,
-                  "only the restore point has its last " + counted(missing, "partition") +
-                      ", which the topic gets without records",
-                  changes);
+  offer_restore(move, source,
+                "only the restore point has the records and group offsets of its last " +
+                    counted(missing, "partition") + ", and its offsets jump",
+                changes);
 }
 
 void note_topics_that_return(const StateMove& move, StateChanges& changes) {
@@ -264,8 +279,12 @@ void apply_offset_ranges(const StateMove& move, StateChanges& changes) {
   if (move.is_recovery()) {
     changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(),
                                      rows_of(RowClass::kRestoredTopics), false));
-    for (const store::TopicPoint* source : move.topics())
+    for (const store::TopicPoint* source : move.topics()) {
       recover_log_starts(move, *source, changes);
+      // The copied rows may have replaced it.
+      if (move.target_of(*source) != nullptr && partitions_only_in(move, *source) > 0)
+        add_offset_jump(move, *source, changes);
+    }
     return;
   }
   for (const store::TopicPoint* source : move.topics()) {

@@ -278,6 +278,66 @@ TEST_F(StateRecovery, OffsetsOfALostTransactionDoNotStayPendingInALiveLog) {
   commits = true;
 }
 
+TEST_F(StateRecovery, GroupsWithoutAnyReplicaComeBackFromTheRestorePoint) {
+  begin(5);
+  world->produce("orders", 0, 10);
+  commit("reader", 6);
+  world->create_point();
+  const broker::CatalogTopic& groups = *world->catalog().topic_named(wire::kGroupsTopic);
+  const auto count = static_cast<uint32_t>(groups.partitions.size());
+  std::vector<size_t> lost;
+  for (const auto& replica : groups.partitions[wire::partition_of_group("reader", count)].replicas)
+    lost.push_back(replica.broker.value);
+  world->cluster.run_ms(15'000);
+  world->lose_disks(lost);
+  ASSERT_TRUE(world->force_recovery());
+
+  EXPECT_EQ(fact({"group", "reader", "offset"}), "6");
+  world->produce("orders", 10, 1);
+  world->cluster.expect_healthy();
+}
+
+TEST_F(StateRecovery, APartitionThatOnlyTheRestorePointHasUsesNoOffsetTwice) {
+  begin();
+  const auto send = [&] {
+    int64_t offset = -1;
+    world->run([&](client::Client& client) {
+      offset = client.producer({})->send_sync({"orders", 1, {}, "1", {}, {}}).value().offset;
+    });
+    return offset;
+  };
+  stop(3);
+  ASSERT_TRUE(admin().alter_topic({"orders", {}, {}, 2}).ok());
+  const int64_t before = send();
+  world->create_point();
+  world->lose_disks({1, 2});
+  ASSERT_TRUE(world->force_recovery());
+
+  EXPECT_GT(send(), before + 1'000'000'000);
+}
+
+TEST_F(StateRecovery, ARestorePointUnderTrafficIsExactOnlyIfItsObjectsEndWithIt) {
+  begin();
+  lift_limit();
+  stop(3);
+  world->add_process().start([this](ClientProcess& self) {
+    auto producer = self.client.producer({}).value();
+    while (!commits && producer.send_sync({"orders", 0, {}, "1", {}, {}}).ok())
+      self.runtime->pause(5);
+  });
+  world->cluster.run_ms(100);
+  world->create_point();
+  commits = true;
+  const auto point_end =
+      static_cast<size_t>(newest_point().topics.at(0).partitions.at(0).end.value);
+  world->lose_disks({1, 2});
+  const client::StatePlan plan = world->plan_recovery();
+  ASSERT_TRUE(world->force_recovery());
+
+  EXPECT_GT(world->read("orders").size(), point_end);
+  EXPECT_FALSE(plan.is_exact);
+}
+
 TEST_F(StateRecovery, EachRestoredTopicOfADeletedQueueKeepsItsJobs) {
   begin();
   ASSERT_TRUE(admin().create_topic({"more", 1, 3, {}}).ok());

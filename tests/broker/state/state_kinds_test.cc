@@ -109,7 +109,7 @@ TEST(StateKinds, OnlyWhatRetentionHadTimeToDeleteIsEvidenceOfANewerConfig) {
   constexpr int64_t kHourMs = 3'600'000, kNowMs = 1000 * kHourMs;
   const RetentionCheck by_size{.bytes = 1 << 20}, by_age{.ms = kHourMs, .segment_ms = 5 * kHourMs};
   const auto log = [&](int64_t oldest_hours, int64_t newest_hours, uint64_t checked_bytes) {
-    return wire::ReplicaSurvey{.bytes = 100U << 20,
+    return wire::ReplicaSurvey{.bytes = 3U << 20,
                                .oldest_ms = kNowMs - oldest_hours * kHourMs,
                                .newest_ms = kNowMs - newest_hours * kHourMs,
                                .checked_ms = kNowMs,
@@ -118,6 +118,7 @@ TEST(StateKinds, OnlyWhatRetentionHadTimeToDeleteIsEvidenceOfANewerConfig) {
 
   EXPECT_FALSE(by_size.was_exceeded(log(0, 0, 1U << 20)));  // a fast producer
   EXPECT_TRUE(by_size.was_exceeded(log(0, 0, 2U << 20)));
+  EXPECT_TRUE(by_size.was_exceeded({.bytes = 16U << 20, .oldest_ms = kNowMs}));
   EXPECT_FALSE(by_age.was_exceeded(log(3, 0, 0)));  // the leader's segment may have been longer
   EXPECT_TRUE(by_age.was_exceeded(log(7, 0, 0)));
   EXPECT_TRUE(by_age.was_exceeded(log(2, 2, 0)));
