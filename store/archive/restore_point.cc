@@ -1,5 +1,7 @@
 #include "store/archive/restore_point.h"
 
+#include <algorithm>
+
 #include "base/crc32c.h"
 #include "base/quantity_text.h"
 #include "store/codec.h"

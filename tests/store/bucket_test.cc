@@ -125,7 +125,7 @@ TEST(Bucket, NestedSettingsOfAProfileBelongToTheirService) {
   const std::string path = testing::TempDir() + "aws-config-" + std::to_string(getpid());
   const auto settings_of = [&](const std::string& text) {
     std::ofstream(path) << text;
-    const S3Settings settings = S3Settings::from(parse_options(s3_options(), {}).value()).value();
+    S3Settings settings = S3Settings::from(parse_options(s3_options(), {}).value()).value();
     std::filesystem::remove(path);
     return settings;
   };
