@@ -8,6 +8,7 @@ import subprocess
 
 import cases
 import cluster as c
+import ports
 from cluster import same
 from outside_projects import EXAMPLES, run
 
@@ -133,6 +134,19 @@ def check_library(path):
     c.require(len(ours) > 50, ours)
 
 
+def run_cluster_example(i):
+    """The example derives its ports from its process ID, so it starts only once those are leased."""
+    words = ["sh", "-c", 'read -r go && exec "$0"', os.path.join(i.build, "13_cluster_in_a_test")]
+    for _ in range(200):
+        with subprocess.Popen(words, env=i.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as example:
+            if base := ports.lease([20_000 + ports.BLOCK_PORTS * (example.pid % 60)]):
+                output = example.communicate(b"\n", timeout=c.DEADLINE * 5)[0]
+                ports.release(base)
+                same(example.returncode, 0)
+                return output
+    raise c.Failed("none of the example's blocks of ports is free")
+
+
 def test_outside_project():
     """By CMake and by pkg-config."""
     with c.Cluster() as k:
@@ -156,8 +170,7 @@ def test_outside_project():
         k.on_cluster("topic", "create", "numbers")
         k.on_cluster("queue", "create", "sums", "--topic", "numbers")
         same(sorted(i.example("15_asio", "numbers", "sums").split()), list("0123456789"))
-        same(run(os.path.join(i.build, "13_cluster_in_a_test"), env=i.env),
-             "before: 1, killed: 1, after: 1\n")
+        same(run_cluster_example(i), b"before: 1, killed: 1, after: 1\n")
 
 
 if __name__ == "__main__":

@@ -20,12 +20,12 @@ def is_free(port):
         return True
 
 
-def lease():
+def lease(blocks=BLOCKS):
     """The first port of a block that is ours until release() or exit; None if all are taken.
 
     A lease is a name in the abstract socket namespace, which the kernel frees even after SIGKILL.
     """
-    for base in random.SystemRandom().sample(BLOCKS, len(BLOCKS)):
+    for base in random.SystemRandom().sample(blocks, len(blocks)):
         holder = socket.socket(socket.AF_UNIX)
         try:
             holder.bind(f"\0strandlog-test-ports-{base}")
