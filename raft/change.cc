@@ -44,9 +44,12 @@ Result<Index> Group::Impl::change_membership(const MembershipChange& change) {
   if (auto free = may_change(change.seen); !free.ok()) return free.error();
   if (auto sound = check_lists(membership(), change); !sound.ok()) return sound.error();
   const Membership& now = membership();
-  if (now.voters == change.voters && now.learners == change.learners) return now.index;
   Membership next{
       .voters = change.voters, .outgoing = {}, .learners = change.learners, .index = {}};
+  next.awaits_voter = now.awaits_voter && now.voters == change.voters && !change.accepts_one_voter;
+  if (now.voters == next.voters && now.learners == next.learners &&
+      now.awaits_voter == next.awaits_voter)
+    return now.index;
   if (now.voters != change.voters) next.outgoing = now.voters;
   for (const Member& voter : change.voters) {
     if (now.is_voter(voter.uid) || is_caught_up(voter.uid)) continue;
@@ -130,6 +133,16 @@ void Group::Impl::go_on_with(const std::vector<Member>& left) {
   memberships_.go_on_with(left);
   had_ = {};
   become_follower(term(), Uid{});  // a campaign counts other votes than it began with
+  hurry_timer();
+}
+
+void Group::Impl::continue_alone() {
+  const Membership& now = membership();
+  if (in_lease() || memberships_.is_reduced() || now.voters.size() != 2 || !now.outgoing.empty() ||
+      !now.is_voter(self()))
+    return;
+  memberships_.go_on_with({*now.find(self())}, true);
+  become_follower(term(), Uid{});
   hurry_timer();
 }
 

@@ -48,7 +48,10 @@ void Group::Impl::campaign_first() {
   campaign(false);
 }
 
-void Group::Impl::tick_election() {
+// An election that has begun needs a write on both sides, each of which may wait for an earlier
+// one.
+void Group::Impl::tick_election(const Liveness& liveness) {
+  constexpr uint32_t kWritesPerElection = 4;
   if (eager_ticks_ > 0 && term() == Term{}) {
     --eager_ticks_;
     return campaign(false);
@@ -56,7 +59,10 @@ void Group::Impl::tick_election() {
   ++timer_ticks_;
   // Nobody else could be heard from; but a campaign whose vote is being written goes on.
   const bool at_once = is_sole_voter() && std::holds_alternative<Follower>(role_);
-  if (timer_ticks_ >= timeout_ticks_ || at_once) campaign(false);
+  const auto* candidate = std::get_if<Candidate>(&role_);
+  const bool is_undecided = vain_terms_ > 0 && (candidate == nullptr || !candidate->is_split);
+  const uint32_t grace = is_undecided ? kWritesPerElection * liveness.write_ticks() : 0;
+  if (timer_ticks_ >= timeout_ticks_ + grace || at_once) campaign(false);
 }
 
 // Where a voter is dead, the two that followed it may each vote for themselves: the term is lost,
@@ -72,7 +78,7 @@ void Group::Impl::tick_candidate(Candidate& candidate, const Liveness& liveness)
     candidate.is_split = true;
     hurry_timer();
   }
-  tick_election();
+  tick_election(liveness);
 }
 
 void Group::Impl::campaign(bool transfer) {
@@ -101,7 +107,10 @@ void Group::Impl::start_pre_vote() {
 void Group::Impl::start_election(bool transfer) {
   constexpr uint64_t kMoreThanWereLost = 1'000'000;
   if (!hard_is_durable()) return;
-  set_hard({term().plus(memberships_.is_reduced() ? kMoreThanWereLost : 1), self()});
+  // One of two voters has voted for every leader, unless its disk was rolled back for a moment.
+  constexpr uint64_t kMoreThanInAMoment = 100;
+  const uint64_t skipped = membership().awaits_voter ? kMoreThanInAMoment : kMoreThanWereLost;
+  set_hard({term().plus(memberships_.is_reduced() ? skipped : 1), self()});
   role_ = Candidate{.ballot = {}, .transfer = transfer};
   request_votes(
       {.pre = false, .transfer = transfer, .last = log_.last(), .last_term = log_.last_term()});

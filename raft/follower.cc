@@ -45,7 +45,7 @@ void Group::Impl::tick_follower(Follower& follower, const Liveness& liveness) {
     lose_leader();
   }
   ++follower.silent_ticks;
-  tick_election();
+  tick_election(liveness);
 }
 
 void Group::Impl::lose_leader() {

@@ -44,7 +44,7 @@ void Group::Impl::tick(const Liveness& liveness) {
   } else if (auto* candidate = std::get_if<Candidate>(&role_)) {
     tick_candidate(*candidate, liveness);
   } else {
-    tick_election();
+    tick_election(liveness);
   }
 }
 
@@ -200,6 +200,7 @@ void Group::campaign_first() { impl_->campaign_first(); }
 void Group::wake() { impl_->wake(); }
 void Group::set_active(bool active) { impl_->set_active(active); }
 void Group::go_on_with(const std::vector<Member>& left) { impl_->go_on_with(left); }
+void Group::continue_alone() { impl_->continue_alone(); }
 void Group::regain(const Append& found) { impl_->regain(found); }
 bool Group::recover(const Append& committed) { return impl_->recover(committed); }
 bool Group::recover_start(Index index, Term index_term) {

@@ -86,6 +86,7 @@ struct MembershipChange {
   Index seen;  ///< index of the configuration it starts from: compare and set
   std::vector<Member> voters;
   std::vector<Member> learners;
+  bool accepts_one_voter = false;  ///< ends Membership::awaits_voter without a second one
 };
 
 struct ReadReady {
@@ -121,6 +122,8 @@ class Liveness {
  public:
   virtual ~Liveness() = default;
   virtual bool alive(BrokerId broker) const = 0;
+  /// How long a write takes, if the disks are slow.
+  virtual uint32_t write_ticks() const { return 0; }
 };
 
 enum class Role { kFollower, kPreCandidate, kCandidate, kLeader };
@@ -207,6 +210,10 @@ class Group {
   /// configuration arrives it holds for this start alone: tell again. What damage took from those
   /// that are left is lost with the others. Nothing for who hears a leader or is not among them.
   void go_on_with(const std::vector<Member>& left);
+  /// For one of exactly two voters, whose log the caller knows to be complete. Every commit needed
+  /// both, so nothing is lost and no loss is marked. It elects itself and appends a configuration
+  /// with `awaits_voter`; until then, call it again after a restart. Nothing while it has a leader.
+  void continue_alone();
   /// Entries that damage took from this log (Restored::had), wherever they were left; `found` is
   /// filled like an append. The caller knows that these very entries stood there. Nothing for who
   /// lacks none, or follows a leader: that one sends them.

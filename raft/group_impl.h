@@ -89,6 +89,7 @@ class Group::Impl {
   // change.cc
   Result<Index> change_membership(const MembershipChange& change);
   void go_on_with(const std::vector<Member>& left);
+  void continue_alone();
   // follower.cc
   void regain(const Append& found);
   bool recover(const Append& committed);
@@ -141,7 +142,7 @@ class Group::Impl {
   /// Evidence that the leader is gone: campaign soon.
   void hurry_timer();
   uint64_t random();
-  void tick_election();
+  void tick_election(const Liveness& liveness);
   void tick_candidate(Candidate& candidate, const Liveness& liveness);
   void campaign(bool transfer);
   void start_pre_vote();

@@ -49,6 +49,8 @@ class Host : public Liveness {
   /// for what was sent before, and is no sign of life.
   void disconnected(BrokerId broker);
   bool alive(BrokerId broker) const override;
+  uint32_t write_ticks() const override { return write_ticks_; }
+  void set_write_ticks(uint32_t ticks) { write_ticks_ = ticks; }
   /// Rises when local groups have stopped leading; goes into every heartbeat. Each rise wakes all
   /// groups that are led here. A host with many groups therefore collects the losses of groups that
   /// have found their next leader, for one tick per kGroupsPerTick groups.
@@ -110,6 +112,7 @@ class Host : public Liveness {
   void for_groups_with(BrokerId broker, Call call);
 
   uint32_t silence_ticks_;
+  uint32_t write_ticks_ = 0;
   uint64_t leaderships_lost_ = 0;
   uint64_t ticks_ = 0;
   std::optional<uint64_t> uncounted_since_;  ///< the tick of the first loss that waits

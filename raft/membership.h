@@ -22,6 +22,8 @@ struct Membership {
   std::vector<Member> outgoing;
   std::vector<Member> learners;
   Index index;  ///< of the entry that set it; 0: the initial one
+  /// Its only voter has outlived the other one, and must acknowledge nothing new by itself.
+  bool awaits_voter = false;
   bool operator==(const Membership&) const = default;
 
   /// Whether it votes in either half.

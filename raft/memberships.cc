@@ -41,9 +41,10 @@ void Memberships::reset(Membership only) {
   left_.reset();
 }
 
-void Memberships::go_on_with(std::vector<Member> left) {
+void Memberships::go_on_with(std::vector<Member> left, bool awaits_voter) {
   left_ = Membership{
       .voters = std::move(left), .outgoing = {}, .learners = {}, .index = kept_.back().index};
+  left_->awaits_voter = awaits_voter;
 }
 
 void Memberships::let_newcomers_listen(Uid leader) {

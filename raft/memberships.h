@@ -27,7 +27,7 @@ class Memberships {
   /// The whole log was replaced by a state with this configuration.
   void reset(Membership only);
   /// These vote, and nobody else, until the next configuration comes; the log's own stands beside.
-  void go_on_with(std::vector<Member> left);
+  void go_on_with(std::vector<Member> left, bool awaits_voter = false);
   /// Of them, those that have no vote in the log's own configuration only listen: they may have
   /// hardly begun to copy it. Had one voted already, the furthest log, which is the leader's, would
   /// say so.

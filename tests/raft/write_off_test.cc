@@ -58,6 +58,43 @@ TEST(GroupGoesOn, MakesAConfigurationOnceItsFirstEntriesAreCommitted) {
   EXPECT_THAT(group.group.broken_invariants(), IsEmpty());
 }
 
+TEST(GroupContinuesAlone, MarksNoLossAndAwaitsAVoter) {
+  GroupTester group({.voters = {1, 2}, .log = {1, 1}});
+
+  group.group.continue_alone();
+  group.take();
+  group.tick_until_campaign();
+
+  EXPECT_THAT(group.persist(), Contains("write 3..3 noop=3"));
+  EXPECT_FALSE(group.out.loss_marker);
+  EXPECT_THAT(group.persist(), Contains("configuration 4: voters=1"));
+  group.persist();
+  const std::vector<Member> alone = group.group.membership().voters;
+  ASSERT_TRUE(group.group.change_membership({Index{4}, alone, members_of({3}).voters}).ok());
+  EXPECT_TRUE(group.group.membership().awaits_voter) << "a learner is no second voter";
+  EXPECT_THAT(group.group.broken_invariants(), IsEmpty());
+}
+
+TEST(GroupContinuesAlone, NotAsOneOfThree) {
+  GroupTester group({.log = {1, 1}});
+
+  group.group.continue_alone();
+
+  EXPECT_EQ(group.group.membership().voters.size(), 3u);
+}
+
+TEST(GroupContinuesAlone, NeverLeadsWithATruncatedLog) {
+  GroupTester group({.voters = {1, 2}, .log = {1, 1}, .had = {Term{1}, Index{9}}});
+
+  group.group.continue_alone();
+  for (int ticks = 0; ticks < 100; ++ticks) {
+    group.tick();
+    group.persist();
+  }
+
+  EXPECT_EQ(group.group.role(), Role::kFollower);
+}
+
 // Two of three would be a majority of them, and what is committed may be with the third alone.
 TEST(GroupGoesOn, AllThatAreLeftHaveToAgree) {
   GroupTester group({.voters = {1, 2, 3, 4, 5, 6, 7}, .log = {1, 1}});
