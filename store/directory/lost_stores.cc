@@ -23,18 +23,24 @@ Error cannot(const std::string& what, const std::error_code& why) {
 
 }  // namespace
 
+std::optional<Identity> LostStores::identity_of(const std::string& directory) {
+  auto text = read_small(fs::path(directory) / kIdentity);
+  if (!text.ok() || !*text) return std::nullopt;
+  const auto identity = decode_identity(**text);
+  std::error_code ignored;
+  if (!identity.ok() || identity->store.text() != fs::canonical(directory, ignored).filename())
+    return std::nullopt;
+  return *identity;
+}
+
 std::vector<Identity> LostStores::all() const {
   std::vector<std::pair<fs::file_time_type, Identity>> found;
   std::error_code failed;
   for (fs::directory_iterator next(path_, failed), end; next != end; next.increment(failed)) {
     std::error_code ignored;
     if (!fs::is_directory(next->symlink_status(ignored))) continue;
-    const fs::path file = next->path() / kIdentity;
-    auto text = read_small(file);
-    if (!text.ok() || !*text) continue;
-    const auto identity = decode_identity(**text);
-    if (!identity.ok() || identity->store.text() != next->path().filename()) continue;
-    found.emplace_back(fs::last_write_time(file, ignored), *identity);
+    if (const auto identity = identity_of(next->path()))
+      found.emplace_back(fs::last_write_time(next->path() / kIdentity, ignored), *identity);
   }
   std::stable_sort(found.begin(), found.end(),
                    [](const auto& one, const auto& other) { return one.first < other.first; });

@@ -1,6 +1,7 @@
 // LostStores: what was set aside under lost/ of a data directory, and its end.
 #pragma once
 
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -16,6 +17,8 @@ class LostStores {
   /// The one that was set aside first comes first. Directories whose identity is not what they are
   /// called are somebody else's, and so is whatever lies elsewhere.
   std::vector<Identity> all() const;
+  /// Nothing unless `directory` is such a store, or a copy of one under the same name.
+  static std::optional<Identity> identity_of(const std::string& directory);
   /// Deletes it, with a pause behind each file: others need the disk. Asked to stop, or after an
   /// error, the rest stays and is named by all().
   Result<void> remove(const StoreId& store, const std::stop_token& stop) const;

@@ -2,8 +2,10 @@
 #include "store/engine/inspect.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "store/directory/data_directory.h"
+#include "store/directory/lost_stores.h"
 #include "store/disk/posix_disk.h"
 #include "store/disk/read_only_disk.h"
 #include "store/engine/recovery.h"
@@ -280,6 +282,12 @@ Result<Inspection> inspect(Disk& disk, const StoreId& store, const EntryVisitor&
 
 Result<Inspection> inspect_directory(const std::string& path, const EntryVisitor& visit,
                                      const ReplicaFilter& wants) {
+  // A quarantined store has no lock, and no broker writes to it.
+  if (const auto quarantined = LostStores::identity_of(path);
+      quarantined && !std::filesystem::exists(path + "/FORMAT")) {
+    ASSIGN(std::unique_ptr<PosixDisk> disk, PosixDisk::open(path));
+    return inspect(*disk, quarantined->store, visit, wants);
+  }
   ASSIGN(DataDirectory directory, DataDirectory::open_read_only(path));
   ASSIGN(std::unique_ptr<PosixDisk> disk, PosixDisk::open(path));
   return inspect(*disk, directory.identity().store, visit, wants);

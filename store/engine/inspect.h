@@ -67,7 +67,8 @@ using ReplicaFilter = std::function<bool(const ReplicaSpec&)>;
 /// Damage is a finding, not an error; an error means that looking itself failed. Blocks.
 Result<Inspection> inspect(Disk& disk, const StoreId& store, const EntryVisitor& visit = {},
                            const ReplicaFilter& wants = {});
-/// The same for a directory of a stopped broker, which stays locked meanwhile.
+/// The same for a directory of a stopped broker, which stays locked meanwhile, or for a quarantined
+/// store.
 Result<Inspection> inspect_directory(const std::string& path, const EntryVisitor& visit = {},
                                      const ReplicaFilter& wants = {});
 

@@ -347,7 +347,28 @@ Result<void> RocksStateStore::drop(std::string_view machine) {
   return flush();
 }
 
+void RocksStateStore::discard(std::string_view machine) {
+  if (auto index = applied(machine); !index.ok() || *index == Index{}) return;
+  applied_.erase(std::string(machine));
+  discarded_.emplace_back(machine);
+  start_flush();
+}
+
+void RocksStateStore::delete_discarded() {
+  for (; !discarded_.empty(); discarded_.pop_back()) {
+    const rocksdb::Status status = guarded([&] {
+      rocksdb::WriteOptions how;
+      how.disableWAL = true;
+      how.no_slowdown = true;
+      return db_->DeleteRange(how, db_->DefaultColumnFamily(), key_of(discarded_.back(), kApplied),
+                              key_of(discarded_.back(), kEnd));
+    });
+    if (!status.ok()) return;
+  }
+}
+
 Result<void> RocksStateStore::flush() {
+  delete_discarded();
   rocksdb::Status status = guarded([&] {
     rocksdb::FlushOptions how;
     how.allow_write_stall = true;
@@ -358,6 +379,7 @@ Result<void> RocksStateStore::flush() {
 }
 
 void RocksStateStore::start_flush() {
+  delete_discarded();
   rocksdb::Status status = guarded([&] {
     rocksdb::FlushOptions how;
     how.wait = false;

@@ -35,6 +35,7 @@ class RocksStateStore final : public StateStore {
   Result<StatePage> scan(std::string_view machine, std::string_view prefix, std::string_view after,
                          size_t max_bytes) const override;
   Result<void> drop(std::string_view machine) override;
+  void discard(std::string_view machine) override;
   Result<void> flush() override;
   void start_flush() override;
 
@@ -42,11 +43,14 @@ class RocksStateStore final : public StateStore {
   RocksStateStore(std::string path, std::unique_ptr<rocksdb::Env> env,
                   std::unique_ptr<rocksdb::DB> db);
   Error failed(const std::string& what, const rocksdb::Status& status) const;
+  /// Stops at the first that the database cannot take without waiting.
+  void delete_discarded();
 
   std::string path_;
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<rocksdb::DB> db_;
   mutable std::map<std::string, Index, std::less<>> applied_;  ///< as far as asked for
+  std::vector<std::string> discarded_;                         ///< whose rows are still there
 };
 
 }  // namespace strandlog::store

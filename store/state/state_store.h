@@ -88,8 +88,10 @@ class StateStore {
   virtual Result<StatePage> scan(std::string_view machine, std::string_view prefix,
                                  std::string_view after, size_t max_bytes) const = 0;
 
-  /// Forgets the machine, durably. Waits for the disk: for a start, or a machine that has ended.
+  /// Forgets the machine, durably. Waits for the disk.
   virtual Result<void> drop(std::string_view machine) = 0;
+  /// For a machine whose name is never used again: its rows go with a later flush. Does not wait.
+  virtual void discard(std::string_view machine) { (void)drop(machine).ok(); }
   /// Makes all that was applied durable. Waits for the disk: for a clean stop.
   virtual Result<void> flush() = 0;
   /// Begins to make it durable, without waiting and without saying when it is.

@@ -126,6 +126,18 @@ TEST_P(StateStoreConformance, KnowsNothingAtFirst) {
   EXPECT_TRUE(store().flush().ok());
 }
 
+TEST_P(StateStoreConformance, DiscardsOneMachineByTheNextFlush) {
+  apply("ended", 1, batch_of({{"a", "1"}}));
+  apply("other", 1, batch_of({{"a", "2"}}));
+
+  store().discard("ended");
+  under_test_->stop();
+
+  EXPECT_EQ(applied("ended"), 0u);
+  EXPECT_THAT(rows("ended"), IsEmpty());
+  EXPECT_EQ(get("other", "a"), "2");
+}
+
 TEST_P(StateStoreConformance, ChangesRowsAndTheIndexTogether) {
   apply("catalog", 3, batch_of({{"a", "1"}, {"b", "2"}, {"empty", ""}}));
   EXPECT_EQ(applied("catalog"), 3u);
