@@ -108,7 +108,7 @@ class CounterRules {
   void check_disk() {
     if (const uint64_t stalls = count("disk_stalls_recent"))
       add(condition_kind("disk-slow"),
-          "has a slow disk: " + counted(stalls, "stall") + " made it give up its leaderships");
+          "has a slow disk: " + counted(stalls, "stall") + " exceeded disk.stall");
     if (count("budget_deletions_recent") > 0)
       add(condition_kind("budget-deleting"),
           "has deleted records for disk.budget in the last 5 minutes: see the budget-deleted "

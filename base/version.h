@@ -68,7 +68,10 @@ constexpr uint32_t kLevelEpochBases = 18;
 /// Restore points of format 3, the command RestoreState, and forced recoveries that take the state
 /// of a newer restore point.
 constexpr uint32_t kLevelStateImage = 19;
-constexpr uint32_t kSupportedFeatureLevel = 19;
+/// The automatic repairs of broker/view/repairs.h, their commands, and configurations that await a
+/// second voter.
+constexpr uint32_t kLevelRepairs = 20;
+constexpr uint32_t kSupportedFeatureLevel = 20;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -56,6 +56,7 @@ strandlog_library(broker
     catalog/catalog_assignment.cc
     catalog/catalog_deletion.cc
     catalog/catalog_recovery.cc
+    catalog/catalog_repairs.cc
     catalog/catalog_tables.cc
     catalog/dynamic_configs.cc
     catalog/ended_sessions.cc
@@ -76,6 +77,7 @@ strandlog_library(broker
     cluster/leadership_policy.cc
     cluster/machine_watch.cc
     cluster/replica_lifecycle.cc
+    cluster/survivor_recovery.cc
     common/address.cc
     common/broker_settings.cc
     common/cluster_clock.cc
@@ -103,6 +105,7 @@ strandlog_library(broker
     controller/catalog_losses.cc
     controller/catalog_operations.cc
     controller/catalog_requests.cc
+    controller/catalog_voters.cc
     controller/catalog_writer.cc
     controller/cluster_services.cc
     controller/config_changes.cc
@@ -111,12 +114,14 @@ strandlog_library(broker
     controller/controller.cc
     controller/copy_admission.cc
     controller/deleted_topics.cc
+    controller/growth.cc
     controller/load_survey.cc
     controller/partition_planner.cc
     controller/placement.cc
     controller/reassignment.cc
     controller/reconciler.cc
     controller/refusals.cc
+    controller/repair_supervisor.cc
     controller/replica_supervisor.cc
     controller/store_claims.cc
     coordinator/classic_bridge.cc
@@ -266,11 +271,13 @@ strandlog_library(broker
     tiering/tier_plan.cc
     tiering/tier_step.cc
     tiering/tiering.cc
+    view/disk_comparison.cc
     view/log_shortener.cc
     view/partition_locator.cc
     view/peer_health.cc
     view/peer_links.cc
     view/router.cc
+    view/session_history.cc
     view/task_context.cc
     view/topic_expiry.cc
     listeners.cc

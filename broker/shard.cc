@@ -12,6 +12,7 @@
 #include "broker/listeners.h"
 #include "broker/repair/repair_services.h"
 #include "broker/view/cluster_time.h"
+#include "broker/view/repairs.h"
 #include "broker/view/topic_expiry.h"
 
 namespace strandlog::broker {
@@ -229,6 +230,7 @@ void Shard::tick() {
           Code::kStale,
           "a forced recovery declared this data directory lost; the cluster continued without it"};
     }
+    accept_invitation();
     if (const auto& errors = catalog_.configs().tables().errors; !errors.empty())
       conditions().raise(condition_kind("catalog-row-malformed"), errors.begin()->second.text);
     replicas_.tick();
@@ -238,6 +240,15 @@ void Shard::tick() {
   }
   for (Service* service : services_) service->poll();
   cluster_->policy.give_way();
+}
+
+// The removed store stays barred. The host quarantines it, and starts with a new store ID.
+void Shard::accept_invitation() {
+  const wire::catalog::Removal* invitation = catalog_.invitation_of(self_.address.broker);
+  if (invitation == nullptr || invitation->store != self_.address.store) return;
+  const std::string why = "the cluster has removed this data directory, and has invited it back";
+  report_repair(reporter_, {repairs::kInvitation, name_of(self_.address.broker), why});
+  broker_state_.failure = Error{Code::kStale, why};
 }
 
 void Shard::settle() {
@@ -278,6 +289,9 @@ void Shard::send() {
   announcement.longest_log = health_.longest_log(self_.address.broker);
   announcement.space = health_.space(self_.address.broker);
   announcement.links = &health_.links().own_report();
+  announcement.disk = health_.disks().report_of(self_.address.broker);
+  announcement.is_expected = [this](BrokerId peer) { return listeners_->gate.expects(peer); };
+  announcement.outlived_by = [this](BrokerId peer) { return health_.sessions().outlived_by(peer); };
   for (Uid uid : replicas_.faulty()) {
     if (announcement.faulty.size() < kMostFaultyTold) announcement.faulty.push_back(uid);
   }

@@ -84,6 +84,14 @@ class Shard {
   Conditions& conditions() { return reporter_.conditions(); }
   /// For figures of the process that `status` shows beside the shard's own.
   void set_counter(const std::string& name, uint64_t value) { metrics_.counters[name] = value; }
+  /// For `restore plan`.
+  void add_quarantined(const GroupId& group, wire::QuarantinedLog log) {
+    broker_state_.quarantined[group] = std::move(log);
+  }
+  void forget_quarantined(const std::string& directory) {
+    std::erase_if(broker_state_.quarantined,
+                  [&](const auto& entry) { return entry.second.directory == directory; });
+  }
   const Metrics& metrics() const { return metrics_; }
 
  private:
@@ -104,6 +112,7 @@ class Shard {
   void on_read(const store::ReadDone& event);
   void on_damage(const store::EntriesDamaged& event);
   void watch_space();
+  void accept_invitation();
 
   // Each member takes references to earlier ones only.
   BrokerConfig config_;

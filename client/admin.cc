@@ -200,6 +200,15 @@ Result<BalanceDescription> Admin::describe_balance() {
 Result<void> Admin::pause_balancing(bool is_paused) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).pause_balancing(is_paused);
 }
+Result<void> Admin::pause_repairs(bool is_paused) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).pause_repairs(is_paused);
+}
+Result<void> Admin::invite_broker(int32_t broker) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).invite_broker(broker);
+}
+Result<void> Admin::set_broker_count(uint32_t count) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).set_broker_count(count);
+}
 
 using LinkAction = wire::LinkRequest::Action;
 

@@ -42,6 +42,7 @@ struct CreateTopic {
   std::vector<Partition> partitions;
   int64_t created_ms = 0;
   uint64_t epoch_base = 0;  ///< from feature level 18; see broker/catalog/leader_epochs.h
+  uint32_t wanted_replicas = 0;  ///< from feature level 20, if the cluster is too small for them
   bool operator==(const CreateTopic&) const = default;
 };
 struct ReplicaCreated {
@@ -161,13 +162,62 @@ struct ChangeDeletion {
   bool operator==(const ChangeDeletion&) const = default;
 };
 
+// ---- from feature level 20
+
+struct PauseRepairs {
+  bool is_paused = false;
+  bool operator==(const PauseRepairs&) const = default;
+};
+
+/// Raises replication factors toward those that the topics wanted.
+struct GrowPartitions {
+  struct Item {
+    TopicPartition where;
+    uint32_t copies = 0;
+    bool operator==(const Item&) const = default;
+  };
+  std::vector<Item> items;
+  bool operator==(const GrowPartitions&) const = default;
+};
+
+/// The survivor of two replicas may continue without the other one. No store is barred.
+struct BarReplica {
+  TopicPartition where;
+  uint64_t creation = 0;
+  Uid survivor, lost;
+  bool operator==(const BarReplica&) const = default;
+};
+
+/// The data directory of this removal may start again under a new store ID.
+struct InviteBroker {
+  BrokerId broker;
+  StoreId store;
+  bool operator==(const InviteBroker&) const = default;
+};
+
+/// An orchestrator runs the brokers 1 to `count`. That invites those which it had excluded.
+struct SetBrokerCount {
+  uint64_t count = 0;
+  bool operator==(const SetBrokerCount&) const = default;
+};
+
+/// The last removal of a broker ID. It is kept until that ID registers again.
+struct Removal {
+  BrokerId broker;
+  StoreId store;
+  bool is_excluded = false;  ///< a SetBrokerCount has left the ID out
+  bool is_invited = false;
+  bool operator==(const Removal&) const = default;
+};
+
 using wire::SnapshotPart;
 
 using CommandVariant =
     std::variant<Found, RegisterBroker, CreateTopic, ReplicaCreated, DeleteTopic, ReplicaDestroyed,
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
-                 PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion, RestoreState>;
+                 PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion, RestoreState,
+                 PauseRepairs, GrowPartitions, BarReplica, InviteBroker, SetBrokerCount>;
 using Command = LargeVariant<CommandVariant>;
 
 /// The topic that the command takes away from clients; null for other commands.
@@ -195,6 +245,9 @@ struct TableHead {
   bool is_balancing_paused = false;
   uint64_t next_epoch_base = 0;
   uint64_t subscription_base = 0;
+  bool are_repairs_paused = false;
+  uint64_t broker_count = 0;
+  std::vector<Removal> removals = {};
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {
@@ -203,6 +256,7 @@ struct BrokerRow {
   Wanted wanted = Wanted::kActive;
   uint64_t start = 0;  ///< no two starts of brokers have the same
   Software software = {};
+  StoreId displaced = {};
   bool operator==(const BrokerRow&) const = default;
 };
 struct TopicRow {
@@ -236,6 +290,7 @@ struct PartitionRow {
   std::vector<BrokerId> assigned = {};
   int64_t held_until_ms = 0;
   std::optional<PartitionRecovery> recovery = {};
+  Uid barred = {};
   bool operator==(const PartitionRow&) const = default;
 };
 /// A replica of a deleted topic whose store has not confirmed its destruction.
@@ -262,6 +317,7 @@ struct Configuration {
   std::vector<CatalogReplica> voters;
   std::vector<CatalogReplica> outgoing;
   std::vector<CatalogReplica> learners;
+  bool awaits_voter = false;  ///< from feature level 20; see raft::Membership
   bool operator==(const Configuration&) const = default;
 };
 

@@ -293,6 +293,19 @@ struct BalanceRequest {
   bool operator==(const BalanceRequest&) const = default;
 };
 
+/// For the controller, from feature level 20. It gets a DoneAnswer.
+struct RepairRequest {
+  enum class Action : uint8_t {
+    kPause = 0,
+    kResume = 1,
+    kInvite = 2,         ///< the removed broker with the ID `number`
+    kSetBrokerCount = 3  ///< see catalog::SetBrokerCount
+  };
+  Action action = Action::kPause;
+  uint64_t number = 0;
+  bool operator==(const RepairRequest&) const = default;
+};
+
 /// From a leader to the controller's balancer. Only a broker may send it.
 struct ReportSizesRequest {
   struct Item {
@@ -316,7 +329,7 @@ using RequestVariant =
                  WriteMarkersRequest, DescribeTransactionsRequest, ChangeConfigs,
                  UndeleteTopicRequest, CountRecordsRequest, QueueFetchRequest, QueueOffsetsRequest,
                  QueueHeartbeatRequest, AlterQueueRequest, DescribeQueuesRequest, BackupRequest,
-                 BackupStepRequest, LinkRequest, LinkStepRequest, RestoreState>;
+                 BackupStepRequest, LinkRequest, LinkStepRequest, RestoreState, RepairRequest>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {
@@ -343,6 +356,8 @@ struct MetadataAnswer {
     Wanted wanted = Wanted::kActive;
     bool crowded = false;  ///< it has no room for more replicas
     Software software = {};
+    bool is_retired = false;  ///< it is unreachable, and no partition names it
+    bool is_stalled = false;  ///< its disk keeps stalling, and those of the others do not
     bool operator==(const Broker&) const = default;
   };
   std::vector<Broker> brokers;
@@ -517,6 +532,14 @@ enum class ReplicaCondition : uint8_t {
   kOffline = 4
 };
 
+/// A replica in a data directory that its broker has quarantined.
+struct QuarantinedLog {
+  BrokerId broker;
+  std::string directory;
+  Offset start, end;
+  bool operator==(const QuarantinedLog&) const = default;
+};
+
 struct DescribePartitionsAnswer {
   struct Producer {
     int64_t id = -1;
@@ -552,6 +575,7 @@ struct DescribePartitionsAnswer {
     uint64_t remote_bytes = 0;
     Offset local_start = {};  ///< 0 without a remote log
     std::vector<Hold> holds = {};
+    std::optional<QuarantinedLog> quarantined = {};
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -148,6 +148,23 @@ struct LinkReport {
   bool operator==(const LinkReport&) const = default;
 };
 
+/// How the sender's disk responds, so that brokers can compare their disks.
+struct DiskReport {
+  uint64_t wait_ms = 0;      ///< for a write, now or a few writes ago
+  bool is_slow = false;      ///< a write has exceeded `disk.stall` in the last 20 s
+  uint64_t stalling_ms = 0;  ///< from the first to the last of those stalls
+  bool operator==(const DiskReport&) const = default;
+};
+
+/// For the controller: the sender's replica has all that it and the lost one have committed.
+struct SurvivorReport {
+  TopicPartition where;
+  uint64_t creation = 0;
+  Uid survivor, lost;
+  BrokerId witness;
+  bool operator==(const SurvivorReport&) const = default;
+};
+
 /// One message between brokers: who speaks, then everything this turn has for that peer.
 struct PeerMessage {
   uint16_t version = kWireVersion;
@@ -165,7 +182,7 @@ struct PeerMessage {
   std::optional<RememberedStore> known;  ///< what the sender remembers of `to_store`
   bool compared = false;  ///< the sender has all that the receiver's present boot remembers of it
   bool outcast = false;   ///< the sender knows that its own store is an older copy
-  bool released = false;  ///< nobody needs `to_store`: its broker may begin with an empty one
+  bool released = false;  ///< a stale `to_store` may be quarantined; a displaced one may resume
   bool taken = false;     ///< another store speaks for the receiver's broker, and is alive
   uint64_t leaderships_lost = 0;
   FoundingState founding = FoundingState::kBlank;
@@ -199,6 +216,12 @@ struct PeerMessage {
   /// Not 0: the receiver passes `request` on to this broker. Only for a receiver that sends
   /// `links`.
   BrokerId request_for = {};
+  /// Whom the sender is calling, if its catalog expects that broker. From feature level 20.
+  BrokerId to_broker = {};
+  std::optional<DiskReport> disk = {};  ///< with `faulty`; versions up to 0.4.0 send none
+  /// With `faulty`: the sender knew the receiver's process before and after these fell silent.
+  std::vector<StoreId> outlived = {};
+  std::vector<SurvivorReport> survivors = {};
   bool operator==(const PeerMessage&) const = default;
 };
 

@@ -166,7 +166,13 @@ void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
     bool alive = is_self || replicas_.alive(id) || health_.links().relays().contains(id);
     bool crowded = health_.is_crowded(id);
     answer.brokers.push_back({broker.address, alive, broker.wanted, crowded,
-                              health_.running_software(id).value_or(broker.software)});
+                              health_.running_software(id).value_or(broker.software),
+                              !alive && health_.is_retired(id), health_.disks().is_stalled(id)});
+    // Without a controller the catalog cannot learn of new addresses, and a recovery needs them.
+    const std::string* current = id == self_.address.broker ? &self_.address.client_address
+                                                            : control_.claims().address_of(id);
+    if (answer.catalog_leader == BrokerId{} && current != nullptr)
+      answer.brokers.back().address.client_address = *current;
   }
   std::set<std::string> names(request.topics.begin(), request.topics.end());
   if (request.all) answer.continue_after = add_page(catalog_, request, is_listed, names);
@@ -249,6 +255,8 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
   auto located = locator_.leading_any(where);
   if (!located.replica) item.error = located.error;
   const auto* partition = catalog_.partition(where);
+  if (partition && broker_state_.quarantined.contains(partition->group))
+    item.quarantined = broker_state_.quarantined.at(partition->group);
   const Replica* here = located.replica;
   if (!here && partition) here = replicas_.fullest(partition->group);
   if (!here || !here->group) return item;
@@ -317,7 +325,7 @@ BrokerStage Admin::stage() const {
   if (turn_.now < broker_state_.waits_until) {
     return {kWaiting,
             "waiting: another broker is running with this ID, or was recently; if it has stopped "
-            "permanently, restart this broker"};
+            "permanently and this broker does not resume, restart this broker"};
   }
   if (broker_state_.founding == FoundingState::kBlank) {
     return {kBlank,
@@ -344,7 +352,9 @@ BrokerStage Admin::stage() const {
   }
   if (catalog_.removed().contains(self_.address.store)) {
     return {kRemoved,
-            "removed from the cluster: this broker can rejoin with an empty data directory"};
+            "removed from the cluster: this broker can rejoin with an empty data directory, or "
+            "after `strandlog broker invite " +
+                std::to_string(self_.address.broker.value) + "`"};
   }
   if (!control_.follower().begun() || !locator_.leader_of(control_.follower().group())) {
     return {kStarting, "starting: no controller is known yet"};
@@ -426,6 +436,8 @@ wire::StatusAnswer Admin::check_conditions() {
   }
   answer.counters[counter_name("replicas_damaged")] = damaged.size();
   answer.counters[counter_name("replica_moves")] = catalog_.moving().size();
+  answer.counters[counter_name("repairs_paused")] = catalog_.repairs().is_paused ? 1 : 0;
+  answer.counters[counter_name("repairs_disabled")] = control_.are_repairs_enabled() ? 0 : 1;
   answer.counters[counter_name("partitions_without_room")] = control_.partitions_without_room();
   answer.counters[counter_name("internal_logs_to_grow")] =
       control_.follower().leads() ? internal_logs_to_grow(catalog_, turn_.wall_ms) : 0;

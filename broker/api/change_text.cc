@@ -145,6 +145,13 @@ struct ChangeTexts {
     const std::string verb = kVerbs.at(static_cast<size_t>(request.action));
     return verb.empty() || request.dry_run ? Texts() : Texts{verb + " link " + request.name};
   }
+  Texts operator()(const wire::RepairRequest& request) const {
+    using Action = wire::RepairRequest::Action;
+    if (request.action == Action::kInvite) return {"invite " + name_of(BrokerId{request.number})};
+    if (request.action == Action::kSetBrokerCount)
+      return {"set the broker count to " + std::to_string(request.number)};
+    return {request.action == Action::kPause ? "pause repairs" : "resume repairs"};
+  }
   Texts operator()(const wire::BalanceRequest& request) const {
     using Action = wire::BalanceRequest::Action;
     if (request.action == Action::kDescribe) return {};

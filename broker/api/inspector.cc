@@ -16,8 +16,10 @@ BrokerFacts Inspector::facts() const {
   facts.is_controller = locator_.leading_any(kCatalogPartition).replica != nullptr;
   facts.is_balancing_paused = catalog_.is_balancing_paused();
   facts.brokers = catalog_.brokers().size();
-  for (const auto& [id, broker] : catalog_.brokers())
+  for (const auto& [id, broker] : catalog_.brokers()) {
     facts.reachable_brokers += health_.is_reachable(id) ? 1 : 0;
+    if (health_.is_retired(id)) facts.retired.push_back(id);
+  }
   facts.topics = catalog_.topics().size();
   facts.partitions = catalog_.partition_count();
   return facts;

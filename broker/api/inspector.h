@@ -43,6 +43,7 @@ struct BrokerFacts {
   uint64_t reachable_brokers = 0;
   uint64_t topics = 0;
   uint64_t partitions = 0;
+  std::vector<BrokerId> retired = {};
 };
 
 class Inspector {

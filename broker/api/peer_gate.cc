@@ -51,6 +51,7 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
     }
     return Sender::kRejected;
   }
+  if (is_meant_for_another(message)) return Sender::kRejected;
   std::string why;
   Peers::Verdict verdict = Peers::Verdict::kRefused;
   bool is_heard = replicas_.is_heard(message.from);
@@ -73,6 +74,10 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
     return Sender::kRejected;
   }
   bool same_cluster = !broker_state_.cluster.is_nil() && message.cluster == broker_state_.cluster;
+  // Messages for that ID go to the other process's address, so this one is answered on its link.
+  if (same_cluster && !message.registration && !is_current_store(message) &&
+      control_.lets_resume(message.from, message.store))
+    peers_.remind(link, message, broker_state_.cluster, Peers::Place::kReleased);
   introduce(message);
   if (verdict != Peers::Verdict::kConfirmed || !same_cluster) return Sender::kRejected;
   if (const auto* report = introduction(message)) {
@@ -81,6 +86,24 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   if (!is_current_store(message)) return Sender::kStranger;
   if (message.from != self_.address.broker) peers_.trust(message);
   return Sender::kMember;
+}
+
+// A blank broker joins a cluster that expects its ID, or that it has greeted as a seed, which is
+// the only way to learn its boot ID. Any other caller wants the former owner of this address.
+bool PeerGate::is_meant_for_another(const wire::PeerMessage& message) const {
+  if (broker_state_.founding != wire::FoundingState::kBlank || message.cluster.is_nil())
+    return false;
+  const bool names_receiver = message.supported_level >= kLevelRepairs;
+  return names_receiver && message.to_broker != self_.address.broker &&
+         message.to_boot != self_.boot_id;
+}
+
+bool PeerGate::expects(BrokerId broker) const {
+  if (!catalog_.brokers().empty())
+    return catalog_.brokers().contains(broker) || catalog_.invitation_of(broker) != nullptr;
+  return founding_.document() &&
+         std::ranges::any_of(founding_.document()->founders,
+                             [&](const auto& founder) { return founder.address.broker == broker; });
 }
 
 void PeerGate::refuse(LinkId link, const wire::PeerMessage& message, const std::string& why) {
@@ -143,6 +166,11 @@ void PeerGate::on_refusal(const wire::PeerMessage& reminder) {
         {kv("broker", self_.address.broker), kv("said_by", reminder.from),
          kv("which", "strandlog broker describe " + std::to_string(self_.address.broker.value))});
   }
+  if (reminder.released && reminder.to_boot == self_.boot_id &&
+      reminder.cluster == broker_state_.cluster) {
+    broker_state_.waits_until = {};
+    place_taken_ = false;
+  }
   compare_past(reminder);
 }
 
@@ -187,6 +215,9 @@ void PeerGate::look_for_silent_brokers() {
     if (id != self_.address.broker && !replicas_.alive(id)) silent.push_back(broker.address);
   }
   peers_.look_for(silent);
+  if (!broker_state_.is_registered) return;  // its catalog may be outdated
+  peers_.forget_strangers(turn_.now,
+                          [this](BrokerId id) { return catalog_.brokers().contains(id); });
 }
 
 // Nobody takes the place of a broker that is still heard from.

@@ -58,8 +58,10 @@ class PeerGate {
   bool is_current_store(const wire::PeerMessage& message) const;
   /// The sender's registration, if it is consistent and its ID is free; otherwise null.
   const wire::RegisterReport* introduction(const wire::PeerMessage& message) const;
-  /// Contacts unreachable brokers at their addresses in the catalog.
+  /// Contacts unreachable brokers at their addresses in the catalog, and forgets removed ones.
   void look_for_silent_brokers();
+  /// The catalog names the broker, or has invited it. Without a catalog, the initial brokers count.
+  bool expects(BrokerId broker) const;
   /// Writes the peers' boots and durable group commits to the journal.
   void keep_remembered_stores();
 
@@ -72,6 +74,7 @@ class PeerGate {
   };
 
   void compare_past(const wire::PeerMessage& message);
+  bool is_meant_for_another(const wire::PeerMessage& message) const;
   void refuse(LinkId link, const wire::PeerMessage& message, const std::string& why);
   bool is_doubled(const wire::PeerMessage& second);
   void introduce(const wire::PeerMessage& message);

@@ -93,6 +93,7 @@ void PeerListener::on_member(const wire::PeerMessage& message) {
   const bool was_alive = replicas_.alive(message.from);
   if (message.from != self_.address.broker) {
     copy_guard_.on_confirmed(message.from);
+    health_.sessions().observe(message, turn_.now);
     turn_.clock.observe(message, turn_.now);
     // A replica may be elected and append in this very turn.
     if (!turn_.clock.is_confirmed()) update_cluster_time(turn_, catalog_, self_.address.broker);
@@ -138,6 +139,7 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
   if (!message.leaders.empty()) relay_notices(message);
   for (const auto& report : message.replicas) control_.on_report(report);
   for (const auto& members : message.members) control_.on_members(members);
+  for (const auto& survivor : message.survivors) control_.on_survivor(survivor);
   if (message.catalog_fetch) control_.on_fetch(message.from, *message.catalog_fetch);
   take_catalog_entries(message, frames, used);
 }

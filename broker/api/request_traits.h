@@ -109,6 +109,9 @@ constexpr RequestTraits traits_of(const wire::SetLogStartRequest*) {
 constexpr RequestTraits traits_of(const wire::ReassignRequest*) {
   return {"Reassign", Needs::kCluster, Audit::kChanges, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::RepairRequest*) {
+  return {"Repair", Needs::kCluster, Audit::kChanges, kAnyClient};
+}
 constexpr RequestTraits traits_of(const wire::BalanceRequest*) {
   return {"Balance", Needs::kCluster, Audit::kChanges, kAnyClient};
 }

@@ -66,6 +66,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.chain_ = state.chain;
   catalog.feature_level_ = state.feature_level;
   catalog.is_balancing_paused_ = state.is_balancing_paused;
+  catalog.repairs_ = std::move(state.repairs);
   catalog.access_ = std::move(state.access);
   catalog.access_version_ = state.applied;
   catalog.configs_ = DynamicConfigs(std::move(state.configs));
@@ -155,9 +156,14 @@ void Catalog::apply_one(const wire::catalog::RegisterBroker& command) {
   // Entries count, and a catalog that has lost some of them skips many uids.
   bool is_new = !same_store || command.boot_epoch != broker.boot_epoch;
   uint64_t start = is_new ? applied_.value + next_uid_.value : broker.start;
-  broker = {command.address, command.boot_epoch, broker.wanted, start, command.software};
+  StoreId displaced = broker.displaced;
+  if (!same_store && feature_level_ >= kLevelRepairs)
+    displaced = displaced == command.address.store ? StoreId{} : broker.address.store;
+  broker = {command.address, command.boot_epoch, broker.wanted, start, command.software, displaced};
+  repairs_.removals.erase(command.address.broker);
   changes_.brokers.insert(command.address.broker);
   if (same_store) return;
+  unbar_returned_replicas();
   forget_lost_in_tombstones();
   cancel_lost_moves();
 }
@@ -199,6 +205,7 @@ void Catalog::apply_one(const wire::catalog::CreateTopic& command) {
   if (by_name_.contains(command.name) || topics_.contains(command.topic)) return;
   if (!have_fresh_numbers(command.partitions)) return;  // the proposer plans again
   CatalogTopic topic{command.topic, command.name, command.settings, {}, command.created_ms};
+  topic.wanted_replicas = command.wanted_replicas;
   raise_epoch_base(topic, command.epoch_base);
   changes_.topics.insert(command.topic);
   add_partitions(topic, command.partitions);
@@ -355,6 +362,7 @@ void Catalog::take_voters(const wire::GroupMembers& command, CatalogPartition& p
   partition.adopt_assigned_factor();
   end_move(command.where.topic, partition);
   std::erase_if(partition.made, [&](Uid uid) { return partition.find(uid) == nullptr; });
+  if (partition.find(partition.barred) == nullptr) partition.barred = {};
   std::erase_if(partition.written_off, [&](Uid uid) {
     const auto& all = partition.replicas;
     return std::none_of(all.begin(), all.end(), [uid](const auto& one) { return one.uid == uid; });
@@ -375,6 +383,7 @@ void Catalog::apply_one(const wire::catalog::ForgetBroker& command) {
   if (found->second.address.store != command.store || names(command.broker)) return;
   brokers_.erase(found);
   removed_.insert(command.store);
+  note_removal(command.broker, command.store);
   drop_assignments_to(command.broker);
   changes_.brokers.insert(command.broker);
   forget_lost_in_tombstones();

@@ -44,6 +44,7 @@ struct CatalogPartition {
   std::vector<BrokerId> assigned = {};
   int64_t held_until_ms = 0;  ///< the balancer leaves the partition alone until then
   wire::PartitionRecovery recovery = {};
+  Uid barred = {};  ///< a lost voter of two, until the other one has continued without it
   bool operator==(const CatalogPartition&) const = default;
 
   /// As `held_until_ms`: it was created on the `assigned` brokers, and is held while it has those.
@@ -79,7 +80,7 @@ struct CatalogTopic {
   int64_t created_ms = 0;
   Index deletion = {};      ///< not 0: this entry has deleted it, and it is not purged yet
   uint64_t epoch_base = 0;  ///< 0 if it took its name below kLevelEpochBases; see LeaderEpochs
-  /// It had more replicas before a restore, and gets them once there are enough brokers. 0: no.
+  /// The cluster was too small for these when it created or restored the topic. 0: it has them.
   uint32_t wanted_replicas = 0;
   std::vector<wire::FormerSubscription> former = {};
   bool operator==(const CatalogTopic&) const = default;
@@ -98,7 +99,17 @@ struct CatalogBroker {
   wire::Wanted wanted = wire::Wanted::kActive;
   uint64_t start = 0;  ///< no two starts of brokers have the same; 0: none is registered
   wire::Software software = {};
+  /// The store that had the ID before this one. Nil if this one has taken its own ID back.
+  StoreId displaced = {};
   bool operator==(const CatalogBroker&) const = default;
+};
+
+/// What operators and orchestrators have decided about repairs. It belongs to one cluster's
+/// brokers, so neither a restore nor a link carries it.
+struct RepairState {
+  bool is_paused = false;
+  uint64_t broker_count = 0;  ///< of the last SetBrokerCount
+  std::map<BrokerId, wire::catalog::Removal> removals = {};
 };
 
 /// All there is to a catalog, to keep it and to begin from it.
@@ -120,6 +131,7 @@ struct CatalogState {
   DynamicConfigs::Rows configs;
   uint64_t next_epoch_base = 0;
   uint64_t subscription_base = 0;
+  RepairState repairs = {};
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -158,6 +170,9 @@ class Catalog {
   Index applied() const { return applied_; }
   uint32_t feature_level() const { return feature_level_; }
   bool is_balancing_paused() const { return is_balancing_paused_; }
+  const RepairState& repairs() const { return repairs_; }
+  /// The removal of this ID whose data directory may rejoin; otherwise null.
+  const wire::catalog::Removal* invitation_of(BrokerId broker) const;
   uint64_t chain() const { return chain_; }  ///< of the entry applied last; 0: not known
   const std::optional<wire::FoundingDocument>& founding() const { return founding_; }
   const std::map<BrokerId, CatalogBroker>& brokers() const { return brokers_; }
@@ -248,6 +263,13 @@ class Catalog {
   void apply_one(const wire::ChangeConfigs& command);
   void apply_one(const wire::catalog::ChangeDeletion& command);
   void apply_one(const wire::RestoreState& command);
+  void apply_one(const wire::catalog::PauseRepairs& command);
+  void apply_one(const wire::catalog::GrowPartitions& command);
+  void apply_one(const wire::catalog::BarReplica& command);
+  void apply_one(const wire::catalog::InviteBroker& command);
+  void apply_one(const wire::catalog::SetBrokerCount& command);
+  void note_removal(BrokerId broker, const StoreId& store);
+  void unbar_returned_replicas();
   void begin_recovery(const wire::TopicPartition& where, CatalogPartition& partition,
                       wire::ArchiveUse archive);
   void note_recovery(const wire::TopicPartition& where, const CatalogPartition& partition);
@@ -296,6 +318,7 @@ class Catalog {
   uint64_t chain_ = 0;
   uint32_t feature_level_ = kFirstFeatureLevel;
   bool is_balancing_paused_ = false;
+  RepairState repairs_;
   AccessTables access_;
   Index access_version_;
   DynamicConfigs configs_;

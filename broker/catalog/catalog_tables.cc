@@ -93,6 +93,7 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
   row.deleted_below = partition.deleted_below;
   row.assigned = partition.assigned;
   row.held_until_ms = partition.held_until_ms;
+  row.barred = partition.barred;
   if (partition.recovery != wire::PartitionRecovery{}) row.recovery = partition.recovery;
   row.written_off = {partition.written_off.begin(), partition.written_off.end()};
   return row;
@@ -104,8 +105,8 @@ class Reader {
   void operator()(wire::catalog::TableHead row) { head = std::move(row); }
   void operator()(wire::catalog::BrokerRow row) {
     BrokerId id = row.address.broker;
-    state_.brokers[id] = {std::move(row.address), row.boot_epoch, row.wanted, row.start,
-                          std::move(row.software)};
+    state_.brokers[id] = {std::move(row.address),  row.boot_epoch, row.wanted, row.start,
+                          std::move(row.software), row.displaced};
   }
   void operator()(wire::catalog::TopicRow row) {
     sizes_[row.topic] = row.partitions;
@@ -132,6 +133,7 @@ class Reader {
     partition.deleted_below = row.deleted_below;
     partition.assigned = std::move(row.assigned);
     partition.held_until_ms = row.held_until_ms;
+    partition.barred = row.barred;
     partition.recovery = row.recovery.value_or(wire::PartitionRecovery{});
     partition.written_off = {row.written_off.begin(), row.written_off.end()};
     wire::TopicPartition where{row.topic, row.number};
@@ -178,6 +180,8 @@ class Reader {
     state_.next_creation = head->next_creation;
     state_.next_epoch_base = head->next_epoch_base;
     state_.subscription_base = head->subscription_base;
+    state_.repairs = {head->are_repairs_paused, head->broker_count};
+    for (const auto& removal : head->removals) state_.repairs.removals[removal.broker] = removal;
     return Catalog::from(std::move(state_));
   }
 
@@ -330,6 +334,8 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                           const CatalogChanges& changes) const {
   store::StateBatch batch;
   auto put = [&](const wire::catalog::Row& row) { batch.put(catalog_key(row), wire::encode(row)); };
+  std::vector<wire::catalog::Removal> removals;
+  for (const auto& [broker, removal] : catalog.repairs().removals) removals.push_back(removal);
   put(wire::catalog::TableHead{document_.cluster,
                                document_.catalog_group,
                                kThisMachine,
@@ -342,13 +348,16 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                catalog.feature_level(),
                                catalog.is_balancing_paused(),
                                catalog.next_epoch_base(),
-                               catalog.last_subscription_id().value - catalog.applied().value});
+                               catalog.last_subscription_id().value - catalog.applied().value,
+                               catalog.repairs().is_paused,
+                               catalog.repairs().broker_count,
+                               std::move(removals)});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {
       const CatalogBroker& known = broker->second;
       put(wire::catalog::BrokerRow{known.address, known.boot_epoch, known.wanted, known.start,
-                                   known.software});
+                                   known.software, known.displaced});
     } else {
       batch.erase(broker_key(id));
     }

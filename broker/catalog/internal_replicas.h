@@ -1,10 +1,10 @@
-// The replicas that the internal logs and restored topics lack after a cluster has grown.
+// How the replication factor of the internal logs follows the size of the cluster.
 #pragma once
 
 #include <algorithm>
 #include <vector>
 
-#include "broker/catalog/backup_rows.h"
+#include "broker/catalog/catalog.h"
 
 namespace strandlog::broker {
 
@@ -21,17 +21,21 @@ inline bool can_replicate_internal_logs(const Catalog& catalog) {
   return active_broker_count(catalog) >= kInternalReplicas;
 }
 
-/// For the first topic whose CatalogTopic::wanted_replicas now fit.
-inline std::vector<wire::Reassignment> plan_wanted_growth(const Catalog& catalog) {
+inline uint32_t staying_broker_count(const Catalog& catalog) {
+  return static_cast<uint32_t>(std::ranges::count_if(catalog.brokers(), [](const auto& broker) {
+    return broker.second.wanted != wire::Wanted::kLeaving;
+  }));
+}
+
+/// Lowers the replication factor of __groups to the number of brokers that a removal leaves.
+inline std::vector<wire::Reassignment> plan_groups_shrink(const Catalog& catalog) {
   std::vector<wire::Reassignment> items;
-  const uint32_t brokers = active_broker_count(catalog);
-  for (const auto& [id, topic] : catalog.topics()) {
-    if (topic.wanted_replicas == 0 || topic.wanted_replicas > brokers || is_being_restored(topic))
-      continue;
-    for (uint32_t number = 0; number < topic.partitions.size(); ++number)
-      items.push_back(
-          {{id, number}, wire::Reassignment::Action::kSetCopies, topic.wanted_replicas});
-    break;
+  const CatalogTopic* topic = catalog.topic_named(wire::kGroupsTopic);
+  const uint32_t brokers = staying_broker_count(catalog);
+  if (topic == nullptr || brokers == 0) return items;
+  for (uint32_t number = 0; number < topic->partitions.size(); ++number) {
+    if (topic->partitions[number].copies > brokers)
+      items.push_back({{topic->id, number}, wire::Reassignment::Action::kSetCopies, brokers});
   }
   return items;
 }

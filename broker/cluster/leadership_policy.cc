@@ -41,6 +41,16 @@ void LeadershipPolicy::give_way_to_space() {
   }
 }
 
+void LeadershipPolicy::resign_for_faster_disks(const Replica& replica) {
+  if (!replica.leads()) return;
+  const auto& voters = replica.group->membership().voters;
+  const auto faster = std::ranges::count_if(voters, [this](const raft::Member& voter) {
+    return health_.is_reachable(voter.broker) && is_well(voter) &&
+           health_.disks().is_much_faster(voter.broker, self_.address.broker);
+  });
+  if (2 * faster > std::ssize(voters)) replicas_.step_down(replica.spec.uid);
+}
+
 bool LeadershipPolicy::is_well(const raft::Member& member) const {
   const wire::CatalogReplica replica{member.uid, member.broker, member.store};
   return !catalog_.is_lost(replica) && !health_.is_faulty(replica);

@@ -33,6 +33,8 @@ class LeadershipPolicy {
   void on_disk_full();
   /// Transfers the leaderships of partitions in which a majority has disk space.
   void give_way_to_space();
+  /// For a stalled disk: a leader steps down if a majority of its voters have much faster ones.
+  void resign_for_faster_disks(const Replica& replica);
   /// The local replica has corrupt entries that another replica may have.
   void on_unreadable(Uid uid) { in_the_way_.insert(uid); }
   /// Transfers the leaderships of the replicas that on_unreadable() named.

@@ -14,7 +14,8 @@ constexpr int64_t kFullForMs = 5000;
 constexpr int64_t kShowStallMs = 20'000;
 }  // namespace
 
-// A replica may be elected again while the disk is stalled. ClusterServices makes it step down.
+// A replica may be elected again while the disk is stalled, and the other disks may recover first.
+// So the decision to resign is repeated for as long as the stall lasts.
 void MachineWatch::watch_disk() {
   patience_.begin_turn(turn_.now);
   patience_.look(turn_.now, store_.disk_lanes());
@@ -23,9 +24,21 @@ void MachineWatch::watch_disk() {
   stalled_ = over;
   if (over) stall_shown_until_ = turn_.now.plus_ms(kShowStallMs);
   if (turn_.now >= stall_shown_until_) recent_stalls_ = 0;
+  if (news && recent_stalls_++ == 0) first_stall_ = turn_.now;
+  if (over) last_stall_ = turn_.now;
+  const bool is_slow = recent_stalls_ > 0;
+  health_.disks().set(
+      self_.address.broker,
+      {static_cast<uint64_t>(patience_.wait_ms(turn_.now)), is_slow,
+       is_slow ? static_cast<uint64_t>(last_stall_.us - first_stall_.us) / 1000 : 0});
+  const bool are_all_slow = is_slow && !health_.disks().is_outlier(self_.address.broker);
+  replicas_.expect_writes_of(are_all_slow ? health_.disks().report_of(self_.address.broker).wait_ms
+                                          : 0);
+  if (news || (over && turn_.now >= next_resignation_)) {
+    next_resignation_ = turn_.now.plus_ms(config_.heartbeat_ms);
+    for (const auto& [uid, replica] : replicas_.all()) policy_.resign_for_faster_disks(replica);
+  }
   if (!news) return;
-  ++recent_stalls_;
-  replicas_.step_down_all();
   mark<"broker: a stalled disk gives up leaderships">();
   ++metrics_.counters[counter_name("disk_stalls_total")];
   reporter_.tell(events::kDiskStalled, {kv("limit_ms", config_.disk_stall_ms)});

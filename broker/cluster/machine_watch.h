@@ -35,7 +35,7 @@ class MachineWatch {
         policy_(policy),
         patience_(config.disk_stall_ms) {}
 
-  /// Gives up every leadership when the disk has not responded for BrokerConfig::disk_stall_ms.
+  /// Gives way to faster disks once this one has not responded for BrokerConfig::disk_stall_ms.
   void watch_disk();
   /// Call after giving the disk new work, so that its wait is measured from now.
   void note_disk_work() { patience_.look(turn_.now, store_.disk_lanes()); }
@@ -64,6 +64,8 @@ class MachineWatch {
   /// Since the disk last went 20 s without one.
   uint64_t& recent_stalls_ = metrics_.counters[counter_name("disk_stalls_recent")];
   Time stall_shown_until_;
+  Time first_stall_, last_stall_;  ///< of those that `recent_stalls_` counts
+  Time next_resignation_;
   bool full_ = false;
   Time full_until_;
   std::optional<Time> skewed_since_;

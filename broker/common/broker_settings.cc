@@ -379,8 +379,9 @@ const std::vector<BrokerSetting>& broker_settings() {
         .fallback = "1s",
         .min = 50,
         .max = 600'000,
-        .help = "the broker gives up its leaderships if a journal write takes longer than this, or "
-                "another disk operation ten times as long"},
+        .help = "a disk has stalled if a journal write takes longer than this, or another disk "
+                "operation ten times as long; its broker then gives up the leaderships that "
+                "brokers with faster disks can take"},
        at_startup<&BrokerConfig::disk_stall_ms>()},
       {{.name = "create.timeout",
         .type = OptionType::kDuration,
@@ -397,8 +398,15 @@ const std::vector<BrokerSetting>& broker_settings() {
         .min = 1000,
         .max = 7 * kDayMs,
         .help =
-            "if a broker is unreachable for this long, its replicas are rebuilt on other brokers"},
+            "if a broker is unreachable or its disk keeps stalling for this long, its replicas are "
+            "rebuilt on other brokers"},
        reloadable<&BrokerConfig::replace_after_ms>()},
+      {{.name = "repair.enable",
+        .type = OptionType::kBool,
+        .fallback = "true",
+        .help = "start the automatic repairs that `restore pause` pauses; the controller's value "
+                "applies, and lost replicas with a majority are rebuilt in any case"},
+       reloadable<&BrokerConfig::repairs_enabled>()},
       {{.name = "offsets.retention",
         .type = OptionType::kDuration,
         .fallback = "168h",

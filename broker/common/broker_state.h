@@ -1,11 +1,12 @@
 // BrokerState: whether this broker may take part in its cluster.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 
 #include "base/env.h"
-#include "wire/common_messages.h"
+#include "wire/client_messages.h"
 
 namespace strandlog::broker {
 
@@ -23,6 +24,8 @@ struct BrokerState {
   bool is_registered = false;
   /// CatalogFollower: it replays a recovered catalog, whose earlier configs must delete nothing.
   Time replays_catalog_until;
+  /// Shard: the replicas in this broker's quarantined directories that the catalog still names.
+  std::map<GroupId, wire::QuarantinedLog> quarantined;
   /// Shard: a clean stop has begun.
   bool is_stopping = false;
   /// Shard and PeerGate: the process must end at once.

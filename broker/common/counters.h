@@ -217,7 +217,7 @@ inline constexpr const char* kStatusOnlyCounters[] = {
     "idle_files_closed_total",      "kafka_requests_total",     "produce_requests_total",
     "replicas_held_as_copies",      "requests_failed_total",    "requests_total",
     "stopped_at_unsupported_entry", "loop_busy_us_total",       "internal_logs_to_grow",
-    "default_min_insync_replicas"};
+    "default_min_insync_replicas",  "repairs_paused",           "repairs_disabled"};
 
 /// Declared only: the call stops the compiler.
 const char* counter_is_in_neither_table();

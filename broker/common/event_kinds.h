@@ -82,8 +82,9 @@ constexpr EventKind kDiskHasRoom{"disk-has-room", LogLevel::kInfo,
 constexpr EventKind kBudgetDeleted{
     "budget-deleted", LogLevel::kWarn,
     "a broker's disk.budget has deleted records that the topic's retention would have kept"};
-constexpr EventKind kDiskStalled{"disk-stalled", LogLevel::kWarn,
-                                 "the disk is not responding: giving up leaderships"};
+constexpr EventKind kDiskStalled{
+    "disk-stalled", LogLevel::kWarn,
+    "the disk is not responding: giving up the leaderships that faster disks can take"};
 
 // ---- other brokers, and replicas on their way
 constexpr EventKind kPeerRefused{"peer-refused", LogLevel::kWarn, "refused a peer"};
@@ -103,6 +104,8 @@ constexpr EventKind kMoveWithoutRoom{
 constexpr EventKind kMoveYielded{
     "move-yielded", LogLevel::kWarn,
     "replica move cancelled: another replica of the partition must be rebuilt first"};
+constexpr EventKind kRepairStarted{"repair-started", LogLevel::kWarn,
+                                   "starting an automatic repair"};
 constexpr EventKind kBalanceBegun{"balance-begun", LogLevel::kInfo,
                                   "the balancer has begun to move replicas"};
 constexpr EventKind kBalanceDone{"balance-done", LogLevel::kInfo,

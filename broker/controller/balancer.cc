@@ -191,7 +191,8 @@ void Balancer::start_transfers() {
 bool Balancer::can_move(const BalanceStep& step, const CatalogPartition& partition) const {
   if (!survey_.is_free_to_change(partition) || !partition.on(step.from) || partition.on(step.to) ||
       !catalog_.brokers().contains(step.to) || !survey_.is_settled(step.to) ||
-      health_.is_crowded(step.to) || !locator_.leader_of(partition.group))
+      health_.is_crowded(step.to) || survey_.is_resting(step.to) ||
+      !locator_.leader_of(partition.group))
     return false;
   // The plan may count on an earlier move of this partition that has not happened.
   const auto others_in_rack_of = [&](BrokerId broker) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/internal_replicas.h"
 #include "broker/controller/access_changes.h"
 #include "broker/controller/catalog_losses.h"
 #include "broker/controller/config_changes.h"
@@ -32,7 +33,9 @@ Error too_few(BrokerId broker, const CatalogTopic& topic, size_t replicas, size_
   return Error{Code::kConflict, "topic \"" + topic.name + "\" has " + std::to_string(replicas) +
                                     " replicas of each partition, but without " + name_of(broker) +
                                     " only " + std::to_string(others) +
-                                    " brokers can accept replicas: start another broker first"};
+                                    " brokers can accept replicas: start another broker first, or "
+                                    "run `strandlog topic set-replicas " +
+                                    topic.name + " -r " + std::to_string(others) + "`"};
 }
 
 Error no_room_without(BrokerId broker) {
@@ -145,13 +148,17 @@ Result<void> OperatorRequests::may_leave(BrokerId broker) const {
     return one.first != broker && one.second.wanted == wire::Wanted::kActive &&
            !health_.is_crowded(one.first);
   });
+  // The controller lowers the factor of __groups to the number of brokers that stay.
+  const bool groups_shrink =
+      may_repair(config_, catalog_) && staying_broker_count(catalog_) - 1 == others;
   std::vector<std::string> last_copies;
   for (const auto& [id, topic] : catalog_.topics()) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
       const CatalogPartition& partition = topic.partitions[number];
       if (!partition.on(broker)) continue;
       const auto& all = partition.replicas;
-      if (all.size() > others) return too_few(broker, topic, all.size(), others);
+      if (all.size() > others && !(groups_shrink && topic.name == wire::kGroupsTopic))
+        return too_few(broker, topic, all.size(), others);
       if (!has_room && !is_short(catalog_, {id, number})) return no_room_without(broker);
       auto whole = static_cast<size_t>(std::count_if(all.begin(), all.end(), [&](auto& replica) {
         return health_.is_reachable(replica.broker) && !catalog_.is_lost(replica) &&
@@ -231,6 +238,32 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::ReassignRequest
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::BalanceRequest& request) const {
   TRY(require_feature_level(catalog_, kLevelBalancing, "balancing"));
   return {wire::catalog::PauseBalancing{request.action == wire::BalanceRequest::Action::kPause}};
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::RepairRequest& request) const {
+  using Action = wire::RepairRequest::Action;
+  TRY(require_feature_level(catalog_, kLevelRepairs, "this command"));
+  if (request.action == Action::kInvite) return plan_invitation(BrokerId{request.number});
+  if (request.action != Action::kSetBrokerCount)
+    return {wire::catalog::PauseRepairs{request.action == Action::kPause}};
+  if (request.number == 0) return Error{Code::kInvalidArgument, "the count must be at least 1"};
+  if (request.number == catalog_.repairs().broker_count) return {std::nullopt};
+  return {wire::catalog::SetBrokerCount{request.number}};
+}
+
+OperatorRequests::Planned OperatorRequests::plan_invitation(BrokerId broker) const {
+  if (catalog_.brokers().contains(broker)) {
+    return Error{Code::kConflict, name_of(broker) + " is in the cluster" +
+                                      (catalog_.wanted(broker) == wire::Wanted::kLeaving
+                                           ? ": cancel its removal with `strandlog broker undrain`"
+                                           : " already")};
+  }
+  const auto removal = catalog_.repairs().removals.find(broker);
+  if (removal == catalog_.repairs().removals.end()) {
+    return Error{Code::kNotFound, "the cluster has no record of a removal of " + name_of(broker) +
+                                      ": start it with an empty data directory"};
+  }
+  return {wire::catalog::InviteBroker{broker, removal->second.store}};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(

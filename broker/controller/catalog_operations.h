@@ -57,6 +57,8 @@ class OperatorRequests {
   Planned plan_for(const wire::SetLogStartRequest& request) const;
   Planned plan_for(const wire::ReassignRequest& request) const;
   Planned plan_for(const wire::BalanceRequest& request) const;
+  Planned plan_for(const wire::RepairRequest& request) const;
+  Planned plan_invitation(BrokerId broker) const;
   Planned plan_for(const wire::AlterAccessRequest& request) const;
   Planned plan_for(const wire::ChangeConfigs& request) const;
   Planned plan_for(const wire::RestoreState& request) const;

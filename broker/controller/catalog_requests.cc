@@ -5,6 +5,7 @@
 
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/internal_replicas.h"
 #include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/tier_settings.h"
@@ -17,6 +18,7 @@ namespace strandlog::broker {
 namespace {
 
 constexpr size_t kMostTopicChanges = 1000;
+constexpr uint32_t kDefaultReplicas = 3;
 
 Error no_topic(const std::string& name) {
   return Error{Code::kNotFound, "topic \"" + name + "\" does not exist"};
@@ -186,15 +188,11 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   if (catalog_.topic_named(request.name)) {
     return Error{Code::kConflict, "topic \"" + request.name + "\" already exists"};
   }
-  const auto& brokers = catalog_.brokers();
-  auto stay = std::count_if(brokers.begin(), brokers.end(), [](const auto& broker) {
-    return broker.second.wanted != wire::Wanted::kLeaving;
-  });
   const bool is_told = request.replication != 0;
-  const auto copies =
-      is_told ? request.replication : static_cast<uint32_t>(std::min<ptrdiff_t>(3, stay));
-  const auto at_first =
-      is_told ? copies : replicas_at_first(copies, planner_.live_brokers().size());
+  const uint32_t copies =
+      is_told ? request.replication : std::min(kDefaultReplicas, staying_broker_count(catalog_));
+  const uint32_t at_first = is_told ? planner_.asked_at_first(copies)
+                                    : replicas_at_first(copies, planner_.live_brokers().size());
   wire::catalog::CreateTopic command;
   command.topic = random_.uuid<TopicId>();
   command.name = request.name;
@@ -203,6 +201,9 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   command.epoch_base = epoch_base_for(catalog_, leaders_, request.name, turn_.wall_ms);
   if (request.assignments.empty()) {
     ASSIGN(command.partitions, planner_.plan_partitions(request.partitions, copies, at_first));
+    if (!is_told && copies < kDefaultReplicas && !is_internal_topic(request.name) &&
+        catalog_.feature_level() >= kLevelRepairs)
+      command.wanted_replicas = kDefaultReplicas;
   } else {
     TRY(check_new_assignments(catalog_, request.assignments, request.partitions,
                               request.replication));

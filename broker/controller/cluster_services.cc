@@ -60,7 +60,7 @@ void ClusterServices::on_event(const ReplicaEvent& event, const Replica* replica
       break;
     case Kind::kLeads:
       ++context_.metrics.counters[counter_name("elections_won_total")];
-      if (machine.is_stalled()) context_.replicas.step_down(event.uid);
+      if (replica && machine.is_stalled()) policy.resign_for_faster_disks(*replica);
       announcer.announce_leader(event.uid);
       break;
     case Kind::kLostLeadership:

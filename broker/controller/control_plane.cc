@@ -24,6 +24,7 @@ ControlPlane::ControlPlane(const ShardContext& context)
       lifecycle_(context.config, self_, turn_, store_, replicas_, peers_, catalog_, context.leaders,
                  follower_, duty_),
       changes_(replicas_, catalog_, context.health),
+      survivors_(broker_state_, replicas_, catalog_, context.health, context.reporter),
       claims_(turn_, catalog_),
       recovery_(self_, turn_, replicas_, catalog_, context.health, context.reporter, follower_,
                 claims_) {}
@@ -89,16 +90,19 @@ void ControlPlane::send_reports() {
     follower_.flush();
   }
   for (auto& one : changes_.tidy(turn_.now)) members.push_back(std::move(one));
+  const std::vector<wire::SurvivorReport> survivors = survivors_.tick(turn_.now);
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
   if (catalog_.feature_level() >= kLevelBalancing)
     sizes_.tick(turn_.now, catalog_.applied(), context_.router);
   if (notice->broker == self_.address.broker) {
     for (const auto& one : members) on_members(one);
+    for (const auto& one : survivors) on_survivor(one);
     return;
   }
   for (const auto& report : lifecycle_.open_reports()) peers_.report(notice->broker, report);
   for (auto& one : members) peers_.members(notice->broker, std::move(one));
+  for (const auto& one : survivors) peers_.survivor(notice->broker, one);
   if (fetches) follower_.fetch_from(notice->broker);
 }
 
@@ -108,6 +112,7 @@ void ControlPlane::on_command(const wire::catalog::Command& command) {
     next_tidying_ = turn_.now;
     changes_.hurry();
   }
+  if (std::holds_alternative<wire::catalog::BarReplica>(command)) survivors_.hurry();
   // Reports become commands one at a time. The next run finds those that are still open.
   if (std::holds_alternative<wire::catalog::ReplicaCreated>(command) ||
       std::holds_alternative<wire::catalog::Found>(command)) {
@@ -152,9 +157,23 @@ void ControlPlane::on_members(const wire::GroupMembers& members) {
   if (Controller* active = controller()) active->on_members(members);
 }
 
+RepairSupervisor* ControlPlane::repairs() {
+  Controller* active = controller();
+  return active ? active->repairs() : nullptr;
+}
+
+void ControlPlane::on_survivor(const wire::SurvivorReport& report) {
+  if (RepairSupervisor* active = repairs()) active->on_survivor(report);
+}
+
 bool ControlPlane::can_spare(BrokerId broker, const StoreId& store, bool is_doubled) {
-  const Controller* active = controller();
-  return active && active->can_spare(broker, store, is_doubled);
+  RepairSupervisor* active = repairs();
+  return active && active->releases_stale(broker, store, is_doubled);
+}
+
+bool ControlPlane::lets_resume(BrokerId broker, const StoreId& store) {
+  RepairSupervisor* active = repairs();
+  return active && active->lets_resume(broker, store);
 }
 
 void ControlPlane::force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,

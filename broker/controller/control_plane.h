@@ -8,6 +8,7 @@
 #include "broker/cluster/founding.h"
 #include "broker/cluster/group_changes.h"
 #include "broker/cluster/size_reporter.h"
+#include "broker/cluster/survivor_recovery.h"
 #include "broker/controller/controller.h"
 #include "broker/view/shard_context.h"
 
@@ -50,8 +51,16 @@ class ControlPlane : private CatalogFollower::Observer {
   void on_report(const wire::ReplicaReport& report);
   void on_members(const wire::GroupMembers& members);
   void on_fetch(BrokerId from, const wire::CatalogFetch& fetch) { server_.on_fetch(from, fetch); }
-  /// See Controller::can_spare(). False on any other broker.
+  void on_survivor(const wire::SurvivorReport& report);
+  /// See RepairSupervisor::releases_stale(). False on any other broker than the controller.
   bool can_spare(BrokerId broker, const StoreId& store, bool is_doubled);
+  /// See RepairSupervisor::lets_resume(). Likewise.
+  bool lets_resume(BrokerId broker, const StoreId& store);
+  const StoreClaims& claims() const { return claims_; }
+  /// Without regard to a pause.
+  bool are_repairs_enabled() const {
+    return context_.config.repairs_enabled && catalog_.feature_level() >= kLevelRepairs;
+  }
 
   // ---- clients; any other broker than the controller responds with kNotLeader or kNoLeader
   template <class Request>
@@ -79,6 +88,8 @@ class ControlPlane : private CatalogFollower::Observer {
   Controller* controller();
   /// Like controller(), and fails the request if the result is null.
   Controller* controller_for(const ReplyTo& to);
+  /// Null unless this broker is the controller, and knows the whole log.
+  RepairSupervisor* repairs();
   void on_command(const wire::catalog::Command& command) override;
   void on_catalog_changed() override;
   void send_reports();
@@ -97,6 +108,7 @@ class ControlPlane : private CatalogFollower::Observer {
   CatalogServer server_;
   ReplicaLifecycle lifecycle_;
   GroupChanges changes_;
+  SurvivorRecovery survivors_;
   StoreClaims claims_;
   CatalogRecovery recovery_;
   SizeReporter sizes_{replicas_};

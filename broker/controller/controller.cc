@@ -34,7 +34,8 @@ Controller::Controller(const ShardContext& context, DutyTimer& duty,
                 context.reporter, writer_, context.client),
       room_(context.turn, context.catalog, context.health, balancer_.survey(), context.reporter),
       supervisor_(context.config, context.turn, context.replicas, context.catalog, context.health,
-                  context.reporter, writer_, planner_, room_) {}
+                  context.reporter, writer_, planner_, room_, context.locator, balancer_.survey()),
+      repairs_(context, writer_, supervisor_, balancer_.survey()) {}
 
 void Controller::lead() {
   writer_.expire();
@@ -54,11 +55,8 @@ void Controller::lead() {
     next_supervision_ = turn_.now.plus_ms(kSuperviseMs);
     if (auto items = plan_groups_growth(catalog_, turn_.wall_ms); !items.empty())
       writer_.propose_once("grow groups", wire::catalog::Reassign{std::move(items), 0});
-    if (auto items = plan_wanted_growth(catalog_); !items.empty()) {
-      const std::string key = "grow " + items.front().where.topic.text();
-      writer_.propose_once(key, wire::catalog::Reassign{std::move(items), 0});
-    }
     supervisor_.replace_replicas();
+    repairs_.tick();
     registry_.forget_brokers();
     supervisor_.cancel_moves();
     for (const auto& purge : plan_purges(config_, catalog_, health_, lifecycle_))
@@ -96,9 +94,8 @@ void Controller::on_members(const wire::GroupMembers& members) {
                        members);
 }
 
-bool Controller::can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const {
-  return writer_.replica().group->committed_in_term() &&
-         supervisor_.can_spare(broker, store, is_doubled);
+RepairSupervisor* Controller::repairs() {
+  return writer_.replica().group->committed_in_term() ? &repairs_ : nullptr;
 }
 
 void Controller::on_command(const wire::catalog::Command& command) {

@@ -14,6 +14,7 @@
 #include "broker/controller/catalog_losses.h"
 #include "broker/controller/catalog_operations.h"
 #include "broker/controller/catalog_requests.h"
+#include "broker/controller/repair_supervisor.h"
 #include "broker/controller/replica_supervisor.h"
 #include "broker/controller/store_claims.h"
 #include "broker/replication/peers.h"
@@ -44,8 +45,8 @@ class Controller {
   void on_registration(const wire::RegisterReport& report);
   void on_report(const wire::ReplicaReport& report);
   void on_members(const wire::GroupMembers& members);
-  /// See ReplicaSupervisor::can_spare(). False until the controller knows the whole log.
-  bool can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const;
+  /// Null until the controller knows the whole log.
+  RepairSupervisor* repairs();
 
   /// Responds to the requests that waited for this applied command.
   void on_command(const wire::catalog::Command& command);
@@ -76,6 +77,7 @@ class Controller {
   Balancer balancer_;
   CopyAdmission room_;
   ReplicaSupervisor supervisor_;
+  RepairSupervisor repairs_;
   Time next_supervision_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/mutant.h"
 #include "broker/space/room.h"
@@ -13,6 +14,14 @@ bool LoadSurvey::watch_brokers() {
   for (const auto& [id, broker] : catalog_.brokers()) {
     const Reachability now{health_.is_reachable(id), broker.start, turn_.now};
     Reachability& known = brokers_.try_emplace(id, now).first->second;
+    if (health_.disks().is_outlier(id) &&
+        std::cmp_greater_equal(health_.disks().report_of(id).stalling_ms,
+                               config_.replace_after_ms)) {
+      constexpr int64_t kFirstRest = 6, kLongestRest = 96;
+      if (turn_.now >= known.rests_until)
+        known.rests = std::clamp(2 * known.rests, kFirstRest, kLongestRest);
+      known.rests_until = turn_.now.plus_ms(known.rests * config_.replace_after_ms);
+    }
     if (known.is_reachable == now.is_reachable && known.start == now.start) continue;
     known = now;
     has_changed = true;
@@ -55,6 +64,12 @@ bool LoadSurvey::is_settled(BrokerId broker) const {
          catalog_.wanted(broker) == wire::Wanted::kActive;
 }
 
+bool LoadSurvey::is_resting(BrokerId broker) const {
+  const auto known = brokers_.find(broker);
+  return health_.disks().is_slow(broker) ||
+         (known != brokers_.end() && turn_.now < known->second.rests_until);
+}
+
 // A hold that ends much later than any could now was made with a wrong clock.
 bool LoadSurvey::is_held(const CatalogPartition& partition) const {
   const int64_t left_ms = partition.held_until_ms - turn_.wall_ms;
@@ -93,8 +108,8 @@ void LoadSurvey::begin(ClusterLoad& load) {
     load.add_broker({.id = id,
                      .rack = broker.software.rack,
                      .is_active = is_active,
-                     .may_lead = is_active && !health_.is_full(id),
-                     .has_room = !health_.is_crowded(id)});
+                     .may_lead = is_active && !health_.is_full(id) && !health_.disks().is_slow(id),
+                     .has_room = !health_.is_crowded(id) && !is_resting(id)});
     if (const wire::SpaceReport* space = health_.space(id);
         space && !is_mutant(Mutant::kCopiesIgnoreBudget))
       load.brokers.back().capacity = capacity_of(*space);
@@ -162,10 +177,9 @@ void LoadSurvey::add_partition(ClusterLoad& load, const wire::TopicPartition& wh
   if (move) add_replica(move->to.broker);
   const wire::LeaderNotice* leader = locator_.leader_of(partition.group);
   const bool is_free = leader && is_free_to_change(partition);
-  const bool has_size = reported_size(where) != kUnknownSize;
   findings_.held += is_held(partition) ? 1 : 0;
   findings_.rebuilding += leader && move && is_rebuilding ? 1 : 0;
-  findings_.without_size += leader && !has_size ? 1 : 0;
+  findings_.without_size += leader && !has_size(where) ? 1 : 0;
   BrokerId leads = leader ? leader->broker : BrokerId{};
   const auto transfer = transfers_.find(where);
   const bool is_transferring =
@@ -180,7 +194,7 @@ void LoadSurvey::add_partition(ClusterLoad& load, const wire::TopicPartition& wh
            has_preference ? load.position_of(partition.assigned.front()) : ClusterLoad::kNone,
        .may_transfer =
            leader && (is_free || (has_preference && may_transfer(partition))) && !is_transferring,
-       .may_move = is_free && has_size && scratch_.size() == partition.copies},
+       .may_move = is_free && has_size(where) && scratch_.size() == partition.copies},
       scratch_);
 }
 

@@ -46,17 +46,27 @@ class LoadSurvey {
 
   /// Reachable for `balance.delay` since its last start, and not drained.
   bool is_settled(BrokerId broker) const;
+  /// Its disk is slow, or was stalling for `replace.after` not long ago. Such a disk may only look
+  /// fast because it has been evacuated. The pause is six times `replace.after`, doubles with each
+  /// repetition up to 96 times, and ends when the broker restarts or the controller changes.
+  bool is_resting(BrokerId broker) const;
   /// Nobody has asked for anything else, and every replica is in service.
   bool is_free_to_change(const CatalogPartition& partition) const;
   /// The same, except that the leadership of a pinned partition may return to its first broker.
   bool may_transfer(const CatalogPartition& partition) const;
   uint64_t size_of(const wire::TopicPartition& where) const;
+  bool has_size(const wire::TopicPartition& where) const {
+    return reported_size(where) != kUnknownSize;
+  }
+  bool is_held(const CatalogPartition& partition) const;
 
  private:
   struct Reachability {
     bool is_reachable = false;
     uint64_t start = 0;  ///< CatalogBroker::start
     Time since;
+    Time rests_until = {};
+    int64_t rests = 0;  ///< the length of the last pause, in multiples of `replace.after`
   };
   struct Transfer {
     BrokerId to;
@@ -67,7 +77,6 @@ class LoadSurvey {
 
   void add_partition(ClusterLoad& load, const wire::TopicPartition& where,
                      const CatalogPartition& partition);
-  bool is_held(const CatalogPartition& partition) const;
   void add_other_bytes(ClusterLoad& load) const;
   uint64_t reported_size(const wire::TopicPartition& where) const;
 

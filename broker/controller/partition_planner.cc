@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/internal_replicas.h"
 #include "broker/controller/placement.h"
 
 namespace strandlog::broker {
@@ -14,7 +15,9 @@ constexpr size_t kMaxPartitionsOfOlderBrokers = 10'000;
 std::map<BrokerId, uint64_t> PartitionPlanner::live_brokers() const {
   std::map<BrokerId, uint64_t> load;
   for (const auto& [id, broker] : catalog_.brokers()) {
-    if (health_.is_reachable(id) && broker.wanted == wire::Wanted::kActive) load[id] = 0;
+    if (health_.is_reachable(id) && broker.wanted == wire::Wanted::kActive &&
+        !health_.disks().is_stalled(id))
+      load[id] = 0;
   }
   for (const auto& [id, topic] : catalog_.topics()) {
     for (const auto& partition : topic.partitions) {
@@ -24,6 +27,23 @@ std::map<BrokerId, uint64_t> PartitionPlanner::live_brokers() const {
     }
   }
   return load;
+}
+
+std::map<BrokerId, uint64_t> PartitionPlanner::fittest(std::map<BrokerId, uint64_t> live,
+                                                       size_t needed) const {
+  std::erase_if(live, [&, spare = std::ssize(live) -
+                                  static_cast<ptrdiff_t>(needed)](const auto& entry) mutable {
+    const bool is_unfit = health_.is_full(entry.first) || health_.disks().is_outlier(entry.first);
+    return is_unfit && spare-- > 0;
+  });
+  return live;
+}
+
+uint32_t PartitionPlanner::asked_at_first(uint32_t copies) const {
+  const auto reachable = std::ranges::count_if(catalog_.brokers(), [this](const auto& entry) {
+    return entry.second.wanted != wire::Wanted::kLeaving && health_.is_reachable(entry.first);
+  });
+  return reachable < copies ? copies : replicas_at_first(copies, live_brokers().size());
 }
 
 std::map<BrokerId, std::string> PartitionPlanner::racks() const {
@@ -85,18 +105,19 @@ Result<std::vector<wire::catalog::CreateTopic::Partition>> PartitionPlanner::pla
     uint32_t count, uint32_t copies, uint32_t at_first) {
   TRY(check_partition_limit(count));
   const std::map<BrokerId, uint64_t> live = live_brokers();
-  const auto& brokers = catalog_.brokers();
-  const auto active = std::count_if(brokers.begin(), brokers.end(), [](const auto& broker) {
-    return broker.second.wanted == wire::Wanted::kActive;
-  });
-  if (at_first > live.size() && at_first <= static_cast<size_t>(active)) {
+  const uint32_t staying = staying_broker_count(catalog_);
+  if (at_first > live.size() && at_first <= staying) {
+    const bool are_unreachable = std::ranges::any_of(catalog_.brokers(), [this](const auto& entry) {
+      return !health_.is_reachable(entry.first);
+    });
     return Error{Code::kBusy, "replication " + std::to_string(at_first) + " needs more than the " +
-                                  std::to_string(live.size()) +
-                                  " brokers that are reachable now, out of " +
-                                  std::to_string(active) + ": retry when the others are back"};
+                                  std::to_string(live.size()) + " brokers that are " +
+                                  (are_unreachable ? "reachable" : "neither drained nor stalled") +
+                                  " now, out of " + std::to_string(staying) +
+                                  ": retry when the others are back"};
   }
   const auto leaders = at_first > 1 ? leader_counts() : std::map<BrokerId, uint64_t>();
-  ASSIGN(auto places, place(live, count, at_first, racks(), leaders));
+  ASSIGN(auto places, place(fittest(live, at_first), count, at_first, racks(), leaders));
   return number_all(places, copies);
 }
 

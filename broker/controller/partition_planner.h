@@ -29,6 +29,11 @@ class PartitionPlanner {
 
   /// The brokers that accept replicas, each with the number of replicas that it has.
   std::map<BrokerId, uint64_t> live_brokers() const;
+  /// `live` without the brokers whose disks are slow or full, if `needed` others remain.
+  std::map<BrokerId, uint64_t> fittest(std::map<BrokerId, uint64_t> live, size_t needed) const;
+  /// How many of the `copies` that a user has asked for can exist at once. A drained or stalled
+  /// broker gets its replica later. For an unreachable one, the user has to wait.
+  uint32_t asked_at_first(uint32_t copies) const;
   /// Of the brokers that have one.
   std::map<BrokerId, std::string> racks() const;
   /// One partition on these brokers, with uids from `uid` on.

@@ -7,6 +7,9 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/catalog/internal_replicas.h"
+#include "broker/controller/catalog_voters.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -14,15 +17,20 @@ struct Wish {
   size_t spare = 0;  ///< copies beyond a majority that are left
   wire::catalog::MoveReplica move;
   bool is_reassignment = false;
+  BrokerId evacuates = {};
 };
-
-size_t catalog_voters_wanted(size_t brokers) { return brokers >= 5 ? 5 : brokers >= 3 ? 3 : 1; }
 
 /// Its disk is lost, or it was given up, and destroyed, before a leader that had not heard of it
 /// took it in.
 bool is_gone(const Catalog& catalog, const wire::CatalogReplica& replica,
              const CatalogPartition& partition) {
   return catalog.is_lost(replica) || !partition.made.contains(replica.uid);
+}
+
+/// It may vote already, and the catalog not know it.
+bool may_be_new_voter(const StoreId& store, const CatalogPartition& partition) {
+  const auto& move = partition.move;
+  return move && move->to.store == store && partition.made.contains(move->to.uid);
 }
 
 class Planner {
@@ -34,6 +42,8 @@ class Planner {
     const wire::CatalogReplica& to = partition.move->to;
     if (!partition.move->cancelled && alive(to.broker) && can_change(partition)) {
       ++under_way_[to.broker];
+      const wire::CatalogReplica* from = partition.find(partition.move->from);
+      if (from && view_.is_failing(from->broker)) evacuated_ = from->broker;
     }
   }
 
@@ -43,8 +53,9 @@ class Planner {
   }
 
   void look_at(const wire::TopicPartition& where, const CatalogPartition& partition) {
-    if (!partition.created || partition.move) return;
-    if (!can_change(partition)) return;
+    if (!partition.created) return;
+    if (!can_change(partition)) return view_.on_no_majority(where);
+    if (partition.move) return;
     size_t spare = healthy(partition) - majority(partition);
     // The first that somebody can take: one that nobody can take holds up no other.
     bool is_whole = true;
@@ -56,6 +67,8 @@ class Planner {
     }
     if (partition.is_reassigning()) return reassign(spare, where, partition);
     if (has_too_many(where, partition)) return shrink(spare, where, partition);
+    if (view_.may_repair && evacuate(spare, where, partition)) return;
+    if (where == kCatalogPartition && change_voters(spare, partition)) return;
     if (!is_whole) return;
     if (where == kCatalogPartition) {
       grow(spare, partition);
@@ -72,8 +85,8 @@ class Planner {
     // Only a rebuild that look_at() would start in place. Otherwise the move would come back.
     return std::ranges::any_of(partition.replicas, [&](const auto& replica) {
       return alive(replica.broker) && !leaves(replica.broker) && view_.has_room(replica.broker) &&
-             !view_.gave_up(replica.broker) && !is_healthy(replica, partition) &&
-             view_.fits(where, replica.uid, replica.broker);
+             !view_.gave_up(replica.broker) && !view_.is_failing(replica.broker) &&
+             !is_healthy(replica, partition) && view_.fits(where, replica.uid, replica.broker);
     });
   }
 
@@ -81,9 +94,7 @@ class Planner {
     const auto& all = partition.replicas;
     bool is_there = std::any_of(all.begin(), all.end(),
                                 [&](const auto& replica) { return replica.store == store; });
-    // It may vote already, and the catalog not know it.
-    const auto& move = partition.move;
-    if (move && move->to.store == store && partition.made.contains(move->to.uid)) return false;
+    if (may_be_new_voter(store, partition)) return false;
     auto whole = std::count_if(all.begin(), all.end(), [&](const auto& replica) {
       return is_healthy(replica, partition) && !view_.is_damaged(replica);
     });
@@ -96,6 +107,10 @@ class Planner {
     std::vector<wire::catalog::MoveReplica> moves;
     Uid uid = catalog_.next_uid();
     for (Wish& wish : wishes_) {
+      if (wish.evacuates != BrokerId{}) {
+        if (evacuated_ == BrokerId{}) evacuated_ = wish.evacuates;
+        if (wish.evacuates != evacuated_) continue;
+      }
       if (wish.move.to.broker != BrokerId{}) {
         size_t& coming = under_way_[wish.move.to.broker];
         // A throttled reassignment can take days, so it leaves places for rebuilds.
@@ -126,7 +141,7 @@ class Planner {
     // A leader may make a cancelled learner a voter while its broker already gets another replica.
     const bool shares_broker =
         std::ranges::count(partition.replicas, goes.broker, &wire::CatalogReplica::broker) > 1;
-    if (has_to_leave(goes) || shares_broker)
+    if (has_to_leave(goes) || shares_broker || view_.is_failing(goes.broker))
       return wish_elsewhere(spare, where, partition, goes.uid);
     bool has_room = view_.has_room(goes.broker) && !view_.gave_up(goes.broker);
     if (is_there(goes, partition) && !has_room) return false;  // both copies would be on its disk
@@ -136,6 +151,37 @@ class Planner {
       return false;
     }
     return wish(spare, where, partition, goes.uid, goes.broker);
+  }
+
+  /// The new replica comes first. The others must be able to commit that without the failing disk.
+  bool evacuate(size_t spare, const wire::TopicPartition& where,
+                const CatalogPartition& partition) {
+    const auto& all = partition.replicas;
+    const auto goes = std::ranges::find_if(all, [this](const wire::CatalogReplica& replica) {
+      return view_.is_failing(replica.broker) &&
+             (evacuated_ == BrokerId{} || replica.broker == evacuated_);
+    });
+    if (goes == all.end()) return false;
+    const auto others = static_cast<size_t>(std::ranges::count_if(all, [&](const auto& replica) {
+      return !view_.is_failing(replica.broker) && view_.is_sound(catalog_, replica, partition);
+    }));
+    if (others < majority(partition) || !wish_elsewhere(spare, where, partition, goes->uid, true))
+      return false;
+    wishes_.back().evacuates = goes->broker;
+    view_.on_repair(where,
+                    {repairs::kEvacuation, name_of(goes->broker),
+                     "its disk has been stalling for replace.after, and most others have not"});
+    return true;
+  }
+
+  bool change_voters(size_t spare, const CatalogPartition& own) {
+    std::optional<VoterChange> change = plan_voter_change(catalog_, view_);
+    if (!change) return false;
+    const bool is_planned = change->to == BrokerId{}
+                                ? remove(spare, kCatalogPartition, own, change->goes)
+                                : wish(spare, kCatalogPartition, own, change->goes.uid, change->to);
+    if (is_planned) view_.on_repair(kCatalogPartition, std::move(change->repair));
+    return is_planned;
   }
 
   /// Nobody takes its place. False unless the others have a majority among themselves.
@@ -172,7 +218,8 @@ class Planner {
       if (partition.on(broker)) continue;
       is_complete = false;
       const bool takes_it = catalog_.wanted(broker) == wire::Wanted::kActive &&
-                            !view_.is_crowded(broker) && !view_.gave_up(broker);
+                            !view_.is_crowded(broker) && !view_.gave_up(broker) &&
+                            !view_.is_stalled(broker);
       const Uid from = surplus ? surplus->uid : Uid{};
       if (!view_.fits(where, from, broker)) {
         view_.on_no_room(where, from, broker);
@@ -193,7 +240,8 @@ class Planner {
   void shrink(size_t spare, const wire::TopicPartition& where, const CatalogPartition& partition) {
     if (load_.empty()) count_replicas();
     const auto goes = std::ranges::max_element(partition.replicas, {}, [&](const auto& replica) {
-      return std::tuple(!is_intact(replica, partition),
+      return std::tuple(!is_intact(replica, partition), leaves(replica.broker),
+                        view_.is_failing(replica.broker),
                         catalog_.wanted(replica.broker) != wire::Wanted::kActive,
                         in_rack(partition, replica.broker, replica.uid), load_[replica.broker]);
     });
@@ -201,12 +249,8 @@ class Planner {
     remove_if_safe(spare, where, partition, *goes);
   }
 
-  /// The replicas in the rack of `broker`, except `without`.
   ptrdiff_t in_rack(const CatalogPartition& partition, BrokerId broker, Uid without) const {
-    const std::string& rack = catalog_.rack(broker);
-    return std::ranges::count_if(partition.replicas, [&](const auto& replica) {
-      return !rack.empty() && replica.uid != without && catalog_.rack(replica.broker) == rack;
-    });
+    return replicas_in_rack(catalog_, partition, broker, without);
   }
 
   /// Of several, one that is of no use already.
@@ -284,7 +328,8 @@ class Planner {
       const auto& all = partition.replicas;
       bool has_one = std::any_of(all.begin(), all.end(),
                                  [on = id](const auto& replica) { return replica.broker == on; });
-      bool takes_some = alive(id) && broker.wanted == wire::Wanted::kActive && view_.has_room(id);
+      bool takes_some = alive(id) && broker.wanted == wire::Wanted::kActive && view_.has_room(id) &&
+                        !view_.is_stalled(id);
       // A copy that there never was is not refused for what the others have.
       bool takes_more = is_short(catalog_, where) ||
                         (!view_.gave_up(id) && (from == Uid{} || !view_.is_crowded(id)));
@@ -294,8 +339,9 @@ class Planner {
   }
 
   bool wish_elsewhere(size_t spare, const wire::TopicPartition& where,
-                      const CatalogPartition& partition, Uid from) {
+                      const CatalogPartition& partition, Uid from, bool needs_fast_disk = false) {
     std::vector<BrokerId> free = free_for(where, partition, from);
+    if (needs_fast_disk) std::erase_if(free, view_.is_slow);
     if (free.empty()) return false;
     const BrokerId first = free.front();
     std::erase_if(free, [&](BrokerId broker) { return !view_.fits(where, from, broker); });
@@ -305,7 +351,7 @@ class Planner {
     }
     if (load_.empty()) count_replicas();
     const BrokerId to = std::ranges::min(free, {}, [&](BrokerId broker) {
-      return std::pair(in_rack(partition, broker, from), load_[broker]);
+      return std::tuple(in_rack(partition, broker, from), view_.is_slow(broker), load_[broker]);
     });
     if (where != kCatalogPartition) ++load_[to];
     return wish(spare, where, partition, from, to);
@@ -320,25 +366,20 @@ class Planner {
     }
   }
 
-  size_t brokers_that_stay() const {
-    const auto& all = catalog_.brokers();
-    return static_cast<size_t>(std::count_if(
-        all.begin(), all.end(), [this](const auto& broker) { return !leaves(broker.first); }));
-  }
-
   /// The catalog's group votes on every broker: it gets smaller with the cluster.
   bool is_too_many(const wire::CatalogReplica& voter, const CatalogPartition& own) const {
-    return leaves(voter.broker) && own.replicas.size() > brokers_that_stay();
+    return leaves(voter.broker) && own.replicas.size() > staying_broker_count(catalog_);
   }
 
   void grow(size_t spare, const CatalogPartition& own) {
-    if (own.replicas.size() >= catalog_voters_wanted(brokers_that_stay())) return;
+    if (own.replicas.size() >= catalog_voters_wanted(staying_broker_count(catalog_))) return;
     std::vector<BrokerId> free = free_for(kCatalogPartition, own, Uid{});
     // An even number of voters endures no more losses than one less: not for long.
     size_t needed = own.replicas.size() % 2 == 1 ? 2 : 1;
     if (free.size() < needed) return;
-    wish(spare, kCatalogPartition, own, Uid{},
-         std::ranges::min(free, {}, [&](BrokerId broker) { return in_rack(own, broker, Uid{}); }));
+    wish(spare, kCatalogPartition, own, Uid{}, std::ranges::min(free, {}, [&](BrokerId broker) {
+           return std::pair(view_.is_slow(broker), in_rack(own, broker, Uid{}));
+         }));
   }
 
   const Catalog& catalog_;
@@ -346,6 +387,7 @@ class Planner {
   std::map<BrokerId, size_t> load_;       ///< topics' replicas of each; counted when needed
   std::map<BrokerId, size_t> under_way_;  ///< to each, that can end
   std::vector<Wish> wishes_;
+  BrokerId evacuated_;  ///< only one broker is at a time
 };
 
 using Look = std::function<void(const wire::TopicPartition&, const CatalogPartition&)>;
@@ -359,6 +401,25 @@ void look_at_all(const Catalog& catalog, const Look& look) {
 }
 
 }  // namespace
+
+bool View::is_sound(const Catalog& catalog, const wire::CatalogReplica& replica,
+                    const CatalogPartition& partition) const {
+  return !is_gone(catalog, replica, partition) && presence(replica.broker) == Presence::kAlive &&
+         !is_faulty(replica) && !is_damaged(replica) && is_in_sync(replica, partition);
+}
+
+bool View::is_good_target(const Catalog& catalog, BrokerId broker) const {
+  return presence(broker) == Presence::kAlive && catalog.wanted(broker) == wire::Wanted::kActive &&
+         has_room(broker) && !is_slow(broker);
+}
+
+ptrdiff_t replicas_in_rack(const Catalog& catalog, const CatalogPartition& partition,
+                           BrokerId broker, Uid without) {
+  const std::string& rack = catalog.rack(broker);
+  return std::ranges::count_if(partition.replicas, [&](const auto& replica) {
+    return !rack.empty() && replica.uid != without && catalog.rack(replica.broker) == rack;
+  });
+}
 
 std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, const View& view,
                                                         size_t most, PlanCursor& cursor) {
@@ -434,6 +495,19 @@ bool can_spare(const Catalog& catalog, const View& view, const StoreId& store) {
     all &= planner.is_well_without(store, partition);
   });
   return all;
+}
+
+std::optional<size_t> partitions_left_offline(const Catalog& catalog, const View& view,
+                                              const StoreId& store) {
+  const Planner planner(catalog, view);
+  size_t offline = 0;
+  bool must_stay = false;
+  look_at_all(catalog, [&](const auto& where, const auto& partition) {
+    if (planner.is_well_without(store, partition)) return;
+    ++offline;
+    must_stay |= where == kCatalogPartition || may_be_new_voter(store, partition);
+  });
+  return must_stay ? std::nullopt : std::optional(offline);
 }
 
 }  // namespace strandlog::broker

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "broker/catalog/catalog.h"
+#include "broker/view/repairs.h"
 
 namespace strandlog::broker {
 
@@ -35,7 +37,35 @@ struct View {
   /// Is called for a copy that is needed and not planned, because it does not fit.
   std::function<void(const wire::TopicPartition&, Uid, BrokerId)> on_no_room = [](const auto&, Uid,
                                                                                   BrokerId) {};
+  /// Its leader does not list it as out of sync. False without a leader.
+  std::function<bool(const wire::CatalogReplica&, const CatalogPartition&)> is_in_sync =
+      [](const auto&, const auto&) { return true; };
+  /// Its disk has stalled lately.
+  std::function<bool(BrokerId)> is_slow = [](BrokerId) { return false; };
+  /// It is failing, or has been stalling for seconds, so a new replica would hang there.
+  std::function<bool(BrokerId)> is_stalled = [](BrokerId) { return false; };
+  /// Its disk has been stalling for replace.after, and most others have not.
+  std::function<bool(BrokerId)> is_failing = [](BrokerId) { return false; };
+  /// An operator has moved it, less than balance.hold ago.
+  std::function<bool(const CatalogPartition&)> is_held = [](const auto&) { return false; };
+  bool may_repair = false;     ///< see repairs.h
+  bool may_rearrange = false;  ///< likewise
+  /// Is called for a move that is an automatic repair. It may still have to wait for its turn.
+  std::function<void(const wire::TopicPartition&, Repair)> on_repair = [](const auto&,
+                                                                          const auto&) {};
+  /// Is called for a partition that has no majority to rebuild from.
+  std::function<void(const wire::TopicPartition&)> on_no_majority = [](const auto&) {};
+
+  /// Its broker is alive, and it is in service, in sync and without corrupt entries.
+  bool is_sound(const Catalog& catalog, const wire::CatalogReplica& replica,
+                const CatalogPartition& partition) const;
+  /// It can take a replica that is not needed for redundancy.
+  bool is_good_target(const Catalog& catalog, BrokerId broker) const;
 };
+
+/// The replicas in the rack of `broker`, except `without`. 0 for a broker without a rack.
+ptrdiff_t replicas_in_rack(const Catalog& catalog, const CatalogPartition& partition,
+                           BrokerId broker, Uid without);
 
 /// Where plan_next_moves() continues, and how many partitions it examines in one call.
 struct PlanCursor {
@@ -55,6 +85,7 @@ struct PlanCursor {
 /// another broker if it does not fit on its own. None for a
 /// partition without a live majority: nobody could take it in. To each broker come at most `most`
 /// moves at a time, not counting those that cannot end now.
+/// With `may_repair`, it also evacuates one failing disk, and follows plan_voter_change().
 /// It examines the catalog's group and the next partitions of topics, advances `cursor`, and starts
 /// again after the last partition.
 std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, const View& view,
@@ -78,5 +109,10 @@ std::vector<wire::catalog::CancelMove> plan_cancels_for_rebuilds(const Catalog& 
 /// Whether every partition with a replica on this store, which nobody speaks for, has a majority
 /// that is well without it.
 bool can_spare(const Catalog& catalog, const View& view, const StoreId& store);
+
+/// For a stale store: how many partitions have no such majority, and must stay offline if it is
+/// quarantined. Nothing if it has to stay: the catalog needs it, or it may be a new voter.
+std::optional<size_t> partitions_left_offline(const Catalog& catalog, const View& view,
+                                              const StoreId& store);
 
 }  // namespace strandlog::broker

@@ -32,6 +32,12 @@ void ReplicaSupervisor::call_the_roll() {
   for (const auto& [id, broker] : catalog_.brokers()) {
     Time& heard = heard_.try_emplace(id, turn_.now).first->second;
     if (health_.is_reachable(id)) heard = turn_.now;
+    if (health_.disks().is_outlier(id)) {
+      outlier_since_.try_emplace(id, turn_.now);
+    } else {
+      outlier_since_.erase(id);
+      evacuations_.erase(id);
+    }
   }
 }
 
@@ -56,31 +62,47 @@ Presence ReplicaSupervisor::presence_of(BrokerId broker) const {
   return gone ? Presence::kGone : Presence::kAway;
 }
 
-View ReplicaSupervisor::view() const {
-  return {[this](BrokerId id) { return presence_of(id); },
-          [this](const wire::CatalogReplica& replica) { return health_.is_faulty(replica); },
-          [this](const wire::CatalogReplica& replica) { return health_.is_damaged(replica); },
-          [this](const wire::CatalogReplica& replica, const CatalogPartition& partition) {
-            auto since = damaged_since_.find(replica.uid);
-            const bool stays =
-                since != damaged_since_.end() && turn_.now >= since->second.plus_ms(kMendsWithinMs);
-            return stays && health_.is_mendable(replica, partition);
-          },
-          [this](BrokerId id) { return !health_.is_full(id); },
-          [this](BrokerId id) { return health_.is_crowded(id); },
-          [this](BrokerId id) { return refusals_.holds(turn_.now, id); },
-          [this](const wire::TopicPartition& where, Uid from, BrokerId to) {
-            return room_.admits(where, from, to);
-          },
-          [this](const wire::TopicPartition& where, Uid from, BrokerId to) {
-            room_.note_waiting(where, from, to);
-          }};
+// A disk counts as slow for a while after its last stall, so its own report must agree.
+bool ReplicaSupervisor::is_failing(BrokerId broker) const {
+  const auto since = outlier_since_.find(broker);
+  return since != outlier_since_.end() &&
+         turn_.now >= since->second.plus_ms(config_.replace_after_ms) &&
+         std::cmp_greater_equal(health_.disks().report_of(broker).stalling_ms,
+                                config_.replace_after_ms);
 }
 
-bool ReplicaSupervisor::can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const {
-  Presence presence = presence_of(broker);
-  bool is_silent = is_doubled ? presence == Presence::kGone : presence != Presence::kAlive;
-  return is_silent && broker::can_spare(catalog_, view(), store);
+View ReplicaSupervisor::view() const {
+  View view{[this](BrokerId id) { return presence_of(id); },
+            [this](const wire::CatalogReplica& replica) { return health_.is_faulty(replica); },
+            [this](const wire::CatalogReplica& replica) { return health_.is_damaged(replica); },
+            [this](const wire::CatalogReplica& replica, const CatalogPartition& partition) {
+              auto since = damaged_since_.find(replica.uid);
+              const bool stays = since != damaged_since_.end() &&
+                                 turn_.now >= since->second.plus_ms(kMendsWithinMs);
+              return stays && health_.is_mendable(replica, partition);
+            },
+            [this](BrokerId id) { return !health_.is_full(id); },
+            [this](BrokerId id) { return health_.is_crowded(id); },
+            [this](BrokerId id) { return refusals_.holds(turn_.now, id); },
+            [this](const wire::TopicPartition& where, Uid from, BrokerId to) {
+              return room_.admits(where, from, to);
+            },
+            [this](const wire::TopicPartition& where, Uid from, BrokerId to) {
+              room_.note_waiting(where, from, to);
+            }};
+  view.is_in_sync = [this](const wire::CatalogReplica& replica, const CatalogPartition& partition) {
+    const wire::LeaderNotice* leader = locator_.leader_of(partition.group);
+    return leader != nullptr && std::ranges::count(leader->out_of_sync, replica.uid) == 0;
+  };
+  view.is_slow = [this](BrokerId id) { return health_.disks().is_slow(id); };
+  view.is_stalled = [this](BrokerId id) {
+    return health_.disks().is_stalled(id) || is_failing(id);
+  };
+  view.is_failing = [this](BrokerId id) { return is_failing(id); };
+  view.is_held = [this](const CatalogPartition& partition) { return survey_.is_held(partition); };
+  view.may_repair = may_repair(config_, catalog_);
+  view.may_rearrange = may_rearrange(config_, catalog_);
+  return view;
 }
 
 // A replica that stays has failed since an intact one was chosen for removal.
@@ -103,7 +125,7 @@ void ReplicaSupervisor::cancel_hopeless_moves() {
     const wire::CatalogReplica& to = partition.move->to;
     Presence presence = presence_of(to.broker);
     bool leaves = catalog_.wanted(to.broker) == wire::Wanted::kLeaving;
-    bool is_hopeless = catalog_.is_lost(to) || health_.is_faulty(to) ||
+    bool is_hopeless = catalog_.is_lost(to) || health_.is_faulty(to) || is_failing(to.broker) ||
                        presence == Presence::kGone || (presence == Presence::kAway && leaves);
     if (to.uid == Uid{}) is_hopeless = where != kCatalogPartition && is_unsafe_removal(partition);
     if (partition.move->cancelled || !is_hopeless) continue;
@@ -146,17 +168,34 @@ void ReplicaSupervisor::make_room() {
 // Returns the first uid behind those of the moves that it proposes.
 Uid ReplicaSupervisor::move_replicas() {
   Uid next = catalog_.next_uid();
-  for (const auto& move : plan_next_moves(catalog_, view(), config_.restore_concurrency, cursor_)) {
+  std::map<wire::TopicPartition, Repair> reasons;
+  View seen = view();
+  seen.on_repair = [&](const auto& where, Repair repair) { reasons[where] = std::move(repair); };
+  seen.on_no_majority = [this](const auto& where) { without_majority_.push_back(where); };
+  for (const auto& move : plan_next_moves(catalog_, seen, config_.restore_concurrency, cursor_)) {
     const bool is_new = writer_.propose_once(
         "move " + move.where.topic.text() + " " + std::to_string(move.where.partition), move);
     if (is_new) {
-      reporter_.tell(events::kMoveBegun,
-                     {kv("partition", name_of(catalog_, move.where)), kv("broker", move.to.broker),
-                      kv("uid", move.to.uid), kv("instead_of", move.from)});
+      const auto repair = reasons.find(move.where);
+      report_move(move, repair == reasons.end() ? nullptr : &repair->second);
     }
     next = std::max(next, move.to.uid.plus(1));  // nobody comes where there are too many
   }
   return next;
+}
+
+// An evacuation is one repair, however many moves it takes.
+void ReplicaSupervisor::report_move(const wire::catalog::MoveReplica& move, const Repair* repair) {
+  std::vector<LogField> fields = {kv("partition", name_of(catalog_, move.where)),
+                                  kv("broker", move.to.broker), kv("uid", move.to.uid),
+                                  kv("instead_of", move.from)};
+  if (repair != nullptr) {
+    fields.push_back(kv("by", "repair " + std::string(repair->kind)));
+    if (repair->kind != repairs::kEvacuation ||
+        evacuations_.insert(catalog_.partition(move.where)->find(move.from)->broker).second)
+      report_repair(reporter_, *repair);
+  }
+  reporter_.tell(events::kMoveBegun, std::move(fields));
 }
 
 // Whom this creation waits for in vain: a store that was replaced, or that is not there.
@@ -164,7 +203,8 @@ bool ReplicaSupervisor::is_stuck(const CatalogPartition& partition) const {
   return std::any_of(partition.replicas.begin(), partition.replicas.end(),
                      [&](const auto& replica) {
                        if (partition.made.contains(replica.uid)) return false;
-                       return catalog_.is_lost(replica) || !health_.is_reachable(replica.broker);
+                       return catalog_.is_lost(replica) || !health_.is_reachable(replica.broker) ||
+                              health_.disks().is_stalled(replica.broker);
                      });
 }
 
@@ -192,8 +232,8 @@ void ReplicaSupervisor::propose_restarts(
   std::map<BrokerId, uint64_t> load = planner_.live_brokers();
   uint64_t creation = catalog_.next_creation();
   for (const auto& [where, partition] : stuck) {
-    auto places =
-        place(load, 1, replicas_at_first(partition->copies, load.size()), planner_.racks());
+    const uint32_t at_first = replicas_at_first(partition->copies, load.size());
+    auto places = place(planner_.fittest(load, at_first), 1, at_first, planner_.racks());
     if (!places.ok()) continue;  // too few brokers: wait for more
     const std::vector<BrokerId>& chosen = places->front();
     wire::catalog::RestartCreation command{where.topic, where.partition, partition->creation, {}};

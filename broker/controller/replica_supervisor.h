@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -26,7 +27,8 @@ class ReplicaSupervisor {
  public:
   ReplicaSupervisor(const BrokerConfig& config, const Turn& turn, Replicas& replicas,
                     const Catalog& catalog, const PeerHealth& health, EventReporter& reporter,
-                    CatalogWriter& writer, PartitionPlanner& planner, CopyAdmission& room)
+                    CatalogWriter& writer, PartitionPlanner& planner, CopyAdmission& room,
+                    const PartitionLocator& locator, const LoadSurvey& survey)
       : config_(config),
         turn_(turn),
         replicas_(replicas),
@@ -35,22 +37,27 @@ class ReplicaSupervisor {
         reporter_(reporter),
         writer_(writer),
         planner_(planner),
-        room_(room) {}
+        room_(room),
+        locator_(locator),
+        survey_(survey) {}
 
   /// Proposes new replicas for lost, faulty and leaving ones, and restarts stuck creations.
   void replace_replicas();
   /// Cancels moves whose target broker is gone, faulty or out of space, or that delay a rebuild.
   void cancel_moves();
-  /// The store's broker is unreachable, and no partition needs the store. With `is_doubled`, the
-  /// broker must have been unreachable for `replace.after`.
-  bool can_spare(BrokerId broker, const StoreId& store, bool is_doubled) const;
+  View view() const;
+  /// The partitions in which a pass has found no majority, since the last call.
+  std::vector<wire::TopicPartition> take_without_majority() {
+    return std::exchange(without_majority_, {});
+  }
 
  private:
   void call_the_roll();
   void note_damage();
   Presence presence_of(BrokerId broker) const;
-  View view() const;
+  bool is_failing(BrokerId broker) const;
   Uid move_replicas();
+  void report_move(const wire::catalog::MoveReplica& move, const Repair* repair);
   bool is_unsafe_removal(const CatalogPartition& partition) const;
   void cancel_hopeless_moves();
   void make_room();
@@ -68,11 +75,16 @@ class ReplicaSupervisor {
   CatalogWriter& writer_;
   PartitionPlanner& planner_;
   CopyAdmission& room_;
+  const PartitionLocator& locator_;
+  const LoadSurvey& survey_;
   Refusals refusals_;
   PlanCursor cursor_;
   std::map<uint64_t, Time> unfinished_;  ///< creation numbers, and when they were first seen
   std::map<BrokerId, Time> heard_;       ///< when each broker was last reachable
   std::map<Uid, Time> damaged_since_;
+  std::map<BrokerId, Time> outlier_since_;  ///< of its disk
+  std::set<BrokerId> evacuations_;          ///< reported, and the disk has not recovered since
+  std::vector<wire::TopicPartition> without_majority_;
 };
 
 }  // namespace strandlog::broker

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <string>
 
 #include "broker/catalog/catalog.h"
 #include "broker/common/turn.h"
@@ -19,11 +20,14 @@ class StoreClaims {
   bool accept(const wire::RegisterReport& report, Time said_after);
   /// Another store than the replica's has recently spoken for the replica's broker.
   bool has_another_store(const wire::CatalogReplica& replica) const;
+  /// The client address of the process that has recently spoken for the ID; otherwise null.
+  const std::string* address_of(BrokerId broker) const;
 
  private:
   struct Claim {
     StoreId store;
     Time heard;
+    std::string client_address;
   };
 
   const Turn& turn_;

@@ -48,8 +48,8 @@ class GroupLog : private StateMachine {
   bool on_read(const store::ReadDone& event) { return applier_.on_read(event); }
   /// Saves the table about once a second. Starts over in memory if the state store cannot be read.
   void tick();
-  /// The replica is gone: deletes the saved table.
-  void drop() { reset(); }
+  /// The replica is gone: deletes the saved table. A slow disk may be why, so it does not wait.
+  void drop() { state_store_.discard(table_.staged().machine()); }
 
  private:
   static LogApplier::Log log_of(const store::ReplicaSpec& spec);

@@ -25,6 +25,7 @@ class StagedRows {
   std::map<std::string, Bytes> scan(const std::string& prefix) const;
   /// Set once a read has failed. From then on, scans may lack rows and nothing is saved.
   const std::optional<Error>& error() const { return error_; }
+  const std::string& machine() const { return machine_; }
   size_t unsaved_bytes() const { return unsaved_bytes_; }
 
   /// Saves the changes together with `head`, which says what state the rows are in. A large change

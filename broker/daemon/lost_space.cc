@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <utility>
 
 #include "base/log.h"
 #include "broker/common/counters.h"
@@ -21,17 +22,32 @@ uint64_t bytes_below(const std::filesystem::path& directory) {
   }
   return sum;
 }
+
+/// Only a partition that has lost half of its disks can need the quarantined replica.
+bool may_be_needed(const Catalog& catalog, const StoreId& store) {
+  const auto needs_it = [&](const CatalogPartition& partition) {
+    const auto& all = partition.replicas;
+    const auto lost = std::ranges::count_if(all, [&](auto& one) { return catalog.is_lost(one); });
+    return 2 * lost >= std::ssize(all) &&
+           std::ranges::count(all, store, &wire::CatalogReplica::store) > 0;
+  };
+  return std::ranges::any_of(catalog.topics(), [&](const auto& entry) {
+    return std::ranges::any_of(entry.second.partitions, needs_it);
+  });
+}
 }  // namespace
 
 LostSpace::LostSpace(const std::string& data_directory)
-    : stores_(data_directory), left_(stores_.all()) {
-  for (const store::Identity& one : left_)
-    bytes_[one.store] = bytes_below(data_directory + "/lost/" + one.store.text());
+    : directory_(std::filesystem::absolute(data_directory)),
+      stores_(data_directory),
+      left_(stores_.all()) {
+  for (const store::Identity& one : left_) bytes_[one.store] = bytes_below(path_of(one.store));
 }
 
 void LostSpace::look(Shard& shard, Time now) {
   if (bytes_.empty() || now < next_look_) return;
   next_look_ = now.plus_ms(kSpaceLookMs);
+  list_replicas(shard);
   shard.set_counter(counter_name("disk_reclaimable_bytes"), 0);
   if (is_removing_) return spare_since_.reset();  // whether that was enough is seen later
   // What another cluster had may be nowhere else.
@@ -52,7 +68,38 @@ void LostSpace::look(Shard& shard, Time now) {
   if (!shard.is_full() && (has_place || !shard.has_all_copies())) return;
   remove(next->store,
          shard.is_full() ? "the disk is full" : "the limit of quarantined stores is reached");
+  shard.forget_quarantined(path_of(next->store));
   left_.erase(next);
+}
+
+// It reads the store's journal once, on another thread, and skips the segments.
+void LostSpace::list_replicas(Shard& shard) {
+  if (listings_.empty() &&
+      std::exchange(checked_at_, shard.catalog().applied()) == shard.catalog().applied())
+    return;
+  for (const store::Identity& one : left_) {
+    const auto found = listings_.find(one.store);
+    if (found == listings_.end()) {
+      if (!may_be_needed(shard.catalog(), one.store)) continue;
+      listings_[one.store] = std::async(std::launch::async, [path = path_of(one.store)] {
+        return store::inspect_directory(path, {}, [](const auto&) { return false; });
+      });
+      return;
+    }
+    auto& listing = found->second;
+    if (!listing.valid()) continue;
+    if (listing.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return;
+    const auto inspection = listing.get();
+    if (!inspection.ok()) {
+      LOG(kWarn, "cannot list a quarantined store", kv("why", inspection.error().text));
+      continue;
+    }
+    for (const store::InspectedReplica& replica : inspection->replicas) {
+      if (replica.life != store::Life::kDead)
+        shard.add_quarantined(replica.spec.group,
+                              {one.broker, path_of(one.store), replica.start, replica.end});
+    }
+  }
 }
 
 void LostSpace::remove(const StoreId& store, const std::string& why) {

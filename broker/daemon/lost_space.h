@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <future>
 #include <map>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 
 #include "broker/shard.h"
 #include "store/directory/lost_stores.h"
+#include "store/engine/inspect.h"
 
 namespace strandlog::broker {
 
@@ -25,10 +27,17 @@ class LostSpace {
  private:
   void remove(const StoreId& store, const std::string& why);
 
+  /// Tells the shard which replicas a store has, once a partition may need one of them.
+  void list_replicas(Shard& shard);
+  std::string path_of(const StoreId& store) const { return directory_ + "/lost/" + store.text(); }
+
+  const std::string directory_;
   store::LostStores stores_;
+  std::map<StoreId, std::future<Result<store::Inspection>>> listings_;
   std::vector<store::Identity> left_;  ///< none comes while the process runs
   std::map<StoreId, uint64_t> bytes_;
   Time next_look_;
+  Index checked_at_;  ///< the catalog that needed none of the stores
   std::optional<Time> spare_since_;
   std::atomic<bool> is_removing_ = false;
   std::jthread remover_;

@@ -115,7 +115,7 @@ Result<Json> search_patiently(ClusterReader& cluster, decoding::RecordDecoder* d
 
 Queue Routes::queue_of(const Request& request) const {
   const Path& path = request.target.path;
-  if (path == Path{"health", "ready"}) return Queue::kProbe;
+  if (path == Path{"health", "ready"} || path == Path{"health", "retired"}) return Queue::kProbe;
   if (path == Path{"metrics"}) return Queue::kMetrics;
   if (request.method == Method::kPost && post_handler_of(path)) return Queue::kActions;
   return is_api(path) ? Queue::kApi : Queue::kImmediate;
@@ -129,7 +129,8 @@ Response Routes::handle(const Request& request) {
     return error_response(wrong_method());
   const Queue queue = queue_of(request);
   if (queue == Queue::kProbe)
-    return cached(target, {}, kProbeLifetime, [this] { return readiness(); });
+    return cached(target, {}, kProbeLifetime,
+                  [&] { return target.path.back() == "ready" ? readiness() : retired_brokers(); });
   if (queue != Queue::kImmediate) return protected_page(request);
   if (target.path == Path{"health", "live"}) {
     return gateway_.is_live() ? make_response(200, kPlainText, "live\n")
@@ -235,6 +236,18 @@ Response Routes::readiness() {
   const broker::Readiness found = check_readiness(*survey, was_ready_);
   return make_response(found == broker::Readiness::kReady ? 200 : 503, kPlainText,
                        readiness_text(found, *survey) + "\n");
+}
+
+// Only a broker that follows a controller knows that nothing has been placed there since.
+Response Routes::retired_brokers() {
+  broker::BrokerFacts facts;
+  const auto done = gateway_.inspect([&](const auto& inspector) { facts = inspector.facts(); });
+  if (!done.ok()) return make_response(503, kPlainText, done.error().text + "\n");
+  if (facts.stage.phase != BrokerPhase::kReady)
+    return make_response(503, kPlainText, facts.stage.text + "\n");
+  std::string lines;
+  for (const BrokerId broker : facts.retired) lines += std::to_string(broker.value) + "\n";
+  return make_response(200, kPlainText, std::move(lines));
 }
 
 Response Routes::metrics() {

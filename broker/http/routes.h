@@ -41,6 +41,7 @@ class Routes : public Handler {
   };
 
   Response readiness();
+  Response retired_brokers();
   Response metrics();
   bool admits_anonymous() const { return policy_.security <= broker::SecurityMode::kPrepare; }
   Response protected_page(const Request& request);

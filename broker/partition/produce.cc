@@ -255,6 +255,7 @@ Result<bool> Produce::is_written(const wire::ProduceRequest::Item& item, const B
 Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
                                   const std::vector<Batch>& batches, Accepted& accepted) {
   Replica& replica = *accepted.replica;
+  TRY(Replicas::check_second_voter(replica));  // also for a retry of what only this one has
   TRY(check_transaction(replica, item, batches));
   size_t written = 0;  // they follow one another: behind the first new one all are
   for (; written < batches.size(); ++written) {

@@ -75,6 +75,7 @@ Result<void> Produce::check_transaction(const Replica& replica,
 }
 
 Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersRequest& request) {
+  TRY(Replicas::check_second_voter(replica));
   const store::TransactionTable& transactions = replica.stored->producers.transactions();
   const auto* ended = transactions.last_ended(request.producer);
   store::Marker marker{request.producer, request.epoch, request.serial, request.commits};

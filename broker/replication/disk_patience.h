@@ -25,6 +25,9 @@ class DiskPatience {
   void look(Time now, const store::DiskLanes& lanes);
   /// One lane has had something to answer for longer than its limit, and has answered nothing.
   bool is_over(Time now) const;
+  /// The longest wait that is running, or that ended in the last 20 s. One that has ended counts
+  /// half as much with each later response. Waits of the other lanes count a tenth.
+  int64_t wait_ms(Time now) const;
   /// Since when the disk owes the round it was given; none without one.
   std::optional<Time> owes_round_since() const;
 
@@ -32,6 +35,8 @@ class DiskPatience {
   struct Lane {
     std::optional<Time> owes_since;
     uint64_t answered = 0;
+    int64_t peak_us = 0;
+    Time answered_at;
   };
   int64_t stall_ms_;
   std::optional<Time> last_turn_;

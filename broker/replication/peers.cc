@@ -14,12 +14,14 @@ constexpr size_t kRaftMessages = 2048;  // of one message: its control frame has
 constexpr size_t kUsualRaftMessages = 8;
 constexpr size_t kNotices = 8192;
 constexpr int64_t kSeedMs = 300;
+constexpr int64_t kForgetStrangerMs = 10'000;
 }  // namespace
 
 void Peers::meet(const wire::BrokerAddress& address) {
   if (address.peer_address.empty()) return;
   if (peers_.size() >= kMostPeers && !peers_.contains(address.broker)) return;
   Peer& peer = peers_[address.broker];
+  peer.id = address.broker;
   if (peer.address == address.peer_address) return;
   if (!peer.address.empty()) {
     for (LinkId old : {peer.control, peer.bulk}) {
@@ -53,6 +55,21 @@ void Peers::look_for(const std::vector<wire::BrokerAddress>& silent) {
   sought_ = std::move(sought);
 }
 
+void Peers::forget_strangers(Time now, const std::function<bool(BrokerId)>& is_member) {
+  for (auto next = peers_.begin(); next != peers_.end();) {
+    const auto at = next++;
+    Peer& peer = at->second;
+    if (peer.id == self_.address.broker || is_member(peer.id)) continue;
+    if (!peer.silent_since) peer.silent_since = now;
+    if (now < peer.silent_since->plus_ms(kForgetStrangerMs)) continue;
+    for (const LinkId link : {peer.control, peer.bulk}) {
+      transport_.close(link);
+      links_.erase(link);
+    }
+    peers_.erase(at);
+  }
+}
+
 // A replica may have the one that takes its place beside it: they talk like any two.
 void Peers::raft(BrokerId to, wire::RaftMessage message) {
   if (to == self_.address.broker) meet(self_.address);
@@ -66,7 +83,8 @@ Peers::Outbox& Peers::control_box(Peer& peer) {
   bool full =
       !boxes.empty() &&
       (boxes.back().raft.size() >= kRaftMessages || boxes.back().leaders.size() >= kNotices ||
-       boxes.back().replicas.size() >= kNotices || boxes.back().members.size() >= kNotices);
+       boxes.back().replicas.size() >= kNotices || boxes.back().members.size() >= kNotices ||
+       boxes.back().survivors.size() >= kNotices);
   if (boxes.empty() || full) boxes.emplace_back().raft.reserve(kUsualRaftMessages);
   return boxes.back();
 }
@@ -112,6 +130,11 @@ void Peers::report(BrokerId to, wire::ReplicaReport report) {
 void Peers::members(BrokerId to, wire::GroupMembers members) {
   auto found = peers_.find(to);
   if (found != peers_.end()) control_box(found->second).members.push_back(std::move(members));
+}
+
+void Peers::survivor(BrokerId to, const wire::SurvivorReport& report) {
+  auto found = peers_.find(to);
+  if (found != peers_.end()) control_box(found->second).survivors.push_back(report);
 }
 
 // On the bulk lane, because a long one must not delay a heartbeat.
@@ -163,6 +186,8 @@ wire::PeerMessage Peers::envelope(const Peer* peer, const Announcement& announce
   message.outcast = announcement.outcast;
   if (peer) {
     message.to_store = peer->store;
+    if (announcement.is_expected && announcement.is_expected(peer->id))
+      message.to_broker = peer->id;
     message.to_boot = peer->boot_id;
     message.heard_at = peer->sent_at;
     message.compared = peer->compared;
@@ -180,6 +205,7 @@ void Peers::transmit(LinkId link, wire::PeerMessage&& message, Outbox&& box) {
   message.leaders = std::move(box.leaders);
   message.replicas = std::move(box.replicas);
   message.members = std::move(box.members);
+  message.survivors = std::move(box.survivors);
   message.catalog_fetch = box.catalog_fetch;
   message.catalog_entries = box.catalog_entries;
   message.request = std::move(box.request);
@@ -226,6 +252,8 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
         message.longest_log = announcement.longest_log;
         if (announcement.space != nullptr) message.space = *announcement.space;
         if (announcement.links != nullptr) message.links = *announcement.links;
+        message.disk = announcement.disk;
+        if (announcement.outlived_by) message.outlived = announcement.outlived_by(id);
         // Who was down while we moved looks for us where we were, and the catalog that would tell
         // it may be led from here.
         message.registration = own_claim(announcement);
@@ -284,6 +312,7 @@ Peers::Verdict Peers::judge(const wire::PeerMessage& message, const ClusterId& c
   auto found = peers_.find(message.from);
   if (found == peers_.end()) return Verdict::kIntroduced;
   Peer& peer = found->second;
+  peer.silent_since.reset();
   bool new_boot = peer.boot_id != message.boot_id;
   bool knows_us = message.to_boot == self_.boot_id;  // and said so with all that it remembers
   bool now_compared = knows_us && (new_boot || !peer.compared);

@@ -1,6 +1,7 @@
 // Peers: the other brokers; sessions by boot ids, one outgoing message per lane, peer and turn.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -34,6 +35,9 @@ class Peers {
   /// Brokers that are silent, where the catalog knows them. Who was met elsewhere in one's name may
   /// have been a copy of it: it is told who we are there as well. Until the next such list.
   void look_for(const std::vector<wire::BrokerAddress>& silent);
+  /// Stops calling the peers that are not `is_member` and have been silent for 10 s, because
+  /// another cluster may get their addresses. Call it regularly.
+  void forget_strangers(Time now, const std::function<bool(BrokerId)>& is_member);
 
   /// What every message of the next flush() says besides its content.
   struct Announcement {
@@ -56,6 +60,10 @@ class Peers {
     wire::CatalogReport catalog = {};
     const wire::SpaceReport* space = nullptr;
     const wire::LinkReport* links = nullptr;
+    std::optional<wire::DiskReport> disk = {};
+    /// For the fields of wire::PeerMessage that differ by receiver: `to_broker` and `outlived`.
+    std::function<bool(BrokerId)> is_expected = {};
+    std::function<std::vector<StoreId>(BrokerId)> outlived_by = {};
   };
 
   // ---- outbox of this turn
@@ -68,6 +76,7 @@ class Peers {
   void leaders(BrokerId to, std::vector<wire::LeaderNotice> notices);
   void report(BrokerId to, wire::ReplicaReport report);
   void members(BrokerId to, wire::GroupMembers members);
+  void survivor(BrokerId to, const wire::SurvivorReport& report);
   void catalog_fetch(BrokerId to, Index after);
   void catalog_entries(BrokerId to, wire::CatalogEntries entries, std::vector<Bytes> frames);
   /// An encoded Request or Answer, in a message of its own. It may be lost like any message.
@@ -104,7 +113,7 @@ class Peers {
   void trust(const wire::PeerMessage& message);
   enum class Place {
     kKept,
-    kReleased,  ///< nobody needs its store: it may begin with an empty one
+    kReleased,  ///< a stale store may be quarantined, and a displaced one may resume
     kTaken      ///< another store speaks for the broker it says it is
   };
   /// Tells whoever was refused, where it spoke, what is remembered of its store, and of its place
@@ -130,6 +139,7 @@ class Peers {
     std::vector<wire::LeaderNotice> leaders;
     std::vector<wire::ReplicaReport> replicas;
     std::vector<wire::GroupMembers> members;
+    std::vector<wire::SurvivorReport> survivors;
     std::optional<wire::CatalogFetch> catalog_fetch;
     std::optional<wire::CatalogEntries> catalog_entries;
     std::vector<Bytes> frames;
@@ -138,10 +148,12 @@ class Peers {
     BrokerId request_for;
     bool empty() const {
       return raft.empty() && leaders.empty() && replicas.empty() && members.empty() &&
-             !catalog_fetch && !catalog_entries;
+             survivors.empty() && !catalog_fetch && !catalog_entries;
     }
   };
   struct Peer {
+    BrokerId id;
+    std::optional<Time> silent_since;  ///< as far as forget_strangers() has seen
     std::string address;
     LinkId control, bulk;
     StoreId store;

@@ -108,13 +108,13 @@ raft::Message from_wire(const wire::RaftMessage& message) {
 }
 
 wire::Configuration to_wire(const raft::Membership& members) {
-  return {replicas_of(members.voters), replicas_of(members.outgoing),
-          replicas_of(members.learners)};
+  return {replicas_of(members.voters), replicas_of(members.outgoing), replicas_of(members.learners),
+          members.awaits_voter};
 }
 
 raft::Membership from_wire(const wire::Configuration& configuration, Index index) {
   return {members_of(configuration.voters), members_of(configuration.outgoing),
-          members_of(configuration.learners), index};
+          members_of(configuration.learners), index, configuration.awaits_voter};
 }
 
 }  // namespace strandlog::broker

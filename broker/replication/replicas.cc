@@ -164,6 +164,14 @@ Result<void> Replicas::room_for_more(const Replica& replica, uint64_t expected_b
   return {};
 }
 
+Result<void> Replicas::check_second_voter(const Replica& replica) {
+  if (!replica.group || !replica.group->membership().awaits_voter) return {};
+  return Error{Code::kBusy,
+               "one of the partition's two replicas is being rebuilt: retry, or accept a single "
+               "one with `strandlog topic set-replicas " +
+                   replica.spec.topic_name + " -r 1`"};
+}
+
 // A fresh leader's no-op, and whatever else its group decided, comes before any proposal. What was
 // proposed in this turn leaves at its end, all in one append.
 Result<void> Replicas::catch_up_with_group(Replica& replica) {
@@ -182,6 +190,7 @@ Result<Index> Replicas::change_membership(Replica& replica, const raft::Membersh
 Result<EntryHeader> Replicas::propose(Replica& replica, EntryKind kind, uint32_t records,
                                       ByteView body, int64_t wall_ms) {
   TRY(catch_up_with_group(replica));
+  if (kind != EntryKind::kTrim) TRY(check_second_voter(replica));
   auto index = replica.group->propose();
   if (!index.ok()) return index.error();
   uint64_t bytes = body.size() + kEntryHeaderBytes;
@@ -210,6 +219,13 @@ void Replicas::go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left
   wire::Configuration configuration;
   configuration.voters = left;
   replica->group->go_on_with(from_wire(configuration, Index{}).voters);
+  host_.touch(uid);
+}
+
+void Replicas::continue_alone(Uid uid) {
+  Replica* replica = find(uid);
+  if (!replica || !replica->group) return;
+  replica->group->continue_alone();
   host_.touch(uid);
 }
 

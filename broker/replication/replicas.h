@@ -4,6 +4,7 @@
 // carried out in field order before anything else happens to its group.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <list>
@@ -161,7 +162,9 @@ class Replicas {
   /// kBusy while as much as the bounds allow waits for a majority. What is begun below them may go
   /// beyond: an item is taken as a whole, however long it is.
   Result<void> room_for_more(const Replica& replica, uint64_t expected_bytes = 0) const;
-  /// Appends as leader. kNotLeader, kBusy (transfer), kFaulty.
+  /// kBusy while the replica is the survivor of two, and its new peer does not vote yet.
+  static Result<void> check_second_voter(const Replica& replica);
+  /// Appends as leader. kNotLeader, kBusy (transfer, no second voter), kFaulty.
   Result<EntryHeader> propose(Replica& replica, EntryKind kind, uint32_t records, ByteView body,
                               int64_t wall_ms);
   /// Names a store read or a read_index(). It is never 0, and unique in this event loop.
@@ -188,6 +191,8 @@ class Replicas {
   /// As raft::Group::go_on_with().
   void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left,
                   wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
+  /// As raft::Group::continue_alone().
+  void continue_alone(Uid uid);
 
   void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo = true);
   bool is_heard(BrokerId broker) const { return host_.is_heard(broker); }
@@ -205,6 +210,11 @@ class Replicas {
   /// Of a replica that serves on, without some of its entries. True: that place is news.
   bool on_damage(const store::EntriesDamaged& event);
   void tick();
+  /// Elections allow for writes of this length, up to 10 s.
+  void expect_writes_of(uint64_t ms) {
+    const auto bounded = static_cast<int64_t>(std::min<uint64_t>(ms, 10'000));
+    host_.set_write_ticks(static_cast<uint32_t>(bounded / config_.tick_ms));
+  }
   /// The disk does not answer: give up this leadership, or every one.
   void step_down(Uid uid);
   void step_down_all();

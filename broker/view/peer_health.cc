@@ -6,6 +6,8 @@
 
 namespace strandlog::broker {
 namespace {
+constexpr int64_t kRetirementCheckMs = 1000;  // it can visit every partition
+
 // What a replica's own broker says of it; nullptr when it has not said anything.
 template <class Told>
 const Told* told_of(BrokerId self, BrokerId broker, const Told& here,
@@ -36,6 +38,7 @@ const wire::DamagedEntries* around(const Damaged* told, Uid uid, Index index) {
 void PeerHealth::observe(const wire::PeerMessage& message) {
   if (!message.faulty) return;
   links_.observe(message.from, message.links);
+  disks_.set(message.from, message.disk.value_or(wire::DiskReport{}));
   faulty_elsewhere_[message.from] = {message.faulty->begin(), message.faulty->end()};
   damaged_elsewhere_[message.from] = {message.damaged.begin(), message.damaged.end()};
   lacking_elsewhere_[message.from] = message.lacking;
@@ -68,9 +71,20 @@ const wire::SpaceReport* PeerHealth::space(BrokerId broker) const {
 void PeerHealth::watch_brokers(Time now) {
   watched_at_ = now;
   links_.update(now);
+  std::set<BrokerId> reachable = {self_.address.broker};
   for (const auto& [id, broker] : catalog_.brokers()) {
     Time& at = reachable_at_.try_emplace(id, now).first->second;
-    if (is_reachable(id)) at = now;
+    if (!is_reachable(id)) continue;
+    at = now;
+    reachable.insert(id);
+    retired_.erase(id);
+  }
+  disks_.update(reachable);
+  if (now < next_retirement_check_) return;
+  next_retirement_check_ = now.plus_ms(kRetirementCheckMs);
+  retired_.clear();
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    if (!reachable.contains(id) && !catalog_.names(id)) retired_.insert(id);
   }
 }
 

@@ -9,7 +9,9 @@
 #include "broker/catalog/catalog.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
+#include "broker/view/disk_comparison.h"
 #include "broker/view/peer_links.h"
+#include "broker/view/session_history.h"
 
 namespace strandlog::broker {
 
@@ -46,6 +48,13 @@ class PeerHealth {
   // ---- brokers
   PeerLinks& links() { return links_; }
   const PeerLinks& links() const { return links_; }
+  DiskComparison& disks() { return disks_; }
+  const DiskComparison& disks() const { return disks_; }
+  SessionHistory& sessions() { return sessions_; }
+  const SessionHistory& sessions() const { return sessions_; }
+  /// It is unreachable, and no partition names it, so nothing has to wait for it. It still belongs
+  /// to the cluster, and may return.
+  bool is_retired(BrokerId broker) const { return retired_.contains(broker); }
   /// True for this broker, too.
   bool is_reachable(BrokerId broker) const {
     return broker == self_.address.broker || replicas_.alive(broker);
@@ -98,6 +107,10 @@ class PeerHealth {
   Replicas& replicas_;
   const Catalog& catalog_;
   PeerLinks links_{self_, replicas_, catalog_};
+  DiskComparison disks_;
+  SessionHistory sessions_;
+  std::set<BrokerId> retired_;
+  Time next_retirement_check_;
   std::map<BrokerId, std::set<Uid>> faulty_elsewhere_;
   std::map<BrokerId, Damaged> damaged_elsewhere_;
   std::map<BrokerId, std::vector<wire::DamagedEntries>> lacking_elsewhere_;

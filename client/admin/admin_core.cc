@@ -143,6 +143,7 @@ ClusterDescription cluster_of(const wire::MetadataAnswer& metadata) {
     shown.wanted = name_of(broker.wanted);
     shown.version = broker.software.version;
     shown.rack = broker.software.rack;
+    shown.is_retired = broker.is_retired;
     shown.supported_feature_level = broker.software.supported_level;
     shown.allowed_feature_level = broker.software.allowed_level;
     for (const auto& topic : metadata.topics) {

@@ -43,6 +43,9 @@ class AdminCore {
   Result<void> set_replication(const std::string& topic, uint32_t replication);
   Result<BalanceDescription> describe_balance();
   Result<void> pause_balancing(bool is_paused);
+  Result<void> pause_repairs(bool is_paused);
+  Result<void> invite_broker(int32_t broker);
+  Result<void> set_broker_count(uint32_t count);
   Result<BackupDescription> backup(wire::BackupRequest request);
   Result<std::vector<LinkDescription>> links(wire::LinkRequest request);
   Result<LinkDescription> link(wire::LinkRequest request);
@@ -107,7 +110,7 @@ class AdminCore {
   void judge_catalog(const wire::MetadataAnswer& metadata, StrandedPartition& stranded);
   bool lacks_newcomer(const wire::MetadataAnswer& metadata, const wire::TopicPartition& where,
                       const wire::MetadataAnswer::Partition& partition);
-  std::set<std::string> all_addresses(const wire::MetadataAnswer& metadata);
+  std::map<std::string, std::set<BrokerId>> all_addresses(const wire::MetadataAnswer& metadata);
   Result<void> write_off_catalog(const wire::MetadataAnswer& metadata, bool dry_run,
                                  wire::ArchiveUse archive = {});
   struct FoundQueue {

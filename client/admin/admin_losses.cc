@@ -49,6 +49,11 @@ StrandedPartition stranded_outline(const Answered& metadata, const std::string& 
 
 /// A broker that does not lead a partition speaks for its own copy alone.
 void add_copy(const wire::DescribePartitionsAnswer::Item& item, StrandedPartition& out) {
+  if (const auto& log = item.quarantined) {
+    out.quarantined.push_back({number_of(log->broker), log->directory,
+                               static_cast<int64_t>(log->start.value),
+                               static_cast<int64_t>(log->end.value)});
+  }
   if (item.replicas.size() != 1) return;
   for (SurvivingCopy& copy : out.left) {
     if (copy.broker != number_of(item.replicas[0].broker)) continue;
@@ -127,16 +132,18 @@ void AdminCore::judge_catalog(const Answered& metadata, StrandedPartition& stran
   stranded.silent.clear();
 }
 
-// Every broker that any of them knows.
-std::set<std::string> AdminCore::all_addresses(const Answered& metadata) {
-  std::set<std::string> known;
+// Every broker that any of them knows. One that has moved is known under several addresses.
+std::map<std::string, std::set<BrokerId>> AdminCore::all_addresses(const Answered& metadata) {
+  std::map<std::string, std::set<BrokerId>> known;
   std::vector<Answered> answers = {metadata};
   while (!answers.empty()) {
     const Answered answer = std::move(answers.back());
     answers.pop_back();
     for (const auto& broker : answer.brokers) {
       const std::string& address = broker.address.client_address;
-      if (!known.insert(address).second) continue;
+      const bool is_new = !known.contains(address);
+      known[address].insert(broker.address.broker);
+      if (!is_new) continue;
       auto told =
           body_of<Answered>(port_.call(address, wire::MetadataRequest{}, kPatienceMs), address);
       if (told.ok()) answers.push_back(std::move(*told));
@@ -146,7 +153,8 @@ std::set<std::string> AdminCore::all_addresses(const Answered& metadata) {
 }
 
 // A copy may be one that the group replaced while its broker was away. So all are asked first: one
-// that objects, or does not answer, is enough. Only those with the newest configuration are told.
+// that objects, or answers at none of its addresses, is enough. Only those with the newest
+// configuration are told.
 Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run,
                                           wire::ArchiveUse archive) {
   std::map<std::string, Index> configurations;
@@ -154,12 +162,21 @@ Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run
     return body_of<wire::DoneAnswer>(
         port_.call(address, wire::WriteOffRequest{{}, only_asks, archive}, kPatienceMs), address);
   };
-  for (const std::string& address : all_addresses(metadata)) {
+  std::set<BrokerId> heard;
+  std::map<BrokerId, Error> missing;
+  for (const auto& [address, brokers] : all_addresses(metadata)) {
     auto answer = ask(address, true);
     if (answer.ok()) configurations[address] = answer->configuration;
-    bool has_none = !answer.ok() &&
-                    (answer.error().code == Code::kStale || answer.error().code == Code::kBlank);
-    if (!answer.ok() && !has_none) return answer.error();
+    if (answer.ok() || answer.error().code == Code::kStale || answer.error().code == Code::kBlank) {
+      heard.insert(brokers.begin(), brokers.end());
+    } else if (answer.error().code == Code::kConflict) {
+      return answer.error();
+    } else {
+      for (const BrokerId broker : brokers) missing.emplace(broker, answer.error());
+    }
+  }
+  for (const auto& [broker, error] : missing) {
+    if (!heard.contains(broker)) return error;
   }
   if (configurations.empty()) {
     return public_error(strandlog::Code::kUnreachable,

@@ -81,6 +81,20 @@ Result<void> AdminCore::want_broker(int32_t broker, wire::Wanted wanted) {
   return operate(wire::WantBrokerRequest{broker_of(broker), wanted});
 }
 
+Result<void> AdminCore::pause_repairs(bool is_paused) {
+  using Action = wire::RepairRequest::Action;
+  return operate(wire::RepairRequest{is_paused ? Action::kPause : Action::kResume});
+}
+
+Result<void> AdminCore::invite_broker(int32_t broker) {
+  return operate(
+      wire::RepairRequest{wire::RepairRequest::Action::kInvite, broker_of(broker).value});
+}
+
+Result<void> AdminCore::set_broker_count(uint32_t count) {
+  return operate(wire::RepairRequest{wire::RepairRequest::Action::kSetBrokerCount, count});
+}
+
 Result<std::vector<MoveDescription>> AdminCore::list_moves() {
   auto answer = metadata(about_everything(true));
   if (!answer.ok()) return answer.error();

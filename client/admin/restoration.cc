@@ -33,7 +33,8 @@ std::string why_nobody(const wire::MetadataAnswer& metadata, const Partition& pa
     bool has_one = std::any_of(all.begin(), all.end(), [&](const Replica& replica) {
       return replica.broker == broker.address.broker;
     });
-    if (has_one || !broker.alive || broker.wanted != wire::Wanted::kActive) continue;
+    if (has_one || !broker.alive || broker.is_stalled || broker.wanted != wire::Wanted::kActive)
+      continue;
     if (!broker.crowded) return "";
     why = "no_room";
   }
@@ -44,7 +45,11 @@ std::string why_nobody(const wire::MetadataAnswer& metadata, const Partition& pa
 std::string why_waiting(const wire::MetadataAnswer& metadata, const Partition& partition,
                         const Replica& replica) {
   bool leaves = wanted(metadata, replica.broker) == wire::Wanted::kLeaving;
-  if (is_whole(metadata, replica) && !leaves) return "";
+  if (is_whole(metadata, replica) && !leaves) {
+    if (!find(metadata, replica.broker)->is_stalled) return "";
+    const std::string why = why_nobody(metadata, partition);
+    return why.empty() ? "disk_stalled" : why;
+  }
   if (!has_majority(metadata, partition)) return "no_majority";
   if (is_alive(metadata, replica.broker) && !leaves) return "queued";
   if (auto why = why_nobody(metadata, partition); !why.empty()) return why;

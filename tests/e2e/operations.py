@@ -25,7 +25,8 @@ def test_drained_broker_leads_nothing():
             c.require(brokers(k)[2]["leaders"] == 0, f"it leads: {brokers(k)}")
             c.require(k.json("broker", "describe", "2")["wanted"] == "draining", "not said")
             k.on_cluster("health", "--if-stop", "2")
-            k.on_cluster("topic", "create", "new", "-r", "3", code=2)
+            k.on_cluster("topic", "create", "later", "-r", "3")
+            c.require(not k.states("later", 2), "it got its replica while it was drained")
             k.on_cluster("topic", "create", "new", "-p", "4", "-r", "2")
             c.require(not k.states("new", 2), "something new was placed on it")
 
@@ -40,6 +41,7 @@ def test_drained_broker_leads_nothing():
             k.on_cluster("broker", "undrain", "2")
             k.on_cluster("partition", "transfer-leader", "t/0", "--to", "2")
             c.require(k.leader("t") == 2, "it may lead again")
+            c.wait_for("it gets its replica", lambda: k.in_sync("later", 2))
 
 
 def test_removed_broker_goes_without_a_failed_record():

@@ -169,6 +169,9 @@ class Cases {
   List<wire::ReassignRequest> of(Type<wire::ReassignRequest>) const {
     return {{{{{where}}}, {cluster(kAlter)}}};
   }
+  List<wire::RepairRequest> of(Type<wire::RepairRequest>) const {
+    return {{{wire::RepairRequest::Action::kResume}, {cluster(kAlter)}}};
+  }
   List<wire::BalanceRequest> of(Type<wire::BalanceRequest>) const {
     return {{{}, {cluster(kDescribe)}},
             {{wire::BalanceRequest::Action::kPause}, {cluster(kAlter)}}};

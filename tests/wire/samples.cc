@@ -216,6 +216,7 @@ std::vector<Request> sample_requests() {
       ChangeConfigs{{ConfigEntity::Kind::kUserClient, "app", "alice"}, settings(), {"a"}, true},
       DescribeAccessRequest{DescribeAccessRequest::Part::kQuotas, "alice"},
       BalanceRequest{BalanceRequest::Action::kResume},
+      RepairRequest{RepairRequest::Action::kSetBrokerCount, kBig},
       ReportSizesRequest{{{{TopicId{{1}}, 2}, kBig}}},
       TransferLeaderRequest{{}, {2}, true},
       FetchRequest{1, 2, 3, {}, false, "east"},
@@ -435,6 +436,10 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.catalog = {Index{13}, true};
   full.request = "request";
   full.request_for = {3};
+  full.to_broker = {4};
+  full.disk = DiskReport{1200, true, kBig};
+  full.outlived = {uuid<StoreId>(5), uuid<StoreId>(6)};
+  full.survivors = {{{uuid<TopicId>(1), 2}, 3, {4}, {5}, {6}}};
   full.links = LinkReport{{BrokerId{1}, BrokerId{3}}, true};
   full.response = "response";
   full.to_store = uuid<StoreId>(7);
@@ -514,6 +519,13 @@ std::vector<catalog::Command> sample_commands() {
           catalog::WriteOff{{uuid<TopicId>(1), 2}, 3, replicas(30), ArchiveUse::kRequired},
           sample_restored_state(),
           catalog::SnapshotPart{},
+          catalog::PauseRepairs{true},
+          catalog::GrowPartitions{{{{TopicId{{1}}, 2}, 3}}},
+          catalog::BarReplica{{uuid<TopicId>(1), 2}, 3, {4}, {kBig}},
+          catalog::InviteBroker{{1}, uuid<StoreId>(2)},
+          catalog::SetBrokerCount{kBig},
+          catalog::CreateTopic{
+              .topic = {}, .name = "t", .settings = {}, .partitions = {}, .wanted_replicas = 3},
           catalog::SnapshotPart{1, 2, {"", std::string("a\0b", 3), "row"}}};
 }
 
@@ -533,6 +545,11 @@ std::vector<catalog::Row> sample_catalog_rows() {
   partition.cancelled = true;
   partition.copies = 3;
   partition.written_off = {{33}, {kBig}};
+  partition.barred = {34};
+  catalog::TableHead repairs;
+  repairs.are_repairs_paused = true;
+  repairs.broker_count = 3;
+  repairs.removals = {{{4}, uuid<StoreId>(5), true, false}, {{6}, {}, false, true}};
   return {catalog::TableHead{},
           catalog::TableHead{uuid<ClusterId>(1),
                              uuid<GroupId>(2),
@@ -545,6 +562,8 @@ std::vector<catalog::Row> sample_catalog_rows() {
                              kBig},
           catalog::BrokerRow{},
           catalog::BrokerRow{address(1), {2}, Wanted::kDraining, 3},
+          catalog::BrokerRow{address(1), {2}, Wanted::kActive, 3, {}, uuid<StoreId>(4)},
+          repairs,
           catalog::TopicRow{},
           catalog::TopicRow{uuid<TopicId>(1), "orders", settings(), 7, -8},
           catalog::TopicRow{{}, "t", {}, 1, 2, {}, 3, 4, sample_restored_state().topics[0].former},

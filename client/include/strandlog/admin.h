@@ -170,6 +170,7 @@ struct BrokerDescription {
   uint32_t supported_feature_level = 1;
   uint32_t allowed_feature_level = 1;  ///< below the supported one while feature.level.max is set
   std::string rack = {};
+  bool is_retired = false;  ///< it is unreachable and has no replicas, so no restart waits for it
 };
 
 /// A replica as its broker's part of the work.
@@ -207,6 +208,13 @@ struct SurvivingCopy {
   uint64_t bytes = 0;
 };
 
+/// A replica in a data directory that its broker has quarantined. It may be outdated.
+struct QuarantinedCopy {
+  int32_t broker = 0;
+  std::string directory;  ///< on that broker's machine
+  int64_t start = 0, end = 0;
+};
+
 /// A partition that has no majority of its replicas any more.
 struct StrandedPartition {
   std::string topic;  ///< "__catalog": the cluster's own metadata
@@ -219,6 +227,7 @@ struct StrandedPartition {
   /// Once they have begun with empty directories it can go on from there. catalog_first: nothing
   /// can be decided before the catalog has a leader. no_copy: nobody who answers has one.
   std::string state;
+  std::vector<QuarantinedCopy> quarantined = {};
 };
 
 struct ClusterDescription {
@@ -486,6 +495,14 @@ class STRANDLOG_API Admin {
   Result<BalanceDescription> describe_balance();
   /// Running moves finish. A pause lasts until it is taken back, also across restarts.
   Result<void> pause_balancing(bool is_paused);
+  /// The same for the automatic repairs of feature level 20. Rebuilds from a majority continue.
+  Result<void> pause_repairs(bool is_paused);
+  /// Lets a removed broker quarantine its data directory and rejoin, once. kConflict if the ID is
+  /// in the cluster, and kNotFound without a record of its removal.
+  Result<void> invite_broker(int32_t broker);
+  /// For an orchestrator that runs the brokers 1 to `count`. It invites a removed broker if an
+  /// earlier count has excluded it.
+  Result<void> set_broker_count(uint32_t count);
 
   /// `lists_points` reads all restore points' names from the archive; otherwise only the newest is
   /// given.
