@@ -12,6 +12,7 @@ strandlog_library(tools
     cli/admin/orphans.cc
     cli/admin/offsets.cc
     cli/admin/partition.cc
+    cli/admin/repairs.cc
     cli/admin/restore.cc
     cli/admin/top.cc
     cli/admin/topic.cc

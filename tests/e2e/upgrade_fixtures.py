@@ -383,6 +383,12 @@ def check_epoch_base(k):
     c.require(base > 0 and of_record == base + 1, f"the base is {base}, and a record has {of_record}")
 
 
+def add_repair_state(k):
+    """Feature level 20: a pause and a broker count. The topics already want three replicas."""
+    k.on_cluster("restore", "pause")
+    k.on_cluster("cluster", "init", "--if-needed", "--broker-count=1")
+
+
 def make(programs, name):
     with Daemons() as k:
         start(k, programs=programs)
@@ -405,6 +411,7 @@ def make(programs, name):
             k.produce("large", value + b"\n", "-z", "none")
         k.on_cluster("topic", "set-replicas", "large", "-r", "1")  # feature level 5
         k.on_cluster("cluster", "balance", "--pause")
+        add_repair_state(k)
         add_access_state(k)
         add_transaction_state(k)
         add_dynamic_state(k)
@@ -449,6 +456,8 @@ def check_contents(k, appended, level):
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 20:
+        c.require(k.json("restore", "status", "--repairs")["state"] == "paused", "repairs are not paused")
     if level >= 18:
         check_epoch_base(k)
     if level >= 17:

@@ -11,7 +11,8 @@ namespace {
 
 /// "alive", or "unreachable, leaving".
 std::string state_text(const client::BrokerDescription& broker) {
-  const std::string state = broker.alive ? "alive" : "unreachable";
+  std::string state = broker.alive ? "alive" : "unreachable";
+  if (broker.is_retired && broker.wanted == "active") state += ", retired";
   return broker.wanted == "active" ? state : state + ", " + broker.wanted;
 }
 
@@ -129,6 +130,9 @@ Result<Exit> drain(Invocation& invocation) {
 Result<Exit> undrain(Invocation& invocation) {
   return ask_and_wait(invocation, &client::Admin::undrain_broker, nullptr, "active", "active");
 }
+Result<Exit> invite(Invocation& invocation) {
+  return ask_and_wait(invocation, &client::Admin::invite_broker, nullptr, "invited", "invited");
+}
 Result<Exit> remove_broker(Invocation& invocation) {
   return ask_and_wait(invocation, &client::Admin::remove_broker, look_at_removal, "leaving",
                       "removed");
@@ -147,7 +151,8 @@ Json broker_json(const client::BrokerDescription& broker) {
           {"version", broker.version},
           {"feature_level", broker.supported_feature_level},
           {"feature_level_allowed", broker.allowed_feature_level},
-          {"rack", broker.rack}};
+          {"rack", broker.rack},
+          {"retired", broker.is_retired}};
 }
 
 Result<int32_t> broker_number(const std::string& text) {
@@ -166,7 +171,7 @@ std::vector<Command> broker_commands() {
        .summary = "list the brokers of the cluster",
        .examples = {"strandlog broker list -o json"},
        .json = R"([{"broker","address","store","alive","wanted":"active|draining|leaving",)"
-               R"("leaders","replicas","rack"},…])",
+               R"("leaders","replicas","rack","retired"},…])",
        .exits = asking({}),
        .handler = list_brokers},
       {.path = "broker describe",
@@ -206,6 +211,15 @@ std::vector<Command> broker_commands() {
             {Exit::kConflict,
              "too few brokers would remain, or the broker has the last replica of a partition"}}),
        .handler = remove_broker},
+      {.path = "broker invite",
+       .summary =
+           "let a removed broker rejoin, once; it quarantines its old data directory by itself",
+       .positionals = {{.name = "BROKER", .help = "the ID of the removed broker"}},
+       .examples = {"strandlog broker invite 4"},
+       .json = R"({"broker","state":"invited"})",
+       .exits = asking({{Exit::kNotFound, "the cluster has no record of that removal"},
+                        {Exit::kConflict, "the broker is in the cluster"}}),
+       .handler = invite},
   };
 }
 

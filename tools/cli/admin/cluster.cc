@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "base/printable.h"
+#include "base/version.h"
 #include "tools/cli/admin/broker.h"
 #include "tools/cli/admin/health_survey.h"
 #include "tools/cli/backup/restoring.h"
@@ -61,7 +62,24 @@ OptionTable initialization_options() {
                   .type = OptionType::kBool,
                   .help = "succeed without a change if a listed broker is in a cluster already; "
                           "safe to run any number of times if -s lists all brokers"});
+  options.push_back({.name = "broker-count",
+                     .type = OptionType::kInteger,
+                     .unit = "N",
+                     .min = 1,
+                     .max = 1000,
+                     .help = "for an orchestrator that runs the brokers 1 to N: record that count, "
+                             "and invite the removed brokers that an earlier count excluded",
+                     .env = "STRANDLOG_BROKER_COUNT"});
   return with_from_backup_options(std::move(options));
+}
+
+// During an upgrade, the cluster may not have the feature level yet. It has no removal to invite
+// then.
+Result<void> record_broker_count(const Invocation& invocation, client::Admin& admin,
+                                 const client::ClusterDescription& cluster) {
+  if (!invocation.values.has("broker-count") || cluster.feature_level < kLevelRepairs) return {};
+  const auto count = static_cast<uint32_t>(invocation.values.integer("broker-count"));
+  return lift(admin.set_broker_count(count));
 }
 
 Result<Exit> found(Invocation& invocation) {
@@ -83,6 +101,7 @@ Result<Exit> found(Invocation& invocation) {
     if (!initialized.ok()) return explained(invocation, initialized.error());
     result = std::move(*initialized);
   }
+  TRY(record_broker_count(invocation, admin, result.cluster));
   if (backup) TRY(restore_backup(invocation, admin, *backup));
   const client::ClusterDescription& cluster = result.cluster;
   Json document = cluster_json(cluster);

@@ -34,6 +34,7 @@ size_t min_in_sync_of(const client::TopicDescription& topic, const Statuses& sta
 HealthFacts facts_of(const HealthFindings& findings) {
   HealthFacts facts;
   for (const auto& broker : findings.cluster.brokers) {
+    if (findings.in_danger.broker && broker.is_retired) continue;  // no stop has to wait for it
     facts.brokers.push_back({broker.broker, broker.address, broker.alive, std::nullopt});
     const auto asked = findings.statuses.find(broker.broker);
     if (asked == findings.statuses.end()) continue;
@@ -43,6 +44,8 @@ HealthFacts facts_of(const HealthFindings& findings) {
       for (const auto& [name, cause, runbook] : status->conditions) {
         // A limit makes no stop less safe, and raising it may take a restart.
         if (findings.in_danger.broker && runbook.ends_with("#a-limit-is-reached")) continue;
+        // Nor does the placement of the catalog.
+        if (findings.in_danger.broker && name == "catalog-in-one-rack") continue;
         // Neither do an application's failing jobs.
         if (findings.in_danger.broker && name.starts_with("queue-")) continue;
         reported.conditions.push_back({name, cause, runbook});

@@ -26,7 +26,7 @@ std::string what_to_do(const std::string& state) {
       {"broker_silent", "start its brokers, with their data or with an empty data directory"},
       {"damaged", "corrupt on a running broker: see docs/TROUBLESHOOTING.md"},
       {"catalog_first", "the catalog must be recovered first"},
-      {"no_copy", "no replica is left: see docs/TROUBLESHOOTING.md"}};
+      {"no_copy", "no replica is left: start its original disk, or see docs/TROUBLESHOOTING.md"}};
   const auto found = kWords.find(state);
   return found == kWords.end() ? state : found->second;
 }
@@ -86,6 +86,31 @@ LastRecords last_records(client::Client& client, client::Admin& admin, const Str
   return last;
 }
 
+Json quarantined_json(const client::StrandedPartition& partition) {
+  Json copies = Json::array();
+  for (const auto& [broker, directory, start, end] : partition.quarantined)
+    copies.push_back(
+        {{"broker", broker}, {"directory", directory}, {"start", start}, {"end", end}});
+  return copies;
+}
+
+std::string quarantined_text(const Stranded& stranded) {
+  Table table({"PARTITION", "QUARANTINED ON", "OFFSETS", "DIRECTORY"});
+  bool has_any = false;
+  for (const auto& partition : stranded) {
+    for (const auto& [broker, directory, start, end] : partition.quarantined) {
+      has_any = true;
+      table.add({stranded_name(partition), std::to_string(broker),
+                 end > start ? std::to_string(start) + " to " + std::to_string(end - 1) : "none",
+                 directory});
+    }
+  }
+  if (!has_any) return "";
+  return table.text() +
+         "A quarantined replica may lack later records, so no recovery uses it. To export it, run "
+         "this on its broker:\n  strandlog log cat DIRECTORY TOPIC -o jsonl\n";
+}
+
 /// `effects` gets the text about configs, offsets, jobs and access.
 Report stranded_report(const Stranded& stranded, const LastRecords& last, ArchivedRecords& archive,
                        std::string& effects) {
@@ -112,7 +137,8 @@ Report stranded_report(const Stranded& stranded, const LastRecords& last, Archiv
                                {"silent", partition.silent},
                                {"left", std::move(left)},
                                {"archive_end", has_archived ? Json(*archived) : Json()},
-                               {"state", partition.state}});
+                               {"state", partition.state},
+                               {"quarantined", quarantined_json(partition)}});
     report.names.push_back(stranded_name(partition));
     table.add({stranded_name(partition), numbers_text(partition.lost),
                numbers_text(partition.silent), copies_text(partition.left), furthest.second,
@@ -121,8 +147,8 @@ Report stranded_report(const Stranded& stranded, const LastRecords& last, Archiv
                    ? "ready for forced recovery from the archive"
                    : what_to_do(partition.state)});
   }
-  report.table =
-      stranded.empty() ? "every partition has a majority of its replicas\n" : table.text();
+  report.table = stranded.empty() ? "every partition has a majority of its replicas\n"
+                                  : table.text() + quarantined_text(stranded);
   const auto plan = stranded.empty() ? std::nullopt : archive.plan();
   add_recovery_fields(plan, report.document);
   if (plan) effects = recovery_text(*plan);
@@ -265,7 +291,8 @@ std::vector<Command> loss_commands() {
       R"([{"topic","partition","lost":[broker],"silent":[broker],)"
       R"("left":[{"broker","end","bytes","last_ms"|null}],"archive_end"|null,)"
       R"("state":"ready|broker_silent|damaged|)"
-      R"(catalog_first|no_copy","exact"|null,"point":{"number","time","archive"}|null,"effects":[)" +
+      R"(catalog_first|no_copy","quarantined":[{"broker","directory","start","end"}],)"
+      R"("exact"|null,"point":{"number","time","archive"}|null,"effects":[)" +
       std::string(kEffectShape) + "]},…]";
   const Positional names{
       .name = "PARTITION",

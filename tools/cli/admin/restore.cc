@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "tools/cli/admin/partition.h"
+#include "tools/cli/admin/repairs.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
 
@@ -24,6 +25,8 @@ std::string words_for(const client::MoveDescription& move) {
       {"queued", "queued"},
       {"broker_silent",
        "its broker is unreachable: waiting until it returns or replace.after elapses"},
+      {"disk_stalled",
+       "its disk is stalling: it moves after replace.after if the other replicas are a majority"},
       {"no_broker", "no spare broker can hold a replacement"},
       {"no_room", "no eligible broker has space: disk full, or near disk.budget"},
       {"no_majority", "no majority is reachable"}};
@@ -154,11 +157,31 @@ Result<std::vector<client::MoveDescription>> list_moves(const Invocation& invoca
   return moves;
 }
 
+Result<Exit> show_repairs(const Invocation& invocation, client::Admin& admin) {
+  if (invocation.values.flag("watch") || !invocation.positionals.empty())
+    return Error{Code::kInvalidArgument, "--repairs cannot be used with --watch or a PARTITION"};
+  auto report = repairs_report(admin);
+  if (!report.ok()) return explained(invocation, report.error());
+  if (report->table.empty())
+    report->table = "no broker has reported an automatic repair since its start\n";
+  invocation.print(*report);
+  return Exit::kDone;
+}
+
+// On stderr, because scripts read the table.
+void note_repairs(const Invocation& invocation, client::Admin& admin) {
+  if (!invocation.positionals.empty()) return;
+  const auto report = repairs_report(admin);
+  if (report.ok() && !report->table.empty())
+    invocation.note(report->table.substr(0, report->table.size() - 1));
+}
+
 Result<Exit> restore_status(Invocation& invocation) {
   constexpr std::chrono::seconds kBetween{1};
   const bool watch = invocation.values.flag("watch");
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
+  if (invocation.values.flag("repairs")) return show_repairs(invocation, admin);
   TRY(check_partitions(invocation, admin));
   Speed speed;
   for (bool first = true;; first = false) {
@@ -171,7 +194,11 @@ Result<Exit> restore_status(Invocation& invocation) {
       invocation.print(report);
       invocation.out->flush();
     }
-    if (invocation.out->stopped() || (!again && (!watch || moves.empty()))) return Exit::kDone;
+    if (invocation.out->stopped()) return Exit::kDone;
+    if (!again && (!watch || moves.empty())) {
+      note_repairs(invocation, admin);
+      return Exit::kDone;
+    }
     std::this_thread::sleep_for(kBetween);
   }
 }
@@ -186,7 +213,11 @@ std::vector<Command> restore_commands() {
           "waiting",
       .options = {{.name = "watch",
                    .type = OptionType::kBool,
-                   .help = "refresh every second until no rebuild or move is left"}},
+                   .help = "refresh every second until no rebuild or move is left"},
+                  {.name = "repairs",
+                   .type = OptionType::kBool,
+                   .help = "show only the automatic repairs, with their evidence, and whether they "
+                           "are paused"}},
       .positionals = {{.name = "PARTITION",
                        .help = "TOPIC/NUMBER, such as orders/0 (default: all)",
                        .required = false,
@@ -195,8 +226,9 @@ std::vector<Command> restore_commands() {
       .json =
           R"([{"topic","partition","from"|null,"to"|null,"under_way","state":"not_made|)"
           R"(catching_up|leaving|cancelled|newcomer_silent|queued|broker_silent|no_broker|no_room|)"
-          R"(no_majority","entries","entries_wanted","bytes","bytes_wanted",)"
-          R"("bytes_per_s"|null,"eta_s"|null,"started"|null,"by"|null},…])",
+          R"(no_majority|disk_stalled","entries","entries_wanted","bytes","bytes_wanted",)"
+          R"("bytes_per_s"|null,"eta_s"|null,"started"|null,"by"|null},…], with --repairs )"
+          R"({"state":"active|paused|disabled","repairs":[{"started","repair","subject","evidence"}]})",
       .exits = asking({{Exit::kDone, "done, also when there is nothing to rebuild or move"},
                        {Exit::kNotFound, "no such partition"}}),
       .handler = restore_status};
@@ -204,7 +236,9 @@ std::vector<Command> restore_commands() {
   moved.path = "partition status";
   moved.summary = "show the progress of replica moves; the same as restore status";
   moved.examples = {"strandlog partition status orders/0 --watch"};
-  return {all, moved};
+  std::vector<Command> commands = repair_commands();
+  commands.insert(commands.begin(), {all, moved});
+  return commands;
 }
 
 }  // namespace strandlog::tools

@@ -258,12 +258,14 @@ std::string profile_path() {
 
 namespace {
 
-/// Commas followed by a blank, so that the text can be wrapped there.
+/// Commas followed by a blank, so that the text can be wrapped there. A long choice gets one too.
 std::string with_blanks(const std::string& text) {
+  constexpr size_t kLongestWord = 90;
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
     out += text[i];
     if (text[i] == ',' && i + 1 < text.size() && text[i + 1] != ' ') out += ' ';
+    if (text[i] == '|' && out.size() - (out.rfind(' ') + 1) > kLongestWord) out += ' ';
   }
   return out;
 }
