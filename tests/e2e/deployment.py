@@ -47,6 +47,59 @@ def test_the_helm_chart_runs():
         )
 
 
+def test_the_helm_chart_invites_a_removed_volume_only_after_a_scale_down():
+    def members():
+        return strandlog("broker", "list", "-o", "names").split()
+
+    def strandlog(*words):
+        return release.world.run("strandlog", "-s", release.address(0, "native"), *words)
+
+    with contextlib.ExitStack() as stack:
+        release = Release(stack, "replicas=4")
+        release.install()
+        strandlog("broker", "remove", "4", "--wait")
+        release.run_job()  # of an upgrade that changes nothing
+        release.processes[3].terminate()
+        release.processes[3].wait(timeout=c.DEADLINE)
+        release.start(3)
+        status = ("strandlog", "-s", release.address(3, "native"), "status")
+        c.wait_for("it stays removed", lambda: "removed from the cluster" in release.world.call(*status)[1])
+        c.require(members() == ["1", "2", "3"], "an unchanged upgrade has invited it")
+        for values in ("replicas=3", "replicas=4"):
+            release.objects = render(values)
+            release.run_job()
+        c.wait_for("the volume returns", lambda: members() == ["1", "2", "3", "4"])
+        c.require(strandlog("events", release.address(3, "native")).count("set-aside") == 1, "not once")
+
+
+def test_the_updater_passes_a_retired_broker_unless_it_has_stopped_that_one(tmp_path):
+    """Runs single steps of the script. Functions stand in for Kubernetes and the brokers."""
+    functions = (CHART / "files/update-brokers").read_text().partition("\nprevious=")[0]
+
+    def step(states, retired):
+        pods = "\n".join(f"log-{2 - i} uid 127.0.0.1 {state}" for i, state in enumerate(states))
+        doubles = f"""
+            list_pods() {{ echo '{pods}'; }}
+            bracketed() {{ echo "$1"; }}
+            curl() {{ if [[ $* == */health/retired ]]; then echo '{retired}'; fi; }}
+            evict() {{ echo -n 'evicted: '; }}
+            delete() {{ echo -n 'deleted: '; }}
+            step"""
+        environment = os.environ | {"NAME": "log", "NAMESPACE": "prod", "STATE_DIR": str(tmp_path)}
+        done = subprocess.run(
+            ["bash", "-c", functions + doubles], env=environment, capture_output=True, text=True, check=False
+        )
+        return done.stdout.strip()
+
+    dead = ["outdated ready", "outdated ready", "current absent"]
+    c.same(step(dead, retired=""), "waiting for log-0 to be ready")
+    c.same(step(dead, retired="1"), "deleted: restarting log-2")
+    broken = ["current stopped", "outdated ready", "current absent"]
+    c.same(step(broken, retired="1 3"), "waiting for log-2 to be ready")
+    c.same(step(["current ready", "outdated ready", "current ready"], ""), "evicted: restarting log-1")
+    c.same(step(["current ready", "current ready", "current absent"], "1"), "all brokers are up to date")
+
+
 def refusal(values):
     done = subprocess.run(
         ["helm", "template", CHART, "--set", values], capture_output=True, text=True, check=False

@@ -41,8 +41,10 @@ spec:
             {{- with $restore.at }}
             - {{ print "--at=" . | quote }}
             {{- end }}
-          {{- if .Values.security.secretName }}
           env:
+            # Invites a removed broker's volume back after a scale-down. Not a flag: an older image would refuse it.
+            - {name: STRANDLOG_BROKER_COUNT, value: {{ max 1 (int .Values.replicas) | quote }}}
+          {{- if .Values.security.secretName }}
             - {name: STRANDLOG_KEY_FILE, value: /etc/strandlog-keys/admin.key}
             {{- if ne .Values.security.mode "required" }}
             - {name: STRANDLOG_ALLOW_PLAINTEXT, value: "true"}
