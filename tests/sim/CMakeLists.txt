@@ -128,6 +128,12 @@ strandlog_test(sim_test
     state_recovery_test.cc
     timers_test.cc
     routed_operations_test.cc
+    unattended.cc
+    unattended_test.cc
+    repairs_disks_test.cc
+    repairs_identity_test.cc
+    repairs_replicas_test.cc
+    repairs_survivor_test.cc
     story.cc  # last, because other files of its unity batch would shadow its constants
   DEPS sim)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})

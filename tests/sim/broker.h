@@ -100,6 +100,12 @@ class SimBroker {
   }
   void stall_disk(int64_t ms);
   void end_stall();
+  /// Until the process ends, each operation takes this much longer.
+  void slow_disk(int64_t ms) {
+    if (process_) process_->disk->set_delay_ms(ms);
+  }
+  /// For the next start.
+  broker::BrokerConfig& next_config() { return options_.config; }
   /// Those that a stall made wait, of all processes.
   uint64_t stalled_operations() const;
 

@@ -110,10 +110,12 @@ void SimCluster::violated(const std::string& what) {
 
 // ------------------------------------------------------------------------------------------ life
 
-void SimCluster::come_to_life() {
-  for (auto& broker : brokers_) broker->start();
+void SimCluster::come_to_life(size_t count) {
+  count = std::min(count, brokers_.size());
+  for (size_t number = 1; number <= count; ++number) broker(number).start();
   run_ms(200);
   auto founders = client_addresses();
+  founders.resize(count);
   founders.resize(founders.size() >= 5       ? 5
                   : founders.size() % 2 == 0 ? founders.size() - 1
                                              : founders.size());
@@ -122,7 +124,7 @@ void SimCluster::come_to_life() {
   // One that joined registers by itself.
   bool all = wait_for(kHealMs, [&] {
     auto cluster = admin().describe_cluster();
-    if (!cluster.ok() || cluster->brokers.size() != brokers_.size()) return false;
+    if (!cluster.ok() || cluster->brokers.size() != count) return false;
     return std::all_of(cluster->brokers.begin(), cluster->brokers.end(),
                        [](const auto& broker) { return broker.alive; });
   });

@@ -68,8 +68,8 @@ class SimCluster {
 
   // ---- life
   /// Starts the brokers, founds a cluster of the first 1, 3 or 5, and waits until all are
-  /// registered.
-  void come_to_life();
+  /// registered. With `count`, only the first of them start.
+  void come_to_life(size_t count = SIZE_MAX);
   void create_topic(const std::string& name, SimTopic topic);
   /// It was created, under this id: from now on what is promised of it is expected.
   void add_topic(const std::string& name, const SimTopic& topic);

@@ -33,7 +33,7 @@ void SimDisk::submit(DiskOp op) {
 }
 
 void SimDisk::begin(size_t lane) {
-  Time done{schedule_.now().us + lanes_[lane].waiting.front()};
+  Time done{schedule_.now().us + lanes_[lane].waiting.front() + delay_us_};
   schedule_.at(done, [this, lane, alive = alive_] {
     if (*alive) finish(lane);
   });

@@ -30,6 +30,8 @@ class SimDisk : public store::ForwardingDisk {
   void stall_until(Time until) { stalled_until_ = std::max(stalled_until_, until); }
   void end_stall() { stalled_until_ = {}; }
   uint64_t stalled_operations() const { return stalled_operations_; }
+  /// Each later operation takes this much longer.
+  void set_delay_ms(int64_t ms) { delay_us_ = ms * 1000; }
 
   void submit(DiskOp op) override;
   void poll(std::vector<DiskDone>& done) override { fake_.poll(done); }
@@ -48,6 +50,7 @@ class SimDisk : public store::ForwardingDisk {
   DiskSpeed speed_;
   std::function<void()> wake_;
   Time stalled_until_;
+  int64_t delay_us_ = 0;
   uint64_t stalled_operations_ = 0;
   std::array<Lane, DiskOp::kLanes> lanes_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -1,0 +1,197 @@
+// The catalog's voters and the topics' replicas follow the brokers that there are.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "tests/sim/unattended.h"
+
+namespace strandlog::sim {
+namespace {
+
+using Brokers = std::vector<size_t>;
+
+TEST(CatalogVoters, SpreadOverRacksAndOutliveAZoneAndThenADisk) {
+  Unattended run({.brokers = 9, .racks = "aaabbbccc"});
+  run.create("t", 6, 3);
+  run.expect_redundancy();
+  for (const size_t number : {1, 2, 3}) run.broker(number).kill();
+  run.wait_ms(2000);
+  run.expect_redundancy();
+  run.replace_disk(run.holders("")[0]);
+  run.expect_redundancy();
+  for (const size_t number : {1, 2, 3}) run.start(number);
+  run.expect_redundancy();
+  run.expect_no_loss();
+}
+
+TEST(CatalogVoters, StayInOneRackWithoutTheBalancerAndHealthSaysSo) {
+  Unattended run({.brokers = 6, .racks = "aaabbc", .configure = [](auto& config) {
+                    config.balance.is_enabled = false;
+                  }});
+  run.expect_always([&] { return run.holders("") == Brokers{1, 2, 3, 4, 5}; }, "a voter moved");
+  run.expect(run.health_says("no majority without rack a: move a voter"), "health is silent");
+}
+
+TEST(CatalogVoters, TwoRacksAreNoFault) {
+  Unattended run({.brokers = 6, .racks = "aaabbb"});
+  run.cluster.expect_healthy();
+}
+
+TEST(CatalogVoters, ShrinkToThreeAndNoFurther) {
+  Unattended run({.brokers = 5});
+  run.broker(5).kill();
+  run.expect_redundancy();
+  run.expect(run.holders("").size() == 3 && run.repairs("catalog-voters") == 2, "not two steps");
+  run.broker(4).kill();
+  run.broker(run.holders("")[2]).kill();
+  run.expect_always([&] { return run.holders("").size() == 3; }, "one of three voters has gone");
+  for (const size_t number : {3, 4, 5}) run.start(number);
+  run.expect_redundancy();
+}
+
+TEST(CatalogVoters, StayWhileABrokerIsOnlyAway) {
+  Unattended run(
+      {.brokers = 5, .configure = [](auto& config) { config.replace_after_ms = 600'000; }});
+  run.broker(5).kill();
+  run.expect_always([&] { return run.holders("").size() == 5; }, "a voter has gone too early");
+}
+
+TEST(CatalogVoters, ADeadOneIsReplacedIfThereIsASpare) {
+  Unattended run({.brokers = 6});
+  run.broker(5).kill();
+  run.expect_always([&] { return run.holders("").size() == 5; }, "a voter has gone for nobody");
+  run.expect(run.holders("") == Brokers{1, 2, 3, 4, 6}, "the spare does not vote");
+}
+
+TEST(Retirement, ChangesOnlyWhatARestartWaitsFor) {
+  Unattended run({.brokers = 3, .spares = 1, .configure = [](auto& config) {
+                    config.max_feature_level = kLevelRepairs - 1;
+                  }});
+  run.create("t", 3, 3);
+  run.broker(3).kill();
+  run.wait_ms(5000);
+  run.expect(run.health_says("broker 3 at", 1), "a broker with replicas has retired");
+  run.start(4);
+  run.expect_soon([&] { return run.cluster.health_reasons(1).empty(); }, "it blocks a restart");
+  run.expect(run.health_says("broker 3 at"), "health hides a dead broker");
+  for (const size_t number : {1, 2, 4}) {
+    run.broker(number).set_feature_levels(kLevelRepairs, kLevelRepairs);
+    run.restart(number);
+    run.expect_soon([&] { return run.cluster.health_reasons(1).empty(); }, "it blocks a restart");
+  }
+  run.expect_always([&] { return run.catalog().feature_level() < kLevelRepairs; },
+                    "the feature level has left a retired broker behind");
+  run.expect_no_loss();
+}
+
+TEST(Retirement, AForcedRecoveryStillAsksTheRetiredBroker) {
+  Unattended run({.brokers = 4});
+  run.broker(4).kill();
+  run.wait_ms(5000);
+  for (const size_t number : {1, 2}) run.replace_disk(number);
+  run.wait_ms(15'000);
+  const client::Reply reply =
+      run.cluster.port().call(run.broker(3).config().listen, wire::WriteOffRequest{{}, true}, 5000);
+  run.expect(reply.answer.error && reply.answer.error->text.starts_with("broker 4 is unreachable"),
+             "the recovery does not wait for a broker that may have voted");
+  run.start(4);
+  run.force_recovery();
+  run.expect_redundancy();
+}
+
+TEST(Growth, GoesFromOneReplicaStraightToThree) {
+  Unattended run({.brokers = 1, .spares = 2});
+  run.create("default", 4, 0);
+  run.create("chosen", 1, 1);
+  run.start(2);
+  run.expect_always([&] { return run.partition("default").copies == 1; }, "it has two replicas");
+  run.start(3);
+  run.expect_redundancy();
+  run.expect(run.holders("chosen").size() == 1, "a chosen factor has changed");
+  run.expect(run.catalog().topic_named("default")->wanted_replicas == 0, "the wish stays");
+  run.expect_no_loss();
+}
+
+TEST(Growth, LeavesOlderTopicsAlone) {
+  Unattended run({.brokers = 1, .spares = 2, .configure = [](auto& config) {
+                    config.max_feature_level = kLevelRepairs - 1;
+                  }});
+  run.create("old", 1, 0);
+  for (const size_t number : {1, 2, 3}) {
+    run.broker(number).set_feature_levels(kLevelRepairs, kLevelRepairs);
+    run.restart(number);
+  }
+  run.expect_always([&] { return run.partition("old").copies == 1; }, "an existing topic grew");
+  run.expect(run.catalog().feature_level() == kLevelRepairs, "the level has not risen");
+}
+
+TEST(Growth, ObeysBothPauses) {
+  for (const auto pause :
+       {&client::AdminCore::pause_balancing, &client::AdminCore::pause_repairs}) {
+    Unattended run({.brokers = 1, .spares = 2});
+    run.create("t", 1, 0);
+    run.expect((run.cluster.admin().*pause)(true).ok(), "no pause");
+    for (const size_t number : {2, 3}) run.start(number);
+    run.expect_always([&] { return run.partition("t").copies == 1; }, "it grew during a pause");
+    run.expect((run.cluster.admin().*pause)(false).ok(), "the pause does not end");
+    run.expect_redundancy();
+  }
+}
+
+TEST(Growth, WaitsForRoomOnEveryTarget) {
+  Unattended run({.brokers = 1, .spares = 2});
+  run.create("t", 1, 0);
+  run.wait_ms(60'000);
+  run.broker(3).next_config().disk_budget = 100'000;
+  for (const size_t number : {2, 3}) run.start(number);
+  run.expect_always([&] { return run.partition("t").copies == 1; }, "it grew without room");
+  run.broker(3).next_config().disk_budget = 0;
+  run.restart(3);
+  run.expect_redundancy();
+}
+
+TEST(Growth, LeavesAnAssignedPartitionAlone) {
+  Unattended run({.brokers = 1, .spares = 2});
+  run.create("t", 1, 0);
+  const wire::TopicPartition where{run.catalog().topic_named("t")->id, 0};
+  const wire::Reassignment pin{where, wire::Reassignment::Action::kAssign, 0, {BrokerId{1}}};
+  const client::Reply reply =
+      run.cluster.port().call(run.broker(1).config().listen, wire::ReassignRequest{{pin}}, 5000);
+  ASSERT_FALSE(reply.failure || reply.answer.error);
+  for (const size_t number : {2, 3}) run.start(number);
+  run.expect_always([&] { return run.holders("t") == Brokers{1}; }, "an assigned partition grew");
+}
+
+TEST(Shrinking, LowersTheReplicasOfGroupsAndOfNoOtherTopic) {
+  Unattended run({});
+  run.cluster.create_topic("t", {1, 3});
+  run.set_traffic(false);
+  (void)run.cluster.port().ask_any(wire::CreateTopicRequest{wire::kGroupsTopic, 1, 0, {}}, 5000,
+                                   5000);
+  run.wait_ms(3000);
+  const auto refused = run.cluster.admin().want_broker(3, wire::Wanted::kLeaving);
+  ASSERT_FALSE(refused.ok());
+  EXPECT_NE(refused.error().text.find("topic set-replicas t -r 2"), std::string::npos)
+      << refused.error().text;
+  run.expect(run.cluster.admin().set_replication("t", 1).ok(), "the factor cannot be lowered");
+  for (const int32_t number : {3, 2}) {
+    run.expect_soon(
+        [&] { return run.cluster.admin().want_broker(number, wire::Wanted::kLeaving).ok(); },
+        "__groups keeps a broker from leaving");
+    run.expect_soon([&] { return std::ssize(run.catalog().brokers()) < number; }, "it stays");
+  }
+  run.expect(run.holders(wire::kGroupsTopic) == Brokers{1}, "__groups is not on the last broker");
+}
+
+TEST(Placement, ADrainedBrokerGetsItsReplicaLater) {
+  Unattended run({});
+  run.expect(run.cluster.admin().want_broker(3, wire::Wanted::kDraining).ok(), "not drained");
+  run.create("t", 2, 3);
+  run.expect(run.holders("t") == Brokers{1, 2}, "a drained broker has a new replica");
+  run.expect(run.cluster.admin().want_broker(3, wire::Wanted::kActive).ok(), "not undrained");
+  run.expect_redundancy();
+  run.expect_no_loss();
+}
+
+}  // namespace
+}  // namespace strandlog::sim
