@@ -105,10 +105,13 @@ void LoadSurvey::begin(ClusterLoad& load) {
   std::erase_if(transfers_, [this](const auto& entry) { return turn_.now >= entry.second.until; });
   for (const auto& [id, broker] : catalog_.brokers()) {
     const bool is_active = is_settled(id);
+    // An idle disk does not stall, so its last write counts too.
+    const wire::DiskReport disk = health_.disks().report_of(id);
+    const bool elects_quickly = !disk.is_slow && std::cmp_less(disk.wait_ms, config_.disk_stall_ms);
     load.add_broker({.id = id,
                      .rack = broker.software.rack,
                      .is_active = is_active,
-                     .may_lead = is_active && !health_.is_full(id) && !health_.disks().is_slow(id),
+                     .may_lead = is_active && !health_.is_full(id) && elects_quickly,
                      .has_room = !health_.is_crowded(id) && !is_resting(id)});
     if (const wire::SpaceReport* space = health_.space(id);
         space && !is_mutant(Mutant::kCopiesIgnoreBudget))

@@ -53,7 +53,8 @@ int64_t DiskPatience::wait_ms(Time now) const {
   int64_t longest_us = 0;
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const Lane& lane = lanes_[i];
-    const int64_t ended_us = now < lane.answered_at.plus_ms(kPeakLastsMs) ? lane.peak_us : 0;
+    const bool counts = i == kJournal || now < lane.answered_at.plus_ms(kPeakLastsMs);
+    const int64_t ended_us = counts ? lane.peak_us : 0;
     const int64_t running_us = now.us - lane.owes_since.value_or(now).us;
     longest_us = std::max(longest_us, std::max(ended_us, running_us) / patience_of(i));
   }

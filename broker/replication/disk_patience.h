@@ -26,7 +26,8 @@ class DiskPatience {
   /// One lane has had something to answer for longer than its limit, and has answered nothing.
   bool is_over(Time now) const;
   /// The longest wait that is running, or that ended in the last 20 s. One that has ended counts
-  /// half as much with each later response. Waits of the other lanes count a tenth.
+  /// half as much with each later response. Waits of the other lanes count a tenth. The
+  /// journal's last wait counts until its next write, or an idle disk would pass for a fast one.
   int64_t wait_ms(Time now) const;
   /// Since when the disk owes the round it was given; none without one.
   std::optional<Time> owes_round_since() const;

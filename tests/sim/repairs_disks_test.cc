@@ -45,8 +45,12 @@ TEST(SlowDisks, EverywhereStillElectInOneTermAndAreNotBalanced) {
   run.expect(term() <= before.plus(1), "elections time out before the votes are written");
   run.start(leader);
   run.slow_disk(leader, 2500);
-  run.expect_always([&] { return term() <= before.plus(1); },
-                    "the balancer causes a slow election");
+  const auto are_terms_kept = [&] { return term() <= before.plus(1); };
+  run.expect_always(are_terms_kept, "the balancer causes a slow election");
+  run.set_traffic(false);
+  run.wait_ms(60'000);
+  for (uint32_t number = 0; number < 6; ++number)
+    run.expect(run.leader("t", number) != leader, "the balancer takes an idle disk for a fast one");
 }
 
 TEST(SlowDisks, AHungOneAmongThemGivesUpItsLeaderships) {

@@ -46,6 +46,16 @@ TEST_F(Patience, ReturnsWithTheAnswer) {
   EXPECT_EQ(patience_.owes_round_since(), std::nullopt);
 }
 
+TEST_F(Patience, AnIdleDiskIsAsSlowAsItsLastWrite) {
+  after(0, kJournal, 1, 0);
+  after(1200, kJournal, 0, 1);
+  EXPECT_EQ(patience_.wait_ms(now_.plus_ms(600'000)), 1200);
+
+  after(600'000, kJournal, 1, 1);
+  after(5, kJournal, 0, 2);
+  EXPECT_EQ(patience_.wait_ms(now_), 5);
+}
+
 TEST_F(Patience, EndsWithReadsOfWhichNoneIsAnswered) {
   after(0, kRead, 3, 0);
   EXPECT_FALSE(is_over_after(kOtherMs));
