@@ -14,6 +14,9 @@ SimCluster::Options unattended_cluster(const Unattended::Options& options) {
   SimCluster::Options cluster;
   cluster.brokers = options.brokers + options.spares;
   cluster.config = Story::small_files();
+  // While a disk is slow, its checkpoints lag. A journal of 1 MiB would be full within seconds.
+  cluster.config.store.journal_file_bytes = 1u << 20;
+  cluster.config.store.journal_max_bytes = 8u << 20;
   cluster.config.replace_after_ms = Unattended::kReplaceAfterMs;
   cluster.config.balance.is_enabled = true;
   if (options.configure) options.configure(cluster.config);
