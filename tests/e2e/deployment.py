@@ -74,7 +74,7 @@ def test_the_helm_chart_invites_a_removed_volume_only_after_a_scale_down():
 
 def test_the_updater_passes_a_retired_broker_unless_it_has_stopped_that_one(tmp_path):
     """Runs single steps of the script. Functions stand in for Kubernetes and the brokers."""
-    functions = (CHART / "files/update-brokers").read_text().partition("\nprevious=")[0]
+    functions = pathlib.Path(CHART, "files/update-brokers").read_text().partition("\nprevious=")[0]
 
     def step(states, retired):
         pods = "\n".join(f"log-{2 - i} uid 127.0.0.1 {state}" for i, state in enumerate(states))
