@@ -79,7 +79,7 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl : private CorePart {
   void pass_on_commits(Time now);
   void look_for_jobs(Time now);
   void fetch(Time now);
-  void take_jobs(const std::string& address, const Reply& reply);
+  void take_jobs(const std::string& address, Time asked, const Reply& reply);
 
   std::shared_ptr<Client::Impl> client_;
   Runtime& runtime_;
@@ -302,13 +302,14 @@ void QueueConsumer::Impl::fetch(Time now) {
   const bool is_up = core_->requests().is_up(source.address);
   const Time deadline = now.plus_ms(is_up ? client_->config.request_timeout.count() : 0);
   fetch_ = core_->requests().send(now, {source.address, std::move(source.request), {}, deadline},
-                                  [this, address = source.address](const Reply& reply) {
-                                    gate_.with([&] { take_jobs(address, reply); });
+                                  [this, now, address = source.address](const Reply& reply) {
+                                    gate_.with([&] { take_jobs(address, now, reply); });
                                     gate_.notify();
                                   });
 }
 
-void QueueConsumer::Impl::take_jobs(const std::string& address, const Reply& reply) {
+// The response may have waited for a slow disk, so the locks count from the request.
+void QueueConsumer::Impl::take_jobs(const std::string& address, Time asked, const Reply& reply) {
   fetch_ = 0;
   is_overdue_ = false;
   const Acknowledgements meanwhile = std::exchange(during_fetch_, {});
@@ -324,7 +325,7 @@ void QueueConsumer::Impl::take_jobs(const std::string& address, const Reply& rep
     blank.lock_timeout = milliseconds(answer->lock_ms);
     acknowledger_->learn(blank.where, item.where, address);
     for (uint32_t i = 0; i < item.frames && batch != reply.blobs.end(); ++i)
-      jobs_.add(now, *batch++, item.acquired, blank);
+      jobs_.add(asked, *batch++, item.acquired, blank);
   }
   jobs_.acknowledge(now, meanwhile);
 }

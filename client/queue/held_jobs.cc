@@ -14,9 +14,9 @@ std::optional<std::string> copy_of(const std::optional<ByteView>& bytes) {
 
 }  // namespace
 
-void HeldJobs::add(Time now, ByteView batch, const std::vector<wire::AcquiredRange>& acquired,
+void HeldJobs::add(Time asked, ByteView batch, const std::vector<wire::AcquiredRange>& acquired,
                    const Job& blank) {
-  fetched_at_ = locked_at_ = now;
+  fetched_at_ = locked_at_ = asked;
   lock_ms_ = blank.lock_timeout.count();
   auto& ends = lock_ends_[blank.where];
   std::vector<uint8_t> scratch;
@@ -38,7 +38,7 @@ void HeldJobs::add(Time now, ByteView batch, const std::vector<wire::AcquiredRan
     for (const HeaderView& header : record.headers)
       job.headers.push_back({std::string(header.key), copy_of(header.value)});
     job.deliveries = range->deliveries;
-    ends.insert_or_assign(ends.end(), offset, now.plus_ms(lock_ms_));
+    ends.insert_or_assign(ends.end(), offset, asked.plus_ms(lock_ms_));
   }
 }
 

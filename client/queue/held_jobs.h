@@ -12,7 +12,8 @@ namespace strandlog::client {
 class HeldJobs {
  public:
   /// The records of a batch that cannot be read stay locked until they time out.
-  void add(Time now, ByteView batch, const std::vector<wire::AcquiredRange>& acquired,
+  /// The locks began no earlier than `asked`.
+  void add(Time asked, ByteView batch, const std::vector<wire::AcquiredRange>& acquired,
            const Job& blank);
   bool has_waiting() const { return !waiting_.empty(); }
   bool holds_any(Time now);

@@ -37,6 +37,21 @@ TEST(Queue, KeysStayInOrderThroughFaults) {
        {Mutant::kQueueIgnoresKeys, Mutant::kQueueDeliversAborted, Mutant::kQueueSkipsChanges});
 }
 
+// A single broker keeps leading. Its responses wait for the disk, while their locks run out.
+TEST(Queue, AJobWhoseLockEndedDuringAStallIsNotHandedOut) {
+  tell([] {
+    Story story(1);
+    QueueWorkload queue(story.cluster, 1, 1, 200);
+    for (int stalls = 0; stalls < 60; ++stalls) {
+      story.wait_ms(1500 + stalls * 7);
+      story.cluster.broker(1).stall_disk(4500);
+      story.wait_ms(4500);
+    }
+    queue.finish();
+    return story.end();
+  });
+}
+
 std::vector<std::string> jobs_live_through_crashes_and_deploys() {
   broker::BrokerConfig config = Story::small_files();
   config.retention_check_ms = 500;
