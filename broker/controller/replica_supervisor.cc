@@ -170,7 +170,9 @@ Uid ReplicaSupervisor::move_replicas() {
   Uid next = catalog_.next_uid();
   std::map<wire::TopicPartition, Repair> reasons;
   View seen = view();
-  seen.on_repair = [&](const auto& where, Repair repair) { reasons[where] = std::move(repair); };
+  seen.on_repair = [&](const wire::TopicPartition& where, Repair repair) {
+    reasons[where] = std::move(repair);
+  };
   seen.on_no_majority = [this](const auto& where) { without_majority_.push_back(where); };
   for (const auto& move : plan_next_moves(catalog_, seen, config_.restore_concurrency, cursor_)) {
     const bool is_new = writer_.propose_once(

@@ -150,7 +150,7 @@ TEST_P(UnattendedRuns, RestoreRedundancyAndLoseNothing) { UnattendedRun(GetParam
 // STRANDLOG_UNATTENDED_SEEDS=N runs more of them.
 uint64_t unattended_seeds() {
   const char* asked = std::getenv("STRANDLOG_UNATTENDED_SEEDS");
-  return asked != nullptr ? std::strtoull(asked, nullptr, 10) : uint64_t{2} * SIM_SEEDS;
+  return asked != nullptr ? std::strtoull(asked, nullptr, 10) : 8;
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, UnattendedRuns, testing::Range<uint64_t>(0, unattended_seeds()));
