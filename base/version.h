@@ -71,7 +71,9 @@ constexpr uint32_t kLevelStateImage = 19;
 /// The automatic repairs of broker/view/repairs.h, their commands, and configurations that await a
 /// second voter.
 constexpr uint32_t kLevelRepairs = 20;
-constexpr uint32_t kSupportedFeatureLevel = 20;
+/// Links store who owns each topic, group, ACL, user and quota, and copy the whole state of queues.
+constexpr uint32_t kLevelLinkOwners = 21;
+constexpr uint32_t kSupportedFeatureLevel = 21;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

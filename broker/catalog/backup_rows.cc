@@ -161,6 +161,31 @@ std::string copied_digest(const Catalog& catalog, const TopicId& topic) {
   return found == digests.end() ? "" : found->second;
 }
 
+wire::ChangeConfigs plan_inherited_configs(const Catalog& catalog, const TopicId& topic,
+                                           std::string configs) {
+  return change_topic_key(catalog, topic, ".inherited", std::move(configs));
+}
+
+std::string inherited_configs(const Catalog& catalog, const TopicId& topic) {
+  const auto& all = restored_row(catalog, topic).inherited_configs;
+  return all.contains(topic) ? all.at(topic) : "";
+}
+
+wire::ChangeConfigs plan_unread_hold(const Catalog& catalog, const TopicId& topic,
+                                     const UnreadHold& hold) {
+  if (hold.ends.empty()) return {restored_entity(topic), {}, {topic.text() + ".unread"}};
+  std::string text = std::to_string(hold.since_ms);
+  for (const auto& [partition, end] : hold.ends)
+    text += "," + std::to_string(partition) + "," + std::to_string(end.value);
+  return change_topic_key(catalog, topic, ".unread", std::move(text));
+}
+
+const UnreadHold* unread_hold(const Catalog& catalog, const TopicId& topic) {
+  const auto& all = restored_row(catalog, topic).unread_holds;
+  const auto found = all.find(topic);
+  return found == all.end() ? nullptr : &found->second;
+}
+
 std::vector<wire::ChangeConfigs> plan_restored_ends(const TopicId& topic,
                                                     const std::vector<Offset>& ends) {
   std::vector<wire::ChangeConfigs> changes;

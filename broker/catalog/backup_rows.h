@@ -48,6 +48,18 @@ wire::ChangeConfigs plan_copied_digest(const Catalog& catalog, const TopicId& to
 /// Empty if there is none.
 std::string copied_digest(const Catalog& catalog, const TopicId& topic);
 
+/// Records which configs a link has set only because the source had another default, as
+/// "NAME=VALUE;" for each.
+wire::ChangeConfigs plan_inherited_configs(const Catalog& catalog, const TopicId& topic,
+                                           std::string configs);
+std::string inherited_configs(const Catalog& catalog, const TopicId& topic);
+
+/// A hold without partitions is removed.
+wire::ChangeConfigs plan_unread_hold(const Catalog& catalog, const TopicId& topic,
+                                     const UnreadHold& hold);
+/// Null if there is none. Valid until the catalog changes.
+const UnreadHold* unread_hold(const Catalog& catalog, const TopicId& topic);
+
 inline bool is_expiry_paused(const Catalog& catalog, const TopicId& topic, int64_t now_ms) {
   return RestoredTopic::of(catalog, topic).expiry_paused_until_ms > now_ms ||
          !check_restored_topic(catalog, topic).ok();

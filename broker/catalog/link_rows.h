@@ -18,6 +18,9 @@ struct CopyState {
   std::optional<std::string> stopped_at = {};  ///< where the copy has diverged from its source
   /// The copy may have missed tombstones, or has failed a verification.
   bool is_unverified = false;
+  // From feature level 21:
+  std::optional<int64_t> adopted_ms = {};  ///< it was an empty topic of this cluster until then
+  bool ages_from_copy = false;             ///< the source's retention ignores the timestamps
 
   bool may_differ() const { return stopped_at || is_unverified; }
   static CopyState of(const CatalogTopic& topic);
@@ -30,6 +33,10 @@ wire::AlterTopicRequest plan_released_topic(const CatalogTopic& topic);
 
 /// DescribeConfigs returns a topic's `copied_digest` under this name, but only if asked for it.
 constexpr const char* kLinkCopied = "link.copied";
+/// Likewise for its `inherited_configs`.
+constexpr const char* kLinkInherited = "link.inherited";
+/// Likewise. It is "true" if the cluster serves Kafka's private request LinkState.
+constexpr const char* kLinkServesState = "link.serves.state";
 /// Of a source topic's ID and its partitions' ends. It is stored, and compared between clusters.
 std::string digest_of_ends(std::string topic_id, const std::vector<Offset>& ends);
 
@@ -42,8 +49,16 @@ Result<void> check_link_rows(const Catalog& catalog);
 const LinkProgress& progress_of_link(const Catalog& catalog, const std::string& link);
 
 // These change a link's progress. Their commands may need to be split.
-wire::ChangeConfigs plan_acl_claims(const std::string& link, const std::set<uint64_t>& added,
-                                    const std::set<uint64_t>& removed);
+using ClaimsOfLink = Claims LinkProgress::*;
+wire::ChangeConfigs plan_claims(const std::string& link, ClaimsOfLink kind, const Claims& set,
+                                const std::set<uint64_t>& removed);
+wire::ChangeConfigs plan_promoted_topics(const std::string& link,
+                                         const std::map<std::string, PromotedTopic>& set,
+                                         std::vector<std::string> removed = {});
+wire::ChangeConfigs plan_moved_groups(const std::string& link,
+                                      const std::map<std::string, MovedGroup>& set,
+                                      std::vector<std::string> removed = {});
+wire::ChangeConfigs plan_link_findings(const std::string& link, const LinkFindings& findings);
 /// It also drops the digests of deleted queues.
 wire::ChangeConfigs plan_queue_digest(const Catalog& catalog, const std::string& link,
                                       const std::string& queue, std::string digest);
@@ -51,6 +66,8 @@ wire::ChangeConfigs plan_promoted_ends(const std::string& link,
                                        const std::map<TopicId, uint64_t>& ends);
 /// A command that changes nothing, and commits after all earlier ones.
 wire::ChangeConfigs plan_link_barrier(const std::string& link);
+/// Removes all of its progress.
+std::vector<wire::ChangeConfigs> plan_link_reset(const Catalog& catalog, const std::string& link);
 /// The link's own row goes last.
 std::vector<wire::ChangeConfigs> plan_link_removal(const Catalog& catalog, const std::string& link);
 
@@ -65,6 +82,14 @@ inline bool is_linked(const CatalogTopic& topic) {
   return !topic.settings.empty() && topic.settings.contains(kLinkId);
 }
 bool is_linked_by(const CatalogTopic* topic, const LinkRow& link);
+/// The link that still copies the topic. Null once that link or the topic was promoted.
+const LinkRow* copying_link_of(const Catalog& catalog, const CatalogTopic& topic);
+/// By name, or with its link. Such a group or queue no longer follows that link's source.
+bool is_group_promoted(const Catalog& catalog, const LinkRow& link, const std::string& group);
+/// Below this level, a link stores only the first three members of its LinkProgress.
+inline bool stores_link_owners(const Catalog& catalog) {
+  return catalog.feature_level() >= kLevelLinkOwners;
+}
 /// Of all topics that the link has not released, in the order of their names.
 std::vector<wire::TopicPartition> linked_partitions(const Catalog& catalog, const LinkRow& link);
 

@@ -1,5 +1,7 @@
 #include "broker/catalog/state_tables.h"
 
+#include <sstream>
+
 #include "base/decimal.h"
 
 namespace strandlog::broker {
@@ -21,6 +23,27 @@ std::optional<TopicId> parse_topic_id(std::string_view text) {
   for (size_t i = 0; i < id.bytes.size(); ++i)
     std::from_chars(&text[2 * i], &text[2 * i] + 2, id.bytes[i], 16);
   return id;
+}
+
+std::optional<std::vector<uint64_t>> parse_numbers(std::string_view list) {
+  std::vector<uint64_t> numbers;
+  while (!list.empty()) {
+    const auto number = parse_decimal<uint64_t>(take_field(list));
+    if (!number) return std::nullopt;
+    numbers.push_back(*number);
+  }
+  return numbers;
+}
+
+// "SINCE,PARTITION,END,PARTITION,END,..."
+std::optional<UnreadHold> parse_unread_hold(std::string_view value) {
+  const auto since_ms = parse_decimal<int64_t>(take_field(value));
+  const auto pairs = parse_numbers(value);
+  if (!since_ms || !pairs || pairs->size() % 2 != 0) return std::nullopt;
+  UnreadHold hold{*since_ms};
+  for (size_t i = 0; i < pairs->size(); i += 2)
+    hold.ends[static_cast<uint32_t>((*pairs)[i])] = {(*pairs)[i + 1]};
+  return hold;
 }
 
 class RowDecoder {
@@ -82,23 +105,65 @@ class RowDecoder {
                 number<uint32_t>("replication"),
                 number<int64_t>("unseen.ms"),
                 number("max.lag"),
-                text("missing")};
+                text("missing"),
+                number("quotas") != 0,
+                number("users") != 0,
+                number("certificates") != 0,
+                number("empty.tails") != 0};
     if (row.state > LinkRow::State::kFailedOver) malformed_key_ = "state";
     if (malformed_key_) row.state = LinkRow::State::kCopying;  // its topics must stay read-only
     return row;
   }
 
-  std::set<uint64_t> link_acls() {
-    std::set<uint64_t> hashes;
+  // The value is "APPLIED,PENDING". It is empty for an ACL that the link has created.
+  Claims claims() {
+    Claims all;
     for (const auto& [key, value] : row_) {
-      if (const auto hash = parse_decimal<uint64_t>(key)) {
-        hashes.insert(*hash);
+      const auto hash = parse_decimal<uint64_t>(key);
+      const auto digests = parse_numbers(value);
+      if (hash && digests && (digests->empty() || digests->size() == 2)) {
+        all[*hash] = digests->empty() ? Claim{} : Claim{digests->front(), digests->back()};
       } else {
         malformed_key_ = key;
       }
     }
-    return hashes;
+    return all;
   }
+
+  // The value is "ID,SINCE,END,END,...".
+  std::map<std::string, PromotedTopic> promoted_topics() {
+    std::map<std::string, PromotedTopic> all;
+    for (const auto& [name, value] : row_) {
+      std::string_view rest = value;
+      const auto id = parse_topic_id(take_field(rest));
+      const auto since_ms = parse_decimal<int64_t>(take_field(rest));
+      const auto ends = parse_numbers(rest);
+      if (!id || !since_ms || !ends) {
+        malformed_key_ = name;
+        continue;
+      }
+      PromotedTopic& topic = all[name] = {*id, *since_ms};
+      for (const uint64_t end : *ends) topic.ends.push_back({end});
+    }
+    return all;
+  }
+
+  // The value is "REASON,DIGEST".
+  std::map<std::string, MovedGroup> moved_groups() {
+    std::map<std::string, MovedGroup> all;
+    for (const auto& [name, value] : row_) {
+      const auto fields = parse_numbers(value);
+      if (fields && fields->size() == 2 &&
+          fields->front() <= static_cast<uint64_t>(MovedGroup::Reason::kLinkPromoted)) {
+        all[name] = {static_cast<MovedGroup::Reason>(fields->front()), fields->back()};
+      } else {
+        malformed_key_ = name;
+      }
+    }
+    return all;
+  }
+
+  LinkFindings findings() { return {lines("gaps"), lines("notes"), number("groups")}; }
 
   std::map<TopicId, uint64_t> link_ends() {
     std::map<TopicId, uint64_t> ends;
@@ -146,6 +211,13 @@ class RowDecoder {
     return found == row_.end() ? "" : found->second;
   }
 
+  std::vector<std::string> lines(const char* key) const {
+    std::vector<std::string> all;
+    std::istringstream stream(text(key));
+    for (std::string line; std::getline(stream, line);) all.push_back(line);
+    return all;
+  }
+
   // "ID" has "PAUSED_UNTIL,MIN_OFFSET". "ID.ends", "ID.ends1" and so on have lists of offsets.
   static bool add_restored(std::string_view key, std::string_view value,
                            StateTables::RestoredRow& row) {
@@ -161,16 +233,19 @@ class RowDecoder {
       return true;
     }
     if (key == ".copied") row.copied_digests[*topic] = value;
+    if (key == ".inherited") row.inherited_configs[*topic] = value;
+    if (key == ".unread") {
+      const auto hold = parse_unread_hold(value);
+      if (hold) row.unread_holds[*topic] = *hold;
+      return hold.has_value();
+    }
     if (!key.starts_with(kEnds)) return true;  // a later version may add keys
     const auto list = parse_decimal<size_t>(key == kEnds ? "0" : key.substr(kEnds.size()));
     if (!list) return false;
-    std::vector<Offset> ends;
-    while (!value.empty()) {
-      const auto end = parse_decimal<uint64_t>(take_field(value));
-      if (!end) return false;
-      ends.push_back({*end});
-    }
-    row.ends[{*topic, *list}] = std::move(ends);
+    const auto ends = parse_numbers(value);
+    if (!ends) return false;
+    std::vector<Offset>& stored = row.ends[{*topic, *list}] = {};
+    for (const uint64_t end : *ends) stored.push_back({end});
     return true;
   }
 
@@ -198,7 +273,12 @@ void StateTables::decode(const wire::ConfigEntity& entity, const SettingMap& row
   } else if (entity.kind == wire::ConfigEntity::Kind::kLink) {
     const std::string link = name.substr(0, slash), part = name.substr(slash + 1);
     LinkProgress& progress = link_progress[link];
-    if (part == "acls") progress.acls = decoder.link_acls();
+    if (part == "acls") progress.acls = decoder.claims();
+    if (part == "users") progress.users = decoder.claims();
+    if (part == "quotas") progress.quotas = decoder.claims();
+    if (part == "topics") progress.topics = decoder.promoted_topics();
+    if (part == "groups") progress.groups = decoder.moved_groups();
+    if (part == "findings") progress.findings = decoder.findings();
     if (part == "queues") progress.queues = row;
     if (part == "ends") progress.ends = decoder.link_ends();
     if (progress == LinkProgress{}) link_progress.erase(link);

@@ -98,20 +98,79 @@ struct LinkRow {
       0;                 ///< for how long the source may have taken records that the link never saw
   uint64_t max_lag = 0;  ///< the most offsets that it saw in one partition and did not copy
   std::string missing = {};  ///< lines for people
+  // From feature level 21:
+  bool copies_quotas = false;
+  bool copies_users = false;
+  bool copies_certificates = false;  ///< the users' logins by client certificate
+  bool accepts_empty_tails = false;
 
   bool operator==(const LinkRow&) const = default;
   bool is_copying() const { return state == State::kCopying; }
   wire::ChangeConfigs change() const;
 };
 
+/// A link's hold on one ACL, user or quota. The link may change it only while its digest here is
+/// one of these two. The digest of an absent one is 0.
+struct Claim {
+  static constexpr uint64_t kPresent = 1;         ///< the digest of every ACL
+  static constexpr uint64_t kLocal = UINT64_MAX;  ///< nothing has this digest
+
+  uint64_t applied = kPresent;
+  uint64_t pending = applied;  ///< it differs while the link makes a change
+  bool operator==(const Claim&) const = default;
+};
+/// By the hash of the subject's name.
+using Claims = std::map<uint64_t, Claim>;
+
+/// A topic that was promoted by name.
+struct PromotedTopic {
+  TopicId id;
+  int64_t since_ms = 0;
+  std::vector<Offset> ends = {};
+  bool operator==(const PromotedTopic&) const = default;
+};
+
+/// A group or queue that this cluster owns.
+struct MovedGroup {
+  enum class Reason {
+    kUsedHere = 0,  ///< only until it advances at the source too
+    kPromoted = 1,
+    kLinkPromoted = 2,  ///< it counts only once the link has ended
+  };
+  Reason reason = Reason::kUsedHere;
+  uint64_t digest = 0;  ///< of its position at the source at that time
+  bool operator==(const MovedGroup&) const = default;
+};
+
+/// What does not follow the source, as lines for people.
+struct LinkFindings {
+  std::vector<std::string> gaps = {};   ///< it should follow, so an operator must act
+  std::vector<std::string> notes = {};  ///< it is not meant to
+  uint64_t groups = 0;                  ///< those that do follow
+  bool operator==(const LinkFindings&) const = default;
+};
+
 /// What a link has done. Each member is a row.
 struct LinkProgress {
-  std::set<uint64_t> acls;  ///< the hashes of the ACLs that it has created
+  Claims acls;
   /// By queue, a digest of the subscriptions and partitions whose start it has set.
   std::map<std::string, std::string> queues;
   std::map<TopicId, uint64_t> ends;  ///< the sum of each promoted topic's end offsets at that time
+  // From feature level 21:
+  Claims users = {}, quotas = {};
+  std::map<std::string, PromotedTopic> topics = {};
+  std::map<std::string, MovedGroup> groups = {};
+  LinkFindings findings = {};
 
   bool operator==(const LinkProgress&) const = default;
+};
+
+/// After a link has ended, retention spares the partitions in which a group has not reached the
+/// copy's end.
+struct UnreadHold {
+  int64_t since_ms = 0;
+  std::map<uint32_t, Offset> ends = {};  ///< by partition
+  bool operator==(const UnreadHold&) const = default;
 };
 
 /// A queue's use of one topic.
@@ -131,6 +190,8 @@ struct StateTables {
     std::map<TopicId, RestoredTopic> topics;
     std::map<std::pair<TopicId, size_t>, std::vector<Offset>> ends;  ///< by the number of the list
     std::map<TopicId, std::string> copied_digests;
+    std::map<TopicId, std::string> inherited_configs;
+    std::map<TopicId, UnreadHold> unread_holds;
   };
 
   /// Replaces what it had of this entity. It ignores entities that hold only settings.

@@ -64,13 +64,16 @@ Async<> follow_acls(SyncRound& round) {
   Result<void> refusal;
   const std::set<security::Acl> wanted = translate_acls(round, listed, refusal);
   if (round.is_plan || !round.is_current()) co_return refusal;
-  std::set<uint64_t> claims, unwanted = progress_of_link(catalog, round.link.name).acls;
+  Claims claims;
+  std::set<uint64_t> unwanted;
+  for (const auto& [hash, claim] : progress_of_link(catalog, round.link.name).acls)
+    unwanted.insert(hash);
   std::vector<security::Acl> added, removed;
   for (const security::Acl& acl : wanted) {
     const bool is_claimed = unwanted.erase(claim_of_acl(acl)) > 0;
     if (catalog.access().acls().contains(acl)) continue;
     added.push_back(acl);
-    if (!is_claimed) claims.insert(claim_of_acl(acl));
+    if (!is_claimed) claims[claim_of_acl(acl)] = {};
   }
   for (const security::Acl& acl : catalog.access().acls()) {
     if (!unwanted.empty() && unwanted.contains(claim_of_acl(acl))) removed.push_back(acl);
@@ -78,12 +81,14 @@ Async<> follow_acls(SyncRound& round) {
   // In this order, nobody has more rights in between than before or after.
   AWAIT_TRY(change_acls(round, removed, /*adds=*/false, /*denials=*/false));
   CO_TRY(refusal);
-  AWAIT_TRY(round.context.change_row(plan_acl_claims(round.link.name, claims, {})));
+  AWAIT_TRY(
+      round.context.change_row(plan_claims(round.link.name, &LinkProgress::acls, claims, {})));
   AWAIT_TRY(change_acls(round, added, /*adds=*/true, /*denials=*/true));
   AWAIT_TRY(change_acls(round, removed, /*adds=*/false, /*denials=*/true));
   AWAIT_TRY(change_acls(round, added, /*adds=*/true, /*denials=*/false));
   if (round.is_current())
-    AWAIT_TRY(round.context.change_row(plan_acl_claims(round.link.name, {}, unwanted)));
+    AWAIT_TRY(
+        round.context.change_row(plan_claims(round.link.name, &LinkProgress::acls, {}, unwanted)));
   co_return {};
 }
 
@@ -132,11 +137,12 @@ Async<> note_users_and_quotas(SyncRound& round) {
 Async<> claim_common_acls(SyncRound& round) {
   AWAIT_ASSIGN(const auto listed, describe_source_acls(round.client));
   Result<void> refusal = check_source(listed.error);
-  std::set<uint64_t> claims;
+  Claims claims;
   for (const security::Acl& acl : translate_acls(round, listed, refusal))
-    claims.insert(claim_of_acl(acl));
+    claims[claim_of_acl(acl)] = {};
   CO_TRY(refusal);
-  AWAIT_TRY(round.context.change_row(plan_acl_claims(round.link.name, claims, {})));
+  AWAIT_TRY(
+      round.context.change_row(plan_claims(round.link.name, &LinkProgress::acls, claims, {})));
   co_return {};
 }
 
