@@ -27,6 +27,14 @@ struct LinkRequest {
   uint64_t verification = 0;    ///< 0: kVerify begins one, and kPromote needs none
   uint32_t quiet_ms = 0;        ///< for which the source must not have changed
   bool ignores_groups = false;  ///< with members at the source, or other offsets here
+  // From feature level 21:
+  bool copies_quotas = false;
+  bool copies_users = false;
+  bool copies_certificates = false;  ///< the users' logins by client certificate
+  bool accepts_empty_tails = false;
+  std::vector<std::string> adopted = {};  ///< glob patterns of empty topics that become copies
+  /// Glob patterns. With any of them, kPromote covers only what they match.
+  std::vector<std::string> promoted_topics = {}, promoted_groups = {};
   bool operator==(const LinkRequest&) const = default;
 };
 
@@ -36,6 +44,7 @@ struct LinkedTopic {
   int64_t lag = -1;  ///< offsets; -1: unknown
   uint64_t lag_ms = 0;
   uint64_t bytes = 0;  ///< of one replica; in a plan, at the source
+  bool is_size_partial = false;  ///< in a plan: the source has not told all of it
   bool operator==(const LinkedTopic&) const = default;
 };
 
@@ -95,6 +104,9 @@ struct CopyReport {
   int64_t verified_end = -1;  ///< -1: the first pass has not ended
   uint64_t verified_records = 0;
   std::string difference = {};
+  uint64_t unstable = 0;            ///< offsets at the source that an open transaction holds back
+  uint64_t shifted_timestamps = 0;  ///< verified records that differ only in their timestamps
+  bool is_pending = false;          ///< kCompareEnds has run out of time, and can be repeated
   bool operator==(const CopyReport&) const = default;
 };
 

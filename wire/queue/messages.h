@@ -158,6 +158,7 @@ struct QueueOffsetsRequest {
     TopicPartition where;
     Offset start = {};
     std::vector<JobRange> ranges = {};
+    std::string delivery = {};  ///< with `copied_by`: what another cluster has exported
     bool operator==(const Item&) const = default;
   };
   std::string queue;
@@ -167,6 +168,12 @@ struct QueueOffsetsRequest {
   Action action = Action::kNone;
   uint32_t max_jobs = 0;  ///< with kList: entries per item. All items get kMaxListedJobs together
   std::optional<ListedJobs::State> state = {};  ///< with kList: only these
+  // Only for brokers, from feature level 21:
+  bool exports = false;  ///< the response has each item's `delivery`
+  /// This link replaces the state, unless a worker or an operator has changed its last copy.
+  uint64_t copied_by = 0;
+  /// With `copied_by`: a state that is no copy yet stays too, if it is further than the new one.
+  bool keeps_finished = false;
   bool operator==(const QueueOffsetsRequest&) const = default;
 };
 
@@ -189,6 +196,9 @@ struct QueueOffsetsAnswer {
     /// "TOPIC-ID/SUBSCRIPTION" of the subscriptions whose state a restore has brought here.
     std::vector<std::string> former_ids = {};
     Offset former_end = {};  ///< that state covers the deleted records below it
+    std::string delivery = {};   ///< the whole state, as in a log entry, but without locks
+    uint64_t copied_by = 0;      ///< the link that has brought the state here
+    bool is_taken_over = false;  ///< a worker or an operator has changed it since
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
