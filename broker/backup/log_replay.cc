@@ -226,14 +226,8 @@ Async<> LogReplay::restore_queues() {
     if (!subscription) continue;
     if (state.is_extended)
       CO_TRY(require_feature_level(context_.catalog, kLevelSafeQueues, "this backup's queues"));
-    for (DeliveryRange range : state.ranges()) {
-      if (range.status != DeliveryRange::Status::kLocked) continue;
-      range.status = DeliveryRange::Status::kRetry;
-      range.member = 0;
-      if (state.is_extended && range.excused < range.deliveries) ++range.excused;
-      state.assign(range);
-    }
-
+    state.release_locks();
+    state.origin = {};  // a restore drops links
     snapshot.push_back(state.whole(queue, subscription->id));
   }
   if (snapshot.empty()) co_return {};

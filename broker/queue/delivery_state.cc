@@ -52,7 +52,10 @@ void DeliveryState::assign(DeliveryRange range) {
 }
 
 void DeliveryState::apply(const QueueUpdate& update) {
-  if (update.is_whole) *this = DeliveryState();
+  if (update.is_whole) {
+    *this = DeliveryState();
+    origin = update.origin;
+  }
   finish_below(update.start);
   for (const DeliveryRange& range : update.ranges) assign(range);
   dead = update.dead;
@@ -69,8 +72,18 @@ void DeliveryState::apply(const QueueUpdate& update) {
   forget_changes();
 }
 
+void DeliveryState::release_locks() {
+  for (DeliveryRange range : ranges()) {
+    if (range.status != DeliveryRange::Status::kLocked) continue;
+    range.status = DeliveryRange::Status::kRetry;
+    range.member = 0;
+    if (is_extended && range.excused < range.deliveries) ++range.excused;
+    assign(range);
+  }
+}
+
 QueueUpdate DeliveryState::whole(const std::string& queue, Index id) const {
-  QueueUpdate update{queue, id, true, start_, dead, ranges()};
+  QueueUpdate update{queue, id, true, start_, dead, ranges(), {}, origin};
   if (!is_extended) return update;
   QueueUpdate::Extension all{spans.released_ms(), forgotten, partitions, growths};
   for (const auto& [begin, span] : spans.all()) all.spans.push_back(span);
@@ -119,6 +132,38 @@ std::vector<DeliveryRange> DeliveryState::ranges() const {
   all.reserve(ranges_.size());
   for (const auto& [range_end, range] : ranges_) all.push_back(range);
   return all;
+}
+
+Offset DeliveryState::extent() const {
+  Offset last = end();
+  for (const auto& [begin, span] : spans.all()) last = std::max(last, span.end);
+  for (const auto& [hash, key] : keys.all()) last = std::max(last, key.end);
+  for (const wire::JobRange& range : dead_jobs.ranges()) last = std::max(last, range.end);
+  return last;
+}
+
+uint64_t DeliveryState::progress_digest() const {
+  uint64_t finished = done_count(), deliveries = 0;
+  for (const auto& [begin, span] : spans.all()) finished -= span.count;
+  for (const auto& [hash, key] : keys.all()) finished -= key.count;
+  for (const auto& [range_end, range] : ranges_)
+    deliveries += range.deliveries * (range.end.value - range.begin.value);
+  return wire::queue_hash(std::to_string(finished) + " " + std::to_string(deliveries));
+}
+
+std::string export_delivery(DeliveryState state) {
+  state.release_locks();
+  state.origin = {};
+  return std::string(text_of(encode_queue_updates({state.whole("", {})})));
+}
+
+Result<DeliveryState> import_delivery(std::string_view bytes) {
+  ASSIGN(const std::vector<QueueUpdate> updates, decode_queue_updates(view_of(bytes)));
+  if (updates.size() != 1 || !updates.front().is_whole)
+    return Error{Code::kCorruption, "this is not the whole state of one queue"};
+  DeliveryState state;
+  state.apply(updates.front());
+  return state;
 }
 
 }  // namespace strandlog::broker

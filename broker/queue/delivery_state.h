@@ -18,6 +18,8 @@ class DeliveryState {
   void assign(DeliveryRange range);
   void finish_below(Offset offset) { assign({start_, offset}); }
   void apply(const QueueUpdate& update);
+  /// For another cluster, whose workers hold none of the locks. It does not count as a failure.
+  void release_locks();
   /// An update that replaces any other state by this one.
   QueueUpdate whole(const std::string& queue, Index id) const;
   /// An update with these ranges, and what the other parts have noted since forget_changes().
@@ -38,8 +40,13 @@ class DeliveryState {
   /// The items that describe unfinished jobs.
   size_t size() const { return ranges_.size() + spans.all().size() + keys.all().size(); }
   std::vector<DeliveryRange> ranges() const;
+  /// No part of it names this offset or a later one.
+  Offset extent() const;
+  /// It changes when jobs are delivered, finished or revived, but not when they are only added.
+  uint64_t progress_digest() const;
 
   uint64_t dead = 0;
+  QueueOrigin origin;
   /// Otherwise it is stored as below feature level 15, and the following parts are empty.
   bool is_extended = false;
   ParkedSpans spans;
@@ -60,5 +67,10 @@ class DeliveryState {
   Ranges ranges_;  ///< by their ends; no two could be merged
   uint64_t done_above_start_ = 0;
 };
+
+/// The state as another cluster takes it: one whole update, without locks and origin.
+std::string export_delivery(DeliveryState state);
+/// kCorruption.
+Result<DeliveryState> import_delivery(std::string_view bytes);
 
 }  // namespace strandlog::broker

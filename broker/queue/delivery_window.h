@@ -153,6 +153,8 @@ class DeliveryWindow {
 
   // ---- storing
   const DeliveryState& state() const { return state_; }
+  /// Only a whole update stores it.
+  void set_origin(const QueueOrigin& origin) { state_.origin = origin; }
   bool has_changes() const { return !changes_.empty() || has_new_counts_ || state_.has_changes(); }
   /// Since forget_changes().
   QueueUpdate changes(const std::string& queue, Index id) const;

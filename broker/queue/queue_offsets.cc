@@ -15,6 +15,25 @@ Offset coming_log_start(const Replicas& replicas, const Replica& replica) {
   return start;
 }
 
+constexpr size_t kMaxExportedBytes = 4u << 20;  // and one more item
+
+Result<QueueReader*> take_copy(const QueuePartitions::Led& led, QueueReader& reader,
+                               const wire::QueueOffsetsRequest& request, size_t item) {
+  ASSIGN(DeliveryState state, import_delivery(request.items[item].delivery));
+  if (state.extent() > led.replica->high_watermark)
+    return Error{Code::kOutOfRange, "the queue's state is ahead of the copied records"};
+  const DeliveryState& present = reader.window().state();
+  if (present.origin == QueueOrigin{request.copied_by, true}) return &reader;
+  state.origin = {request.copied_by};
+  if (request.keeps_finished && present.origin.link != request.copied_by &&
+      present.first_unfinished() > state.first_unfinished()) {
+    reader.window().set_origin(state.origin);
+    reader.take_over();
+    return &reader;
+  }
+  return &led.queues->replace(*led.replica, request.queue, {reader.id(), std::move(state)});
+}
+
 }  // namespace
 
 Result<void> QueueOffsets::check(const ReplyTo& to,
@@ -24,6 +43,11 @@ Result<void> QueueOffsets::check(const ReplyTo& to,
     return Error{Code::kTooLarge, "a request can name at most 4096 partitions of a queue"};
   if (request.resets && !to.principal.is_via_broker)
     return Error{Code::kDenied, "only a queue's coordinator can reset its offsets"};
+  if (request.exports || request.copied_by != 0) {
+    if (to.principal.kind != Principal::Kind::kBroker)
+      return Error{Code::kDenied, "only a link can copy the state of a queue"};
+    TRY(require_feature_level(context_.catalog, kLevelLinkOwners, "copying a queue's state"));
+  }
   if (request.resets && request.action != Action::kNone)
     return Error{Code::kInvalidArgument, "a reset cannot have another action"};
   if (request.action > Action::kList)
@@ -67,6 +91,7 @@ void QueueOffsets::act(Pending& pending, size_t item, const Replica& replica,
   DeliveryWindow& window = reader.window();
   const Offset start = coming_log_start(context_.replicas, replica);
   result.action = request.action;
+  if (request.action > Action::kList) reader.take_over();
   switch (request.action) {
     case Action::kNone:
       break;
@@ -112,18 +137,28 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
       reader = &led.queues->reset(*led.replica, request.queue, start);
     }
   }
+  if (reader.ok() && request.copied_by != 0) reader = take_copy(led, **reader, request, item);
   if (!reader.ok()) {
     if (reader.error().code != Code::kBusy) result.error = queue_error(reader.error());
     return;
   }
   context_.changed.insert(led.replica->spec.uid);
-  if (!request.resets && !(*reader)->counts()) return;
+  const bool needs_counts = !request.resets && !request.exports && request.copied_by == 0;
+  if (needs_counts && !(*reader)->counts()) return;
+  const Error no_room{Code::kBusy, "the response has no room for this partition: retry"};
+  if (request.exports) {
+    if (pending.exported_bytes > kMaxExportedBytes) {
+      result.error = queue_error(no_room);
+      return;
+    }
+    result.delivery = export_delivery((*reader)->window().state());
+    pending.exported_bytes += result.delivery.size();
+  }
   if (request.action == wire::QueueOffsetsRequest::Action::kRevive) {
     // A redrive that knew only a part of the expired jobs would pass the letters of the others.
     const wire::JobRange gone{{}, coming_log_start(context_.replicas, *led.replica)};
     if ((*reader)->window().state().dead_jobs.within(gone).size() > pending.expired_left) {
-      result.error =
-          queue_error({Code::kBusy, "the response has no room for this partition: retry"});
+      result.error = queue_error(no_room);
       return;
     }
   }
@@ -135,10 +170,12 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
   result.counts = (*reader)->counts().value_or(QueueCounts{});
   result.subscription = (*reader)->id().value;
   result.former_ids = former_ids_of(context_.catalog, request.queue, result.where.topic);
+  result.copied_by = window.state().origin.link;
+  result.is_taken_over = window.state().origin.is_taken_over;
   if (!result.former_ids.empty())
     result.former_end =
         std::min(restored_end(context_.catalog, result.where.topic, result.where.partition)
-                     .value_or(Offset{}),
+                     .value_or(result.copied_by != 0 ? led.replica->high_watermark : Offset{}),
                  context_.replicas.log_start(*led.replica));
   result.ordered_partitions = window.ordered_partitions();
   pending.steps[item] = {led.replica->spec.uid, led.queues->term(), led.queues->log().barrier()};

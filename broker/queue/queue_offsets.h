@@ -31,6 +31,7 @@ class QueueOffsets {
     wire::QueueOffsetsAnswer answer = {};
     std::vector<Step> steps = {};
     size_t expired_left = wire::kMaxJobRanges;  ///< ranges that the response can still take
+    size_t exported_bytes = 0;
   };
   Result<void> check(const ReplyTo& to, const wire::QueueOffsetsRequest& request) const;
   void act(Pending& pending, size_t item, const Replica& replica, QueueReader& reader) const;

@@ -161,6 +161,8 @@ QueueReader& QueuePartition::create(const Replica& replica, const std::string& q
     // Their dead letters say that the queue keeps them.
     for (const auto& range : old->second.window().state().dead_jobs.within({{}, state.start()}))
       state.dead_jobs.add(range);
+    old->second.take_over();
+    state.origin = old->second.window().state().origin;
   } else if (subscription && spec_.partition >= subscription->partitions &&
              context_.catalog.feature_level() >= kLevelSafeQueues) {
     // All its jobs are later than the growth that has added it.
@@ -168,6 +170,11 @@ QueueReader& QueuePartition::create(const Replica& replica, const std::string& q
     state.partitions = topic ? static_cast<uint32_t>(topic->partitions.size()) : 0;
     if (state.partitions > 1) state.growths.push_back({state.partitions, {}});
   }
+  return replace(replica, queue, std::move(loaded));
+}
+
+QueueReader& QueuePartition::replace(const Replica& replica, const std::string& queue,
+                                     QueueLog::Loaded&& loaded) {
   readers_.erase(queue);
   QueueReader& reader =
       readers_.try_emplace(queue, context_, spec_, log_, queue, std::move(loaded)).first->second;

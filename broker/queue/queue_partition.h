@@ -26,6 +26,8 @@ class QueuePartition {
                             uint64_t catalog_index);
   /// Requires an open queue. Replaces its reader.
   QueueReader& reset(const Replica& replica, const std::string& queue, Offset start);
+  /// The same with a whole state.
+  QueueReader& replace(const Replica& replica, const std::string& queue, QueueLog::Loaded&& loaded);
 
   /// Follows the log, the catalog and the time.
   void advance(const Replica& replica);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
 
@@ -38,6 +39,22 @@ QueueTime QueueReader::time() const {
   return {turn.now, turn.wall_ms, turn.clock.is_confirmed()};
 }
 
+bool QueueReader::follows_link() const {
+  const QueueOrigin& origin = window_.state().origin;
+  return origin.is_unchanged_copy() &&
+         std::ranges::any_of(links_of(context_.catalog), [&](const auto& one) {
+           const LinkRow& link = one.second;
+           return link.is_copying() && link.id == std::to_string(origin.link) &&
+                  !is_group_promoted(context_.catalog, link, name_);
+         });
+}
+
+void QueueReader::take_over() {
+  if (!window_.state().origin.is_unchanged_copy()) return;
+  window_.set_origin({window_.state().origin.link, true});
+  is_new = true;
+}
+
 void QueueReader::set_rule(QueueRule rule) {
   if (rule.reads_committed != window_.rule().reads_committed) cache_.clear();
   window_.set_rule(std::move(rule));
@@ -67,13 +84,19 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   if (context_.turn.now >= demand_ends_) demand_ = 0;
   if (context_.catalog.feature_level() >= kLevelSafeQueues) window_.extend();
   window_.set_time(time());
-  report_losses(replica);
-  report_deaths();
+  const bool is_copy = follows_link();
+  if (is_copy) {
+    window_.drop_below(context_.replicas.log_start(replica));
+    window_.take_endings();
+  } else {
+    report_losses(replica);
+    report_deaths();
+  }
   if (window_.suspects().empty()) awaits_idle_since_.reset();
   growth_.advance(replica);
   if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
   fill_window();
-  const std::optional<Offset> dying = dead_letters_.advance();
+  const std::optional<Offset> dying = is_copy ? std::nullopt : dead_letters_.advance();
   auto wanted = next_read({}, dying);
   needs_read_ = wanted || window_.next_read({}, end_);
   if (wanted && wanted->from < prompt_start() && !cache_.may_read_remote())
@@ -270,6 +293,7 @@ bool QueueReader::has_waited_for_idle() const {
 // A Kafka client cannot acknowledge at the next leader, so its locks are stored only on request.
 void QueueReader::lock(Offset offset, DeliveryWindow::Member member, const Budget& budget,
                        Taken& taken) {
+  take_over();
   const QueueRule& rule = window_.rule();
   const uint16_t deliveries = window_.lock(
       offset, member, budget.follows_leaders || rule.orders_keys || rule.hands_over_locks);

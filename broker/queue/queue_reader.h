@@ -60,11 +60,16 @@ class QueueReader {
     return first >= prompt_start() || cache_.find(first) != nullptr;
   }
 
+  /// Call it before a worker or an operator changes a job. No link replaces the state afterwards.
+  void take_over();
+
   bool is_new = false;     ///< the log does not have its state yet
   bool is_active = false;  ///< this broker's catalog has its ID
 
  private:
   QueueTime time() const;
+  /// A link still replaces the state, so its source writes the letters and reports the losses.
+  bool follows_link() const;
   void read_retention();
   void update_limits();
   void report_losses(const Replica& replica);

@@ -7,7 +7,7 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2;
+constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2, kCopiedUpdate = 4;
 constexpr uint8_t kKeylessSpan = 1, kSpanPrecedesKeyed = 2;
 
 Error malformed_queue_entry() { return {Code::kCorruption, "malformed delivery state"}; }
@@ -63,13 +63,17 @@ class UpdateReader {
 
   QueueUpdate update() {
     QueueUpdate update{std::string(text_of(reader_.blob())), Index{reader_.varint()}, false, {}};
-    const uint8_t flags = byte(kWholeUpdate | kExtendedUpdate);
+    const uint8_t flags = byte(kWholeUpdate | kExtendedUpdate | kCopiedUpdate);
     update.is_whole = (flags & kWholeUpdate) != 0;
     update.start = Offset{number()};
     update.dead = reader_.varint();
     const bool is_extended = (flags & kExtendedUpdate) != 0;
     update.ranges = list([&] { return range(update.start, is_extended); });
     if (is_extended) update.extension = extension();
+    if ((flags & kCopiedUpdate) != 0) {
+      update.origin = {reader_.varint(), byte(1) != 0};
+      is_valid_ &= update.is_whole && update.origin.link != 0;
+    }
     return update;
   }
 
@@ -160,10 +164,13 @@ std::vector<uint8_t> encode_queue_updates(const std::vector<QueueUpdate>& update
   for (const QueueUpdate& update : updates) {
     writer.blob(view_of(update.queue)).varint(update.id.value);
     writer.number<uint8_t>((update.is_whole ? kWholeUpdate : 0) |
-                           (update.extension ? kExtendedUpdate : 0));
+                           (update.extension ? kExtendedUpdate : 0) |
+                           (update.origin.link != 0 ? kCopiedUpdate : 0));
     writer.varint(update.start.value).varint(update.dead).varint(update.ranges.size());
     for (const DeliveryRange& range : update.ranges) write_delivery_range(writer, update, range);
     if (update.extension) write_extension(writer, *update.extension);
+    if (update.origin.link != 0)
+      writer.varint(update.origin.link).number<uint8_t>(update.origin.is_taken_over ? 1 : 0);
   }
   return writer.take();
 }

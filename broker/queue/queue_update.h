@@ -57,6 +57,15 @@ struct DeadHold {
   bool operator==(const DeadHold&) const = default;
 };
 
+/// From feature level 21: a link has brought the state from another cluster.
+struct QueueOrigin {
+  uint64_t link = 0;           ///< its ID; 0: none has
+  bool is_taken_over = false;  ///< a worker or an operator has changed it here
+  bool operator==(const QueueOrigin&) const = default;
+
+  bool is_unchanged_copy() const { return link != 0 && !is_taken_over; }
+};
+
 struct QueueUpdate {
   /// From feature level 15. The spans, keys and dead jobs are changes, and the rest replaces what
   /// was there.
@@ -79,6 +88,7 @@ struct QueueUpdate {
   uint64_t dead = 0;
   std::vector<DeliveryRange> ranges = {};  ///< a later one overrides an earlier one
   std::optional<Extension> extension = {};
+  QueueOrigin origin = {};  ///< only in a whole update
   bool operator==(const QueueUpdate&) const = default;
 };
 

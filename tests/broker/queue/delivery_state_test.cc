@@ -127,5 +127,24 @@ TEST(DeadJobs, AgreesWithAModel) {
   }
 }
 
+TEST(DeliveryState, AnExportHasNeitherLocksNorAnOrigin) {
+  DeliveryState state(Offset{2});
+  state.is_extended = true;
+  state.origin = {7, true};
+  state.assign({{4}, {5}, DeliveryRange::Status::kLocked, 1, 0, 99});
+  state.dead_jobs.add({{0}, {1}});
+  EXPECT_EQ(decode_queue_updates(encode_queue_updates({state.whole("q", {})}))->at(0).origin,
+            state.origin);
+
+  const DeliveryState copy = import_delivery(export_delivery(state)).value();
+
+  EXPECT_EQ(copy.ranges(),
+            (std::vector<DeliveryRange>{{{4}, {5}, DeliveryRange::Status::kRetry, 1, 0, 0, 1}}));
+  EXPECT_EQ(copy.dead_jobs.ranges().size(), 1U);
+  EXPECT_EQ(copy.origin, QueueOrigin{});
+  EXPECT_EQ(copy.extent(), Offset{5});
+  EXPECT_FALSE(import_delivery("").ok());
+}
+
 }  // namespace
 }  // namespace strandlog::broker
