@@ -148,6 +148,7 @@ strandlog_library(broker
     kafka/access_screen.cc
     kafka/admin/acls_api.cc
     kafka/admin/configs_api.cc
+    kafka/admin/link_state_api.cc
     kafka/admin/quorum_api.cc
     kafka/admin/quotas_api.cc
     kafka/admin/reassignment_api.cc
@@ -258,6 +259,7 @@ strandlog_library(broker
     space/room.cc
     space/space_account.cc
     state/access_state.cc
+    state/link_image.cc
     state/offset_state.cc
     state/queue_state.cc
     state/recovery_plan.cc

@@ -26,6 +26,10 @@ inline RowFilter rows_of(RowClass wanted) {
   return [wanted](const wire::ConfigEntity& entity) { return class_of(entity) == wanted; };
 }
 RowFilter configs_of_group(std::string group);
+inline bool is_client_quota(const wire::ConfigEntity& entity) {
+  return entity.kind == wire::ConfigEntity::Kind::kClient ||
+         entity.kind == wire::ConfigEntity::Kind::kUserClient;
+}
 
 /// The commands that create the chosen rows, each with all its values.
 std::vector<wire::ChangeConfigs> plan_whole_rows(const DynamicConfigs& from,

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -63,6 +65,8 @@ struct ArchiveConfig {
 struct LinkConfig {
   uint64_t bytes_per_second = 100u << 20;  ///< 0: no limit
   uint64_t memory_bytes = 32u << 20;       ///< for the responses of all sources
+  int64_t unread_retention_ms = 86'400'000;  ///< see UnreadHold
+  std::set<std::string> exports_users_to = {};
 };
 
 struct GroupLimits {
@@ -94,6 +98,8 @@ enum class SecurityMode : uint8_t {
 struct SecurityConfig {
   SecurityMode mode = SecurityMode::kOff;
   std::set<std::string> super_users;
+  /// The user of a client certificate with this subject; nothing if the subject does not tell.
+  std::function<std::optional<std::string>(const std::string&)> user_of_subject;
   /// Never null. It is replaced between turns when the file changes.
   std::shared_ptr<const security::KeyFile> keys = std::make_shared<const security::KeyFile>();
 

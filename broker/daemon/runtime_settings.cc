@@ -56,6 +56,11 @@ void apply_startup_settings(const OptionValues& values, BrokerConfig& config) {
 void apply_runtime_settings(const OptionValues& values, BrokerConfig& config) {
   apply_bound_settings(values, true, config);
   config.security.super_users = super_users_in(values);
+  config.links.exports_users_to.clear();
+  if (values.has("link.export.users.to")) {
+    for (const std::string& user : values.list("link.export.users.to"))
+      config.links.exports_users_to.insert(security::without_principal_type(user));
+  }
   if (values.flag("dev") && values.origin("auto.create.topics.enable") == Origin::kDefault)
     config.kafka.auto_creates_topics = true;
   if (values.flag("dev") && values.origin("group.initial.rebalance.delay.ms") == Origin::kDefault)

@@ -41,6 +41,7 @@ class KafkaRules {
   }
   Screened<kafka::DescribeClusterRequest> rule(kafka::DescribeClusterRequest&) const { return {}; }
   Screened<kafka::ListGroupsRequest> rule(kafka::ListGroupsRequest&) const { return {}; }
+  Screened<kafka::LinkStateRequest> rule(kafka::LinkStateRequest&) const { return {}; }
 
   // ---- records
   Screened<kafka::ProduceRequest> rule(kafka::ProduceRequest& request) const {

@@ -175,6 +175,9 @@ Task<kafka::DescribeUserScramCredentialsResponse> serve(
 Task<kafka::AlterUserScramCredentialsResponse> serve(
     const KafkaCall& call, kafka::AlterUserScramCredentialsRequest request);
 
+// link_state_api.cc
+Task<kafka::LinkStateResponse> serve(const KafkaCall& call, kafka::LinkStateRequest request);
+
 // quotas_api.cc
 Task<kafka::DescribeClientQuotasResponse> serve(const KafkaCall& call,
                                                 kafka::DescribeClientQuotasRequest request);

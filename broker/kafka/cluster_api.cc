@@ -261,7 +261,7 @@ Task<kafka::ApiVersionsResponse> serve(const KafkaCall& call, kafka::ApiVersions
   if (response.error != ErrorCode::kNone) co_return response;
   kafka::AllRequests::for_each([&](auto type) {
     constexpr kafka::Api api = decltype(type)::type::kApi;
-    response.apis.push_back({api.key, api.min_version, api.max_version});
+    if (!api.is_private()) response.apis.push_back({api.key, api.min_version, api.max_version});
   });
   response.features_epoch = call.backend.catalog().feature_level();
   for (const auto& [name, level, max_level] : kafka_features(call.backend.catalog())) {

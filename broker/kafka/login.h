@@ -28,6 +28,7 @@ class KafkaLogin {
   /// Strangers can send only small requests.
   bool is_stranger() const;
   bool has_failed() const { return failure_.has_value(); }
+  bool is_encrypted() const { return is_encrypted_; }
   /// After version 0 of SaslHandshake, tokens come without a request header.
   bool expects_bare_token() const { return state_ == State::kInSasl && has_bare_tokens_; }
 

@@ -8,7 +8,7 @@ import cluster as c
 
 GENERATOR = runpy.run_path(os.path.join(c.ROOT, "wire/kafka/generate.py"))
 _apis, _messages = GENERATOR["parse"](GENERATOR["TABLE"].read_text())
-APIS = {api.name: api for api in _apis}
+APIS = {api.name: api for api in _apis if not api.is_private}
 STRUCTS = {message.name: message.structs for message in _messages}
 NUMBERS = {
     "bool": "?",

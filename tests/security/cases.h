@@ -501,6 +501,11 @@ class Cases {
   List<kafka::DescribeQuorumRequest> of(Type<kafka::DescribeQuorumRequest>) const {
     return {{{{{"__cluster_metadata", {{0}}}}}, {cluster(kDescribe)}}};
   }
+  List<kafka::LinkStateRequest> of(Type<kafka::LinkStateRequest>) const {
+    return {{{{kSecretTopic}, "", true},
+             {topic(kDescribe), group(kDescribe, kSecretQueue)},
+             Without::kFiltered}};
+  }
   List<kafka::UnregisterBrokerRequest> of(Type<kafka::UnregisterBrokerRequest>) const {
     return {
         reaching(kafka::UnregisterBrokerRequest{9}, cluster(kAlter), KafkaError::kInvalidRequest)};

@@ -71,6 +71,10 @@ class Api:
     elements: int
     first_id: int = NEVER
 
+    @property
+    def is_private(self) -> bool:
+        return self.key >= 32000
+
 
 def parse(text: str) -> tuple[list[Api], list[Message]]:
     apis: list[Api] = []
@@ -79,7 +83,7 @@ def parse(text: str) -> tuple[list[Api], list[Message]]:
     for number, line in enumerate(text.splitlines(), 1):
         if not line or line.startswith("#"):
             continue
-        if match := API.fullmatch(line):
+        if match := API.fullmatch(line.removeprefix("private ")):
             flexible = NEVER if match[5] == "none" else int(match[5])
             apis.append(Api(match[1], int(match[2]), int(match[3]), int(match[4]), flexible, int(match[6])))
         elif line in ("request", "response"):

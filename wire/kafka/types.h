@@ -122,6 +122,8 @@ struct Api {
   /// From this version, the `name` of a topic holds the 16 bytes of its ID. INT16_MAX: never.
   int16_t first_version_with_ids;
 
+  /// Kafka has no such API, and only other Strandlog clusters send it.
+  constexpr bool is_private() const { return key >= 32000; }
   constexpr bool serves(int16_t version) const {
     return version >= min_version && version <= max_version;
   }

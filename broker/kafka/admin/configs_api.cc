@@ -229,6 +229,14 @@ Result<std::vector<KafkaConfigValue>> dynamic_configs(const Backend& backend, in
   return broker_configs(backend.config(), dynamic, default_replication(backend.catalog()));
 }
 
+/// Only a request that names them gets them, so tools that copy configs never see them.
+void add_link_configs(const Catalog& catalog, const TopicId& topic,
+                      std::vector<KafkaConfigValue>& configs) {
+  configs.push_back({kLinkCopied, copied_digest(catalog, topic)});
+  configs.push_back({kLinkInherited, inherited_configs(catalog, topic)});
+  configs.push_back({kLinkServesState, stores_link_owners(catalog) ? "true" : "false"});
+}
+
 bool is_dynamic_broker_config(const std::string& name) {
   return find_topic_config_by_synonym(name) ||
          find_dynamic_config(wire::ConfigEntity::Kind::kBroker, name);
@@ -256,8 +264,8 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
       } else {
         configs = topic_configs(call.backend.config(), call.backend.catalog().configs(),
                                 topic.settings, copies_of(topic));
-        if (asked.keys && std::ranges::count(*asked.keys, kLinkCopied) > 0)
-          configs.push_back({kLinkCopied, copied_digest(call.backend.catalog(), topic.id)});
+        if (asked.keys && !asked.keys->empty())
+          add_link_configs(call.backend.catalog(), topic.id, configs);
       }
     } else if (auto found = dynamic_configs(call.backend, asked.type, asked.name); found.ok()) {
       configs = std::move(*found);

@@ -1,0 +1,86 @@
+#include "broker/state/link_image.h"
+
+#include "broker/catalog/link_rows.h"
+#include "broker/catalog/queue_registry.h"
+#include "broker/catalog/row_classes.h"
+
+namespace strandlog::broker {
+namespace {
+
+void capture_linked_queues(const Catalog& catalog, const LinkImageScope& scope, StateImage& image) {
+  std::set<TopicId> topics;
+  for (const std::string& queue : scope.queues) {
+    const SettingMap& row = catalog.configs().of(queue_entity(queue));
+    wire::ChangeConfigs visible{queue_entity(queue)};
+    for (const auto& [key, value] : row) {
+      const auto id = StateTables::topic_of_key(key);
+      const CatalogTopic* topic = id ? catalog.topic(*id) : nullptr;
+      if (topic == nullptr || !scope.topics.contains(topic->name)) continue;
+      visible.set[key] = value;
+      topics.insert(topic->id);
+    }
+    image.configs.apply(visible);
+    const wire::ConfigEntity group{wire::ConfigEntity::Kind::kGroup, queue};
+    if (!visible.set.empty() && scope.queue_configs.contains(queue))
+      image.configs.apply({group, catalog.configs().of(group)});
+  }
+  for (const TopicId& id : topics) {
+    store::TopicPoint point{id, catalog.topic(id)->name};
+    for (const wire::FormerSubscription& one : former_subscriptions(catalog, *catalog.topic(id))) {
+      if (scope.queues.contains(one.queue))
+        point.former_queues.push_back({one.queue, one.former_topic, one.former_id});
+    }
+    image.topics.push_back(std::move(point));
+  }
+}
+
+void capture_claims(const Catalog& catalog, const std::string& cluster, StateImage& image) {
+  for (const auto& [name, link] : links_of(catalog)) {
+    if (cluster.empty() || link.cluster != cluster) continue;
+    for (const ClaimsOfLink kind :
+         {&LinkProgress::acls, &LinkProgress::users, &LinkProgress::quotas})
+      image.configs.apply(plan_claims(name, kind, progress_of_link(catalog, name).*kind, {}));
+  }
+}
+
+}  // namespace
+
+StateImage capture_for_link(const Catalog& catalog, const LinkImageScope& scope) {
+  StateImage image;
+  capture_linked_queues(catalog, scope, image);
+  capture_claims(catalog, scope.claims_of_cluster, image);
+  if (scope.has_users) {
+    for (const auto& [name, user] : catalog.access().users()) image.access.add(user);
+  }
+  if (!scope.has_quotas) return image;
+  for (const auto& [name, quota] : catalog.access().quotas()) image.access.add(quota);
+  for (const auto& row : plan_whole_rows(catalog.configs(), is_client_quota))
+    image.configs.apply(row);
+  return image;
+}
+
+std::string encode_link_image(const StateImage& image) {
+  store::RestorePoint point = image.to_point();
+  point.steady_ms = 1;  // these two select the format that has the former queues
+  point.catalog.emplace();
+  return std::string(point.encode().text());
+}
+
+Result<void> add_link_image(std::string_view page, StateImage& image) {
+  ASSIGN(const store::RestorePoint point, store::RestorePoint::decode(view_of(page)));
+  ASSIGN(StateImage more, StateImage::of(point, {}));
+  for (const auto& [entity, values] : more.configs.rows()) image.configs.apply({entity, values});
+  for (const auto& [name, user] : more.access.users()) image.access.add(user);
+  for (const auto& [name, quota] : more.access.quotas()) image.access.add(quota);
+  for (store::TopicPoint& topic : more.topics) {
+    const auto known = std::ranges::find(image.topics, topic.id, &store::TopicPoint::id);
+    if (known == image.topics.end()) {
+      image.topics.push_back(std::move(topic));
+    } else {
+      std::ranges::move(topic.former_queues, std::back_inserter(known->former_queues));
+    }
+  }
+  return {};
+}
+
+}  // namespace strandlog::broker
