@@ -1,6 +1,7 @@
 #include "broker/link/led_links.h"
 
 #include "broker/common/task_group.h"
+#include "broker/link/link_status.h"
 #include "broker/link/reversal.h"
 #include "broker/partition/retention.h"
 #include "broker/view/topic_expiry.h"
@@ -63,12 +64,11 @@ void LedLinks::measure() {
       const Replica* leader = copy->replica();
       if (leader == nullptr) continue;
       copy->tick();
-      wire::CopyReport one;
+      wire::CopyReport one{.end = static_cast<int64_t>(leader->high_watermark.value)};
       copy->add_to(one);
       ++counts.partitions;
       counts.failing += one.problem.empty() ? 0 : 1;
-      counts.lag += static_cast<uint64_t>(std::max<int64_t>(
-          one.source_end - static_cast<int64_t>(leader->high_watermark.value), 0));
+      counts.lag += static_cast<uint64_t>(lag_of(one));
       counts.lag_ms = std::max(counts.lag_ms, one.lag_ms);
     }
   }

@@ -20,9 +20,7 @@ std::string link_state_name(const LinkRow& link, bool has_copies) {
 void add_report(const wire::CopyReport& report, wire::LinkedTopic& sum) {
   const bool is_known = sum.lag >= 0 && report.problem.empty() && report.source_end >= 0;
   ++sum.partitions;
-  sum.lag = is_known ? std::min(sum.lag, INT64_MAX / 2) +
-                           std::max<int64_t>(report.source_end - report.end, 0)
-                     : -1;
+  sum.lag = is_known ? std::min(sum.lag, INT64_MAX / 2) + lag_of(report) : -1;
   sum.lag_ms = std::max(sum.lag_ms, report.lag_ms);
   sum.bytes += report.bytes;
 }

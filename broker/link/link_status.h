@@ -7,6 +7,11 @@ namespace strandlog::broker {
 
 using CopyReports = std::vector<wire::CopyReport>;
 
+/// Only records below the source's last stable offset can be copied.
+inline int64_t lag_of(const wire::CopyReport& report) {
+  return std::max<int64_t>(report.source_end - static_cast<int64_t>(report.unstable) - report.end,
+                           0);
+}
 void add_report(const wire::CopyReport& report, wire::LinkedTopic& sum);
 /// Its state, topics, lag, problems and verification. It ignores the reports of deleted topics.
 wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,

@@ -161,7 +161,7 @@ Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Pa
     checked_.reset();
     co_return {};
   }
-  note_source_end(fetched.high_watermark);
+  note_source_end(fetched);
   // A new leader of the source can report too low an end for a moment.
   if (fetched.high_watermark < static_cast<int64_t>(check.end.value)) co_return note_truncation();
   if (error_ && (error_->code == Code::kUnreachable || error_->code == Code::kStale))
@@ -190,6 +190,7 @@ Async<> PartitionCopy::take_start(Offset asked, Offset start) {
   if (replica() == nullptr) co_return {};
   if (start <= asked) {
     source_end_ = -1;
+    unstable_ = 0;
     co_return note_truncation();
   }
   if (was_truncated_) co_return diverge();
@@ -268,19 +269,34 @@ void PartitionCopy::note_holes(const std::vector<FetchedBatch>& batches, Offset 
         {kv("link", link_.name), kv("from", empty->begin()), kv("to", empty->end())});
 }
 
-void PartitionCopy::note_source_end(int64_t high_watermark) {
-  source_end_ = std::min(high_watermark, static_cast<int64_t>(kMaxSourceOffset.value));
-  if (seen_ends_.size() == kMaxSeenEnds) seen_ends_.pop_back();
-  seen_ends_.emplace_back(Offset{static_cast<uint64_t>(source_end_)}, context_.turn.now);
+void PartitionCopy::SeenEnds::add(Offset end, Time now) {
+  if (ends_.size() == kMaxSeenEnds) ends_.pop_back();
+  ends_.emplace_back(end, now);
+}
+
+std::optional<Time> PartitionCopy::SeenEnds::reach(Offset committed) {
+  std::optional<Time> seen_at;
+  for (; !ends_.empty() && ends_.front().first <= committed; ends_.pop_front())
+    seen_at = ends_.front().second;
+  return seen_at;
+}
+
+void PartitionCopy::note_source_end(const kafka::FetchResponse::Partition& fetched) {
+  source_end_ = std::min(fetched.high_watermark, static_cast<int64_t>(kMaxSourceOffset.value));
+  const int64_t stable_end = fetched.last_stable_offset < 0
+                                 ? source_end_
+                                 : std::min(fetched.last_stable_offset, source_end_);
+  unstable_ = static_cast<uint64_t>(source_end_ - stable_end);
+  seen_ends_.add({static_cast<uint64_t>(source_end_)}, context_.turn.now);
+  seen_stable_ends_.add({static_cast<uint64_t>(stable_end)}, context_.turn.now);
 }
 
 void PartitionCopy::note_committed(const Replica& leader) {
-  for (; !seen_ends_.empty() && seen_ends_.front().first <= leader.high_watermark;
-       seen_ends_.pop_front()) {
-    caught_up_at_ = seen_ends_.front().second;
-    progressed_at_ = std::max(progressed_at_, caught_up_at_);
-    complete_ms_ = context_.turn.wall_ms - (context_.turn.now.us - caught_up_at_.us) / 1000;
-  }
+  caught_up_at_ = seen_stable_ends_.reach(leader.high_watermark).value_or(caught_up_at_);
+  const std::optional<Time> complete_at = seen_ends_.reach(leader.high_watermark);
+  if (!complete_at) return;
+  progressed_at_ = std::max(progressed_at_, *complete_at);
+  complete_ms_ = context_.turn.wall_ms - (context_.turn.now.us - complete_at->us) / 1000;
 }
 
 std::string PartitionCopy::problem() const {
@@ -321,6 +337,7 @@ void PartitionCopy::add_to(wire::CopyReport& report) const {
   const Replica* leader = replica();
   if (leader == nullptr) return;
   report.source_end = source_end_;
+  report.unstable = unstable_;
   report.lag_ms = static_cast<uint64_t>(context_.turn.now.us - caught_up_at_.us) / 1000;
   // A new leader that has never reached the source must not look up to date.
   if (source_end_ < 0 && error_) {

@@ -64,6 +64,17 @@ class PartitionCopy {
     bool operator==(const Check&) const = default;
   };
 
+  /// Ends of the source that the copy has not committed yet.
+  class SeenEnds {
+   public:
+    void add(Offset end, Time now);
+    /// Removes those up to `committed`, and returns when the last of them was seen.
+    std::optional<Time> reach(Offset committed);
+
+   private:
+    std::deque<std::pair<Offset, Time>> ends_;
+  };
+
   bool is_checked(const Replica& leader) const;
   Result<void> check_end(const FetchedBatch& first);
   Error note_truncation();
@@ -71,7 +82,7 @@ class PartitionCopy {
   Result<void> check_room(const Replica& leader) const;
   Async<> append(Offset at, CopiedEntries copied);
   void note_holes(const std::vector<FetchedBatch>& batches, Offset from);
-  void note_source_end(int64_t high_watermark);
+  void note_source_end(const kafka::FetchResponse::Partition& fetched);
   void note_committed(const Replica& leader);
   std::string problem() const;
 
@@ -91,9 +102,10 @@ class PartitionCopy {
   Time failing_since_, retry_at_, progressed_at_;
 
   int64_t source_end_ = -1;
-  std::deque<std::pair<Offset, Time>> seen_ends_;  ///< of the source, above the high watermark
-  Time caught_up_at_;                              ///< at first the election
-  int64_t complete_ms_ = 0;                        ///< the same, but at first what the log proves
+  uint64_t unstable_ = 0;  ///< offsets below that end which an open transaction holds back
+  SeenEnds seen_ends_, seen_stable_ends_;
+  Time caught_up_at_;        ///< it had all that could be copied; at first the election
+  int64_t complete_ms_ = 0;  ///< it had all that the source had; at first what the log proves
 };
 
 using PartitionCopies = std::map<wire::TopicPartition, std::shared_ptr<PartitionCopy>>;

@@ -121,6 +121,7 @@ strandlog_test(sim_test
     tiering_test.cc
     archive_test.cc
     link_test.cc
+    link_sources_test.cc
     recovered_commits_test.cc
     state_cluster.cc
     state_model.cc

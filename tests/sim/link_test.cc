@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/sim/linked_clusters.h"
+#include "tests/sim/small_link.h"
 #include "tests/sim/story.h"
 
 #ifndef SIM_SEEDS
@@ -11,8 +11,6 @@
 
 namespace strandlog::sim {
 namespace {
-
-using LinkAction = LinkedClusters::Action;
 
 int64_t readers_offset(SimCluster& cluster) {
   auto group = cluster.admin().describe_group("readers");
@@ -93,40 +91,6 @@ TEST(Link, TwoClustersSwitchBackAndForthThroughFaults) {
   for (uint64_t seed = first + 1; seed < first + SIM_SEEDS; ++seed)
     EXPECT_THAT(switch_back_and_forth(seed), testing::IsEmpty()) << "seed " << seed;
 }
-
-/// One broker each. West has copied one record of each topic.
-struct SmallLink : LinkedClusters {
-  SmallLink() : LinkedClusters(1, 1) {
-    append({"first"});
-    EXPECT_TRUE(put(east, "keyed", "a", "1").ok());
-    reach(west, Action::kCreate, "copying");
-    await_copy(west);
-  }
-  void append(const std::vector<std::string>& values) {
-    for (const std::string& value : values) EXPECT_TRUE(put(east, "plain", "k", value).ok());
-  }
-  /// The source loses the copied records "x" and "y", and takes others while the link is down.
-  void replace_tail(const std::vector<std::string>& values) {
-    const SimBroker::Directory earlier = east.broker(1).backup();
-    append({"x", "y"});
-    await_copy(west);
-    is_cut = true;
-    east.broker(1).restore(earlier);
-    east.broker(1).start();
-    append(values);
-    is_cut = false;
-  }
-  void restart_copy() {
-    west.run_ms(6000);
-    west.broker(1).kill();
-    west.broker(1).start();
-  }
-  bool may_promote() {
-    return repeat(west, {.action = Action::kPromote, .dry_run = true},
-                  [](const Link&) { return true; })
-        .waits.empty();
-  }
-};
 
 TEST(Link, ASourceThatRegrewWhileTheLinkWasDownStopsTheTopic) {
   tell(

@@ -1,7 +1,5 @@
 #include "tests/sim/linked_clusters.h"
 
-#include "tests/sim/sources.h"
-
 namespace strandlog::sim {
 namespace {
 
@@ -38,11 +36,11 @@ bool run_linked_transaction(client::Producer& producer, Dice& dice) {
 
 }  // namespace
 
-LinkedClusters::LinkedClusters(uint64_t seed, size_t brokers)
+LinkedClusters::LinkedClusters(uint64_t seed, size_t brokers, const Configure& configure)
     : schedule_(seed),
       dice(seed),
-      east(dice.next(), options_with(&west, brokers)),
-      west(dice.next(), options_with(&east, brokers)) {
+      east(dice.next(), options_with(&west, brokers, configure)),
+      west(dice.next(), options_with(&east, brokers, configure)) {
   east.come_to_life();
   west.come_to_life();
   east.run_ms(2000);
@@ -63,15 +61,17 @@ LinkedClusters::~LinkedClusters() {
   }
 }
 
-SimCluster::Options LinkedClusters::options_with(SimCluster* source, size_t brokers) {
+SimCluster::Options LinkedClusters::options_with(SimCluster* source, size_t brokers,
+                                                 const Configure& configure) {
   SimCluster::Options options;
   options.brokers = brokers;
   options.config.store.journal_file_bytes = 256u << 10;
   options.config.store.segment_bytes = 64u << 10;
   options.config.cleaner = {.backoff_ms = 500, .part_bytes = 500};
   options.schedule = &schedule_;
+  if (configure) configure(options.config, source == &west);
   options.sources = [this, source](std::function<void()> wake) {
-    return std::make_unique<SimSources>(*source, is_cut, std::move(wake));
+    return std::make_unique<SimSources>(*source, is_cut, std::move(wake), &script);
   };
   return options;
 }

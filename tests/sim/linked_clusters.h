@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tests/sim/client_process.h"
+#include "tests/sim/sources.h"
 
 namespace strandlog::sim {
 
@@ -13,7 +14,10 @@ class LinkedClusters {
   using Link = client::LinkDescription;
   using Action = wire::LinkRequest::Action;
 
-  LinkedClusters(uint64_t seed, size_t brokers);
+  /// Changes the settings of east, and then those of west.
+  using Configure = std::function<void(broker::BrokerConfig& config, bool is_east)>;
+
+  LinkedClusters(uint64_t seed, size_t brokers, const Configure& configure = {});
   ~LinkedClusters();
 
   /// Runs a program on the public client, and returns when it has ended.
@@ -44,12 +48,13 @@ class LinkedClusters {
 
   Dice dice;
   bool is_cut = false;
+  SourceScript script;
   SimCluster east, west;
 
  private:
   using Records = std::map<std::pair<Place, int64_t>, client::ConsumedRecord>;
 
-  SimCluster::Options options_with(SimCluster* source, size_t brokers);
+  SimCluster::Options options_with(SimCluster* source, size_t brokers, const Configure& configure);
   void strike();
   Records read(SimCluster& cluster);
 
