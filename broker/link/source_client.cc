@@ -5,7 +5,7 @@ namespace {
 
 constexpr int64_t kSourceCallMs = 300'000;  // the network gives up sooner unless bytes arrive
 constexpr int32_t kMaxSourceThrottleMs = 30'000, kListOffsetsMs = 10'000;
-constexpr int16_t kMetadataWithoutCreation = 4;
+constexpr int16_t kMetadataWithoutCreation = 4, kMetadataWithReliableEpochs = 9;
 constexpr uint32_t kMinPartitionFetchBytes = 1u << 20;
 constexpr size_t kMaxSourceBrokers = 200, kMaxSourceNameBytes = 255;
 
@@ -62,7 +62,7 @@ Result<void> check_source(kafka::ErrorCode code) {
                "the source responds with Kafka's error " + std::to_string(static_cast<int>(code))};
 }
 
-SourceView SourceView::of(const kafka::MetadataResponse& metadata) {
+SourceView SourceView::of(const kafka::MetadataResponse& metadata, bool has_epochs) {
   SourceView view{metadata.cluster_id.value_or("").substr(0, kMaxSourceNameBytes), {}, {}};
   std::map<int32_t, std::string> addresses;
   for (const auto& broker : metadata.brokers) {
@@ -77,7 +77,8 @@ SourceView SourceView::of(const kafka::MetadataResponse& metadata) {
     for (const auto& partition : one.partitions) {
       const auto index = static_cast<size_t>(partition.index);
       if (index < topic.partitions.size())
-        topic.partitions[index] = {addresses[partition.leader], partition.leader_epoch, topic.id};
+        topic.partitions[index] = {addresses[partition.leader],
+                                   has_epochs ? partition.leader_epoch : -1, topic.id};
     }
   }
   return view;
@@ -162,7 +163,11 @@ Async<SharedView> SourceClient::describe(std::optional<std::set<std::string>> to
                                 : metadata.error();
       continue;
     }
-    const auto view = std::make_shared<const SourceView>(SourceView::of(*metadata));
+    // Older brokers can report a stale epoch during a reassignment.
+    auto checking =
+        negotiate(address, kafka::MetadataRequest::kApi, kMetadataWithReliableEpochs, INT16_MAX);
+    const auto version = co_await checking;
+    const auto view = std::make_shared<const SourceView>(SourceView::of(*metadata, version.ok()));
     if (!cluster_.empty() && view->cluster != cluster_)
       co_return Error{Code::kWrongIdentity,
                       "the source is now cluster " + view->cluster + ", and was " + cluster_};

@@ -38,7 +38,7 @@ struct SourceView {
     std::vector<Leader> partitions;
   };
 
-  static SourceView of(const kafka::MetadataResponse& metadata);
+  static SourceView of(const kafka::MetadataResponse& metadata, bool has_epochs = true);
   Result<Leader> leader_of(const SourcePartition& partition) const;
   /// kWrongIdentity if the source no longer has the topic that this is a copy of.
   Result<void> check_original(const CatalogTopic& copy) const;

@@ -27,5 +27,22 @@ TEST(LinkSources, AnOpenTransactionIsNoLagButAFailoverNamesIt) {
   story.east.run_ms(30'000);
 }
 
+TEST(LinkSources, AStaleEpochInOldMetadataIsNotSent) {
+  SmallLink story([](SmallLink& early) {
+    early.script.rewrite<kafka::ApiVersionsRequest>([](const auto&, auto& response) {
+      for (auto& api : response.apis) {
+        if (api.key == kafka::MetadataRequest::kApi.key) api.max_version = 8;
+      }
+    });
+    early.script.rewrite<kafka::MetadataRequest>([](const auto&, auto& response) {
+      for (auto& topic : response.topics) {
+        for (auto& partition : topic.partitions) partition.leader_epoch = 0;
+      }
+    });
+  });
+  story.compare(true);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
