@@ -111,7 +111,7 @@ bool has_whole_batch(const kafka::Records& records) {
 
 uint64_t record_digest(const RecordView& record) {
   constexpr uint64_t kOddFactor = 0x9e3779b97f4a7c15;
-  auto digest = static_cast<uint64_t>(record.timestamp_ms);
+  uint64_t digest = 0;
   for (const auto& field : {record.key, record.value, std::optional(record.encoded_headers)})
     digest = digest * kOddFactor + (field ? std::hash<std::string_view>()(text_of(*field)) : 0);
   return digest;
@@ -129,7 +129,8 @@ Result<OffsetContent> OffsetContent::at(Offset offset, const FetchedBatch& batch
     if (batch.end() == offset.plus(1)) found.digest = batch.header.max_timestamp_ms;
   }
   TRY(batch.visit([&](const RecordView& record) {
-    if (record.offset == offset) found = {Kind::kRecord, record_digest(record)};
+    if (record.offset == offset)
+      found = {Kind::kRecord, record_digest(record), record.timestamp_ms};
   }));
   return found;
 }
@@ -140,7 +141,8 @@ OffsetContent::Match OffsetContent::match(const OffsetContent& at_source, bool i
     return Match::kUnknown;
   if (kind != at_source.kind) return Match::kDifferent;
   if (!digest || !at_source.digest) return Match::kUnknown;
-  return digest == at_source.digest ? Match::kEqual : Match::kDifferent;
+  const bool has_time = is_compacted || timestamp_ms == at_source.timestamp_ms;
+  return digest == at_source.digest && has_time ? Match::kEqual : Match::kDifferent;
 }
 
 }  // namespace strandlog::broker

@@ -32,7 +32,7 @@ Result<std::vector<FetchedBatch>> fetched_batches(const kafka::FetchResponse::Pa
 
 bool has_whole_batch(const kafka::Records& records);
 
-/// Of the timestamp, key, value and headers. It is never stored.
+/// Of the key, value and headers. It is never stored.
 uint64_t record_digest(const RecordView& record);
 
 /// What a log has at one offset.
@@ -48,10 +48,11 @@ struct OffsetContent {
   Kind kind = Kind::kUnknown;
   /// Of the record, or the timestamp of a hidden batch that ends here.
   std::optional<uint64_t> digest = {};
+  int64_t timestamp_ms = 0;  ///< of the record
 
   /// `batch` is the first one that ends after the offset.
   static Result<OffsetContent> at(Offset offset, const FetchedBatch& batch);
-  /// Compaction can leave holes that look like a jump.
+  /// Compaction can leave holes that look like a jump, and Redpanda's can shift timestamps.
   Match match(const OffsetContent& at_source, bool is_compacted) const;
 };
 

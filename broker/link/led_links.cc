@@ -105,6 +105,7 @@ wire::CopyReport LedLinks::report(const wire::LinkStepRequest& request,
     if (state.has_passed) report.verified_end = static_cast<int64_t>(state.position.value);
     report.verified_records = state.records + state.unsettled_records;
     report.difference = state.difference;
+    report.shifted_timestamps = state.shifted_timestamps;
     if (report.problem.empty() && !state.error.empty())
       report.problem = "it cannot be verified now: " + state.error;
   }

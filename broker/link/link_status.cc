@@ -46,6 +46,10 @@ wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
                                       link.name + "`");
     status.verification.partitions += is_verified ? 1 : 0;
     status.verification.records += report.verified_records;
+    if (report.shifted_timestamps > 0)
+      add_link_line(status.notes, "records of compacted topic " + topic->name +
+                                      " have other timestamps at the source, whose compaction may "
+                                      "have changed them");
     if (!report.difference.empty())
       add_link_line(status.verification.differences,
                     name_of(catalog, report.where) + ": " + report.difference);

@@ -63,6 +63,7 @@ Async<> LinkVerifier::verify(PartitionCopy& copy) {
   }
   state.has_passed = true;
   state.difference = comparison.difference();
+  state.shifted_timestamps += comparison.shifted_timestamps();
   copy.needs_verification = !state.difference.empty();
   co_return {};
 }

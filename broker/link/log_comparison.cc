@@ -75,7 +75,8 @@ Result<size_t> LogComparison::unpack(Log& log) const {
     bytes += sizeof(Record) + record.value.value_or(ByteView()).size();
     const uint64_t key = record.key ? std::hash<std::string_view>()(text_of(*record.key)) | 1U : 0;
     if (record.offset >= from_)
-      log.records.push_back({record.offset, record_digest(record), key, !record.value});
+      log.records.push_back(
+          {record.offset, record_digest(record), key, !record.value, record.timestamp_ms});
   }));
   log.batches.pop_front();
   return bytes;
@@ -94,11 +95,13 @@ void LogComparison::compare_next() {
   for (Log& log : logs_) log.unmatched.erase(next.key);
   if (next.offset >= end_) return;
   logs_[kCopy].records.pop_front();
-  if (theirs.digest != ours.digest) {
+  const bool is_shifted = theirs.timestamp_ms != ours.timestamp_ms;
+  if (theirs.digest != ours.digest || (is_shifted && !is_compacted_)) {
     difference_ = "the records at offset " + std::to_string(next.offset.value) + " differ";
     return;
   }
   ++records_;
+  shifted_timestamps_ += is_shifted ? 1 : 0;
   settle(next.offset.plus(1));
 }
 
@@ -140,7 +143,7 @@ void LogComparison::end_pass() {
   if (is_done_) return settle(end_);
   first_key_ = std::exchange(last_key_, UINT64_MAX) + 1;
   logs_ = {Log{from_}, Log{from_}};
-  records_ = 0;
+  records_ = shifted_timestamps_ = 0;
 }
 
 }  // namespace strandlog::broker

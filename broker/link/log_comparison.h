@@ -35,6 +35,9 @@ class LogComparison {
   uint64_t settled_records() const { return settled_records_; }
   /// Those that it has looked at since, in all passes.
   uint64_t unsettled_records() const { return unsettled_records_; }
+  /// Records of a compacted topic that differ only in their timestamps. Redpanda's compaction can
+  /// shift those of the records that it keeps.
+  uint64_t shifted_timestamps() const { return shifted_timestamps_; }
 
  private:
   struct Record {
@@ -42,6 +45,7 @@ class LogComparison {
     uint64_t digest = 0;
     uint64_t key = 0;  ///< its hash; 0: none
     bool is_tombstone = false;
+    int64_t timestamp_ms = 0;
   };
   struct Log {
     Offset read_to;
@@ -69,7 +73,7 @@ class LogComparison {
   const size_t max_keys_;
   std::array<Log, 2> logs_;
   uint64_t first_key_ = 0, last_key_ = UINT64_MAX;  ///< of this pass
-  uint64_t records_ = 0, settled_records_ = 0, unsettled_records_ = 0;
+  uint64_t records_ = 0, settled_records_ = 0, unsettled_records_ = 0, shifted_timestamps_ = 0;
   Offset settled_end_;
   bool is_done_ = false;
   std::string difference_;

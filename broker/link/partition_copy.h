@@ -22,6 +22,7 @@ class PartitionCopy {
     uint64_t unsettled_records = 0;  ///< they show that a long pass makes progress
     std::string difference = {};
     std::string error = {};  ///< of the last attempt
+    uint64_t shifted_timestamps = 0;
   };
 
   PartitionCopy(LinkContext& context, const LinkRow& link, const Replica& leader);

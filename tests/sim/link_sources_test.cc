@@ -44,5 +44,49 @@ TEST(LinkSources, AStaleEpochInOldMetadataIsNotSent) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+/// Changes the responses to the fetches of one topic.
+void rewrite_fetches(SmallLink& story, const std::string& name,
+                     const std::function<void(int64_t, kafka::FetchResponse::Partition&)>& change) {
+  const std::string id(text_of(catalog_of(story.east).topic_named(name)->id.bytes));
+  story.script.rewrite<kafka::FetchRequest>([id, change](const auto& request, auto& response) {
+    const auto asked = std::ranges::find(request.topics, id, &kafka::FetchRequest::Topic::name);
+    for (auto& topic : response.topics) {
+      for (auto& partition : topic.partitions) {
+        if (topic.name == id && partition.index == 0)
+          change(asked->partitions[0].offset, partition);
+      }
+    }
+  });
+}
+
+void shift_timestamps(int64_t /*from*/, kafka::FetchResponse::Partition& partition) {
+  constexpr size_t kCrcAt = 17, kAfterCrc = 21, kBaseTimestampAt = 27;
+  const auto batches = broker::fetched_batches(partition, {}).value();
+  partition.records.pieces.clear();
+  for (const broker::FetchedBatch& batch : batches) {
+    std::vector<uint8_t> bytes(batch.bytes.view().begin(), batch.bytes.view().end());
+    store_be<uint64_t>(&bytes[kBaseTimestampAt], batch.header.base_timestamp_ms + 5);
+    store_be<uint32_t>(&bytes[kCrcAt], crc32c(ByteView(bytes).subspan(kAfterCrc)));
+    partition.records.pieces.push_back(Bytes::take(std::move(bytes)));
+  }
+}
+
+TEST(LinkSources, OnlyACompactedTopicMayHaveOtherTimestamps) {
+  SmallLink story;
+  rewrite_fetches(story, "keyed", shift_timestamps);
+  story.restart_copy();
+  story.settle();
+
+  const auto verified = story.repeat(story.west, {LinkAction::kVerify}, [](const auto& link) {
+    return link.verification.is_complete;
+  });
+  EXPECT_THAT(verified.verification.differences, testing::IsEmpty());
+  EXPECT_THAT(verified.notes, has_line("keyed have other timestamps"));
+  EXPECT_TRUE(story.may_promote());
+
+  rewrite_fetches(story, "plain", shift_timestamps);
+  EXPECT_THAT(story.differences(story.west), has_line("plain/0: the records at offset 0 differ"));
+}
+
 }  // namespace
 }  // namespace strandlog::sim

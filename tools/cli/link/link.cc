@@ -55,6 +55,7 @@ Result<Exit> verify_link(Invocation& invocation) {
                      {"problems", link.problems}},
                     text});
   for (const std::string& problem : link.problems) print_warning(problem);
+  for (const std::string& note : link.notes) invocation.note(printable(note));
   TRY(LinkSteps::check_equal(link));
   return link.problems.empty() ? Exit::kDone : Exit::kPartial;
 }
