@@ -214,8 +214,15 @@ using LinkAction = wire::LinkRequest::Action;
 
 Result<LinkDescription> Admin::create_link(const LinkSpec& spec, bool dry_run) {
   return AdminCore(impl_->runtime, timeouts(impl_->config))
-      .link({spec.reverses ? LinkAction::kReverse : LinkAction::kCreate, spec.name, dry_run,
-             spec.source, spec.topics, spec.excluded, spec.copies_acls, spec.replication});
+      .link({.action = spec.reverses ? LinkAction::kReverse : LinkAction::kCreate,
+             .name = spec.name,
+             .dry_run = dry_run,
+             .source = spec.source,
+             .topics = spec.topics,
+             .excluded = spec.excluded,
+             .copies_acls = spec.copies_acls,
+             .replication = spec.replication,
+             .accepts_empty_tails = spec.accepts_empty_tails});
 }
 Result<std::vector<LinkDescription>> Admin::list_links() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).links({});

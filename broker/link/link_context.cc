@@ -114,6 +114,11 @@ bool LinkContext::compacts(const TopicId& topic) const {
   return found != nullptr && is_compacted(found->settings);
 }
 
+bool LinkContext::accepts_empty_tail(const TopicId& topic) const {
+  const LinkRow* link = compacts(topic) ? link_of(catalog, *catalog.topic(topic)) : nullptr;
+  return link != nullptr && link->accepts_empty_tails;
+}
+
 Async<> LinkContext::throttle() {
   constexpr int64_t kRereadLimitMs = 1000;
   while (config.links.bytes_per_second > 0) {

@@ -44,6 +44,8 @@ struct LinkContext : TaskContext {
   Async<OwnRead> read_own(wire::TopicPartition where, Offset from, uint32_t max_bytes);
   Async<OffsetContent> own_content(wire::TopicPartition where, Offset offset);
   bool compacts(const TopicId& topic) const;
+  /// Whether offsets at the end of the source's log count as empty if it returns nothing for them.
+  bool accepts_empty_tail(const TopicId& topic) const;
 
   /// Waits until link.max.bytes.per.second allows another fetch.
   Async<> throttle();

@@ -115,7 +115,8 @@ Async<uint64_t> LinkFetcher::fetch(Copies copies, NextFetch& plan) {
     plan.is_slow |= has_more && fetched->bytes == 0;
     if (!starved && i > 0 && has_more && !has_whole_batch(one.records))
       starved = copies[i]->where();
-    auto taking = copies[i]->take(wanted[i], std::move(one), fetched->connection);
+    const bool had_room = !fetched->is_throttled && (i == 0 || fetched->bytes == 0);
+    auto taking = copies[i]->take(wanted[i], std::move(one), fetched->connection, had_room);
     if (const auto taken = co_await taking; !taken.ok()) fail(*copies[i], taken.error());
   }
   plan.first = starved.value_or(copies[1 % copies.size()]->where());

@@ -2,6 +2,7 @@
 
 #include "base/option_types.h"
 #include "base/quantity_text.h"
+#include "broker/catalog/feature_level.h"
 #include "broker/link/acl_sync.h"
 #include "broker/link/group_sync.h"
 #include "broker/link/link_status.h"
@@ -40,6 +41,15 @@ Result<std::string> joined_patterns(const std::vector<std::string>& patterns,
           "topics are names or glob patterns such as orders-*, of at most 16 KiB together"};
   }
   return joined;
+}
+
+/// A new link with the name and the options of one that has ended.
+LinkRow successor_of(LinkRow link) {
+  link.state = LinkRow::State::kCopying;
+  link.id = link.cluster = link.missing = "";
+  link.since_ms = link.unseen_ms = 0;
+  link.max_lag = 0;
+  return link;
 }
 
 Async<> reach_from_all_brokers(SyncRound& round) {
@@ -177,20 +187,14 @@ Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkReque
   ASSIGN(link.topics, joined_patterns(request.topics, link.topics));
   ASSIGN(link.excluded, joined_patterns(request.excluded, link.excluded));
   link.copies_acls |= request.copies_acls;
+  link.accepts_empty_tails |= request.accepts_empty_tails;
+  if (wire::needs_link_owners(request))
+    TRY(require_feature_level(catalog, kLevelLinkOwners, "this option of a link"));
   if (request.replication > 0) link.replication = request.replication;
   if (existing && !existing->is_copying() &&
       request.action == wire::LinkRequest::Action::kReverse &&
       linked_partitions(catalog, link).empty())
-    return LinkRow{link.name,
-                   {},
-                   LinkRow::State::kCopying,
-                   0,
-                   link.source,
-                   {},
-                   link.topics,
-                   link.excluded,
-                   link.copies_acls,
-                   link.replication};
+    return successor_of(std::move(link));
   if (existing && (link.source != existing->source || (!link.is_copying() && link != *existing)))
     return Error{Code::kConflict, "link " + link.name +
                                       (link.is_copying() ? " has another source" : " has ended") +

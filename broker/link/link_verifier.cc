@@ -99,6 +99,12 @@ Async<> LinkVerifier::read(const PartitionCopy& copy, LogComparison& comparison,
   if (one.last_stable_offset < 0) co_return {};
   const Offset stable_end{static_cast<uint64_t>(one.last_stable_offset)};
   CO_ASSIGN(const auto batches, fetched_batches(one, from));
+  // If that is wrong, the copy's records there show as a difference.
+  if (batches.empty() && from < stable_end && !fetched.is_throttled &&
+      context_.accepts_empty_tail(copy.where().topic)) {
+    comparison.skip_tail(side, stable_end);
+    co_return {};
+  }
   if (batches.empty() && from < std::max(end, stable_end))
     co_return Error{Code::kBusy,
                     "the source returns nothing at offset " + std::to_string(from.value)};

@@ -40,6 +40,11 @@ void LogComparison::add(Side side, const std::vector<FetchedBatch>& batches, Off
   log.has_ended = log.read_to >= stable_end;
 }
 
+void LogComparison::skip_tail(Side side, Offset stable_end) {
+  logs_[side].read_to = stable_end;
+  logs_[side].has_ended = true;
+}
+
 Result<size_t> LogComparison::step() {
   while (!is_done() && !needs()) {
     if (pass_identical_batches()) continue;

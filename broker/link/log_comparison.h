@@ -24,6 +24,8 @@ class LogComparison {
   Offset position(Side side) const { return logs_[side].read_to; }
   /// The batches at its position, and the last stable offset of that read.
   void add(Side side, const std::vector<FetchedBatch>& batches, Offset stable_end);
+  /// The side has no record from its position to its last stable offset.
+  void skip_tail(Side side, Offset stable_end);
   /// Unpacks at most one batch, and returns the bytes of its records.
   Result<size_t> step();
 

@@ -12,6 +12,7 @@ constexpr int64_t kRetryCopyMs = 200, kRetryStoppedCopyMs = 2000, kAwaitRoomMs =
 constexpr int64_t kStalledCopyMs = 900'000;  // Kafka's default for the longest transaction
 constexpr int64_t kFirstFetchMs = 60'000;
 constexpr size_t kMaxSeenEnds = 8;
+constexpr int kEmptyTailFetches = 3;
 
 /// Whether the fault will last until an operator acts.
 bool stops_copy(Code code) {
@@ -151,7 +152,7 @@ Error PartitionCopy::diverge() {
 }
 
 Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Partition fetched,
-                            uint64_t connection) {
+                            uint64_t connection, bool had_room) {
   CO_TRY(check_source(fetched.error));
   if (replica() == nullptr || fetched.high_watermark < 0) co_return {};
   const Check check{connection, asked.leader.epoch, replica()->stored->next_offset};
@@ -167,18 +168,21 @@ Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Pa
   if (error_ && (error_->code == Code::kUnreachable || error_->code == Code::kStale))
     error_.reset();
   CO_ASSIGN(std::vector<FetchedBatch> batches, fetched_batches(fetched, asked.from));
-  if (asked.from < check.end) {
+  note_tail(asked.from, fetched, had_room);
+  const bool skips_tail = had_room && has_empty_tail() && context_.accepts_empty_tail(where_.topic);
+  if (asked.from < check.end && !skips_tail) {
     if (batches.empty()) co_return {};
     CO_TRY(check_end(batches.front()));
     if (batches.front().end() == check.end) batches.erase(batches.begin());
   }
   if (was_truncated_) co_return diverge();
   checked_ = check;
-  if (!batches.empty()) {
+  CopiedEntries copied(check.end);
+  CO_TRY(copied.add(batches));
+  if (skips_tail) copied.add_gap(std::exchange(empty_tail_, std::nullopt)->end);
+  if (!copied.entries.empty()) {
     CO_TRY(check_room(*replica()));
-    CopiedEntries copied(check.end);
-    CO_TRY(copied.add(batches));
-    if (copied.has_holes) note_holes(batches, check.end);
+    if (copied.has_holes || skips_tail) note_holes(batches, check.end);
     AWAIT_TRY(append(check.end, std::move(copied)));
   }
   error_.reset();
@@ -299,11 +303,29 @@ void PartitionCopy::note_committed(const Replica& leader) {
   complete_ms_ = context_.turn.wall_ms - (context_.turn.now.us - complete_at->us) / 1000;
 }
 
+void PartitionCopy::note_tail(Offset from, const kafka::FetchResponse::Partition& fetched,
+                              bool had_room) {
+  const Offset end{static_cast<uint64_t>(source_end_) - unstable_};
+  if (end <= from || total_bytes(fetched.records.pieces) > 0 || !context_.compacts(where_.topic))
+    return empty_tail_.reset();
+  if (!empty_tail_ || empty_tail_->from != from || empty_tail_->end != end)
+    empty_tail_ = {from, end, context_.turn.now};
+  if (had_room) empty_tail_->fetches = std::min(empty_tail_->fetches + 1, kEmptyTailFetches);
+}
+
+bool PartitionCopy::has_empty_tail() const {
+  return empty_tail_ && empty_tail_->fetches == kEmptyTailFetches &&
+         context_.turn.now >= empty_tail_->since.plus_ms(kLinkAlarmMs);
+}
+
 std::string PartitionCopy::problem() const {
   const CopyState stored = CopyState::of(*context_.catalog.topic(where_.topic));
   if (stored.stopped_at && !has_diverged_)
     return "the topic has stopped, because of " + *stored.stopped_at;
   if (error_) return error_->text;
+  if (has_empty_tail() && !context_.accepts_empty_tail(where_.topic))
+    return "the source returns nothing for its last offsets: if its compaction has removed them, "
+           "repeat `link create` or `migrate` with --accept-empty-tails";
   if (context_.turn.now < progressed_at_.plus_ms(kStalledCopyMs)) return {};
   return "nothing was copied for 15 minutes: a transaction may be open at the source";
 }

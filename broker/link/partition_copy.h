@@ -41,8 +41,9 @@ class PartitionCopy {
   Async<> prepare();
   /// Nothing if it must not be fetched now.
   std::optional<SourceClient::Wanted> next_fetch();
+  /// `had_room`: neither a quota nor other partitions can have kept records out of the response.
   Async<> take(SourceClient::Wanted asked, kafka::FetchResponse::Partition fetched,
-               uint64_t connection);
+               uint64_t connection, bool had_room);
   /// The source has refused the offset, and its log begins at `start`.
   Async<> take_start(Offset asked, Offset start);
   /// Records the problem, and delays the next fetch.
@@ -65,6 +66,14 @@ class PartitionCopy {
     bool operator==(const Check&) const = default;
   };
 
+  /// Stable offsets at the end of the source's log, for which it returns no batch. Redpanda's
+  /// compaction leaves them in place of a last tombstone.
+  struct EmptyTail {
+    Offset from, end;
+    Time since;
+    int fetches = 0;
+  };
+
   /// Ends of the source that the copy has not committed yet.
   class SeenEnds {
    public:
@@ -85,6 +94,9 @@ class PartitionCopy {
   void note_holes(const std::vector<FetchedBatch>& batches, Offset from);
   void note_source_end(const kafka::FetchResponse::Partition& fetched);
   void note_committed(const Replica& leader);
+  void note_tail(Offset from, const kafka::FetchResponse::Partition& fetched, bool had_room);
+  /// So many fetches have shown it that no slow read can be the cause.
+  bool has_empty_tail() const;
   std::string problem() const;
 
   LinkContext& context_;
@@ -98,6 +110,7 @@ class PartitionCopy {
   std::optional<Check> checked_;
   std::optional<std::pair<Offset, OffsetContent>> last_;  ///< a log end, and what precedes it
   std::optional<Error> error_;
+  std::optional<EmptyTail> empty_tail_;
   bool has_diverged_ = false;
   bool was_truncated_ = false;  ///< for long, so only an equal last record clears the source
   Time failing_since_, retry_at_, progressed_at_;

@@ -253,7 +253,8 @@ Async<SourceClient::Fetched> SourceClient::fetch(std::vector<Wanted> wanted, uin
     }
   }
   context_.count_fetched(fetched.bytes);
-  if (response.throttle_ms > 0)
+  fetched.is_throttled = response.throttle_ms > 0;
+  if (fetched.is_throttled)
     AWAIT_TRY(context_.pause(std::min(response.throttle_ms, kMaxSourceThrottleMs)));
   co_return fetched;
 }

@@ -68,6 +68,7 @@ class SourceClient {
     std::vector<kafka::FetchResponse::Partition> partitions;  ///< in the order of the request
     uint64_t connection = 0;
     uint64_t bytes = 0;
+    bool is_throttled = false;
   };
 
   /// `cluster` is the ID that the source must have; empty: any. Fetches use the `lane`.

@@ -22,6 +22,9 @@ Result<std::vector<LinkDescription>> AdminCore::links(wire::LinkRequest request)
   if (cluster->feature_level < kLevelLinks)
     return public_error(strandlog::Code::kUnsupported,
                         "links need feature level 17: upgrade all brokers");
+  if (wire::needs_link_owners(request) && cluster->feature_level < kLevelLinkOwners)
+    return public_error(strandlog::Code::kUnsupported,
+                        "this option of a link needs feature level 21: upgrade all brokers");
   using enum wire::LinkRequest::Action;
   const bool asks_source =
       request.action == kCreate || request.action == kReverse || request.action == kPromote;

@@ -88,5 +88,25 @@ TEST(LinkSources, OnlyACompactedTopicMayHaveOtherTimestamps) {
   EXPECT_THAT(story.differences(story.west), has_line("plain/0: the records at offset 0 differ"));
 }
 
+TEST(LinkSources, AnEmptyTailBecomesAGapOnceTheOperatorAcceptsIt) {
+  SmallLink story;
+  rewrite_fetches(story, "keyed", [](int64_t from, kafka::FetchResponse::Partition& partition) {
+    const auto batches = broker::fetched_batches(partition, {}).value();
+    partition.records.pieces.clear();
+    if (from == 0) partition.records.pieces.push_back(batches.front().bytes);
+  });
+  ASSERT_TRUE(story.put(story.east, "keyed", "hidden", std::nullopt).ok());
+  story.expect_reason(story.west, "keyed/0 at offset 1 for link l: the source returns nothing");
+  EXPECT_FALSE(story.may_promote());
+
+  story.ask(story.west, {.action = LinkAction::kCreate, .accepts_empty_tails = true});
+
+  story.await_copy(story.west);
+  EXPECT_THAT(story.differences(story.west), testing::IsEmpty());
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  EXPECT_EQ(story.put(story.west, "keyed", "b", "2").value(), 2);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim

@@ -38,6 +38,13 @@ struct LinkRequest {
   bool operator==(const LinkRequest&) const = default;
 };
 
+/// A controller below feature level 21 would ignore a part of it.
+inline bool needs_link_owners(const LinkRequest& request) {
+  return request.copies_quotas || request.copies_users || request.copies_certificates ||
+         request.accepts_empty_tails || !request.adopted.empty() ||
+         !request.promoted_topics.empty() || !request.promoted_groups.empty();
+}
+
 struct LinkedTopic {
   std::string name = {};
   uint32_t partitions = 0;

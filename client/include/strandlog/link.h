@@ -20,6 +20,9 @@ struct LinkSpec {
   uint32_t replication = 0;  ///< 0: the cluster's default
   /// Existing topics become the copies, if the source continues where they end.
   bool reverses = false;
+  // The following need feature level 21.
+  /// In compacted topics, last offsets for which the source keeps returning nothing become gaps.
+  bool accepts_empty_tails = false;
 };
 
 struct PromotionSpec {

@@ -42,7 +42,11 @@ OptionTable with_link_options(OptionTable options) {
         .unit = "N",
         .min = 1,
         .max = 1000,
-        .help = "replicas of each partition (default: 3, or one on each broker)"}});
+        .help = "replicas of each partition (default: 3, or one on each broker)"},
+       {.name = "accept-empty-tails",
+        .type = OptionType::kBool,
+        .help = "in compacted topics, pass last offsets for which the source keeps returning "
+                "nothing"}});
   return options;
 }
 
@@ -94,6 +98,7 @@ Result<LinkSteps::Link> LinkSteps::create(bool dry_run, bool reverses) {
     return Error{Code::kInvalidArgument, "--topics is empty"};
   if (values.has("exclude")) spec.excluded = values.list("exclude");
   if (values.has("replicas")) spec.replication = static_cast<uint32_t>(values.integer("replicas"));
+  spec.accepts_empty_tails = values.flag("accept-empty-tails");
   return lift(admin_.create_link(spec, dry_run));
 }
 
