@@ -138,6 +138,11 @@ Result<void> PartitionCopy::check_end(const FetchedBatch& first) {
 Error PartitionCopy::note_truncation() {
   if (error_ && error_->code != Code::kWrongIdentity) error_.reset();
   was_truncated_ |= error_ && context_.turn.now >= failing_since_.plus_ms(kLinkAlarmMs);
+  if (last_ && last_->second.kind != OffsetContent::Kind::kRecord &&
+      last_->first.value >= kLossMarkerOffsets)
+    return {Code::kWrongIdentity,
+            "the copy ends with a jump that the source lacks, as after a forced recovery here: "
+            "delete the topic here to copy it again"};
   return {
       Code::kWrongIdentity,
       "the source's log was truncated below this offset: delete the topic here to copy it again"};
@@ -264,10 +269,14 @@ void PartitionCopy::note_holes(const std::vector<FetchedBatch>& batches, Offset 
     needs_verification = true;
     verification = {verification.id, verification.wanted_until};
   }
-  // This is how a Strandlog source shows the offsets that it has lost or skipped.
-  const auto empty =
-      std::ranges::find(batches, FetchedBatch::Content::kEmpty, &FetchedBatch::content);
-  if (!policy.compacts && empty != batches.end())
+  // This is how a Strandlog source shows the offsets that it has lost. A jump is far longer.
+  const auto is_empty = [](const FetchedBatch& batch) {
+    return batch.content == FetchedBatch::Content::kEmpty;
+  };
+  const auto empty = std::ranges::find_if(batches, is_empty);
+  const auto last = std::find_if_not(empty, batches.end(), is_empty);
+  if (!policy.compacts && empty != last &&
+      std::prev(last)->end() < empty->begin().plus(kLossMarkerOffsets))
     context_.reporter.tell_of(
         uid_, events::kLinkOffsetsMissed,
         {kv("link", link_.name), kv("from", empty->begin()), kv("to", empty->end())});

@@ -108,5 +108,18 @@ TEST(LinkSources, AnEmptyTailBecomesAGapOnceTheOperatorAcceptsIt) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkSources, TheJumpOfAFailoverIsNotReportedAsMissedOffsets) {
+  SmallLink story;
+  story.reach(story.west, LinkAction::kFailOver, "failed-over");
+  EXPECT_GT(story.put(story.west, "plain", "k", "after").value(), 1'000'000'000);
+  story.reach(story.east, LinkAction::kReverse, "copying");
+  story.await_copy(story.east);
+
+  story.compare(true);
+  const auto told = story.east.admin().broker_events(story.east.broker(1).config().listen, {});
+  for (const auto& event : told.value().events) EXPECT_NE(event.name, "link-offsets-missed");
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
