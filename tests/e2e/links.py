@@ -247,6 +247,19 @@ def test_a_queue_follows_its_source():
         same(work(new, "q"), [])
 
 
+def test_a_stopped_topic_does_not_keep_a_broker_from_restarting():
+    with c.Cluster(1) as old, with_sources() as new:
+        old.on_cluster("topic", "create", "t")
+        web.produce(old, "t", b"1\n")
+        add_source(new, "old", old.kafka_servers)
+        new.on_cluster("link", "create", "old")
+        await_copy(old, new, "t")
+        old.on_cluster("topic", "delete", "t")
+        c.wait_for("health names it", lambda: b"was deleted" in new.on_cluster("health", code=None).stdout)
+        for broker in "123":
+            assert new.on_cluster("health", "--if-stop", broker, code=None).returncode == 0
+
+
 def test_a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
     limits = {"disk.budget": "16MiB", "segment.bytes": "1MiB", "link.max.bytes.per.second": "8MiB"}
     with c.Cluster(1) as old, with_sources(1, limits | {"retention.check.interval": "200ms"}) as new:

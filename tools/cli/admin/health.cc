@@ -46,8 +46,9 @@ HealthFacts facts_of(const HealthFindings& findings) {
         if (findings.in_danger.broker && runbook.ends_with("#a-limit-is-reached")) continue;
         // Nor does the placement of the catalog.
         if (findings.in_danger.broker && name == "catalog-in-one-rack") continue;
-        // Neither do an application's failing jobs.
-        if (findings.in_danger.broker && name.starts_with("queue-")) continue;
+        // Neither do an application's failing jobs, or another cluster.
+        if (findings.in_danger.broker && (name.starts_with("queue-") || name.starts_with("link-")))
+          continue;
         reported.conditions.push_back({name, cause, runbook});
       }
       facts.brokers.back().status = std::move(reported);
