@@ -5,6 +5,7 @@ import contextlib
 import json
 import pathlib
 import socket
+import subprocess
 
 import cases
 import cluster as c
@@ -258,6 +259,16 @@ def test_a_stopped_topic_does_not_keep_a_broker_from_restarting():
         c.wait_for("health names it", lambda: b"was deleted" in new.on_cluster("health", code=None).stdout)
         for broker in "123":
             assert new.on_cluster("health", "--if-stop", broker, code=None).returncode == 0
+
+
+def test_a_store_with_a_legacy_cipher_is_named():
+    with with_sources(1) as k:
+        pem = pki.write(k, "ca.pem", pki.Certificate("CN=authority").pem)
+        words = f"openssl pkcs12 -export -legacy -nokeys -passout pass:x -in {pem} -out {k.work}/ca.p12"
+        subprocess.run(words.split(), check=True, timeout=c.DEADLINE)
+        store = {"ssl.truststore.location": "ca.p12", "ssl.truststore.password": "x"}
+        add_source(k, "old", {"bootstrap.servers": k.kafka_servers, "security.protocol": "SSL"} | store)
+        assert "legacy cipher" in k.json("link", "create", "old", code=CONFLICT)["problems"][0]
 
 
 def test_a_copy_pauses_at_the_disk_budget_and_deletes_nothing():

@@ -75,6 +75,14 @@ KeyStore read_pkcs12_store(const std::string& bytes, const std::string& password
   return store;
 }
 
+/// Empties OpenSSL's queue of errors.
+bool lacks_algorithm() {
+  bool is_found = false;
+  while (const unsigned long error = ERR_get_error())
+    is_found |= ERR_GET_REASON(error) == ERR_R_UNSUPPORTED;
+  return is_found;
+}
+
 Result<KeyStore> read_store(const SourceProfile::Material& material, bool needs_key) {
   std::string bytes = material.text, text;
   if (bytes.empty()) {
@@ -91,8 +99,14 @@ Result<KeyStore> read_store(const SourceProfile::Material& material, bool needs_
   const std::string pem = TextDecoder().decode(bytes, true, text).ok() ? rewrapped_pem(text) : "";
   KeyStore store = pem.empty() ? read_pkcs12_store(bytes, material.password)
                                : read_pem_store(pem, material.password);
+  const bool is_legacy = pem.empty() && lacks_algorithm();
   ERR_clear_error();
   if (needs_key ? store.key != nullptr : !store.certificates.empty()) return store;
+  if (is_legacy)
+    return Error{Code::kInvalidArgument,
+                 what +
+                     ": it uses a legacy cipher such as RC2: convert it to PEM with `openssl "
+                     "pkcs12 -legacy -nodes`"};
   return Error{Code::kInvalidArgument, what + ": it has no " +
                                            (needs_key ? "private key" : "certificate") +
                                            " in PEM or PKCS #12 format, or its password is wrong"};
