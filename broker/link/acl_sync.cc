@@ -28,7 +28,7 @@ std::set<security::Acl> translate_acls(SyncRound& round, const kafka::DescribeAc
         continue;
       }
       const std::string what = one.principal + " on " + resource.name + ": " + acl.error().text;
-      round.note("not copied: the ACL of " + what);
+      round.gap("not copied: the ACL of " + what);
       if (one.permission != kAllowPermission)
         refusal = Error{Code::kUnsupported, "none is added, because of the denial for " + what};
     }
@@ -97,9 +97,9 @@ Async<> note_hidden_groups(SyncRound& round) {
   auto asking = describe_source_acls(round.client);
   const auto acls = co_await asking;
   if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
-    round.doubt_groups(
-        std::string("the source may hide groups: its user needs Describe on the cluster") +
-        kSourceRightsAdvice);
+    round.doubt_group(
+        "", std::string("the source may hide groups: its user needs Describe on the cluster") +
+                kSourceRightsAdvice);
   co_return {};
 }
 

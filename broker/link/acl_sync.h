@@ -9,7 +9,7 @@ namespace strandlog::broker {
 Async<> follow_acls(SyncRound& round);
 /// For a reversal: the ACLs that both clusters have count as the link's, so revocations arrive.
 Async<> claim_common_acls(SyncRound& round);
-/// Adds to the round's `group_waits` if the source may hide groups from the link's user.
+/// Adds to the round's `doubts` if the source may hide groups from the link's user.
 Async<> note_hidden_groups(SyncRound& round);
 /// As far as the source lets the link's user see them.
 Async<> note_users_and_quotas(SyncRound& round);

@@ -16,9 +16,9 @@ int64_t renewal_ms(const BrokerConfig& config) {
   return std::min<int64_t>(config.offsets_retention_ms / 4, 3'600'000);
 }
 
-void note_uncopied(SyncRound& round, const std::string& why) {
-  round.note(why);
-  round.doubt_groups(why);
+void note_uncopied(SyncRound& round, const std::string& group, const std::string& why) {
+  round.gap(why);
+  round.doubt_group(group, why);
 }
 
 bool is_committed_here(const wire::CommittedOffset& offset, const LinkRow& link) {
@@ -123,12 +123,12 @@ Async<> GroupSync::follow(SyncRound& round) {
   if (const auto log = round.view->topics.find(kConsumerOffsetsTopic);
       log != round.view->topics.end() &&
       std::ranges::count(log->second.partitions, "", &SourceView::Leader::address) > 0)
-    round.check("groups", check_source(kafka::ErrorCode::kCoordinatorNotAvailable));
+    round.check(LinkSubject::group(), check_source(kafka::ErrorCode::kCoordinatorNotAvailable));
   for (const std::string& address : round.view->brokers)
-    AWAIT_TRY(round.attempt("groups", follow_broker(round, address)));
+    AWAIT_TRY(round.attempt(LinkSubject::group(), follow_broker(round, address)));
   std::erase_if(copied_, [&](const auto& one) { return !round.positions.contains(one.first); });
   for (const auto& [name, copied] : copied_) {
-    if (!copied.note.empty()) note_uncopied(round, copied.note);
+    if (!copied.note.empty()) note_uncopied(round, name, copied.note);
   }
   co_return {};
 }
@@ -145,9 +145,10 @@ Async<> GroupSync::follow_broker(SyncRound& round, std::string address) {
     if (!followed.ok() && followed.error().code == Code::kUnreachable) co_return followed;
     if (!followed.ok() && (followed.error().code == Code::kDenied ||
                            followed.error().code == Code::kInvalidArgument)) {
-      note_uncopied(round, "group " + group.group + " is not copied: " + followed.error().text);
+      note_uncopied(round, group.group,
+                    "group " + group.group + " is not copied: " + followed.error().text);
     } else {
-      round.check("group " + group.group, followed);
+      round.check(LinkSubject::group(group.group), followed);
     }
   }
   co_return {};
@@ -161,7 +162,7 @@ Async<> GroupSync::follow_group(SyncRound& round, std::string address,
                (is_share ? read_source_queue : read_source_group)(round, address, name));
   if (positions.empty()) co_return {};
   AWAIT_ASSIGN(const bool is_active, has_source_members(round, address, group));
-  if (is_active) round.doubt_groups("group " + name + " has members at the source: stop them");
+  if (is_active) round.doubt_group(name, "group " + name + " has members at the source: stop them");
   if (is_share)
     round.note("queue " + name +
                " is copied without its dead jobs, and can repeat jobs after a failover");
@@ -243,7 +244,7 @@ Async<> GroupSync::sweep_group(SyncRound& round, std::string name) {
                  round.client.call(round.client.any_broker(), kafka::FindCoordinatorRequest{name},
                                    0, kLastLookupOfOneGroup));
     if (found.error == kafka::ErrorCode::kGroupAuthorizationFailed) {
-      note_uncopied(round,
+      note_uncopied(round, name,
                     "group " + name +
                         " is no longer visible at the source: its user needs Describe on it" +
                         kSourceRightsAdvice);

@@ -45,6 +45,21 @@ void add_link_line(std::vector<std::string>& lines, const std::string& line) {
   lines.push_back(lines.size() + 1 < kMaxLinkLines ? std::move(shown) : "and more");
 }
 
+void add_link_names(std::vector<std::string>& lines, const std::string& text,
+                    const std::set<std::string>& names, const std::string& separator) {
+  constexpr size_t kMaxLines = 5, kRoomForCount = 30;
+  auto next = names.begin();
+  for (size_t count = 1; count <= kMaxLines && next != names.end(); ++count) {
+    std::string line = text + ": " + *next++;
+    while (next != names.end() &&
+           line.size() + separator.size() + next->size() + kRoomForCount < kMaxLinkLineBytes)
+      line += separator + *next++;
+    if (count == kMaxLines && next != names.end())
+      line += ", and " + std::to_string(std::distance(next, names.end())) + " more";
+    add_link_line(lines, line);
+  }
+}
+
 Async<> LinkContext::confirm_catalog() {
   AWAIT_ASSIGN(const Index index, router.read_catalog_index());
   AWAIT_TRY(router.wait_for_catalog(index, kLinkStepMs));

@@ -14,6 +14,9 @@ constexpr int64_t kLinkAlarmMs = 15'000;
 
 /// Adds a line for people, unless it is there. A list has at most 100, of 1000 bytes each.
 void add_link_line(std::vector<std::string>& lines, const std::string& line);
+/// Adds at most five lines that begin with `text`, and list as many of the names as fit.
+void add_link_names(std::vector<std::string>& lines, const std::string& text,
+                    const std::set<std::string>& names, const std::string& separator = " ");
 
 /// The catalog and the replicas can change during every wait, so no coroutine keeps a pointer to
 /// them.

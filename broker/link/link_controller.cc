@@ -115,6 +115,8 @@ Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow li
     co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
   CHECK(may_replace_link(expected, link));
   if (link.id.empty()) {
+    const std::vector<wire::ChangeConfigs> resets = plan_link_reset(context_.catalog, link.name);
+    for (const wire::ChangeConfigs& change : resets) AWAIT_TRY(context_.call(change));
     link.id = std::to_string(context_.random.next() >> 1);
     link.since_ms = context_.turn.wall_ms;
   }
@@ -161,7 +163,7 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   link.cluster = (*view)->cluster;
   SyncRound round{context_, client, link, true, true, *view};
   AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, reverses));
-  if (request.dry_run || round.has_failed) co_return plan;
+  if (request.dry_run || !plan.problems.empty()) co_return plan;
   AWAIT_ASSIGN(link, store(existing, link));
   for (const std::string& name : round.adopted) {
     CopyState copy = new_copy(link, round.view->topics.at(name));
@@ -210,12 +212,15 @@ Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest 
 Async<wire::LinkStatus> LinkController::fail_over(LinkRow link, bool dry_run) {
   if (link.state == LinkRow::State::kPromoted) co_return link_has_ended(link);
   if (link.is_copying()) {
+    const std::shared_ptr<LinkSync> sync = sync_of(link);
     auto asking = context_.ask_leaders({.partitions = linked_partitions(context_.catalog, link)});
     const CopyReports reports = co_await asking;
     const LinkRow ended = failed_over(context_.catalog, link, reports, context_.turn.wall_ms);
     if (dry_run) {
       link.missing = ended.missing;
-      co_return summarize_link(context_.catalog, link, reports);
+      wire::LinkStatus preview = summarize_link(context_.catalog, link, reports);
+      if (sync) sync->add_to(preview);
+      co_return preview;
     }
     AWAIT_ASSIGN(link, store(link, ended));
   }

@@ -209,7 +209,7 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   TopicSync topics;
   GroupSync groups;
   AWAIT_TRY(reach_from_all_brokers(round));
-  if (!round.has_failed) {
+  if (round.failures.empty()) {
     const std::string source = "source " + round.link.source;
     if (reverses) AWAIT_TRY(round.attempt(source, find_adoptable(round)));
     AWAIT_TRY(note_users_and_quotas(round));
@@ -219,13 +219,11 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
     if (round.link.copies_acls) AWAIT_TRY(round.attempt("ACLs", follow_acls(round)));
   }
   // The link tries the groups again, and cannot be promoted while one fails.
-  plan.problems = std::exchange(round.problems, {});
-  const bool has_failed = round.has_failed;
+  plan.problems = round.problems();
   if (!round.topics.empty()) AWAIT_TRY(groups.follow(round));
-  round.has_failed = has_failed;
-  for (const std::string& line : round.problems) round.note(line);
-  plan.groups = round.positions.size();
-  plan.notes = round.notes;
+  plan.groups = round.findings.groups = round.positions.size();
+  for (const std::string& line : round.problems()) round.gap(line);
+  add_findings(round.findings, plan);
   co_return plan;
 }
 

@@ -25,6 +25,16 @@ void add_report(const wire::CopyReport& report, wire::LinkedTopic& sum) {
   sum.bytes += report.bytes;
 }
 
+void add_findings(const LinkFindings& findings, wire::LinkStatus& status) {
+  const std::vector<std::string> others = std::exchange(status.notes, {});
+  for (const auto* lines : {&findings.gaps, &others, &findings.notes}) {
+    for (const std::string& line : *lines) {
+      if (std::ranges::count(status.problems, line) == 0) add_link_line(status.notes, line);
+    }
+  }
+  status.groups = findings.groups;
+}
+
 wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
                                 const CopyReports& reports) {
   wire::LinkStatus status{

@@ -13,6 +13,8 @@ inline int64_t lag_of(const wire::CopyReport& report) {
                            0);
 }
 void add_report(const wire::CopyReport& report, wire::LinkedTopic& sum);
+/// As notes, apart from those that the status has as problems. The gaps come before all others.
+void add_findings(const LinkFindings& findings, wire::LinkStatus& status);
 /// Its state, topics, lag, problems and verification. It ignores the reports of deleted topics.
 wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
                                 const CopyReports& reports);

@@ -25,6 +25,10 @@ void LinkSync::tick() {
     conditions.raise(condition_kind("link-failing"),
                      "cannot follow the source of link " + link_.name + ": " + problems_.front());
   }
+  if (link_.is_copying() && !findings_.gaps.empty())
+    conditions.raise(
+        condition_kind("link-incomplete"),
+        "does not follow all of the source of link " + link_.name + ": " + findings_.gaps.front());
   if (now < next_round_ || (routine_ && !routine_->is_done())) return;
   const int64_t age_ms = context_.turn.wall_ms - link_.since_ms;
   next_round_ = now.plus_ms(age_ms < kLinkRoundMs ? kEarlyLinkRoundMs : kLinkRoundMs);
@@ -34,10 +38,8 @@ void LinkSync::tick() {
 }
 
 void LinkSync::add_to(wire::LinkStatus& status) const {
-  status.groups = positions_.size();
-
-  for (const std::string& line : notes_) add_link_line(status.notes, line);
   for (const std::string& line : problems_) add_link_line(status.problems, line);
+  add_findings(findings_, status);
 }
 
 Async<> LinkSync::run_routine() {
@@ -49,14 +51,36 @@ Async<> LinkSync::run_routine() {
 Async<> LinkSync::run(SyncRound& round, uint64_t verification) {
   LinkLock lock(is_locked_);
   AWAIT_TRY(lock.acquire(context_));
-  AWAIT_TRY(round.attempt("source " + link_.source, follow(round, verification)));
-  if (!round.view) AWAIT_TRY(round.attempt("groups", groups_.sweep(round)));
+  auto following = follow(round, verification);
+  const Result<void> followed = co_await following;
+  CO_TRY(round.check_current());
+  if (!followed.ok()) round.fail("source " + link_.source + ": " + followed.error().text);
+  round.is_partial |= !followed.ok();
+  if (!round.view) AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.sweep(round)));
 
   if (round.view) note_changes(round);
-  notes_ = round.notes;
-  problems_ = round.problems;
+  problems_ = round.problems();
   failing_since_ =
       problems_.empty() ? std::nullopt : std::optional(failing_since_.value_or(context_.turn.now));
+  AWAIT_TRY(keep_findings(round));
+  co_return {};
+}
+
+// A failover needs them when the source is gone, perhaps on another controller.
+Async<> LinkSync::keep_findings(SyncRound& round) {
+  LinkFindings found = round.findings;
+  found.groups = round.positions.size();
+  if (round.is_partial) {
+    LinkFindings both = findings_;
+    for (const std::string& line : found.gaps) add_link_line(both.gaps, line);
+    for (const std::string& line : found.notes) add_link_line(both.notes, line);
+    both.groups = std::max(both.groups, found.groups);
+    found = std::move(both);
+  }
+  findings_ = std::move(found);
+  if (stores_link_owners(context_.catalog) && round.is_current() &&
+      findings_ != progress_of_link(context_.catalog, link_.name).findings)
+    AWAIT_TRY(context_.call(plan_link_findings(link_.name, findings_)));
   co_return {};
 }
 
@@ -66,15 +90,18 @@ Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   if (link_.copies_acls) AWAIT_TRY(round.attempt("ACLs", follow_acls(round)));
   AWAIT_TRY(topics_.follow_topics(round));
   has_topics_ = true;
-  AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification)));
+  AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification),
+                          LinkSubject::topic()));
   AWAIT_TRY(groups_.follow(round));
   if (round.is_thorough) AWAIT_TRY(note_hidden_groups(round));
-  AWAIT_TRY(round.attempt("groups", groups_.sweep(round)));
+  AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.sweep(round)));
   auto listing = client_.list_offsets(round.view, partitions_at_source(*round.view, round.topics),
                                       SourceClient::kLatest);
   auto ends = co_await listing;
   round.source_ends = std::move(ends.found);
-  co_return ends.error ? Result<void>(*ends.error) : Result<void>();
+  if (ends.error)
+    round.check("source " + link_.source, Result<void>(*ends.error), LinkSubject::topic());
+  co_return {};
 }
 
 void LinkSync::note_changes(const SyncRound& round) {
@@ -98,9 +125,9 @@ PromotionFacts LinkSync::promotion_facts(const SyncRound& round,
   PromotionFacts facts{
       .partitions_at_source = round.source_ends.size(),
       .linked_partitions = linked_partitions(catalog, link_).size(),
-      .has_failed_step = round.has_failed,
+      .has_failed_step = !round.failures.empty(),
       .is_source_quiet = context_.turn.now >= changed_at_.plus_ms(request.quiet_ms),
-      .has_doubtful_groups = round.has_doubtful_groups && !request.ignores_groups,
+      .has_doubtful_groups = !round.doubts.empty() && !request.ignores_groups,
       .wants_verification = request.verification != 0};
   for (const auto& [id, broker] : catalog.brokers()) {
     const wire::SpaceReport* space = context_.health.space(id);
@@ -131,7 +158,7 @@ void LinkSync::explain(const PromotionBlocker& blocker, const PromotionFacts& fa
     case kSourceChanging:
       return add(change_);
     case kDoubtfulGroups:
-      for (const std::string& why : round.group_waits) add(why + ", or add --ignore-groups");
+      for (const LinkObstacle& doubt : round.doubts) add(doubt.text + ", or add --ignore-groups");
       return;
     case kOverBudget:
       return add(

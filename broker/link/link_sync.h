@@ -36,6 +36,7 @@ class LinkSync {
   Async<> run(SyncRound& round, uint64_t verification);
   Async<> follow(SyncRound& round, uint64_t verification);
   void note_changes(const SyncRound& round);
+  Async<> keep_findings(SyncRound& round);
   PromotionFacts promotion_facts(const SyncRound& round, const wire::LinkRequest& request) const;
   void explain(const PromotionBlocker& blocker, const PromotionFacts& facts, const SyncRound& round,
                wire::LinkStatus& status) const;
@@ -50,7 +51,8 @@ class LinkSync {
   Time next_round_;
 
   // ---- of the last round
-  std::vector<std::string> notes_, problems_;
+  LinkFindings findings_ = progress_of_link(context_.catalog, link_.name).findings;
+  std::vector<std::string> problems_;
   std::optional<Time> failing_since_;
   std::map<SourcePartition, Offset> source_ends_;
   std::map<std::string, uint64_t> positions_;

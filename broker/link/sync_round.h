@@ -5,6 +5,27 @@
 
 namespace strandlog::broker {
 
+/// What a failure or a doubt is about. A promotion by name ignores those of other topics and
+/// groups.
+struct LinkSubject {
+  enum class Kind { kLink, kTopic, kGroup };
+  Kind kind = Kind::kLink;
+  std::string name = {};  ///< empty: any group, or partitions whose own checks show it
+  auto operator<=>(const LinkSubject&) const = default;  // NOLINT(modernize-use-nullptr)
+
+  static LinkSubject topic(std::string name = {}) { return {Kind::kTopic, std::move(name)}; }
+  static LinkSubject group(std::string name = {}) { return {Kind::kGroup, std::move(name)}; }
+  /// Such as: topic orders
+  std::string text() const {
+    return (kind == Kind::kTopic ? "topic" : "group") + (name.empty() ? "s" : " " + name);
+  }
+};
+
+struct LinkObstacle {
+  LinkSubject subject;
+  std::string text;
+};
+
 struct SyncRound {
   LinkContext& context;
   SourceClient& client;
@@ -26,32 +47,49 @@ struct SyncRound {
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
   /// By group or queue, a digest of its offsets at the source.
   std::map<std::string, uint64_t> positions = {};
+  /// Each keeps the link from being created, and its subject from being promoted.
+  std::vector<LinkObstacle> failures = {};
   /// Consumers could skip or repeat records after a promotion.
-  bool has_doubtful_groups = false;
-  /// It keeps the link from being created or promoted.
-  bool has_failed = false;
-  // Lines for people:
-  std::vector<std::string> group_waits = {}, problems = {}, notes = {};
+  std::vector<LinkObstacle> doubts = {};
+  /// A step has failed for a passing reason, so the findings may lack some that still hold.
+  bool is_partial = false;
+  LinkFindings findings = {};
 
-  void note(const std::string& line) { add_link_line(notes, line); }
-  void doubt_groups(const std::string& why) {
-    has_doubtful_groups = true;
-    add_link_line(group_waits, why);
+  void note(const std::string& line) { add_link_line(findings.notes, line); }
+  /// Something should follow the source, and will not until an operator acts.
+  void gap(const std::string& line) { add_link_line(findings.gaps, line); }
+  void doubt_group(const std::string& name, const std::string& why) {
+    doubts.push_back({LinkSubject::group(name), why});
   }
-  void fail(const std::string& why) {
-    has_failed = true;
-    add_link_line(problems, why);
+  void fail(const std::string& why) { failures.push_back({{}, why}); }
+  template <class T>
+  void check(const std::string& what, const Result<T>& result, LinkSubject subject = {}) {
+    if (result.ok()) return;
+    failures.push_back({std::move(subject), what + ": " + result.error().text});
+    is_partial |= is_retriable(result.error().code);
+    if (!is_retriable(result.error().code)) gap(failures.back().text);
   }
   template <class T>
-  void check(const std::string& what, const Result<T>& result) {
-    if (!result.ok()) fail(what + ": " + result.error().text);
+  void check(const LinkSubject& subject, const Result<T>& result) {
+    if (!result.ok()) check(subject.text(), result, subject);
   }
   /// Runs a step whose failure must not keep the later ones from running.
-  Async<> attempt(std::string what, Async<> step) {
+  Async<> attempt(std::string what, Async<> step, LinkSubject subject = {}) {
     const auto result = co_await step;
-    check(what, result);
-    co_return is_plan || is_current() ? Result<void>()
-                                      : Error{Code::kStale, "the link has changed: retry"};
+    check(what, result, std::move(subject));
+    co_return check_current();
+  }
+  Async<> attempt(const LinkSubject& subject, Async<> step) {
+    return attempt(subject.text(), std::move(step), subject);
+  }
+  std::vector<std::string> problems() const {
+    std::vector<std::string> lines;
+    for (const LinkObstacle& one : failures) add_link_line(lines, one.text);
+    return lines;
+  }
+  Result<void> check_current() const {
+    if (is_plan || is_current()) return {};
+    return Error{Code::kStale, "the link has changed: retry"};
   }
   bool is_current() const {
     const LinkRow* now = find_link(context.catalog, link.name);

@@ -132,9 +132,11 @@ std::vector<std::string> TopicSync::choose(SyncRound& round) {
   size_t in_turn = 0;
   for (const auto& [name, topic] : round.view->topics) {
     const CatalogTopic* copy = round.context.catalog.topic_named(name);
-    if (!is_linked_by(copy, round.link) || !round.view->check_original(*copy).ok() ||
-        CopyState::of(*copy).stopped_at)
+    if (!is_linked_by(copy, round.link) || CopyState::of(*copy).stopped_at) continue;
+    if (const auto same = round.view->check_original(*copy); !same.ok()) {
+      if (!is_retriable(same.error().code)) round.gap("topic " + name + ": " + same.error().text);
       continue;
+    }
     round.topics.insert(name);
     if (!link_selects(round.link, name, topic))
       round.note("topic " + name +
@@ -152,7 +154,7 @@ std::vector<std::string> TopicSync::choose(SyncRound& round) {
       continue;
     const Result<void> possible =
         round.adopted.contains(name) ? Result<void>() : check_new_copy(round, name, topic);
-    round.check("topic " + name, possible);
+    round.check(LinkSubject::topic(name), possible);
     if (!possible.ok()) continue;
     round.topics.insert(name);
     due.push_back(name);
@@ -168,7 +170,7 @@ Async<> TopicSync::follow_topics(SyncRound& round) {
     AWAIT_ASSIGN(const auto configs,
                  describe_source_topics(round.client, {some.begin(), some.end()}));
     for (const auto& one : configs)
-      AWAIT_TRY(round.attempt("topic " + one.first, follow(round, one.first, one.second)));
+      AWAIT_TRY(round.attempt(LinkSubject::topic(one.first), follow(round, one.first, one.second)));
   }
   std::erase_if(omitted_, [&](const auto& one) {
     return one.second.empty() || !round.topics.contains(one.first);

@@ -122,6 +122,7 @@ strandlog_test(sim_test
     archive_test.cc
     link_test.cc
     link_sources_test.cc
+    link_state_test.cc
     recovered_commits_test.cc
     state_cluster.cc
     state_model.cc
