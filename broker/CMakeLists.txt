@@ -180,6 +180,7 @@ strandlog_library(broker
     link/copied_entries.cc
     link/fetched_batch.cc
     link/group_sync.cc
+    link/image_apply.cc
     link/led_links.cc
     link/link_context.cc
     link/link_controller.cc
@@ -194,6 +195,7 @@ strandlog_library(broker
     link/queue_sync.cc
     link/reversal.cc
     link/source_client.cc
+    link/source_topics.cc
     link/topic_release.cc
     link/topic_sync.cc
     log/fetch_sessions.cc
@@ -259,6 +261,7 @@ strandlog_library(broker
     space/room.cc
     space/space_account.cc
     state/access_state.cc
+    state/followed_topics.cc
     state/link_image.cc
     state/offset_state.cc
     state/queue_state.cc

@@ -207,6 +207,13 @@ const LinkRow* copying_link_of(const Catalog& catalog, const CatalogTopic& topic
   return copies ? link : nullptr;
 }
 
+bool is_link_target(const Catalog& catalog, const CatalogTopic* topic, const LinkRow& link) {
+  if (topic == nullptr) return false;
+  const auto& promoted = progress_of_link(catalog, link.name).topics;
+  const auto found = promoted.find(topic->name);
+  return found == promoted.end() ? is_linked_by(topic, link) : found->second.id == topic->id;
+}
+
 bool is_group_promoted(const Catalog& catalog, const LinkRow& link, const std::string& group) {
   const auto& groups = progress_of_link(catalog, link.name).groups;
   const auto found = groups.find(group);

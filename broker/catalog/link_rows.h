@@ -84,6 +84,8 @@ inline bool is_linked(const CatalogTopic& topic) {
 bool is_linked_by(const CatalogTopic* topic, const LinkRow& link);
 /// The link that still copies the topic. Null once that link or the topic was promoted.
 const LinkRow* copying_link_of(const Catalog& catalog, const CatalogTopic& topic);
+/// The link copies it, or has promoted it by name. The groups that are left still follow in it.
+bool is_link_target(const Catalog& catalog, const CatalogTopic* topic, const LinkRow& link);
 /// By name, or with its link. Such a group or queue no longer follows that link's source.
 bool is_group_promoted(const Catalog& catalog, const LinkRow& link, const std::string& group);
 /// Below this level, a link stores only the first three members of its LinkProgress.

@@ -212,6 +212,7 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   if (round.failures.empty()) {
     const std::string source = "source " + round.link.source;
     if (reverses) AWAIT_TRY(round.attempt(source, find_adoptable(round)));
+    topics.choose(round);
     AWAIT_TRY(note_users_and_quotas(round));
     note_unmatched_patterns(round);
     AWAIT_TRY(round.attempt(source, topics.follow_topics(round)));

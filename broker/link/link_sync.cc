@@ -87,6 +87,7 @@ Async<> LinkSync::keep_findings(SyncRound& round) {
 // The source's ends come last, so that a promotion sees every write during the round.
 Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   AWAIT_ASSIGN(round.view, client_.describe(std::nullopt));
+  topics_.choose(round);
   if (link_.copies_acls) AWAIT_TRY(round.attempt("ACLs", follow_acls(round)));
   AWAIT_TRY(topics_.follow_topics(round));
   has_topics_ = true;

@@ -24,6 +24,11 @@ std::string source_address(const std::string& host, int32_t port);
 /// kStale if the partition's leader may have changed. kDenied, kNotFound, kOutOfRange or kIo.
 Result<void> check_source(kafka::ErrorCode code);
 
+/// Only Strandlog's cluster IDs have this length.
+inline bool is_strandlog_cluster(const std::string& id) {
+  return id.size() == 2 * sizeof(ClusterId);
+}
+
 /// A source's metadata.
 struct SourceView {
   struct Leader {

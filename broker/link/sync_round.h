@@ -43,6 +43,8 @@ struct SyncRound {
   /// Those of them whose last record cannot be compared. A write during the reversal would not
   /// show.
   std::set<std::string> unverified = {};
+  /// The source keeps some of their records elsewhere, and does not count those in their sizes.
+  std::set<std::string> tiered = {};
   std::vector<wire::CopyReport> reports = {};
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
   /// By group or queue, a digest of its offsets at the source.
@@ -95,10 +97,18 @@ struct SyncRound {
     const LinkRow* now = find_link(context.catalog, link.name);
     return now != nullptr && *now == link;
   }
+  const LinkProgress& progress() const { return progress_of_link(context.catalog, link.name); }
+  /// By name, so it no longer follows the source.
+  bool is_promoted(const LinkSubject& subject) const {
+    if (subject.kind == LinkSubject::Kind::kTopic) return progress().topics.contains(subject.name);
+    return subject.kind == LinkSubject::Kind::kGroup &&
+           is_group_promoted(context.catalog, link, subject.name);
+  }
   /// Null unless the link still copies the topic.
   const CatalogTopic* copy_of(const std::string& name) const {
     const CatalogTopic* topic = context.catalog.topic_named(name);
-    return is_current() && is_linked_by(topic, link) ? topic : nullptr;
+    const bool is_copy = is_linked_by(topic, link) && !progress().topics.contains(name);
+    return is_current() && is_copy ? topic : nullptr;
   }
 };
 

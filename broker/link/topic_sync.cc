@@ -2,14 +2,14 @@
 
 #include <fnmatch.h>
 
-#include "base/decimal.h"
 #include "base/option_types.h"
+#include "broker/link/image_apply.h"
+#include "broker/state/topic_state.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr int8_t kSourceTopicResource = 2, kSetOnTopic = 1;
-constexpr size_t kTopicsPerDescribe = 200, kStartsPerCommand = 5000;
+constexpr size_t kTopicsPerImage = 8 * kTopicsPerDescribe;
 constexpr const char* kBrokersOwnTopics =
     "__consumer_offsets,__transaction_state,__share_group_state,__remote_log_metadata,__amazon_msk_"
     "canary*,_redpanda.*,_confluent-metrics,_confluent-telemetry-metrics,_confluent_balancer_*,__"
@@ -35,28 +35,6 @@ Result<void> check_new_copy(const SyncRound& round, const std::string& name,
   return {};
 }
 
-/// The effective configs that a copy takes. `omitted` gets the others that somebody has chosen.
-SettingMap followed_configs(const kafka::DescribeConfigsResponse::Resource& topic,
-                            std::string& omitted) {
-  SettingMap followed;
-  for (const auto& one : topic.configs) {
-    if (!one.value || is_link_config(one.name)) continue;
-    if (one.name == "message.timestamp.difference.max.ms" &&
-        parse_decimal<int64_t>(*one.value) >= 0) {
-      // Kafka 3.6 has split it in two.
-      followed.try_emplace("message.timestamp.before.max.ms", *one.value);
-      followed.try_emplace("message.timestamp.after.max.ms", *one.value);
-    } else if (follows_source(one.name) && check_topic_settings({{one.name, *one.value}}).ok()) {
-      followed[one.name] = *one.value;
-    } else if (follows_source(one.name) ||
-               (one.name == "compression.type" ? one.value != "producer"
-                                               : one.source == kSetOnTopic)) {
-      omitted += (omitted.empty() ? "" : ", ") + one.name + "=" + *one.value;
-    }
-  }
-  return followed;
-}
-
 /// What a leader has found must outlast its term.
 SettingMap findings_to_store(const Catalog& catalog, const CatalogTopic& topic,
                              const wire::CopyReport& report) {
@@ -68,23 +46,24 @@ SettingMap findings_to_store(const Catalog& catalog, const CatalogTopic& topic,
   return found.configs();
 }
 
-Async<> follow_log_starts(SyncRound& round, std::vector<SourcePartition> partitions) {
+Async<> copy_log_starts(SyncRound& round, std::vector<SourcePartition> partitions) {
   auto listing =
       round.client.list_offsets(round.view, std::move(partitions), SourceClient::kEarliest);
   const auto starts = co_await listing;
-  wire::SetLogStartRequest request;
-  for (const auto& [name, end] : round.copied_ends) {
-    const CatalogTopic* topic = round.copy_of(name.topic);
-    const auto start = starts.found.find(name);
-    if (topic == nullptr || start == starts.found.end() ||
-        request.items.size() == kStartsPerCommand)
+  StateImage image;
+  for (const auto& [name, start] : starts.found) {
+    const CatalogTopic* copy = round.copy_of(name.topic);
+    const auto end = round.copied_ends.find(name);
+    if (copy == nullptr || end == round.copied_ends.end() ||
+        std::cmp_greater_equal(name.index, copy->partitions.size()) ||
+        start <= copy->partitions[name.index].deleted_below)
       continue;
-    const wire::LogStartOffset item{{topic->id, static_cast<uint32_t>(name.index)},
-                                    std::min(start->second, end)};
-    const CatalogPartition* partition = round.context.catalog.partition(item.where);
-    if (partition && item.offset > partition->deleted_below) request.items.push_back(item);
+    if (image.topics.empty() || image.topics.back().name != name.topic)
+      image.topics.push_back({{}, name.topic});
+    image.topics.back().partitions.resize(name.index + 1);
+    image.topics.back().partitions.back().deleted_below = std::min(start, end->second);
   }
-  if (!request.items.empty()) AWAIT_TRY(round.context.call(std::move(request)));
+  AWAIT_TRY(apply_image(round, image, {}, apply_offset_ranges));
   co_return starts.error ? Result<void>(*starts.error) : Result<void>();
 }
 
@@ -100,34 +79,8 @@ CopyState new_copy(const LinkRow& link, const SourceView::Topic& original) {
   return {link.id, original.id.is_nil() ? "" : original.id.text()};
 }
 
-Async<SourceConfigs> describe_source_topics(SourceClient& client, std::vector<std::string> names,
-                                            std::optional<std::vector<std::string>> keys) {
-  SourceConfigs configs;
-  while (!names.empty()) {
-    kafka::DescribeConfigsRequest request;
-    for (; !names.empty() && request.resources.size() < kTopicsPerDescribe; names.pop_back()) {
-      request.resources.push_back({kSourceTopicResource, names.back(), keys});
-      configs[names.back()].error = kafka::ErrorCode::kUnknownServerError;
-    }
-    AWAIT_ASSIGN(auto response, client.call(client.any_broker(), std::move(request)));
-    for (auto& one : response.resources) {
-      if (const auto asked = configs.find(one.name); asked != configs.end())
-        asked->second = std::move(one);
-    }
-  }
-  co_return configs;
-}
-
-std::string config_at_source(const kafka::DescribeConfigsResponse::Resource& topic,
-                             std::string_view name) {
-  for (const auto& one : topic.configs) {
-    if (one.name == name) return one.value.value_or("");
-  }
-  return "";
-}
-
-std::vector<std::string> TopicSync::choose(SyncRound& round) {
-  std::vector<std::string> due;
+void TopicSync::choose(SyncRound& round) {
+  due_.clear();
   const std::string after = std::exchange(last_read_, "");
   size_t in_turn = 0;
   for (const auto& [name, topic] : round.view->topics) {
@@ -144,7 +97,7 @@ std::vector<std::string> TopicSync::choose(SyncRound& round) {
     const bool has_turn = name > after && in_turn < kTopicsPerDescribe;
     if (has_turn && ++in_turn == kTopicsPerDescribe) last_read_ = name;
     if (has_turn || round.is_thorough || copy->partitions.size() < topic.partitions.size())
-      due.push_back(name);
+      due_.push_back(name);
   }
   for (const auto& [name, topic] : round.view->topics) {
     if (!topic.is_internal && matches_glob(kBrokersOwnTopics, name))
@@ -157,20 +110,15 @@ std::vector<std::string> TopicSync::choose(SyncRound& round) {
     round.check(LinkSubject::topic(name), possible);
     if (!possible.ok()) continue;
     round.topics.insert(name);
-    due.push_back(name);
+    due_.push_back(name);
   }
-  return due;
 }
 
 Async<> TopicSync::follow_topics(SyncRound& round) {
-  const std::vector<std::string> due = choose(round);
-  for (size_t first = 0; first < due.size(); first += kTopicsPerDescribe) {
+  for (size_t first = 0; first < due_.size(); first += kTopicsPerImage) {
     const auto some =
-        std::span(due).subspan(first, std::min(kTopicsPerDescribe, due.size() - first));
-    AWAIT_ASSIGN(const auto configs,
-                 describe_source_topics(round.client, {some.begin(), some.end()}));
-    for (const auto& one : configs)
-      AWAIT_TRY(round.attempt(LinkSubject::topic(one.first), follow(round, one.first, one.second)));
+        std::span(due_).subspan(first, std::min(kTopicsPerImage, due_.size() - first));
+    AWAIT_TRY(follow(round, {some.begin(), some.end()}));
   }
   std::erase_if(omitted_, [&](const auto& one) {
     return one.second.empty() || !round.topics.contains(one.first);
@@ -183,27 +131,33 @@ Async<> TopicSync::follow_topics(SyncRound& round) {
   co_return {};
 }
 
-Async<> TopicSync::follow(SyncRound& round, std::string name,
-                          const kafka::DescribeConfigsResponse::Resource& configs) {
-  CO_TRY(check_source(configs.error));
-  SettingMap settings = followed_configs(configs, omitted_[name] = "");
-  if (round.is_plan || !round.is_current()) co_return {};
-  const SourceView::Topic& original = round.view->topics.at(name);
-  const auto partitions = static_cast<uint32_t>(original.partitions.size());
-  settings.merge(new_copy(round.link, original).configs());
-  const CatalogTopic* copy = round.copy_of(name);
-  if (copy == nullptr) {
-    AWAIT_TRY(round.context.call(
-        wire::CreateTopicRequest{name, partitions, round.link.replication, std::move(settings)}));
-    co_return {};
+Async<> TopicSync::follow(SyncRound& round, std::vector<std::string> names) {
+  const std::vector<std::string> hidden{kLinkInherited};
+  auto reading_pinned = describe_source_topics(
+      round.client, is_strandlog_cluster(round.link.cluster) ? names : std::vector<std::string>(),
+      hidden);
+  AWAIT_ASSIGN(const SourceConfigs configs, describe_source_topics(round.client, names));
+  CO_ASSIGN(SourceConfigs pinned, co_await reading_pinned);
+  StateImage image, created;
+  for (const auto& [name, topic] : configs) {
+    const Result<void> read =
+        check_source(topic.error == kafka::ErrorCode::kNone ? pinned[name].error : topic.error);
+    round.check(LinkSubject::topic(name), read);
+    if (!read.ok()) continue;
+    const SourceView::Topic& original = round.view->topics.at(name);
+    CopyState copy = new_copy(round.link, original);
+    store::TopicPoint point{.id = original.id, .name = name, .settings = copy.configs()};
+    point.partitions.resize(original.partitions.size());
+    omitted_[name] =
+        add_source_configs(topic, config_at_source(pinned[name], kLinkInherited), point);
+    if (round.context.catalog.topic_named(name) == nullptr) created.topics.push_back(point);
+    image.topics.push_back(std::move(point));
   }
-  std::erase_if(settings, [&](const auto& one) {
-    return copy->settings.contains(one.first) && copy->settings.at(one.first) == one.second;
-  });
-  const bool grows = partitions > copy->partitions.size();
-  if (grows || !settings.empty())
-    AWAIT_TRY(round.context.call(
-        wire::AlterTopicRequest{name, std::move(settings), {}, grows ? partitions : 0}));
+  AWAIT_TRY(apply_image(round, image, {}, apply_topics));
+  // Which configs are inherited is stored under the topic's ID, which a new topic has only now.
+  std::erase_if(created.topics,
+                [&](const auto& one) { return round.copy_of(one.name) == nullptr; });
+  AWAIT_TRY(apply_image(round, created, {}, apply_topics));
   co_return {};
 }
 
@@ -229,7 +183,7 @@ Async<> TopicSync::follow_partitions(SyncRound& round, uint64_t verification) {
     partitions.push_back(source_partition(catalog, report.where));
     round.copied_ends[partitions.back()] = {static_cast<uint64_t>(report.end)};
   }
-  AWAIT_TRY(follow_log_starts(round, std::move(partitions)));
+  AWAIT_TRY(copy_log_starts(round, std::move(partitions)));
   co_return {};
 }
 

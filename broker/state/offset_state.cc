@@ -39,7 +39,7 @@ const wire::CommittedOffset* find_offset(const GroupOffsets& offsets, const std:
 }
 
 void apply_offsets(const StateMove& move, StateChanges& changes) {
-  if (move.is_recovery()) return;
+  if (move.is_recovery() || move.is_link()) return;
   // Under another name, the groups would show a lag in a topic that they do not read.
   const bool is_wanted =
       move.move == Move::kClusterRestore ||

@@ -16,69 +16,90 @@ constexpr MoveRule kUnaffected{RuleAction::kStays, "-"};
 // A deleted topic keeps its ID, its replicas and all rows that name it.
 constexpr MoveRule kKeptInPlace{RuleAction::kStays, "Kept"};
 constexpr MoveRule kCopiedWhole{RuleAction::kCopied, "Copied"};
+constexpr MoveRule kOwnOnes{RuleAction::kStays, "New"};
 constexpr MoveRule kNewerOne{RuleAction::kNewer, "Newer"};
 constexpr MoveRule kDroppedAndNamed{RuleAction::kDropped, "Dropped"};
 
 constexpr MoveRule copied(std::string_view text) { return {RuleAction::kCopied, text}; }
 
-// The rules are those of a cluster's restore, a topic's restore, an undeletion and a forced
-// recovery.
+// The rules are those of a cluster's restore, a topic's restore, an undeletion, a forced
+// recovery and a link.
 constexpr StateKind kStateKinds[] = {
     {"Producer IDs",
      capture_producer_ids,
      apply_producer_ids,
-     {copied("New"), kUnaffected, kKeptInPlace, {RuleAction::kStays, "Fenced if transactional"}}},
+     {copied("New"),
+      kUnaffected,
+      kKeptInPlace,
+      {RuleAction::kStays, "Fenced if transactional"},
+      kOwnOnes}},
     {"Cluster defaults, group configs, client quotas",
      capture_cluster_configs,
      apply_cluster_configs,
-     {kCopiedWhole, kUnaffected, kUnaffected, kNewerOne}},
+     {kCopiedWhole,
+      kUnaffected,
+      kUnaffected,
+      kNewerOne,
+      {RuleAction::kStays, "Quotas, on request"}}},
     {"Configs of single brokers",
      capture_broker_configs,
      apply_broker_configs,
-     {kDroppedAndNamed, kUnaffected, kUnaffected, kNewerOne}},
+     {kDroppedAndNamed, kUnaffected, kUnaffected, kNewerOne, kUnaffected}},
     {"Users, ACLs, user quotas",
      capture_access,
      apply_access,
-     {copied("Copied, with security on"), kUnaffected, kUnaffected, kNewerOne}},
+     {copied("Copied, with security on"), kUnaffected, kUnaffected, kNewerOne,
+      copied("On request")}},
     {"Topic configs",
      capture_topics,
      apply_topics,
-     {kCopiedWhole, kCopiedWhole, kKeptInPlace, kNewerOne}},
+     {kCopiedWhole, kCopiedWhole, kKeptInPlace, kNewerOne, kCopiedWhole}},
     {"Replication factor",
      capture_replicas,
      apply_replicas,
-     {kCopiedWhole, kCopiedWhole, kKeptInPlace, {RuleAction::kNewer, "Newer, if higher"}}},
+     {kCopiedWhole,
+      kCopiedWhole,
+      kKeptInPlace,
+      {RuleAction::kNewer, "Newer, if higher"},
+      kOwnOnes}},
     {"Leader epochs",
      capture_leader_epochs,
      apply_leader_epochs,
      {copied("Raised"),
       copied("Raised"),
       {RuleAction::kStays, "Raised"},
-      {RuleAction::kNewer, "Raised"}}},
+      {RuleAction::kNewer, "Raised"},
+      kOwnOnes}},
     {"Log starts",
      capture_offset_ranges,
      apply_offset_ranges,
-     {kCopiedWhole, kCopiedWhole, kKeptInPlace, kNewerOne}},
+     {kCopiedWhole, kCopiedWhole, kKeptInPlace, kNewerOne, kCopiedWhole}},
     {"Queues",
      capture_queues,
      apply_queues,
-     {kCopiedWhole, copied("Copied, under the same name"), kKeptInPlace, kNewerOne}},
+     {kCopiedWhole, copied("Copied, under the same name"), kKeptInPlace, kNewerOne, kCopiedWhole}},
     {"Finished, dead and scheduled jobs",
      capture_jobs,
      apply_jobs,
-     {kCopiedWhole, copied("Copied, with their queue"), kKeptInPlace, kNewerOne}},
+     {kCopiedWhole, copied("Copied, with their queue"), kKeptInPlace, kNewerOne,
+      copied("Copied from Strandlog")}},
     {"Group offsets",
      nullptr,
      apply_offsets,
-     {kCopiedWhole, copied("Copied, under the same name"), kKeptInPlace, kNewerOne}},
+     {kCopiedWhole, copied("Copied, under the same name"), kKeptInPlace, kNewerOne, kCopiedWhole}},
     {"Links",
      capture_links,
      apply_links,
-     {kDroppedAndNamed, kUnaffected, kKeptInPlace, {RuleAction::kNewer, "Newer, if known"}}},
+     {kDroppedAndNamed,
+      kUnaffected,
+      kKeptInPlace,
+      {RuleAction::kNewer, "Newer, if known"},
+      kUnaffected}},
     {"Adoptions",
      capture_adoptions,
      apply_adoptions,
-     {MoveRule{RuleAction::kDropped, "With `backup adopt`"}, kUnaffected, kUnaffected, kNewerOne}},
+     {MoveRule{RuleAction::kDropped, "With `backup adopt`"}, kUnaffected, kUnaffected, kNewerOne,
+      kUnaffected}},
 };
 
 }  // namespace
@@ -126,8 +147,8 @@ void limit_effects(std::vector<wire::PlanEffect>& all) {
 
 std::string state_table() {
   std::string table =
-      "| State | Cluster restore | Topic restore | Undeletion | Forced recovery |\n"
-      "|---|---|---|---|---|\n";
+      "| State | Cluster restore | Topic restore | Undeletion | Forced recovery | Link |\n"
+      "|---|---|---|---|---|---|\n";
   for (const StateKind& kind : state_kinds()) {
     table.append("| ").append(kind.name);
     for (const MoveRule& rule : kind.rules) table.append(" | ").append(rule.text);

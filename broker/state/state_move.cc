@@ -1,6 +1,7 @@
 #include "broker/state/state_move.h"
 
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 
 namespace strandlog::broker {
 
@@ -21,6 +22,7 @@ const CatalogTopic* StateMove::target_of(const store::TopicPoint& source) const 
     return topic != nullptr && !is_being_restored(*topic) ? topic : nullptr;
   }
   const CatalogTopic* topic = catalog.topic_named(name_for(source));
+  if (is_link()) return is_link_target(catalog, topic, *link.row) ? topic : nullptr;
   return topic != nullptr && is_being_restored_by(*topic, restore) ? topic : nullptr;
 }
 

@@ -6,7 +6,7 @@
 
 namespace strandlog::broker {
 
-enum class Move { kClusterRestore, kTopicRestore, kUndelete, kForcedRecovery, kCount };
+enum class Move { kClusterRestore, kTopicRestore, kUndelete, kForcedRecovery, kLink, kCount };
 
 /// The values of wire::PlanEffect::effect. strandlog/backup.h explains them.
 namespace effects {
@@ -43,6 +43,18 @@ struct StateSource {
   const BrokerConfig& config;
 };
 
+/// What a link's round has read from its source, and what follows it.
+struct LinkScope {
+  const LinkRow* row = nullptr;
+  /// The image has all of these, so one that it lacks was deleted.
+  bool has_acls = false, has_users = false, has_quotas = false;
+  bool may_add_acls = true;                ///< false if the image lacks a denial
+  std::set<security::Acl> undecided = {};  ///< these are neither added nor removed
+  std::set<std::string> topics = {};
+  std::set<std::string> groups = {};         ///< and queues
+  std::set<std::string> queue_configs = {};  ///< the queues whose configs the image has
+};
+
 struct StateMove {
   Move move;
   const StateImage& image;
@@ -50,8 +62,10 @@ struct StateMove {
   const BrokerConfig& config;
   int64_t now_ms = 0;
   RestoreRow restore = {};  ///< the scope of a restore
+  LinkScope link = {};
 
   bool is_recovery() const { return move == Move::kForcedRecovery; }
+  bool is_link() const { return move == Move::kLink; }
   bool has_level() const { return catalog.feature_level() >= kLevelStateImage; }
   /// The image's topics that the move is about.
   std::vector<const store::TopicPoint*> topics() const;

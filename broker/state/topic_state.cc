@@ -7,6 +7,7 @@
 #include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/catalog/row_classes.h"
+#include "broker/state/followed_topics.h"
 
 namespace strandlog::broker {
 namespace {
@@ -201,6 +202,7 @@ void capture_topics(const StateSource& source, StateImage& image) {
 }
 
 void apply_topics(const StateMove& move, StateChanges& changes) {
+  if (move.is_link()) return follow_topic_configs(move, changes);
   if (move.is_recovery()) {
     for (const store::TopicPoint* source : move.topics()) recover_topic(move, *source, changes);
     return note_topics_that_return(move, changes);
@@ -276,6 +278,7 @@ void capture_offset_ranges(const StateSource& source, StateImage& image) {
 
 // A restore sets the log starts and pauses expiry once its records are there.
 void apply_offset_ranges(const StateMove& move, StateChanges& changes) {
+  if (move.is_link()) return follow_log_starts(move, changes);
   if (move.is_recovery()) {
     changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(),
                                      rows_of(RowClass::kRestoredTopics), false));

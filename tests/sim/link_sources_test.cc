@@ -121,5 +121,19 @@ TEST(LinkSources, TheJumpOfAFailoverIsNotReportedAsMissedOffsets) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkSources, TheOldTimestampLimitAppliesWhereTheNewOnesAreUnlimited) {
+  SmallLink story([](SmallLink& early) {
+    early.script.rewrite<kafka::DescribeConfigsRequest>([](const auto&, auto& response) {
+      for (auto& topic : response.resources)
+        topic.configs.insert(
+            topic.configs.begin(),
+            {.name = "message.timestamp.difference.max.ms", .value = "5000", .source = 1});
+    });
+  });
+  const broker::SettingMap& configs = catalog_of(story.west).topic_named("plain")->settings;
+  EXPECT_EQ(broker::setting_of(configs, "message.timestamp.before.max.ms"), 5000);
+  EXPECT_FALSE(configs.contains("message.timestamp.after.max.ms"));
+}
+
 }  // namespace
 }  // namespace strandlog::sim

@@ -24,5 +24,34 @@ TEST(LinkState, WhatDoesNotFollowIsStillNamedWhenTheSourceIsGone) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+broker::SettingMap own_configs(SimCluster& cluster, const std::string& topic) {
+  broker::SettingMap configs = catalog_of(cluster).topic_named(topic)->settings;
+  std::erase_if(configs, [](const auto& one) { return broker::is_link_config(one.first); });
+  return configs;
+}
+
+TEST(LinkState, ADrillThereAndBackLeavesTheConfigsAsTheyWere) {
+  SmallLink story({}, {}, [](broker::BrokerConfig& config, bool is_east) {
+    config.retention_ms = is_east ? 900'000'000 : 800'000'000;
+  });
+  const broker::SettingMap original = own_configs(story.east, "keyed");
+  broker::SettingMap copied = original;
+  copied["retention.ms"] = "900000000";
+
+  for (const auto& [standby, active] :
+       {std::pair(&story.west, &story.east), {&story.east, &story.west}}) {
+    story.reach(*standby, LinkAction::kPromote, "promoted");
+    story.reach(*active, LinkAction::kReverse, "copying");
+    story.settle();
+    EXPECT_EQ(own_configs(story.east, "keyed"), original);
+    EXPECT_EQ(own_configs(story.west, "keyed"), copied);
+  }
+
+  ASSERT_TRUE(story.east.admin().alter_topic({"keyed", {}, {"max.compaction.lag.ms"}}).ok());
+  story.settle();
+  EXPECT_FALSE(own_configs(story.west, "keyed").contains("max.compaction.lag.ms"));
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
