@@ -20,10 +20,11 @@ bool stops_copy(Code code) {
          code == Code::kCorruptBatch;
 }
 
-// Kafka's retention counts from the records' timestamps, and Strandlog's from their append. Only
-// Strandlog's cluster IDs have this length.
+// Kafka's retention counts from the records' timestamps. Strandlog's counts from their append, and
+// Redpanda's may.
 bool ages_by_timestamp(const LinkRow& link, const CatalogTopic& topic) {
-  return link.cluster.size() != 2 * sizeof(ClusterId) && cleanup_policy_of(topic.settings).deletes;
+  return !is_strandlog_cluster(link.cluster) && !link.cluster.starts_with("redpanda.") &&
+         !CopyState::of(topic).ages_from_copy && cleanup_policy_of(topic.settings).deletes;
 }
 
 }  // namespace

@@ -54,6 +54,11 @@ std::string config_at_source(const SourceTopicConfigs& topic, std::string_view n
   return "";
 }
 
+bool is_redpanda_topic(const SourceTopicConfigs& topic) {
+  return std::ranges::any_of(topic.configs,
+                             [](const auto& one) { return one.name.starts_with("redpanda."); });
+}
+
 std::string add_source_configs(const SourceTopicConfigs& topic, const std::string& pinned,
                                store::TopicPoint& point) {
   std::string omitted;

@@ -146,6 +146,7 @@ Async<> TopicSync::follow(SyncRound& round, std::vector<std::string> names) {
     if (!read.ok()) continue;
     const SourceView::Topic& original = round.view->topics.at(name);
     CopyState copy = new_copy(round.link, original);
+    copy.ages_from_copy = is_redpanda_topic(topic) && stores_link_owners(round.context.catalog);
     store::TopicPoint point{.id = original.id, .name = name, .settings = copy.configs()};
     point.partitions.resize(original.partitions.size());
     omitted_[name] =

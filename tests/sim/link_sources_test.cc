@@ -135,5 +135,23 @@ TEST(LinkSources, TheOldTimestampLimitAppliesWhereTheNewOnesAreUnlimited) {
   EXPECT_FALSE(configs.contains("message.timestamp.after.max.ms"));
 }
 
+TEST(LinkSources, RecordsFromRedpandaAgeFromTheirCopy) {
+  for (const bool is_redpanda : {false, true}) {
+    SmallLink story([&](SmallLink& early) {
+      early.disguise_source();
+      early.script.rewrite<kafka::DescribeConfigsRequest>([=](const auto&, auto& response) {
+        for (auto& topic : response.resources) {
+          if (is_redpanda)
+            topic.configs.push_back({.name = "redpanda.remote.read", .value = "false"});
+          topic.configs.push_back({.name = "retention.ms", .value = "60000", .source = 1});
+        }
+      });
+      early.east.run_ms(100'000);
+    });
+    const auto notes = story.preview_promotion().notes;
+    EXPECT_EQ(testing::Matches(has_line("the oldest 1 offset of plain/0"))(notes), !is_redpanda);
+  }
+}
+
 }  // namespace
 }  // namespace strandlog::sim
