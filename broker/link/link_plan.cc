@@ -75,8 +75,11 @@ Async<> try_fetches(SyncRound& round, std::map<SourcePartition, Offset> starts) 
     CO_ASSIGN(const auto leader, round.view->leader_of(partition));
     by_leader[leader.address].push_back({partition, leader, start});
   }
+  std::map<std::string, Async<SourceClient::Fetched>> fetches;
+  for (const auto& one : by_leader)
+    fetches.emplace(one.first, round.client.fetch(one.second, 1, 0));
   for (const auto& one : by_leader) {
-    AWAIT_ASSIGN(const auto fetched, round.client.fetch(one.second, 1, 0));
+    AWAIT_ASSIGN(const auto fetched, std::move(fetches.at(one.first)));
     for (size_t i = 0; i < one.second.size(); ++i) {
       const std::string what = "topic " + one.second[i].partition.topic;
       if (fetched.partitions[i].error == kafka::ErrorCode::kTopicAuthorizationFailed)
@@ -90,8 +93,10 @@ Async<> try_fetches(SyncRound& round, std::map<SourcePartition, Offset> starts) 
 /// It lacks those that the source does not show.
 Task<std::map<SourcePartition, int64_t>> sizes_at_source(SyncRound& round) {
   std::map<SourcePartition, int64_t> sizes;
-  for (const std::string& address : round.view->brokers) {
-    auto calling = round.client.call(address, kafka::DescribeLogDirsRequest{});
+  std::list<Async<kafka::DescribeLogDirsResponse>> calls;
+  for (const std::string& address : round.view->brokers)
+    calls.push_back(round.client.call(address, kafka::DescribeLogDirsRequest{}));
+  for (auto& calling : calls) {
     const auto described = co_await calling;
     for (size_t i = 0; described.ok() && i < described->directories.size(); ++i) {
       for (const auto& topic : described->directories[i].topics) {
@@ -148,6 +153,8 @@ Async<> measure_source(SyncRound& round, wire::LinkStatus& plan) {
   AWAIT_TRY(pass_copied_offsets(round, starts.found));
   for (const SourcePartition& one : partitions) {
     if (one.index == 0) plan.topics.push_back({.name = one.topic, .lag = 0});
+    if (!sizes.contains(one) || round.tiered.contains(one.topic))
+      plan.topics.back().is_size_partial = plan.total.is_size_partial = true;
     const wire::CopyReport report{
         .end = static_cast<int64_t>(starts.found[one].value),
         .bytes = static_cast<uint64_t>(sizes[one]),
@@ -155,6 +162,10 @@ Async<> measure_source(SyncRound& round, wire::LinkStatus& plan) {
     add_report(report, plan.topics.back());
     add_report(report, plan.total);
   }
+  if (plan.total.is_size_partial)
+    round.note(
+        "the source does not tell the whole size of some topics, such as tiered ones: check that "
+        "the copy fits, because it pauses when the disks are full");
   note_lack_of_room(round, plan);
   co_return {};
 }

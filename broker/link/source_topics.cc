@@ -59,6 +59,12 @@ bool is_redpanda_topic(const SourceTopicConfigs& topic) {
                              [](const auto& one) { return one.name.starts_with("redpanda."); });
 }
 
+bool is_tiered_at_source(const SourceTopicConfigs& topic) {
+  return std::ranges::any_of(
+      std::array{"remote.storage.enable", "redpanda.remote.write", "confluent.tier.enable"},
+      [&](const char* name) { return config_at_source(topic, name) == "true"; });
+}
+
 std::string add_source_configs(const SourceTopicConfigs& topic, const std::string& pinned,
                                store::TopicPoint& point) {
   std::string omitted;

@@ -19,6 +19,7 @@ std::string config_at_source(const SourceTopicConfigs& topic, std::string_view n
 
 /// Many Redpanda clusters count retention from the append, and no config says which do.
 bool is_redpanda_topic(const SourceTopicConfigs& topic);
+bool is_tiered_at_source(const SourceTopicConfigs& topic);
 /// Sorts the configs that follow into the topic's own and its inherited ones. `pinned` is its
 /// link.inherited. Returns the other configs that somebody has chosen, for people.
 std::string add_source_configs(const SourceTopicConfigs& topic, const std::string& pinned,

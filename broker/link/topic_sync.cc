@@ -144,6 +144,7 @@ Async<> TopicSync::follow(SyncRound& round, std::vector<std::string> names) {
         check_source(topic.error == kafka::ErrorCode::kNone ? pinned[name].error : topic.error);
     round.check(LinkSubject::topic(name), read);
     if (!read.ok()) continue;
+    if (is_tiered_at_source(topic)) round.tiered.insert(name);
     const SourceView::Topic& original = round.view->topics.at(name);
     CopyState copy = new_copy(round.link, original);
     copy.ages_from_copy = is_redpanda_topic(topic) && stores_link_owners(round.context.catalog);

@@ -8,9 +8,12 @@ namespace {
 constexpr int64_t kSourceRequestMs = 60'000;
 
 LinkDescription::Topic describe_linked(const wire::LinkedTopic& topic) {
-  return {topic.name, topic.partitions,
-          topic.lag < 0 ? std::nullopt : std::optional<uint64_t>(topic.lag), topic.lag_ms,
-          topic.bytes};
+  return {topic.name,
+          topic.partitions,
+          topic.lag < 0 ? std::nullopt : std::optional<uint64_t>(topic.lag),
+          topic.lag_ms,
+          topic.bytes,
+          topic.is_size_partial};
 }
 
 }  // namespace

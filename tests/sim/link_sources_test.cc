@@ -153,5 +153,27 @@ TEST(LinkSources, RecordsFromRedpandaAgeFromTheirCopy) {
   }
 }
 
+TEST(LinkSources, APlanSaysWhichSizesItDoesNotKnow) {
+  SmallLink story;
+  const auto plan = [&] {
+    return story.ask(story.west, {.action = LinkAction::kCreate, .dry_run = true});
+  };
+  EXPECT_FALSE(plan().total.is_size_partial);
+
+  story.script.rewrite<kafka::DescribeConfigsRequest>([](const auto&, auto& response) {
+    for (auto& topic : response.resources) {
+      if (topic.name == "keyed")
+        topic.configs.push_back({.name = "confluent.tier.enable", .value = "true"});
+    }
+  });
+  EXPECT_TRUE(plan().topics.at(0).is_size_partial);
+  EXPECT_FALSE(plan().topics.at(1).is_size_partial);
+
+  story.script.rewrite<kafka::DescribeLogDirsRequest>(
+      [](const auto&, auto& response) { response.directories.clear(); });
+  EXPECT_TRUE(plan().topics.at(1).is_size_partial);
+  EXPECT_THAT(plan().notes, has_line("does not tell the whole size"));
+}
+
 }  // namespace
 }  // namespace strandlog::sim

@@ -39,6 +39,7 @@ struct LinkDescription {
     std::optional<uint64_t> lag;  ///< in offsets; nothing: unknown
     uint64_t lag_ms = 0;          ///< since the copy last had all that the source had
     uint64_t bytes = 0;           ///< of one replica; in a plan, at the source
+    bool is_size_partial = false;  ///< in a plan: the source has not told all of it
   };
   struct Verification {
     uint64_t id = 0;

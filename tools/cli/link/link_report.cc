@@ -22,6 +22,11 @@ std::string behind_text(const client::LinkDescription::Topic& topic) {
   return topic.lag_ms == 0 ? "-" : fixed(static_cast<double>(topic.lag_ms) / 1000, 1) + " s";
 }
 
+std::string size_text(const client::LinkDescription::Topic& topic) {
+  if (!topic.is_size_partial) return human_bytes(topic.bytes);
+  return topic.bytes == 0 ? "unknown" : "at least " + human_bytes(topic.bytes);
+}
+
 std::string labelled_lines(const std::string& label, const std::vector<std::string>& lines) {
   std::string text;
   for (const std::string& line : lines) text += label + ": " + printable(line) + "\n";
@@ -42,12 +47,13 @@ Report link_report(const client::LinkDescription& link) {
                 "link " + link.name + " from source " + link.source + ": " + link.state + "\n"};
   Table table({"TOPIC", "PARTITIONS", "SIZE", "TO COPY", "BEHIND"});
   for (const auto& topic : link.topics) {
-    table.add({topic.name, std::to_string(topic.partitions), human_bytes(topic.bytes),
-               lag_text(topic), behind_text(topic)});
+    table.add({topic.name, std::to_string(topic.partitions), size_text(topic), lag_text(topic),
+               behind_text(topic)});
     report.names.push_back(topic.name);
   }
   if (!link.topics.empty())
     report.table += table.text() + counted(link.topics.size(), "topic") + " with " +
+                    (link.total.is_size_partial ? "at least " : "") +
                     human_bytes(link.total.bytes) + ", and the offsets of " +
                     counted(link.groups, "group") + "\n";
   std::vector<std::string> waits = link.waits;
