@@ -176,7 +176,7 @@ strandlog_library(broker
     kafka/topic_ids.cc
     kafka/topics.cc
     kafka/transactions_api.cc
-    link/acl_sync.cc
+    link/access_sync.cc
     link/copied_entries.cc
     link/fetched_batch.cc
     link/group_sync.cc
@@ -194,7 +194,9 @@ strandlog_library(broker
     link/partition_copy.cc
     link/queue_sync.cc
     link/reversal.cc
+    link/source_access.cc
     link/source_client.cc
+    link/source_state.cc
     link/source_topics.cc
     link/topic_release.cc
     link/topic_sync.cc
@@ -261,6 +263,8 @@ strandlog_library(broker
     space/room.cc
     space/space_account.cc
     state/access_state.cc
+    state/claim_plan.cc
+    state/followed_access.cc
     state/followed_topics.cc
     state/link_image.cc
     state/offset_state.cc

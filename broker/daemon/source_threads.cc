@@ -107,6 +107,10 @@ class SourceThreads::Channel {
   }
 
   Result<void> open(const wire::SourceProfile& profile) {
+    if (route_.needs_verified_tls && !(profile.tls && profile.tls->checks_host)) {
+      connection_.reset();
+      return Error{Code::kDenied, "the source's file must turn on TLS and the check of host names"};
+    }
     std::vector<wire::HostPort> servers = profile.servers;
     if (!route_.address.empty()) {
       servers.clear();

@@ -60,6 +60,7 @@ struct LinkContext : TaskContext {
   uint32_t last_correlation_id = 0;
   size_t fetchers = 0;
   TokenBucket fetched;
+  std::map<std::string, bool> access_locks;  ///< for LinkLock, by the source's cluster ID
 };
 
 /// Keeps other coroutines out while it lives.

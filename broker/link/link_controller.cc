@@ -2,7 +2,7 @@
 
 #include "broker/catalog/feature_level.h"
 #include "broker/common/event_kinds.h"
-#include "broker/link/acl_sync.h"
+#include "broker/link/access_sync.h"
 #include "broker/link/link_plan.h"
 #include "broker/link/topic_release.h"
 
@@ -20,6 +20,19 @@ Error link_has_ended(const LinkRow& link) {
   return {Code::kConflict,
           "link " + link.name +
               (link.state == LinkRow::State::kPromoted ? " was promoted" : " has failed over")};
+}
+
+/// After a reversal, the groups that earlier links have promoted belong to the source again.
+std::vector<wire::ChangeConfigs> plan_returned_groups(const Catalog& catalog, const LinkRow& link) {
+  std::vector<wire::ChangeConfigs> changes;
+  for (const auto& [name, other] : links_of(catalog)) {
+    if (other.cluster != link.cluster || other.is_copying()) continue;
+    std::vector<std::string> groups;
+    for (const auto& [group, moved] : progress_of_link(catalog, name).groups)
+      groups.push_back(group);
+    changes.push_back(plan_moved_groups(name, {}, std::move(groups)));
+  }
+  return changes;
 }
 
 }  // namespace
@@ -106,7 +119,8 @@ Async<wire::LinkStatus> LinkController::act(wire::LinkRequest request) {
   co_return status;
 }
 
-Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow link) {
+Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow link,
+                                     std::vector<wire::ChangeConfigs> progress) {
   LinkLock lock(is_storing_);
   AWAIT_TRY(lock.acquire(context_));
   // An earlier change may have timed out, and still be on its way.
@@ -120,6 +134,7 @@ Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow li
     link.id = std::to_string(context_.random.next() >> 1);
     link.since_ms = context_.turn.wall_ms;
   }
+  for (wire::ChangeConfigs& change : progress) AWAIT_TRY(context_.change_row(std::move(change)));
   AWAIT_TRY(context_.call(link.change()));
   context_.reporter.tell(
       events::kLinkChanged,
@@ -164,13 +179,17 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   SyncRound round{context_, client, link, true, true, *view};
   AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, reverses));
   if (request.dry_run || !plan.problems.empty()) co_return plan;
-  AWAIT_ASSIGN(link, store(existing, link));
+  std::vector<wire::ChangeConfigs> claims;
+  if (reverses && link.id.empty()) {
+    AWAIT_ASSIGN(claims, read_reversed_claims(round));
+    std::ranges::move(plan_returned_groups(context_.catalog, link), std::back_inserter(claims));
+  }
+  AWAIT_ASSIGN(link, store(existing, link, std::move(claims)));
   for (const std::string& name : round.adopted) {
     CopyState copy = new_copy(link, round.view->topics.at(name));
     copy.is_unverified = round.unverified.contains(name);
     AWAIT_TRY(context_.call(wire::AlterTopicRequest{name, copy.configs(), {}}));
   }
-  if (reverses && link.copies_acls) AWAIT_TRY(claim_common_acls(round));
   plan.state = "copying";
   co_return plan;
 }

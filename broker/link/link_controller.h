@@ -22,8 +22,10 @@ class LinkController {
   Async<wire::LinkStatus> fail_over(LinkRow link, bool dry_run);
   Async<wire::LinkStatus> remove(LinkRow link);
 
-  /// kStale unless the row is still `expected`. A row without an ID gets one.
-  Async<LinkRow> store(std::optional<LinkRow> expected, LinkRow link);
+  /// kStale unless the row is still `expected`. A row without an ID gets one, and loses its
+  /// progress. `progress` is stored first.
+  Async<LinkRow> store(std::optional<LinkRow> expected, LinkRow link,
+                       std::vector<wire::ChangeConfigs> progress = {});
   /// Gives each row its LinkSync. A request may keep one whose row has changed.
   void follow_rows();
   /// Null if the row has changed.

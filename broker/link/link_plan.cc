@@ -3,7 +3,7 @@
 #include "base/option_types.h"
 #include "base/quantity_text.h"
 #include "broker/catalog/feature_level.h"
-#include "broker/link/acl_sync.h"
+#include "broker/link/access_sync.h"
 #include "broker/link/group_sync.h"
 #include "broker/link/link_status.h"
 #include "broker/link/reversal.h"
@@ -218,17 +218,19 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
     co_return Error{Code::kConflict, "source " + round.link.source + " is this cluster itself"};
   wire::LinkStatus plan{round.link.name, round.link.source, "planned", {.lag = 0}};
   TopicSync topics;
+  AccessSync access;
   GroupSync groups;
   AWAIT_TRY(reach_from_all_brokers(round));
   if (round.failures.empty()) {
     const std::string source = "source " + round.link.source;
     if (reverses) AWAIT_TRY(round.attempt(source, find_adoptable(round)));
     topics.choose(round);
-    AWAIT_TRY(note_users_and_quotas(round));
+    AWAIT_TRY(round.attempt(source, round.probe_state()));
+    AWAIT_TRY(access.survey(round));
     note_unmatched_patterns(round);
     AWAIT_TRY(round.attempt(source, topics.follow_topics(round)));
     AWAIT_TRY(round.attempt(source, measure_source(round, plan)));
-    if (round.link.copies_acls) AWAIT_TRY(round.attempt("ACLs", follow_acls(round)));
+    AWAIT_TRY(round.attempt("access", access.follow(round, {})));
   }
   // The link tries the groups again, and cannot be promoted while one fails.
   plan.problems = round.problems();

@@ -1,7 +1,6 @@
 #include "broker/link/link_sync.h"
 
 #include "base/quantity_text.h"
-#include "broker/link/acl_sync.h"
 #include "broker/space/room.h"
 
 namespace strandlog::broker {
@@ -88,13 +87,17 @@ Async<> LinkSync::keep_findings(SyncRound& round) {
 Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   AWAIT_ASSIGN(round.view, client_.describe(std::nullopt));
   topics_.choose(round);
-  if (link_.copies_acls) AWAIT_TRY(round.attempt("ACLs", follow_acls(round)));
+  AWAIT_TRY(round.attempt("source " + link_.source, round.probe_state()));
+  std::set<std::string> groups;
+  for (const auto& [name, digest] : positions_) groups.insert(name);
+  AWAIT_TRY(round.attempt("access", access_.follow(round, std::move(groups))));
   AWAIT_TRY(topics_.follow_topics(round));
   has_topics_ = true;
   AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification),
                           LinkSubject::topic()));
   AWAIT_TRY(groups_.follow(round));
   if (round.is_thorough) AWAIT_TRY(note_hidden_groups(round));
+  AWAIT_TRY(access_.survey(round));
   AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.sweep(round)));
   auto listing = client_.list_offsets(round.view, partitions_at_source(*round.view, round.topics),
                                       SourceClient::kLatest);

@@ -1,6 +1,7 @@
 // LinkSync: the controller's work for one link, while the link's row stays the same.
 #pragma once
 
+#include "broker/link/access_sync.h"
 #include "broker/link/group_sync.h"
 #include "broker/link/link_rules.h"
 #include "broker/link/link_status.h"
@@ -46,6 +47,7 @@ class LinkSync {
   const LinkRow link_;
   SourceClient client_;
   TopicSync topics_;
+  AccessSync access_;
   GroupSync groups_;
   bool is_locked_ = false, has_topics_ = false;
   Time next_round_;

@@ -143,6 +143,13 @@ Async<int16_t> SourceClient::negotiate(std::string address, kafka::Api api, int1
                   "the source has no suitable version of " + std::string(api.name)};
 }
 
+Async<kafka::LinkStateResponse> SourceClient::call_private(kafka::LinkStateRequest request) {
+  const int32_t id = next_id();
+  const SourceNetwork::Route route{source_, any_broker_, {}, request.wants_users};
+  AWAIT_ASSIGN(const auto response, send(route, kafka::encode_request(request, 0, id, kClientId)));
+  co_return kafka::decode_response<kafka::LinkStateRequest>(response.frame, 0, id);
+}
+
 // The brokers take turns, because one that is cut off from its cluster still responds.
 Async<SharedView> SourceClient::describe(std::optional<std::set<std::string>> topics) {
   kafka::MetadataRequest request{.allow_auto_creation = false};

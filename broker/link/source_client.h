@@ -93,6 +93,8 @@ class SourceClient {
                  send({source_, address}, kafka::encode_request(request, version, id, kClientId)));
     co_return kafka::decode_response<Request>(response.frame, version, id);
   }
+  /// To any_broker(), which must be one that serves_link_state().
+  Async<kafka::LinkStateResponse> call_private(kafka::LinkStateRequest request);
   /// The broker that has responded to the last describe().
   const std::string& any_broker() const { return any_broker_; }
 

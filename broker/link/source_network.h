@@ -18,6 +18,7 @@ class SourceNetwork {
     std::string source;
     std::string address;  ///< as the source has advertised it; empty: a bootstrap server
     std::string lane = {};
+    bool needs_verified_tls = false;                 ///< with a check of the host name
     auto operator<=>(const Route&) const = default;  // NOLINT(modernize-use-nullptr)
   };
   struct Response {

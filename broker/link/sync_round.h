@@ -1,7 +1,7 @@
 // SyncRound: one pass of the controller over a link, and what it has found.
 #pragma once
 
-#include "broker/link/source_client.h"
+#include "broker/link/source_state.h"
 
 namespace strandlog::broker {
 
@@ -43,6 +43,8 @@ struct SyncRound {
   /// Those of them whose last record cannot be compared. A write during the reversal would not
   /// show.
   std::set<std::string> unverified = {};
+  /// Whether both clusters can exchange LinkState. Nothing if the source has not told.
+  std::optional<bool> serves_state = {};
   /// The source keeps some of their records elsewhere, and does not count those in their sizes.
   std::set<std::string> tiered = {};
   std::vector<wire::CopyReport> reports = {};
@@ -83,6 +85,14 @@ struct SyncRound {
   }
   Async<> attempt(const LinkSubject& subject, Async<> step) {
     return attempt(subject.text(), std::move(step), subject);
+  }
+  Async<> probe_state() {
+    if (!stores_link_owners(context.catalog)) {
+      serves_state = false;
+      co_return {};
+    }
+    AWAIT_ASSIGN(serves_state, serves_link_state(client, view, topics));
+    co_return {};
   }
   std::vector<std::string> problems() const {
     std::vector<std::string> lines;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/state/followed_access.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -100,6 +102,7 @@ void capture_access(const StateSource& source, StateImage& image) {
 }
 
 void apply_access(const StateMove& move, StateChanges& changes) {
+  if (move.is_link()) return follow_access(move, changes);
   const AccessTables& wanted = move.image.access;
   const AccessTables& present = move.catalog.access();
   AccessCommands commands =

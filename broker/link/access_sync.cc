@@ -1,0 +1,124 @@
+#include "broker/link/access_sync.h"
+
+#include "base/quantity_text.h"
+#include "broker/link/image_apply.h"
+#include "broker/link/source_state.h"
+#include "broker/state/access_state.h"
+#include "broker/state/followed_access.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kSurveyAccessMs = 60'000;
+
+Result<void> check_has_security(const SyncRound& round) {
+  if (round.context.config.security.is_on()) return {};
+  return Error{Code::kConflict, "this cluster has no security"};
+}
+
+Async<> read_acls(SyncRound& round, SourceAccess& access) {
+  CO_TRY(check_has_security(round));
+  AWAIT_ASSIGN(const auto listed, describe_source_acls(round.client));
+  co_return add_source_acls(round, listed, access);
+}
+
+bool has_local_user(const LinkContext& context, const std::string& name) {
+  return context.catalog.access().user(name) != nullptr ||
+         context.config.security.keys->admins.contains(name);
+}
+
+void note_uncopied_users(const SyncRound& round,
+                         const kafka::DescribeUserScramCredentialsResponse& listed,
+                         std::vector<std::string>& notes) {
+  std::set<std::string> missing, only_here;
+  for (const auto& [name, user] : round.context.catalog.access().users()) {
+    if (!user.passwords.empty()) only_here.insert(name);
+  }
+  for (const auto& user : listed.users) {
+    if (!has_local_user(round.context, user.name)) missing.insert(user.name);
+    only_here.erase(user.name);
+  }
+  add_link_names(notes, "not copied: passwords; create these users here", missing);
+  if (is_strandlog_cluster(round.link.cluster))
+    add_link_names(notes, "these users have a password here, but none at the source", only_here);
+}
+
+Async<std::vector<std::string>> survey_access(SyncRound& round) {
+  SourceClient& client = round.client;
+  std::vector<std::string> notes;
+  AWAIT_ASSIGN(const auto acls, describe_source_acls(client));
+  if (acls.error == kafka::ErrorCode::kClusterAuthorizationFailed) {
+    notes.push_back(
+        std::string("the source's user may not describe the cluster, so groups, users, ACLs and "
+                    "quotas may be hidden from this plan") +
+        kSourceRightsAdvice);
+    co_return notes;
+  }
+  auto asking_users =
+      client.call(client.any_broker(), kafka::DescribeUserScramCredentialsRequest{});
+  auto asking_quotas = client.call(client.any_broker(), kafka::DescribeClientQuotasRequest{});
+  const auto users = co_await asking_users;
+  const auto quotas = co_await asking_quotas;
+  if (!acls.resources.empty() && !round.link.copies_acls)
+    notes.push_back(
+        "not copied: the ACLs of " + counted(acls.resources.size(), "resource") +
+        (round.context.config.security.is_on()
+             ? "; add --acls"
+             : "; this cluster has no security, so anyone who reaches it can read the copy"));
+  if (users.ok() && users->error == kafka::ErrorCode::kNone)
+    note_uncopied_users(round, *users, notes);
+  if (quotas.ok() && quotas->entries && !quotas->entries->empty())
+    notes.push_back("not copied: " + counted(quotas->entries->size(), "quota"));
+  co_return notes;
+}
+
+}  // namespace
+
+// Links from one cluster share their claims, so they take turns.
+Async<> AccessSync::follow(SyncRound& round, std::set<std::string> groups) {
+  const LinkRow& link = round.link;
+  if (!link.copies_acls) co_return {};
+  LinkLock lock(round.context.access_locks[round.is_plan ? "" : link.cluster]);
+  if (!round.is_plan) AWAIT_TRY(lock.acquire(round.context));
+  SourceAccess access{{}, {.topics = round.topics, .groups = std::move(groups)}};
+  if (link.copies_acls) AWAIT_TRY(round.attempt("ACLs", read_acls(round, access)));
+  AWAIT_TRY(apply_image(round, access.image, std::move(access.scope), apply_access));
+  co_return {};
+}
+
+Async<> AccessSync::survey(SyncRound& round) {
+  const Time now = round.context.turn.now;
+  if (round.is_thorough || now >= next_survey_) {
+    next_survey_ = now.plus_ms(kSurveyAccessMs);
+    auto surveying = survey_access(round);
+    if (auto found = co_await surveying; found.ok()) notes_ = std::move(*found);
+  }
+  for (const std::string& line : notes_) round.note(line);
+  co_return {};
+}
+
+Async<std::vector<wire::ChangeConfigs>> read_reversed_claims(SyncRound& round) {
+  SourceAccess access;
+  if (round.serves_state == true) {
+    const kafka::LinkStateRequest request{.claims_of_cluster =
+                                              round.context.broker_state.cluster.text()};
+    AWAIT_ASSIGN(SourceState state, read_source_state(round.client, request));
+    access.image.configs = std::move(state.image.configs);
+  }
+  if (round.link.copies_acls) AWAIT_TRY(read_acls(round, access));
+  co_return plan_reversed_claims(access.image, round.context.catalog, round.link);
+}
+
+// Listing all groups needs the same right as listing ACLs, but its lack causes no error.
+Async<> note_hidden_groups(SyncRound& round) {
+  auto asking = describe_source_acls(round.client);
+  const auto acls = co_await asking;
+  if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
+    round.doubts.push_back(
+        {{},
+         std::string("the source may hide groups: its user needs Describe on the cluster") +
+             kSourceRightsAdvice});
+  co_return {};
+}
+
+}  // namespace strandlog::broker

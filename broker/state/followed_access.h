@@ -1,0 +1,16 @@
+// What makes the ACLs, users and quotas that a link owns equal to those in a StateImage. Pure.
+#pragma once
+
+#include "broker/state/state_move.h"
+
+namespace strandlog::broker {
+
+/// Nobody has a right in between that both states deny. An effect's text heads a list of names.
+void follow_access(const StateMove& move, StateChanges& changes);
+
+/// For a new link that reverses an earlier one, whose claims the image has. The new link claims
+/// what that one has copied, and the ACLs that both clusters have, so that revocations come back.
+std::vector<wire::ChangeConfigs> plan_reversed_claims(const StateImage& image,
+                                                      const Catalog& catalog, const LinkRow& link);
+
+}  // namespace strandlog::broker

@@ -1,0 +1,103 @@
+// Who owns the ACLs, users and quotas that a link copies.
+#include "broker/catalog/link_rows.h"
+#include "tests/sim/small_link.h"
+
+namespace strandlog::sim {
+namespace {
+
+security::Acl grant_on(const std::string& topic, const std::string& user = "app") {
+  return {.user = user, .name = topic};
+}
+
+void change_access(SimCluster& cluster, const wire::ChangeAccess& change) {
+  EXPECT_FALSE(cluster.port().ask_any(wire::AlterAccessRequest{change}, 5000, 5000).failure);
+}
+
+bool has_acl(SimCluster& cluster, const security::Acl& acl) {
+  return catalog_of(cluster).access().acls().contains(acl);
+}
+
+/// The link copies ACLs. East begins with these.
+struct SecureLink : SmallLink {
+  explicit SecureLink(const std::vector<security::Acl>& acls,
+                      const wire::LinkRequest& request = {.copies_acls = true})
+      : SmallLink([&](SmallLink& early) { change_access(early.east, {.added_acls = acls}); },
+                  request,
+                  [](broker::BrokerConfig& config, bool) {
+                    config.security.mode = broker::SecurityMode::kPrepare;
+                  }) {
+    settle();
+  }
+};
+
+TEST(LinkAccess, ALocalRevocationStaysUntilTheAclIsCreatedAgain) {
+  const security::Acl acl = grant_on("plain");
+  SecureLink story({acl});
+  ASSERT_TRUE(has_acl(story.west, acl));
+
+  change_access(story.west, {.removed_acls = {acl}});
+  story.restart_copy();
+  story.settle();
+  EXPECT_FALSE(has_acl(story.west, acl));
+  EXPECT_THAT(story.ask(story.west, {}).notes, has_line("deleted here: " + acl.text()));
+
+  for (const auto& change : {wire::ChangeAccess{.removed_acls = {acl}}, {.added_acls = {acl}}}) {
+    change_access(story.east, change);
+    story.settle();
+    EXPECT_FALSE(has_acl(story.west, acl));
+  }
+
+  change_access(story.west, {.added_acls = {acl}});
+  change_access(story.east, {.removed_acls = {acl}});
+  story.settle();
+  EXPECT_FALSE(has_acl(story.west, acl));
+  story.west.expect_healthy();
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+TEST(LinkAccess, AnotherLinkLeavesTheAclsOfAPromotedTopicAlone) {
+  const security::Acl revoked = grant_on("plain"), kept = grant_on("plain", "other"),
+                      everything = grant_on("*", "audit");
+  security::Acl fence = grant_on("plain", "*");
+  fence.is_deny = true;
+  SecureLink story({revoked, kept, everything});
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  ASSERT_TRUE(story.east.admin().create_topic({"rest", 1, 0, {}}).ok());
+  ASSERT_TRUE(story.west.admin()
+                  .link({.action = LinkAction::kCreate,
+                         .name = "rest",
+                         .source = "l",
+                         .topics = {"rest"},
+                         .copies_acls = true})
+                  .ok());
+  story.settle();
+  story.reach(story.west, LinkAction::kDelete, "promoted");
+
+  change_access(story.west, {.removed_acls = {revoked}});
+  change_access(story.east, {.added_acls = {fence}, .removed_acls = {kept, everything}});
+  story.settle();
+
+  EXPECT_FALSE(has_acl(story.west, revoked));
+  EXPECT_FALSE(has_acl(story.west, fence));
+  EXPECT_TRUE(has_acl(story.west, kept));
+  EXPECT_FALSE(has_acl(story.west, everything)) << "it covers a topic that follows";
+}
+
+TEST(LinkAccess, AReversalBringsBackTheRevocationsOfBothClusters) {
+  const security::Acl revoked_there = grant_on("plain"), revoked_here = grant_on("keyed"),
+                      own = grant_on("plain", "later");
+  SecureLink story({revoked_there, revoked_here});
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  change_access(story.west, {.removed_acls = {revoked_there}});
+  change_access(story.east, {.added_acls = {own}, .removed_acls = {revoked_here}});
+
+  story.ask(story.east, {.action = LinkAction::kReverse, .copies_acls = true});
+  story.settle();
+
+  EXPECT_FALSE(has_acl(story.east, revoked_there));
+  EXPECT_FALSE(has_acl(story.east, revoked_here));
+  EXPECT_TRUE(has_acl(story.east, own));
+}
+
+}  // namespace
+}  // namespace strandlog::sim
