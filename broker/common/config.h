@@ -98,7 +98,8 @@ enum class SecurityMode : uint8_t {
 struct SecurityConfig {
   SecurityMode mode = SecurityMode::kOff;
   std::set<std::string> super_users;
-  /// The user of a client certificate with this subject; nothing if the subject does not tell.
+  /// The user of a client certificate with this subject; nothing if it is refused. It is empty if
+  /// subjects do not name the users.
   std::function<std::optional<std::string>(const std::string&)> user_of_subject;
   /// Never null. It is replaced between turns when the file changes.
   std::shared_ptr<const security::KeyFile> keys = std::make_shared<const security::KeyFile>();

@@ -116,6 +116,12 @@ Result<void> read_security_settings(const OptionValues& values, Settings& settin
   ASSIGN(settings.oauth, read_oauth_settings(values));
   TRY(read_listener_files(values, settings));
   ASSIGN(paths.principals, read_principal_mapping(values));
+  if (paths.principals.source == wire::PrincipalMapping::Source::kSubject) {
+    settings.broker.security.user_of_subject =
+        [rules = paths.principals.rules](const std::string& subject) {
+          return rules.user_of_subject(subject);
+        };
+  }
   const std::string& mode = values.text("security.mode");
   settings.broker.security.mode = mode == "prepare"  ? SecurityMode::kPrepare
                                   : mode == "switch" ? SecurityMode::kSwitch

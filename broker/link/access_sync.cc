@@ -27,6 +27,19 @@ bool has_local_user(const LinkContext& context, const std::string& name) {
          context.config.security.keys->admins.contains(name);
 }
 
+void note_acls_without_login(SyncRound& round, const SourceAccess& access) {
+  std::set<std::string> users;
+  for (const security::Acl& acl : access.image.access.acls()) {
+    if (acl.user != security::kWildcard && acl.user != security::kPlaintextUser &&
+        !has_local_user(round.context, acl.user) && !access.image.access.user(acl.user))
+      users.insert(acl.user);
+  }
+  add_link_names(
+      round.findings.notes,
+      "no user here matches the ACLs of these principals: create them, unless a token names them",
+      users, "; ");
+}
+
 void note_uncopied_users(const SyncRound& round,
                          const kafka::DescribeUserScramCredentialsResponse& listed,
                          std::vector<std::string>& notes) {
@@ -82,6 +95,7 @@ Async<> AccessSync::follow(SyncRound& round, std::set<std::string> groups) {
   if (!round.is_plan) AWAIT_TRY(lock.acquire(round.context));
   SourceAccess access{{}, {.topics = round.topics, .groups = std::move(groups)}};
   if (link.copies_acls) AWAIT_TRY(round.attempt("ACLs", read_acls(round, access)));
+  note_acls_without_login(round, access);
   AWAIT_TRY(apply_image(round, access.image, std::move(access.scope), apply_access));
   co_return {};
 }

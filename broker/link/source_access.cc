@@ -7,6 +7,67 @@ namespace {
 
 constexpr size_t kMaxLinkedAcls = 10'000;
 
+bool is_certificate_subject(const std::string& name) {
+  constexpr std::array kAttributes = {
+      "CN", "OU", "O", "C", "L", "ST", "DC", "UID", "E", "EMAILADDRESS", "STREET", "SERIALNUMBER"};
+  const std::string first = name.substr(0, name.find('='));
+  const bool is_oid =
+      first.find('.') != first.npos && first.find_first_not_of("0123456789.") == first.npos;
+  return first != name && (is_oid || std::ranges::count(kAttributes, first) > 0);
+}
+
+/// Kafka names a certificate's user by its subject. Here, the mapping rules name it.
+class LocalUsers {
+ public:
+  LocalUsers(SyncRound& round, const std::set<std::string>& principals) {
+    const auto& map = round.context.config.security.user_of_subject;
+    std::set<std::string> renamed, unmapped;
+    for (const std::string& principal : principals) {
+      std::string& user = users_[principal] = principal;
+      if (is_certificate_subject(principal)) {
+        const auto mapped = map ? map(principal) : std::nullopt;
+        const bool is_usable = mapped && *mapped != security::kPlaintextUser &&
+                               security::check_external_name(*mapped).ok();
+        if (is_usable) user = *mapped;
+        if (!is_usable) unmapped.insert(principal);
+        if (user != principal) renamed.insert(std::string(principal).append(" as ").append(user));
+      }
+      principals_[user].insert(principal);
+    }
+    add_link_names(round.findings.notes, "these principals are copied under their names here",
+                   renamed, "; ");
+    add_link_names(round.findings.gaps,
+                   "no login can match these principals, so their grants and denials have no "
+                   "effect: set ssl.principal.mapping.rules",
+                   unmapped, "; ");
+    for (const auto& [user, all] : principals_) {
+      if (all.size() > 1)
+        add_link_names(
+            round.findings.gaps,
+            "no grant or quota is copied for user " + user + ", to whom several principals map",
+            all, "; ");
+    }
+  }
+
+  const std::string& of(const std::string& principal) const { return users_.at(principal); }
+  bool is_shared(const std::string& user) const { return principals_.at(user).size() > 1; }
+
+ private:
+  std::map<std::string, std::string> users_;
+  std::map<std::string, std::set<std::string>> principals_;
+};
+
+void add_mapped_acls(SyncRound& round, std::vector<security::Acl> acls, SourceAccess& access) {
+  std::set<std::string> principals;
+  for (const security::Acl& acl : acls) principals.insert(acl.user);
+  const LocalUsers users(round, principals);
+  for (security::Acl& acl : acls) {
+    acl.user = users.of(acl.user);
+    if (!acl.is_deny && users.is_shared(acl.user)) access.scope.undecided.insert(acl);
+    access.image.access.add(std::move(acl));
+  }
+}
+
 }  // namespace
 
 Async<kafka::DescribeAclsResponse> describe_source_acls(SourceClient& client) {
@@ -37,7 +98,7 @@ Result<void> add_source_acls(SyncRound& round, const kafka::DescribeAclsResponse
   }
   if (acls.size() > kMaxLinkedAcls)
     refusal = Error{Code::kTooLarge, "a link can copy at most 10000"};
-  for (security::Acl& acl : acls) access.image.access.add(std::move(acl));
+  add_mapped_acls(round, std::move(acls), access);
   access.scope.has_acls = true;
   access.scope.may_add_acls = refusal.ok();
   return refusal;

@@ -138,7 +138,7 @@ strandlog_test(sim_test
     repairs_replicas_test.cc
     repairs_survivor_test.cc
     story.cc  # last, because other files of its unity batch would shadow its constants
-  DEPS sim)
+  DEPS sim strandlog_stream_server)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})
 set_tests_properties(sim_test PROPERTIES LABELS sim COST 800)
 # A hundred seeds from the number in seed_base, which stays as it is, so that a seed that fails is

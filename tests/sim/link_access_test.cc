@@ -1,6 +1,7 @@
 // Who owns the ACLs, users and quotas that a link copies.
 #include "broker/catalog/link_rows.h"
 #include "tests/sim/small_link.h"
+#include "wire/stream/principal_rules.h"
 
 namespace strandlog::sim {
 namespace {
@@ -25,6 +26,9 @@ struct SecureLink : SmallLink {
                   request,
                   [](broker::BrokerConfig& config, bool) {
                     config.security.mode = broker::SecurityMode::kPrepare;
+                    config.security.user_of_subject = [](const std::string& subject) {
+                      return wire::PrincipalRules().user_of_subject(subject);
+                    };
                   }) {
     settle();
   }
@@ -97,6 +101,23 @@ TEST(LinkAccess, AReversalBringsBackTheRevocationsOfBothClusters) {
   EXPECT_FALSE(has_acl(story.east, revoked_there));
   EXPECT_FALSE(has_acl(story.east, revoked_here));
   EXPECT_TRUE(has_acl(story.east, own));
+}
+
+TEST(LinkAccess, PrincipalsPassThroughTheMappingRules) {
+  security::Acl denial = grant_on("keyed", "CN=twin,OU=a");
+  denial.is_deny = true;
+  SecureLink story({grant_on("plain", "CN=shop,O=Shop\\, Inc."), grant_on("plain", "CN=twin,OU=b"),
+                    denial, grant_on("plain", "CN=ANONYMOUS"), grant_on("plain", "OU=nameless")});
+
+  denial.user = "twin";
+  EXPECT_TRUE(has_acl(story.west, grant_on("plain", "shop")));
+  EXPECT_TRUE(has_acl(story.west, denial));
+  EXPECT_FALSE(has_acl(story.west, grant_on("plain", "twin")));
+  EXPECT_FALSE(has_acl(story.west, grant_on("plain", "ANONYMOUS")));
+  const auto notes = story.ask(story.west, {.action = LinkAction::kCreate, .dry_run = true}).notes;
+  EXPECT_THAT(notes, has_line("several principals map: CN=twin,OU=a; CN=twin,OU=b"));
+  EXPECT_THAT(notes, has_line("mapping.rules: CN=ANONYMOUS; OU=nameless"));
+  EXPECT_THAT(notes, has_line("shop; twin"));
 }
 
 }  // namespace

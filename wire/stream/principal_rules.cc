@@ -74,6 +74,21 @@ Result<PrincipalRules> PrincipalRules::parse(std::string_view text) {
   return parsed;
 }
 
+std::optional<std::string> PrincipalRules::user_of_subject(const std::string& subject) const {
+  if (auto user = apply(subject)) return user->empty() ? std::nullopt : user;
+  std::vector<std::string> attributes(1);
+  for (size_t at = 0; at < subject.size(); ++at) {
+    if (subject[at] == ',' || subject[at] == '+') {
+      attributes.emplace_back();
+    } else {
+      attributes.back() += subject[subject[at] == '\\' && at + 1 < subject.size() ? ++at : at];
+    }
+  }
+  std::erase_if(attributes, [](const std::string& one) { return !one.starts_with("CN="); });
+  if (!has_default_ || attributes.size() != 1) return std::nullopt;
+  return attributes.front().substr(std::string_view("CN=").size());
+}
+
 std::optional<std::string> PrincipalRules::apply(const std::string& name) const {
   for (const Rule& rule : rules_) {
     std::string user;

@@ -24,6 +24,9 @@ class PrincipalRules {
 
   /// The result of the first rule whose pattern matches all of `name`.
   std::optional<std::string> apply(const std::string& name) const;
+  /// The user of a certificate with this subject, in the form of RFC 2253. Nothing if it is
+  /// refused.
+  std::optional<std::string> user_of_subject(const std::string& subject) const;
   /// A name that no rule matches is not refused.
   bool has_default() const { return has_default_; }
 
