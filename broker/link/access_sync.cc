@@ -1,6 +1,7 @@
 #include "broker/link/access_sync.h"
 
 #include "base/quantity_text.h"
+#include "broker/common/kafka_acls.h"
 #include "broker/link/image_apply.h"
 #include "broker/link/source_state.h"
 #include "broker/state/access_state.h"
@@ -56,6 +57,28 @@ void note_uncopied_users(const SyncRound& round,
     add_link_names(notes, "these users have a password here, but none at the source", only_here);
 }
 
+// With allow.everyone.if.no.acl.found, Amazon MSK's default, the source lets everybody use them.
+void note_uncovered(const kafka::DescribeAclsResponse& acls, security::Resource resource,
+                    std::set<std::string> names, std::vector<std::string>& notes) {
+  for (const auto& one : acls.resources) {
+    if (one.type != static_cast<int8_t>(resource) || one.acls.empty()) continue;
+    if (one.pattern_type == kPrefixedPattern) {
+      for (auto next = names.lower_bound(one.name);
+           next != names.end() && next->starts_with(one.name);)
+        next = names.erase(next);
+    } else if (one.name == security::kWildcard) {
+      return;
+    } else {
+      names.erase(one.name);
+    }
+  }
+  add_link_names(
+      notes,
+      "no ACL covers these " + std::string(security::name_of(resource)) +
+          "s, so only super users can use them here, whatever the source allows by default",
+      names);
+}
+
 Async<std::vector<std::string>> survey_access(SyncRound& round) {
   SourceClient& client = round.client;
   std::vector<std::string> notes;
@@ -78,6 +101,11 @@ Async<std::vector<std::string>> survey_access(SyncRound& round) {
         (round.context.config.security.is_on()
              ? "; add --acls"
              : "; this cluster has no security, so anyone who reaches it can read the copy"));
+  if (acls.error == kafka::ErrorCode::kNone && round.link.copies_acls &&
+      !is_strandlog_cluster(round.link.cluster)) {
+    note_uncovered(acls, security::Resource::kTopic, round.topics, notes);
+    note_uncovered(acls, security::Resource::kGroup, round.followed_groups(), notes);
+  }
   if (users.ok() && users->error == kafka::ErrorCode::kNone)
     note_uncopied_users(round, *users, notes);
   if (quotas.ok() && quotas->entries && !quotas->entries->empty())

@@ -226,7 +226,6 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
     if (reverses) AWAIT_TRY(round.attempt(source, find_adoptable(round)));
     topics.choose(round);
     AWAIT_TRY(round.attempt(source, round.probe_state()));
-    AWAIT_TRY(access.survey(round));
     note_unmatched_patterns(round);
     AWAIT_TRY(round.attempt(source, topics.follow_topics(round)));
     AWAIT_TRY(round.attempt(source, measure_source(round, plan)));
@@ -235,6 +234,7 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   // The link tries the groups again, and cannot be promoted while one fails.
   plan.problems = round.problems();
   if (!round.topics.empty()) AWAIT_TRY(groups.follow(round));
+  AWAIT_TRY(access.survey(round));
   plan.groups = round.findings.groups = round.positions.size();
   for (const std::string& line : round.problems()) round.gap(line);
   add_findings(round.findings, plan);

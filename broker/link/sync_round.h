@@ -94,6 +94,11 @@ struct SyncRound {
     AWAIT_ASSIGN(serves_state, serves_link_state(client, view, topics));
     co_return {};
   }
+  std::set<std::string> followed_groups() const {
+    std::set<std::string> names;
+    for (const auto& [name, digest] : positions) names.insert(name);
+    return names;
+  }
   std::vector<std::string> problems() const {
     std::vector<std::string> lines;
     for (const LinkObstacle& one : failures) add_link_line(lines, one.text);

@@ -120,5 +120,22 @@ TEST(LinkAccess, PrincipalsPassThroughTheMappingRules) {
   EXPECT_THAT(notes, has_line("shop; twin"));
 }
 
+TEST(LinkAccess, APlanNamesWhatNoAclOfKafkaCovers) {
+  SecureLink story({{.user = "app", .is_prefix = true, .name = "pl"}});
+  ASSERT_TRUE(story.east.admin().set_offsets("readers", {{{"plain", 0}, 1}}).ok());
+  story.reach(story.west, LinkAction::kFailOver, "failed-over");
+  for (const char* topic : {"plain", "keyed"})
+    ASSERT_TRUE(story.west.admin().delete_topic(topic).ok());
+  story.disguise_source();
+
+  const auto plan = story.west.admin().link(
+      {.action = LinkAction::kCreate, .name = "kafka", .dry_run = true, .copies_acls = true});
+
+  EXPECT_THAT(plan.value().notes,
+              testing::Contains(testing::MatchesRegex("no ACL .* topics.*: keyed")));
+  EXPECT_THAT(plan.value().notes,
+              testing::Contains(testing::MatchesRegex("no ACL .* groups.*: readers")));
+}
+
 }  // namespace
 }  // namespace strandlog::sim
