@@ -222,6 +222,9 @@ Result<LinkDescription> Admin::create_link(const LinkSpec& spec, bool dry_run) {
              .excluded = spec.excluded,
              .copies_acls = spec.copies_acls,
              .replication = spec.replication,
+             .copies_quotas = spec.copies_quotas,
+             .copies_users = spec.copies_users,
+             .copies_certificates = spec.copies_certificates,
              .accepts_empty_tails = spec.accepts_empty_tails});
 }
 Result<std::vector<LinkDescription>> Admin::list_links() {

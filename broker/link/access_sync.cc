@@ -23,6 +23,38 @@ Async<> read_acls(SyncRound& round, SourceAccess& access) {
   co_return add_source_acls(round, listed, access);
 }
 
+Async<> read_users(SyncRound& round, SourceAccess& access) {
+  CO_TRY(check_has_security(round));
+  if (!round.serves_state) co_return Error{Code::kBusy, "the source has not told its version"};
+  if (!*round.serves_state)
+    co_return Error{Code::kUnsupported,
+                    "only a Strandlog source at feature level 21, with a topic, can give them"};
+  const kafka::LinkStateRequest request{.wants_users = true};
+  AWAIT_ASSIGN(const SourceState state, read_source_state(round.client, request));
+  if (state.users_refusal) co_return Error{Code::kDenied, *state.users_refusal};
+  for (const auto& [name, user] : state.image.access.users()) access.image.access.add(user);
+  access.scope.has_users = true;
+  co_return {};
+}
+
+// Kafka's request does not show the limit on a user's connections.
+Async<> read_quotas(SyncRound& round, SourceAccess& access) {
+  SourceClient& client = round.client;
+  if (!round.serves_state) co_return Error{Code::kBusy, "the source has not told its version"};
+  if (!*round.serves_state) {
+    AWAIT_ASSIGN(const auto listed,
+                 client.call(client.any_broker(), kafka::DescribeClientQuotasRequest{}));
+    co_return add_source_quotas(round, listed, access);
+  }
+  const kafka::LinkStateRequest request{.wants_quotas = true};
+  AWAIT_ASSIGN(SourceState state, read_source_state(client, request));
+  if (state.quotas_refusal) co_return Error{Code::kDenied, *state.quotas_refusal};
+  for (const auto& [user, quota] : state.image.access.quotas()) access.image.access.add(quota);
+  access.image.configs = std::move(state.image.configs);
+  access.scope.has_quotas = true;
+  co_return {};
+}
+
 bool has_local_user(const LinkContext& context, const std::string& name) {
   return context.catalog.access().user(name) != nullptr ||
          context.config.security.keys->admins.contains(name);
@@ -106,10 +138,10 @@ Async<std::vector<std::string>> survey_access(SyncRound& round) {
     note_uncovered(acls, security::Resource::kTopic, round.topics, notes);
     note_uncovered(acls, security::Resource::kGroup, round.followed_groups(), notes);
   }
-  if (users.ok() && users->error == kafka::ErrorCode::kNone)
+  if (!round.link.copies_users && users.ok() && users->error == kafka::ErrorCode::kNone)
     note_uncopied_users(round, *users, notes);
-  if (quotas.ok() && quotas->entries && !quotas->entries->empty())
-    notes.push_back("not copied: " + counted(quotas->entries->size(), "quota"));
+  if (!round.link.copies_quotas && quotas.ok() && quotas->entries && !quotas->entries->empty())
+    notes.push_back("not copied: " + counted(quotas->entries->size(), "quota") + "; add --quotas");
   co_return notes;
 }
 
@@ -118,11 +150,16 @@ Async<std::vector<std::string>> survey_access(SyncRound& round) {
 // Links from one cluster share their claims, so they take turns.
 Async<> AccessSync::follow(SyncRound& round, std::set<std::string> groups) {
   const LinkRow& link = round.link;
-  if (!link.copies_acls) co_return {};
+  if (!link.copies_acls && !link.copies_users && !link.copies_quotas) co_return {};
   LinkLock lock(round.context.access_locks[round.is_plan ? "" : link.cluster]);
   if (!round.is_plan) AWAIT_TRY(lock.acquire(round.context));
   SourceAccess access{{}, {.topics = round.topics, .groups = std::move(groups)}};
   if (link.copies_acls) AWAIT_TRY(round.attempt("ACLs", read_acls(round, access)));
+  if (link.copies_users) AWAIT_TRY(round.attempt("users", read_users(round, access)));
+  if (link.copies_quotas) AWAIT_TRY(round.attempt("quotas", read_quotas(round, access)));
+  // A new login must not lack its denials.
+  if (link.copies_acls && !(access.scope.has_acls && access.scope.may_add_acls))
+    access.scope.may_add_logins = false;
   note_acls_without_login(round, access);
   AWAIT_TRY(apply_image(round, access.image, std::move(access.scope), apply_access));
   co_return {};
@@ -142,8 +179,10 @@ Async<> AccessSync::survey(SyncRound& round) {
 Async<std::vector<wire::ChangeConfigs>> read_reversed_claims(SyncRound& round) {
   SourceAccess access;
   if (round.serves_state == true) {
-    const kafka::LinkStateRequest request{.claims_of_cluster =
-                                              round.context.broker_state.cluster.text()};
+    const kafka::LinkStateRequest request{
+        .wants_users = round.link.copies_users,
+        .wants_quotas = round.link.copies_quotas,
+        .claims_of_cluster = round.context.broker_state.cluster.text()};
     AWAIT_ASSIGN(SourceState state, read_source_state(round.client, request));
     access.image.configs = std::move(state.image.configs);
   }

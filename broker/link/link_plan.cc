@@ -198,6 +198,11 @@ Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkReque
   ASSIGN(link.topics, joined_patterns(request.topics, link.topics));
   ASSIGN(link.excluded, joined_patterns(request.excluded, link.excluded));
   link.copies_acls |= request.copies_acls;
+  link.copies_quotas |= request.copies_quotas;
+  link.copies_users |= request.copies_users;
+  link.copies_certificates |= request.copies_certificates;
+  if (link.copies_certificates && !link.copies_users)
+    return Error{Code::kInvalidArgument, "--certificates needs --users"};
   link.accepts_empty_tails |= request.accepts_empty_tails;
   if (wire::needs_link_owners(request))
     TRY(require_feature_level(catalog, kLevelLinkOwners, "this option of a link"));

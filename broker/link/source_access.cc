@@ -1,5 +1,6 @@
 #include "broker/link/source_access.h"
 
+#include "broker/common/dynamic_config_table.h"
 #include "broker/common/kafka_acls.h"
 
 namespace strandlog::broker {
@@ -68,6 +69,21 @@ void add_mapped_acls(SyncRound& round, std::vector<security::Acl> acls, SourceAc
   }
 }
 
+/// Its limits that this cluster has too. `omitted` gets the names of the others.
+SettingMap supported_rates(const kafka::DescribeClientQuotasResponse::Entry& entry,
+                           std::set<std::string>& omitted) {
+  constexpr double kLargestRate = 1e18;
+  SettingMap rates;
+  for (const auto& [key, value] : entry.values) {
+    if ((key == kProducerByteRate || key == kConsumerByteRate) && value >= 1) {
+      rates[key] = std::to_string(static_cast<uint64_t>(std::min(value, kLargestRate)));
+    } else {
+      omitted.insert(key);
+    }
+  }
+  return rates;
+}
+
 }  // namespace
 
 Async<kafka::DescribeAclsResponse> describe_source_acls(SourceClient& client) {
@@ -102,6 +118,36 @@ Result<void> add_source_acls(SyncRound& round, const kafka::DescribeAclsResponse
   access.scope.has_acls = true;
   access.scope.may_add_acls = refusal.ok();
   return refusal;
+}
+
+Result<void> add_source_quotas(SyncRound& round, const kafka::DescribeClientQuotasResponse& listed,
+                               SourceAccess& access) {
+  using Kind = wire::ConfigEntity::Kind;
+  TRY(check_source(listed.error));
+  std::set<std::string> principals{""}, omitted;
+  std::vector<std::pair<std::map<std::string, std::string>, SettingMap>> quotas;
+  for (size_t i = 0; listed.entries && i < listed.entries->size(); ++i) {
+    auto& [names, rates] = quotas.emplace_back();
+    for (const auto& [type, name] : (*listed.entries)[i].entity) names[type] = name.value_or("");
+    rates = supported_rates((*listed.entries)[i], omitted);
+    if (names.contains("user")) principals.insert(names["user"]);
+  }
+  const LocalUsers users(round, principals);
+  for (auto& [names, rates] : quotas) {
+    const bool has_user = names.contains("user"), has_client = names.contains("client-id");
+    const std::string& user = users.of(names["user"]);
+    if (rates.empty() || users.is_shared(user)) continue;
+    if (has_client) {
+      access.image.configs.apply(
+          {{has_user ? Kind::kUserClient : Kind::kClient, names["client-id"], user}, rates});
+    } else if (has_user) {
+      access.image.access.add(security::Quota{user, setting_of(rates, kProducerByteRate),
+                                              setting_of(rates, kConsumerByteRate)});
+    }
+  }
+  add_link_names(round.findings.notes, "not copied: the quotas of these kinds", omitted);
+  access.scope.has_quotas = true;
+  return {};
 }
 
 }  // namespace strandlog::broker

@@ -18,4 +18,7 @@ Async<kafka::DescribeAclsResponse> describe_source_acls(SourceClient& client);
 Result<void> add_source_acls(SyncRound& round, const kafka::DescribeAclsResponse& listed,
                              SourceAccess& access);
 
+Result<void> add_source_quotas(SyncRound& round, const kafka::DescribeClientQuotasResponse& listed,
+                               SourceAccess& access);
+
 }  // namespace strandlog::broker

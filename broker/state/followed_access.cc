@@ -11,6 +11,62 @@ using ClaimVerdict = ClaimPlan::Verdict;
 
 uint64_t key_of_acl(const security::Acl& acl) { return wire::queue_hash(acl.text()); }
 
+/// Neither 0 nor one of Claim's constants.
+uint64_t claim_digest(const std::string& text) {
+  return (wire::queue_hash(text) | 2U) & ~uint64_t{1};
+}
+
+uint64_t digest_of_user(const security::User* user, bool with_certificate) {
+  if (user == nullptr) return 0;
+  std::set<std::string> parts;
+  for (const security::ScramCredential& password : user->passwords)
+    parts.insert(password.salt + password.stored_key + password.server_key);
+  for (const security::PublicKey& key : user->keys) parts.insert(key.text());
+  std::string text = with_certificate && user->accepts_certificate ? "certificate" : "";
+  for (const std::string& part : parts) text += part;
+  return claim_digest(text);
+}
+
+uint64_t digest_of_quota(const security::Quota* quota) {
+  if (quota == nullptr) return 0;
+  std::string text;
+  for (const auto& limit :
+       {quota->produce_bytes_per_second, quota->fetch_bytes_per_second, quota->connections})
+    text += std::to_string(limit.value_or(0)) + ",";
+  return claim_digest(text);
+}
+
+uint64_t digest_of_row(const SettingMap& row) {
+  std::string text;
+  for (const auto& [name, value] : row) text.append(name).append("=").append(value).append(",");
+  return row.empty() ? 0 : claim_digest(text);
+}
+
+/// One command, so that no state in between looks like a local change. Unlike a deletion, it
+/// leaves the user's ACLs and quota to their own claims.
+wire::UserChange replacement_of(const security::User* present, const security::User& wanted) {
+  wire::UserChange change{wire::UserChange::Action::kUpsert, wanted};
+  if (present == nullptr) return change;
+  for (const security::ScramCredential& password : present->passwords) {
+    if (wanted.password(password.hash) == nullptr)
+      change.removed_passwords.push_back(password.hash);
+  }
+  for (const security::PublicKey& key : present->keys) {
+    if (!wanted.has_key(key)) change.removed_keys.push_back(key);
+  }
+  change.revokes_certificate = present->accepts_certificate && !wanted.accepts_certificate;
+  return change;
+}
+
+template <class Map>
+auto keys_of_both(const Map& one, const Map& other) {
+  std::set<typename Map::key_type> keys;
+  for (const Map* map : {&one, &other}) {
+    for (const auto& [key, value] : *map) keys.insert(key);
+  }
+  return keys;
+}
+
 /// The topics or the groups, by who owns them.
 struct ResourceOwners {
   std::set<std::string> followed, local;
@@ -60,8 +116,13 @@ class AccessFollower {
   void run() {
     std::vector<const ClaimPlan*> plans;
     if (move_.link.has_acls) plans.push_back(&follow_acls());
+    if (move_.link.has_users) plans.push_back(&follow_users());
+    if (move_.link.has_quotas) plans.push_back(&follow_quotas());
     for (const ClaimPlan* plan : plans) changes_.add_all(plan->announcements());
+    add_commands(std::move(ended_logins_));
     add_commands(plan_equal_access(wanted_, present_));
+    changes_.add_all(std::move(client_quotas_));
+    add_commands(std::move(new_logins_));
     for (const ClaimPlan* plan : plans) changes_.add_all(plan->confirmations());
   }
 
@@ -111,12 +172,115 @@ class AccessFollower {
                     "not copied, because they were deleted here");
   }
 
+  const ClaimPlan& follow_users() {
+    for (const std::string& name : keys_of_both(source_.users(), local_.users())) follow_user(name);
+    return users_;
+  }
+
+  void follow_user(const std::string& name) {
+    const bool with_certificate = move_.link.row->copies_certificates;
+    const security::User* present = local_.user(name);
+    security::User wanted = source_.user(name) ? *source_.user(name) : security::User{name};
+    if (!with_certificate && wanted.accepts_certificate &&
+        !(present && present->accepts_certificate))
+      changes_.note(effects::kDropped, "access", name,
+                    "not copied without --certificates: the certificate logins of these users");
+    if (!with_certificate)
+      wanted.accepts_certificate =
+          wanted.accepts_certificate && present && present->accepts_certificate;
+    const uint64_t key = wire::queue_hash(name), here = digest_of_user(present, with_certificate);
+    const uint64_t at_source =
+        wanted.has_credentials() ? digest_of_user(&wanted, with_certificate) : 0;
+    if (here == 0 && !move_.link.may_add_logins) return users_.skip(key);
+    const bool may_change = here == 0 || users_.is_claimed(key, here);
+    if (const char* why = at_source != 0 && at_source != here && may_change
+                              ? refusal_of(wanted, present)
+                              : nullptr) {
+      changes_.note(effects::kOmitted, "access", name, why);
+      return users_.skip(key);
+    }
+    const ClaimVerdict verdict = users_.decide(key, at_source, here);
+    if (verdict == ClaimVerdict::kChange)
+      (at_source == 0 ? ended_logins_ : new_logins_).push_back({{replacement_of(present, wanted)}});
+    if (verdict == ClaimVerdict::kLocal)
+      changes_.note(
+          effects::kDropped, "access", name,
+          "these users do not follow, because they were created, changed or deleted here");
+  }
+
+  // Whoever controls the source could otherwise log in with rights that only this cluster gives.
+  const char* refusal_of(const security::User& user, const security::User* present) const {
+    const SecurityConfig& security = move_.config.security;
+    if (security.keys->admins.contains(user.name) || security.super_users.contains(user.name) ||
+        (present == nullptr && has_local_grant(user.name)))
+      return "these users are not copied, because their names have privileges of this cluster";
+    const bool has_foreign_key = std::ranges::any_of(user.keys, [&](const auto& key) {
+      const security::User* owner = local_.owner_of(key);
+      const auto is_admins = [&](const auto& admin) { return admin.second.has_key(key); };
+      return (owner != nullptr && owner != present) || security.keys->brokers.contains(key) ||
+             std::ranges::any_of(security.keys->admins, is_admins);
+    });
+    return has_foreign_key ? "these users are not copied, because their keys belong to others here"
+                           : nullptr;
+  }
+
+  bool has_local_grant(const std::string& user) const {
+    for (auto acl = local_.acls().lower_bound(AclOrder::Key{user, {}, false, {}});
+         acl != local_.acls().end() && acl->user == user; ++acl) {
+      if (!acl->is_deny && !source_.acls().contains(*acl) &&
+          !acls_.is_claimed(key_of_acl(*acl), Claim::kPresent))
+        return true;
+    }
+    return false;
+  }
+
+  /// True if the quota must change.
+  bool follow_quota(const std::string& name, uint64_t at_source, uint64_t here) {
+    const ClaimVerdict verdict = quotas_.decide(wire::queue_hash(name), at_source, here);
+    if (verdict == ClaimVerdict::kLocal)
+      changes_.note(effects::kDropped, "access", name,
+                    "these quotas do not follow, because they were set or deleted here");
+    return verdict == ClaimVerdict::kChange;
+  }
+
+  const ClaimPlan& follow_quotas() {
+    const auto quoted = [](const std::string& name) {
+      return name.empty() ? "default" : '"' + name + '"';
+    };
+    for (const std::string& user : keys_of_both(source_.quotas(), local_.quotas())) {
+      const security::Quota *wanted = source_.quota(user), *present = local_.quota(user);
+      if (!move_.config.security.is_on()) {
+        changes_.note(
+            effects::kDropped, "access", quoted(user),
+            "not copied, because this cluster has no security: the quotas of these users");
+      } else if (follow_quota("user " + quoted(user), digest_of_quota(wanted),
+                              digest_of_quota(present))) {
+        if (wanted != nullptr) wanted_.add(*wanted);
+        if (present != nullptr) present_.add(*present);
+      }
+    }
+    const DynamicConfigs &theirs = move_.image.configs, &ours = move_.catalog.configs();
+    for (const wire::ConfigEntity& entity : keys_of_both(theirs.rows(), ours.rows())) {
+      if (!is_client_quota(entity)) continue;
+      std::string name = "client " + quoted(entity.name);
+      if (entity.kind == wire::ConfigEntity::Kind::kUserClient)
+        name += " of user " + quoted(entity.user);
+      if (follow_quota(name, digest_of_row(theirs.of(entity)), digest_of_row(ours.of(entity))))
+        client_quotas_.push_back({entity, theirs.of(entity), {}, true});
+    }
+    return quotas_;
+  }
+
   const StateMove& move_;
   StateChanges& changes_;
   const AccessTables& source_ = move_.image.access;
   const AccessTables& local_ = move_.catalog.access();
   AccessTables wanted_, present_;  ///< only what the link changes
   ClaimPlan acls_{move_.catalog, *move_.link.row, &LinkProgress::acls};
+  ClaimPlan users_{move_.catalog, *move_.link.row, &LinkProgress::users};
+  ClaimPlan quotas_{move_.catalog, *move_.link.row, &LinkProgress::quotas};
+  std::vector<wire::ChangeAccess> ended_logins_, new_logins_;
+  std::vector<wire::ChangeConfigs> client_quotas_;
 };
 
 }  // namespace
@@ -143,6 +307,10 @@ std::vector<wire::ChangeConfigs> plan_reversed_claims(const StateImage& image,
       if (catalog.access().acls().contains(acl)) acls[key_of_acl(acl)] = {};
     }
     changes.push_back(plan_claims(link.name, &LinkProgress::acls, acls, {}));
+  }
+  for (const auto& [is_copied, kind] : {std::pair(link.copies_users, &LinkProgress::users),
+                                        std::pair(link.copies_quotas, &LinkProgress::quotas)}) {
+    if (is_copied) changes.push_back(plan_claims(link.name, kind, copied(kind), {}));
   }
   return changes;
 }

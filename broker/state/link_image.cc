@@ -34,12 +34,16 @@ void capture_linked_queues(const Catalog& catalog, const LinkImageScope& scope, 
   }
 }
 
-void capture_claims(const Catalog& catalog, const std::string& cluster, StateImage& image) {
+// The digest of a user would allow offline guessing, like its password verifier.
+void capture_claims(const Catalog& catalog, const LinkImageScope& scope, StateImage& image) {
   for (const auto& [name, link] : links_of(catalog)) {
-    if (cluster.empty() || link.cluster != cluster) continue;
-    for (const ClaimsOfLink kind :
-         {&LinkProgress::acls, &LinkProgress::users, &LinkProgress::quotas})
-      image.configs.apply(plan_claims(name, kind, progress_of_link(catalog, name).*kind, {}));
+    if (scope.claims_of_cluster.empty() || link.cluster != scope.claims_of_cluster) continue;
+    const LinkProgress& progress = progress_of_link(catalog, name);
+    image.configs.apply(plan_claims(name, &LinkProgress::acls, progress.acls, {}));
+    if (scope.has_users)
+      image.configs.apply(plan_claims(name, &LinkProgress::users, progress.users, {}));
+    if (scope.has_quotas)
+      image.configs.apply(plan_claims(name, &LinkProgress::quotas, progress.quotas, {}));
   }
 }
 
@@ -48,7 +52,7 @@ void capture_claims(const Catalog& catalog, const std::string& cluster, StateIma
 StateImage capture_for_link(const Catalog& catalog, const LinkImageScope& scope) {
   StateImage image;
   capture_linked_queues(catalog, scope, image);
-  capture_claims(catalog, scope.claims_of_cluster, image);
+  capture_claims(catalog, scope, image);
   if (scope.has_users) {
     for (const auto& [name, user] : catalog.access().users()) image.access.add(user);
   }

@@ -49,6 +49,7 @@ struct LinkScope {
   /// The image has all of these, so one that it lacks was deleted.
   bool has_acls = false, has_users = false, has_quotas = false;
   bool may_add_acls = true;                ///< false if the image lacks a denial
+  bool may_add_logins = true;
   std::set<security::Acl> undecided = {};  ///< these are neither added nor removed
   std::set<std::string> topics = {};
   std::set<std::string> groups = {};         ///< and queues

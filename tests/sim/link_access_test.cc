@@ -137,5 +137,42 @@ TEST(LinkAccess, APlanNamesWhatNoAclOfKafkaCovers) {
               testing::Contains(testing::MatchesRegex("no ACL .* groups.*: readers")));
 }
 
+TEST(LinkAccess, QuotasFollowUnlessTheyAreChangedHere) {
+  const wire::ConfigEntity client{wire::ConfigEntity::Kind::kClient, "batch"};
+  for (const bool is_kafka : {false, true}) {
+    SmallLink story(
+        [&](SmallLink& early) {
+          if (is_kafka) early.disguise_source();
+        },
+        {.copies_quotas = true},
+        [](broker::BrokerConfig& config, bool) {
+          config.security.mode = broker::SecurityMode::kPrepare;
+        });
+    const auto set_at_source = [&](uint64_t rate) {
+      change_access(story.east, {.quotas = {{"app", rate}, {"tuned", rate}}});
+      const wire::ChangeConfigs row{client, {{"consumer_byte_rate", std::to_string(rate + 1)}}};
+      EXPECT_FALSE(story.east.port().ask_any(row, 5000, 5000).failure);
+      story.settle();
+    };
+    const broker::Catalog& copy = catalog_of(story.west);
+
+    set_at_source(1000);
+    ASSERT_NE(copy.access().quota("app"), nullptr);
+    EXPECT_EQ(copy.access().quota("app")->produce_bytes_per_second, 1000U);
+    change_access(story.west, {.quotas = {{"tuned", 7}}});
+    set_at_source(0);
+
+    EXPECT_EQ(copy.access().quota("app"), nullptr);
+    EXPECT_EQ(copy.access().quota("tuned")->produce_bytes_per_second, 7U);
+    EXPECT_EQ(copy.configs().of(client), (broker::SettingMap{{"consumer_byte_rate", "1"}}));
+  }
+}
+
+TEST(LinkAccess, UsersNeedALoginOverTls) {
+  SecureLink story({});
+  EXPECT_THAT(story.ask(story.west, {.action = LinkAction::kCreate, .copies_users = true}).problems,
+              has_line("users: the link must log in at the source, over TLS"));
+}
+
 }  // namespace
 }  // namespace strandlog::sim

@@ -21,6 +21,9 @@ struct LinkSpec {
   /// Existing topics become the copies, if the source continues where they end.
   bool reverses = false;
   // The following need feature level 21.
+  bool copies_quotas = false;
+  bool copies_users = false;         ///< from a Strandlog source that sets link.export.users.to
+  bool copies_certificates = false;  ///< with `copies_users`: their logins by client certificate
   /// In compacted topics, last offsets for which the source keeps returning nothing become gaps.
   bool accepts_empty_tails = false;
 };

@@ -43,6 +43,15 @@ OptionTable with_link_options(OptionTable options) {
         .min = 1,
         .max = 1000,
         .help = "replicas of each partition (default: 3, or one on each broker)"},
+       {.name = "quotas",
+        .type = OptionType::kBool,
+        .help = "also copy the quotas of users and clients"},
+       {.name = "users",
+        .type = OptionType::kBool,
+        .help = "also copy the users of a Strandlog source that sets link.export.users.to"},
+       {.name = "certificates",
+        .type = OptionType::kBool,
+        .help = "with --users: let them log in with this cluster's client certificates too"},
        {.name = "accept-empty-tails",
         .type = OptionType::kBool,
         .help = "in compacted topics, pass last offsets for which the source keeps returning "
@@ -98,6 +107,9 @@ Result<LinkSteps::Link> LinkSteps::create(bool dry_run, bool reverses) {
     return Error{Code::kInvalidArgument, "--topics is empty"};
   if (values.has("exclude")) spec.excluded = values.list("exclude");
   if (values.has("replicas")) spec.replication = static_cast<uint32_t>(values.integer("replicas"));
+  spec.copies_quotas = values.flag("quotas");
+  spec.copies_users = values.flag("users");
+  spec.copies_certificates = values.flag("certificates");
   spec.accepts_empty_tails = values.flag("accept-empty-tails");
   return lift(admin_.create_link(spec, dry_run));
 }
