@@ -179,6 +179,7 @@ strandlog_library(broker
     link/access_sync.cc
     link/copied_entries.cc
     link/fetched_batch.cc
+    link/group_owners.cc
     link/group_sync.cc
     link/image_apply.cc
     link/led_links.cc
@@ -190,12 +191,14 @@ strandlog_library(broker
     link/link_status.cc
     link/link_sync.cc
     link/link_verifier.cc
+    link/local_groups.cc
     link/log_comparison.cc
     link/partition_copy.cc
     link/queue_sync.cc
     link/reversal.cc
     link/source_access.cc
     link/source_client.cc
+    link/source_groups.cc
     link/source_state.cc
     link/source_topics.cc
     link/topic_release.cc

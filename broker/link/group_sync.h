@@ -1,7 +1,8 @@
-// GroupSync: copies the positions of a source's consumer groups and queues.
+// GroupSync: copies the offsets of a source's consumer groups, and the starts of its share groups.
 #pragma once
 
-#include "broker/link/sync_round.h"
+#include "broker/link/local_groups.h"
+#include "broker/link/source_groups.h"
 
 namespace strandlog::broker {
 
@@ -9,14 +10,7 @@ namespace strandlog::broker {
 /// committed here since the link began, and changes no group or queue that has members here.
 class GroupSync {
  public:
-  struct Position {
-    Offset offset;
-    std::string metadata = {};
-    int64_t unfinished = -1;  ///< jobs of a queue, if the source tells
-  };
-  using Positions = std::map<SourcePartition, Position>;
-
-  /// Sets the round's `positions` and `group_waits`.
+  /// Sets the round's `groups` and `positions`.
   Async<> follow(SyncRound& round);
   /// Removes the copied offsets that the source has deleted. While the source is down, it keeps
   /// them from expiring instead. An ordinary round does so once a minute.
@@ -24,32 +18,44 @@ class GroupSync {
 
  private:
   struct Copied {
-    uint64_t digest = 0;
-    Time renew_at;
-    std::string note;
+    uint64_t digest = 0;  ///< of the offsets that were to be committed
+    Time renew_at = {};
+    int64_t used_ms = 0;  ///< of the group here, before that
     size_t partitions = 0;
-    Positions queue = {};
+    GroupUse use = {};
+    SourcePositions queue = {};
+  };
+  /// A group that the round must look at.
+  struct Due {
+    std::string name;
+    const SourceGroup& source;
+    std::vector<wire::CommittedOffset> offsets = {};
+    uint64_t digest = 0;
+    int64_t used_ms = 0;
   };
 
-  Async<> sweep_group(SyncRound& round, std::string name);
-  Async<> follow_broker(SyncRound& round, std::string address);
-  Async<> follow_group(SyncRound& round, std::string address,
-                       kafka::ListGroupsResponse::Group group);
+  /// Nothing if neither side has changed.
+  std::optional<Due> plan(SyncRound& round, const std::string& name, const SourceGroup& source,
+                          int64_t used_ms);
+  Async<> copy_all(SyncRound& round, const std::vector<Due>& due);
+  Async<> copy(SyncRound& round, const Due& due, const LocalOffsets& present);
+  Async<> sweep_all(SyncRound& round);
+  Async<> sweep_group(SyncRound& round, std::string name,
+                      std::vector<wire::CommittedOffset> offsets);
 
   std::map<std::string, Copied> copied_;
+  std::set<std::string> hidden_;  ///< copied groups that the source now denies
   Time sweep_at_;
 };
 
 // ---- queue_sync.cc
 /// The offsets below which a share group has finished all records.
-Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
-                                              std::string name);
+Async<> read_source_queue(SyncRound& round, std::string name, SourceGroup& group);
 Async<bool> has_other_queue_configs(SyncRound& round, std::string name);
 /// Creates the queue with its configs, and starts it at those offsets. `earlier` are the positions
-/// of the last copy. Returns why its workers could skip or repeat jobs.
-Async<std::string> copy_queue(SyncRound& round, std::string name,
-                              std::vector<wire::CommittedOffset> starts,
-                              const GroupSync::Positions& positions,
-                              const GroupSync::Positions& earlier);
+/// of the last copy. True if workers have used the queue here.
+Async<bool> copy_queue(SyncRound& round, std::string name,
+                       std::vector<wire::CommittedOffset> starts, const SourcePositions& positions,
+                       const SourcePositions& earlier);
 
 }  // namespace strandlog::broker

@@ -28,6 +28,12 @@ std::vector<PromotionBlocker> promotion_blockers(const PromotionFacts& facts) {
   return blockers;
 }
 
+GroupOwner judge_group(const GroupUse& use, std::optional<uint64_t> moved_digest, uint64_t digest) {
+  if (!use.is_used_here) return GroupOwner::kSource;
+  const bool has_stood_still = (moved_digest ? moved_digest : use.copied_digest) == digest;
+  return use.matches_source || has_stood_still ? GroupOwner::kThisCluster : GroupOwner::kBoth;
+}
+
 std::vector<ReversalVerdict> judge_reversal(const std::vector<wire::CopyReport>& reports,
                                             const std::set<TopicId>& fully_copied) {
   using enum ReversalVerdict;

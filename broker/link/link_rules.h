@@ -47,6 +47,23 @@ struct PromotionBlocker {
 /// None: a promotion loses no record and no offset.
 std::vector<PromotionBlocker> promotion_blockers(const PromotionFacts& facts);
 
+/// What a link has seen of a group or queue on this cluster.
+struct GroupUse {
+  bool is_used_here = false;    ///< a consumer here has changed it, or keeps the link from doing so
+  bool matches_source = false;  ///< although it is used here
+  /// Of the source's position that was last copied whole. A new controller does not know it.
+  std::optional<uint64_t> copied_digest = {};
+};
+
+enum class GroupOwner {
+  kSource,
+  kThisCluster,  ///< it has advanced only here
+  kBoth,         ///< the use here may be a stray consumer's, so only a promotion by name decides
+};
+
+/// `moved_digest` is the source's position when the group was first found to have moved.
+GroupOwner judge_group(const GroupUse& use, std::optional<uint64_t> moved_digest, uint64_t digest);
+
 enum class ReversalVerdict {
   kContinues,          ///< its last record is the source's
   kNeedsVerification,  ///< that record is gone, but the source had copied all of the topic

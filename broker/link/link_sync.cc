@@ -1,6 +1,7 @@
 #include "broker/link/link_sync.h"
 
 #include "base/quantity_text.h"
+#include "broker/link/group_owners.h"
 #include "broker/space/room.h"
 
 namespace strandlog::broker {
@@ -95,7 +96,7 @@ Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   has_topics_ = true;
   AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification),
                           LinkSubject::topic()));
-  AWAIT_TRY(groups_.follow(round));
+  AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.follow(round)));
   if (round.is_thorough) AWAIT_TRY(note_hidden_groups(round));
   AWAIT_TRY(access_.survey(round));
   AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.sweep(round)));
@@ -105,6 +106,7 @@ Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   round.source_ends = std::move(ends.found);
   if (ends.error)
     round.check("source " + link_.source, Result<void>(*ends.error), LinkSubject::topic());
+  AWAIT_TRY(round.attempt(LinkSubject::group(), store_group_owners(round)));
   co_return {};
 }
 
@@ -182,6 +184,11 @@ void LinkSync::explain(const PromotionBlocker& blocker, const PromotionFacts& fa
 Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request) {
   SyncRound round{context_, client_, link_, false, true};
   AWAIT_TRY(run(round, request.verification));
+  for (const auto& [name, group] : round.groups) {
+    if (group.has_members && !group.topics.empty())
+      round.doubt_group(name, "group " + name + " has members at the source: stop them");
+    if (group.owner == GroupOwner::kBoth) round.doubt_group(name, group.conflict);
+  }
   const PromotionFacts facts = promotion_facts(round, request);
   Readiness ready{
       summarize_link(context_.catalog, link_, round.reports), promotion_blockers(facts), {}};

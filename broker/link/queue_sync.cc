@@ -1,6 +1,7 @@
-// The part of GroupSync for share groups, which are queues here.
+// The part of GroupSync for the share groups of a source that tells only their start offsets.
 
 #include "base/quantity_text.h"
+#include "broker/catalog/queue_registry.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/queue_settings.h"
 #include "broker/link/group_sync.h"
@@ -59,32 +60,33 @@ Async<QueueStates> local_queue_states(LinkContext& context, wire::QueueOffsetsRe
   co_return states;
 }
 
-GroupSync::Position position_in(const GroupSync::Positions& positions, const Catalog& catalog,
-                                const wire::TopicPartition& where) {
+SourcePosition position_in(const SourcePositions& positions, const Catalog& catalog,
+                           const wire::TopicPartition& where) {
   if (catalog.topic(where.topic) == nullptr) return {};
   const auto found = positions.find(source_partition(catalog, where));
-  return found == positions.end() ? GroupSync::Position{} : found->second;
+  return found == positions.end() ? SourcePosition{} : found->second;
 }
 
-/// Says how the queue here differs from the source's, if it does.
-Async<std::string> compare_queues(SyncRound& round, wire::QueueOffsetsRequest request,
-                                  std::vector<wire::CommittedOffset> starts,
-                                  const GroupSync::Positions& positions) {
+/// True if it has finished jobs here that the source's has not.
+Async<bool> compare_queues(SyncRound& round, wire::QueueOffsetsRequest request,
+                           std::vector<wire::CommittedOffset> starts,
+                           const SourcePositions& positions) {
   AWAIT_ASSIGN(const QueueStates states,
                local_queue_states(round.context, request, std::move(starts)));
   uint64_t repeated = 0;
   for (const auto& [where, state] : states) {
-    const GroupSync::Position theirs = position_in(positions, round.context.catalog, where);
+    const SourcePosition theirs = position_in(positions, round.context.catalog, where);
     const auto ours = static_cast<int64_t>(state.counts.unfinished());
     if (state.start > theirs.offset && (theirs.unfinished < 0 || ours < theirs.unfinished))
-      co_return "queue " + request.queue +
-          " has finished jobs here that the source has not: delete it here to run them again";
+      co_return true;
     if (theirs.unfinished >= 0 && ours > theirs.unfinished)
       repeated += static_cast<uint64_t>(ours - theirs.unfinished);
   }
-  if (repeated == 0) co_return std::string();
-  co_return "queue " + request.queue + " would repeat up to " + counted(repeated, "finished job") +
-      ": let it finish its other jobs at the source";
+  if (repeated > 0 && round.is_thorough)
+    round.doubt_group(request.queue, "queue " + request.queue + " would repeat up to " +
+                                         counted(repeated, "finished job") +
+                                         ": let it finish its other jobs at the source");
+  co_return false;
 }
 
 // Workers may have finished jobs here. So a queue that has been set once moves back only where the
@@ -116,16 +118,16 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
 
 }  // namespace
 
-Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string address,
-                                              std::string name) {
+Async<> read_source_queue(SyncRound& round, std::string name, SourceGroup& queue) {
   kafka::DescribeShareGroupOffsetsRequest request;
   request.groups.push_back({name});
-  AWAIT_ASSIGN(const auto response, round.client.call(address, std::move(request)));
-  GroupSync::Positions positions;
+  AWAIT_ASSIGN(const auto response, round.client.call(queue.address, std::move(request)));
+  SourcePositions positions;
   for (const auto& group : response.groups) {
     CO_TRY(check_source(group.error));
     for (const auto& topic : group.topics) {
-      if (!round.topics.contains(topic.name)) continue;
+      queue.has_other_topics |= !round.has_groups_in(topic.name);
+      if (!round.has_groups_in(topic.name)) continue;
       for (const auto& one : topic.partitions) {
         CO_TRY(check_source(one.error));
         if (one.start < 0) continue;
@@ -138,7 +140,9 @@ Async<GroupSync::Positions> read_source_queue(SyncRound& round, std::string addr
       }
     }
   }
-  co_return positions;
+  queue.digest = digest_of_positions(positions);
+  queue.positions = std::move(positions);
+  co_return {};
 }
 
 Async<bool> has_other_queue_configs(SyncRound& round, std::string name) {
@@ -146,10 +150,9 @@ Async<bool> has_other_queue_configs(SyncRound& round, std::string name) {
   co_return !configs.set.empty() || !configs.unset.empty();
 }
 
-Async<std::string> copy_queue(SyncRound& round, std::string name,
-                              std::vector<wire::CommittedOffset> starts,
-                              const GroupSync::Positions& positions,
-                              const GroupSync::Positions& earlier) {
+Async<bool> copy_queue(SyncRound& round, std::string name,
+                       std::vector<wire::CommittedOffset> starts, const SourcePositions& positions,
+                       const SourcePositions& earlier) {
   LinkContext& context = round.context;
   wire::AlterQueueRequest adding{name, wire::AlterQueueRequest::Action::kAddTopics};
   std::set<wire::TopicPartition> rewound;
@@ -167,16 +170,14 @@ Async<std::string> copy_queue(SyncRound& round, std::string name,
   AWAIT_TRY(context.ensure_coordinator(name));
   auto calling = context.ask_coordinator<wire::DoneAnswer>(name, std::move(adding));
   const auto added = co_await calling;
-  if (!added.ok() && added.error().code == Code::kConflict)
-    co_return "queue " + name + " is not copied: " + added.error().text;
+  if (!added.ok() && added.error().code == Code::kConflict && is_queue(context.catalog, name))
+    co_return true;  // it has members
   if (!added.ok()) co_return added.error();
   if (!configs.unset.empty() && round.is_current()) AWAIT_TRY(context.call(configs));
   const wire::QueueOffsetsRequest request{name, {}, false, added->catalog_index};
   AWAIT_TRY(advance_queue(round, request, starts, std::move(rewound)));
-  if (!round.is_thorough) co_return std::string();
-  AWAIT_ASSIGN(std::string difference,
-               compare_queues(round, request, std::move(starts), positions));
-  co_return difference;
+  AWAIT_ASSIGN(const bool is_ahead, compare_queues(round, request, std::move(starts), positions));
+  co_return is_ahead;
 }
 
 }  // namespace strandlog::broker

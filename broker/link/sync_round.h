@@ -1,6 +1,7 @@
 // SyncRound: one pass of the controller over a link, and what it has found.
 #pragma once
 
+#include "broker/link/link_rules.h"
 #include "broker/link/source_state.h"
 
 namespace strandlog::broker {
@@ -26,6 +27,19 @@ struct LinkObstacle {
   std::string text;
 };
 
+/// A group or queue of the source that was not promoted by name.
+struct FollowedGroup {
+  bool is_queue = false;
+  bool has_members = false;           ///< at the source
+  uint64_t digest = 0;                ///< of its whole position at the source
+  std::set<std::string> topics = {};  ///< those of the link in which it has a position
+  bool has_other_topics = false;
+  std::optional<GroupOwner> owner = {};      ///< nothing if the round has failed to find out
+  std::string conflict = {};                 ///< with kBoth, for people
+  std::vector<SourcePartition> capped = {};  ///< its offset there is past the copy's end
+  bool is_behind = false;                    ///< the queue's newest state is not copied yet
+};
+
 struct SyncRound {
   LinkContext& context;
   SourceClient& client;
@@ -38,6 +52,8 @@ struct SyncRound {
   SharedView view = {};
   /// The source's topics that have a copy, or would get one.
   std::set<std::string> topics = {};
+  /// Those that were promoted by name. The groups that are left at the source still follow in them.
+  std::set<std::string> promoted = {};
   /// Existing topics that a reversal would make copies.
   std::set<std::string> adopted = {};
   /// Those of them whose last record cannot be compared. A write during the reversal would not
@@ -51,6 +67,7 @@ struct SyncRound {
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
   /// By group or queue, a digest of its offsets at the source.
   std::map<std::string, uint64_t> positions = {};
+  std::map<std::string, FollowedGroup> groups = {};
   /// Each keeps the link from being created, and its subject from being promoted.
   std::vector<LinkObstacle> failures = {};
   /// Consumers could skip or repeat records after a promotion.
@@ -94,6 +111,9 @@ struct SyncRound {
     AWAIT_ASSIGN(serves_state, serves_link_state(client, view, topics));
     co_return {};
   }
+  bool has_groups_in(const std::string& topic) const {
+    return topics.contains(topic) || promoted.contains(topic);
+  }
   std::set<std::string> followed_groups() const {
     std::set<std::string> names;
     for (const auto& [name, digest] : positions) names.insert(name);
@@ -118,6 +138,11 @@ struct SyncRound {
     if (subject.kind == LinkSubject::Kind::kTopic) return progress().topics.contains(subject.name);
     return subject.kind == LinkSubject::Kind::kGroup &&
            is_group_promoted(context.catalog, link, subject.name);
+  }
+  /// Like copy_of(), but also for a topic that was promoted by name.
+  const CatalogTopic* target_of(const std::string& name) const {
+    const CatalogTopic* topic = context.catalog.topic_named(name);
+    return is_current() && is_link_target(context.catalog, topic, link) ? topic : nullptr;
   }
   /// Null unless the link still copies the topic.
   const CatalogTopic* copy_of(const std::string& name) const {

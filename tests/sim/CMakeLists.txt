@@ -124,6 +124,7 @@ strandlog_test(sim_test
     link_sources_test.cc
     link_state_test.cc
     link_access_test.cc
+    link_owners_test.cc
     recovered_commits_test.cc
     state_cluster.cc
     state_model.cc

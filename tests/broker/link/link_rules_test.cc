@@ -77,6 +77,17 @@ TEST(LinkRules, AReversalTrustsAMissingLastRecordOnlyInAFullyCopiedTopic) {
   }
 }
 
+TEST(LinkRules, AGroupHasMovedOnlyIfTheSourceIsKnownToHaveStoodStill) {
+  using enum GroupOwner;
+  EXPECT_EQ(judge_group({false, false, 1}, 1, 2), kSource);
+  EXPECT_EQ(judge_group({true, false, 1}, {}, 1), kThisCluster);
+  EXPECT_EQ(judge_group({true, false, {}}, 1, 1), kThisCluster);
+  EXPECT_EQ(judge_group({true, true, {}}, {}, 2), kThisCluster);
+  EXPECT_EQ(judge_group({true, false, 1}, {}, 2), kBoth);
+  EXPECT_EQ(judge_group({true, false, 2}, 1, 2), kBoth);
+  EXPECT_EQ(judge_group({true, false, {}}, {}, 1), kBoth);
+}
+
 TEST(LinkRules, ALinkEndsOnce) {
   using enum LinkRow::State;
   const LinkRow fresh{"l", ""}, copying{"l", "1"}, promoted{"l", "1", kPromoted},

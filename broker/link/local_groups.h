@@ -1,0 +1,21 @@
+// Reads and writes this cluster's groups for a link, many in one request.
+#pragma once
+
+#include "broker/link/sync_round.h"
+
+namespace strandlog::broker {
+
+struct LocalGroup {
+  int64_t used_ms = 0;  ///< it changes with each commit
+  bool has_members = false;
+};
+using LocalOffsets = std::map<std::string, std::vector<wire::CommittedOffset>>;
+
+Async<std::map<std::string, LocalGroup>> list_local_groups(LinkContext& context);
+/// It lacks the groups that do not exist.
+Async<LocalOffsets> read_local_offsets(LinkContext& context, std::vector<std::string> names);
+/// Commits or removes offsets that are marked as copies. False if the group has members.
+Async<bool> commit_copies(SyncRound& round, std::string group,
+                          std::vector<wire::CommittedOffset> offsets, bool removes = false);
+
+}  // namespace strandlog::broker
