@@ -203,6 +203,7 @@ strandlog_library(broker
     link/source_topics.cc
     link/topic_release.cc
     link/topic_sync.cc
+    link/whole_queues.cc
     log/fetch_sessions.cc
     log/gap_index.cc
     log/partition_log.cc

@@ -8,6 +8,7 @@
 #include "broker/link/link_status.h"
 #include "broker/link/reversal.h"
 #include "broker/link/topic_sync.h"
+#include "broker/link/whole_queues.h"
 #include "broker/space/room.h"
 
 namespace strandlog::broker {
@@ -225,6 +226,7 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   TopicSync topics;
   AccessSync access;
   GroupSync groups;
+  WholeQueues queues;
   AWAIT_TRY(reach_from_all_brokers(round));
   if (round.failures.empty()) {
     const std::string source = "source " + round.link.source;
@@ -238,7 +240,11 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   }
   // The link tries the groups again, and cannot be promoted while one fails.
   plan.problems = round.problems();
-  if (!round.topics.empty()) AWAIT_TRY(groups.follow(round));
+  if (!round.topics.empty()) {
+    AWAIT_TRY(round.attempt("queues", queues.capture(round)));
+    AWAIT_TRY(groups.follow(round));
+    AWAIT_TRY(queues.follow(round));
+  }
   AWAIT_TRY(access.survey(round));
   plan.groups = round.findings.groups = round.positions.size();
   for (const std::string& line : round.problems()) round.gap(line);

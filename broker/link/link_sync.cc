@@ -94,6 +94,7 @@ Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   AWAIT_TRY(round.attempt("access", access_.follow(round, std::move(groups))));
   AWAIT_TRY(topics_.follow_topics(round));
   has_topics_ = true;
+  AWAIT_TRY(round.attempt("queues", queues_.capture(round), LinkSubject::group()));
   AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification),
                           LinkSubject::topic()));
   AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.follow(round)));
@@ -106,6 +107,7 @@ Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   round.source_ends = std::move(ends.found);
   if (ends.error)
     round.check("source " + link_.source, Result<void>(*ends.error), LinkSubject::topic());
+  AWAIT_TRY(round.attempt("queues", queues_.follow(round), LinkSubject::group()));
   AWAIT_TRY(round.attempt(LinkSubject::group(), store_group_owners(round)));
   co_return {};
 }
@@ -187,6 +189,7 @@ Async<LinkSync::Readiness> LinkSync::prepare_promotion(wire::LinkRequest request
   for (const auto& [name, group] : round.groups) {
     if (group.has_members && !group.topics.empty())
       round.doubt_group(name, "group " + name + " has members at the source: stop them");
+    if (group.is_behind) round.doubt_group(name, "queue " + name + " is behind the source");
     if (group.owner == GroupOwner::kBoth) round.doubt_group(name, group.conflict);
   }
   const PromotionFacts facts = promotion_facts(round, request);

@@ -6,6 +6,7 @@
 #include "broker/link/link_rules.h"
 #include "broker/link/link_status.h"
 #include "broker/link/topic_sync.h"
+#include "broker/link/whole_queues.h"
 
 namespace strandlog::broker {
 
@@ -49,6 +50,7 @@ class LinkSync {
   TopicSync topics_;
   AccessSync access_;
   GroupSync groups_;
+  WholeQueues queues_;
   bool is_locked_ = false, has_topics_ = false;
   Time next_round_;
 

@@ -137,7 +137,8 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
       reader = &led.queues->reset(*led.replica, request.queue, start);
     }
   }
-  if (reader.ok() && request.copied_by != 0) reader = take_copy(led, **reader, request, item);
+  if (reader.ok() && request.copied_by != 0 && !request.items[item].delivery.empty())
+    reader = take_copy(led, **reader, request, item);
   if (!reader.ok()) {
     if (reader.error().code != Code::kBusy) result.error = queue_error(reader.error());
     return;

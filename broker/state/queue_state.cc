@@ -58,6 +58,35 @@ void restore_queues_of_topic(const StateMove& move, const store::TopicPoint& sou
   }
 }
 
+// Only its coordinator can create a queue, because a consumer group may have the name. The configs
+// come first, because they decide how the queue reads.
+void follow_queues(const StateMove& move, StateChanges& changes) {
+  std::map<TopicId, const CatalogTopic*> targets;
+  for (const store::TopicPoint* source : move.topics())
+    targets[source->id] = move.target_of(*source);
+  for (const auto& [queue, subscriptions] : move.image.configs.tables().subscriptions) {
+    if (!move.link.groups.contains(queue)) continue;
+    const wire::ConfigEntity group{wire::ConfigEntity::Kind::kGroup, queue};
+    const SettingMap& present = move.catalog.configs().of(group);
+    const SettingMap& configs =
+        move.link.queue_configs.contains(queue) ? move.image.configs.of(group) : present;
+    std::vector<std::string> topics;
+    for (const auto& [id, subscription] : subscriptions) {
+      if (targets[id] != nullptr) topics.push_back(targets[id]->name);
+    }
+    if (topics.empty()) continue;
+    if (!is_queue(move.catalog, queue)) {
+      changes.commands.emplace_back(wire::AlterQueueRequest{
+          queue, wire::AlterQueueRequest::Action::kAddTopics, std::move(topics), configs});
+      continue;
+    }
+    if (configs != present)
+      changes.commands.emplace_back(wire::ChangeConfigs{group, configs, {}, true});
+    if (auto command = plan_subscriptions(move.catalog, queue, topics))
+      changes.commands.emplace_back(std::move(*command));
+  }
+}
+
 /// The newest ones, with the source's own subscription as the last unless it goes on.
 std::vector<wire::FormerSubscription> lineage_of(const store::TopicPoint& source,
                                                  const std::string& queue, Index source_id,
@@ -88,6 +117,7 @@ void capture_queues(const StateSource& source, StateImage& image) {
 }
 
 void apply_queues(const StateMove& move, StateChanges& changes) {
+  if (move.is_link()) return follow_queues(move, changes);
   const RowFilter queues = rows_of(RowClass::kQueues);
   if (move.is_recovery()) {  // the logs know the subscriptions by their IDs
     changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(), queues, true));
@@ -123,7 +153,7 @@ void apply_jobs(const StateMove& move, StateChanges& changes) {
     wire::RestoreState::Topic item{target->id};
     for (const auto& [queue, source_id] : queues[source->id]) {
       const auto present = find_subscription(move.catalog, queue, target->id);
-      if (!present) continue;
+      if (!present || (move.is_link() && !move.link.groups.contains(queue))) continue;
       for (auto& one : lineage_of(*source, queue, source_id, target->id, present->id)) {
         if (std::ranges::count(target->former, one) == 0) item.former.push_back(std::move(one));
       }

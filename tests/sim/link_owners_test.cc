@@ -1,5 +1,7 @@
 // Topics, groups and queues that move one at a time.
 #include "broker/catalog/link_rows.h"
+#include "broker/catalog/queue_registry.h"
+#include "strandlog/queue.h"
 #include "tests/sim/small_link.h"
 
 namespace strandlog::sim {
@@ -32,6 +34,76 @@ TEST(LinkOwners, AGroupThatHasAdvancedOnlyHereHasMoved) {
   story.expect_reason(story.west, "billing has consumed here, and may have advanced at the source");
   EXPECT_FALSE(story.may_promote());
   EXPECT_EQ(offset_of(story.west, "billing"), 3);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+/// Accepts the jobs of queue "q", apart from those with the value "bad". Returns their values.
+std::vector<std::string> work_queue(SmallLink& story, SimCluster& cluster) {
+  std::vector<std::string> values;
+  story.run(cluster, [&](client::Client& client) {
+    auto worker = client.queue_consumer("q").value();
+    for (int polls = 0; polls < 4; ++polls) {
+      const auto jobs = worker.poll(100);
+      for (const client::Job& job : jobs.value()) {
+        values.push_back(job.value.value());
+        values.back() == "bad" ? worker.reject(job) : worker.accept(job);
+      }
+      EXPECT_THAT(worker.commit(), testing::IsEmpty());
+    }
+  });
+  return values;
+}
+
+void create_queue(SmallLink& story) {
+  EXPECT_TRUE(story.east.admin().create_topic({"letters", 1, 0, {}}).ok());
+  EXPECT_TRUE(
+      story.east.admin()
+          .create_queue({"q",
+                         {"plain"},
+                         {{wire::kQueueReset, "earliest"}, {wire::kDeadLetterTopic, "letters"}}})
+          .ok());
+}
+
+TEST(LinkOwners, AQueueWaitsForTheRecordsThatItsJobsMayHaveWritten) {
+  SmallLink story(create_queue);
+  story.append({"bad"});
+  story.settle();
+  const std::string letters(text_of(catalog_of(story.east).topic_named("letters")->id.bytes));
+  story.script.rewrite<kafka::FetchRequest>([&](const auto&, auto& response) {
+    for (auto& topic : response.topics) {
+      if (topic.name == letters) topic.partitions.at(0).records = {};
+    }
+  });
+
+  EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("first", "bad"));
+  story.west.run_ms(80'000);
+
+  EXPECT_THAT(story.reach(story.west, LinkAction::kFailOver, "failed-over").notes,
+              has_line("until topic letters has caught up"));
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("first", "bad"));
+}
+
+TEST(LinkOwners, ALocalWorkerEndsTheLinksHoldOnAQueue) {
+  SmallLink story(create_queue);
+  EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("first"));
+  story.append({"a"});
+  story.settle();
+
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("a"));
+  story.append({"b"});
+  story.restart_copy();
+  story.settle();
+  EXPECT_THAT(story.preview_promotion().waits, testing::IsEmpty());
+
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("b"));
+  EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("a", "b"));
+  story.append({"c"});
+  story.expect_reason(story.west, "queue q has finished jobs here, and may have advanced");
+
+  ASSERT_TRUE(story.west.admin().delete_queue("q").ok());
+  story.west.expect_healthy();
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("c"));
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 

@@ -158,7 +158,7 @@ struct QueueOffsetsRequest {
     TopicPartition where;
     Offset start = {};
     std::vector<JobRange> ranges = {};
-    std::string delivery = {};  ///< with `copied_by`: what another cluster has exported
+    std::string delivery = {};  ///< with `copied_by`: what another cluster has exported, or nothing
     bool operator==(const Item&) const = default;
   };
   std::string queue;

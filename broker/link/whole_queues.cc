@@ -1,0 +1,225 @@
+#include "broker/link/whole_queues.h"
+
+#include "base/decimal.h"
+#include "broker/catalog/queue_registry.h"
+#include "broker/common/task_group.h"
+#include "broker/link/group_owners.h"
+#include "broker/link/image_apply.h"
+#include "broker/link/topic_sync.h"
+#include "broker/queue/delivery_state.h"
+#include "broker/state/queue_state.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kQueuesAtOnce = 16, kDeliveryBytesPerRequest = 4u << 20;
+constexpr int64_t kAwaitQueueRecordsMs = 300, kLongQueueWaitMs = 60'000, kCopyJobsMs = 3000;
+
+/// A partition in which nothing has happened does not count, so that a new one changes nothing.
+Result<uint64_t> digest_of_queue(const SyncRound& round, const SourceState::Queue& queue) {
+  if (queue.problem)
+    return Error{Code::kBusy, "the source cannot tell its state: " + *queue.problem};
+  const auto& promoted = round.progress().topics;
+  uint64_t digest = 0;
+  for (const auto& [partition, delivery] : queue.deliveries) {
+    ASSIGN(const DeliveryState state, import_delivery(delivery));
+    if (const auto topic = promoted.find(partition.topic); topic != promoted.end()) {
+      const auto& ends = topic->second.ends;
+      if (state.extent() > (partition.index < std::ssize(ends) ? ends[partition.index] : Offset{}))
+        return Error{Code::kConflict,
+                     "it has jobs that the source took after the promotion of " + partition.topic};
+    }
+    if (state.progress_digest() != DeliveryState().progress_digest())
+      digest += wire::queue_hash(partition.text() + " " + std::to_string(state.progress_digest()));
+  }
+  return digest;
+}
+
+/// The first partition whose copy has not reached its end. A topic that has stopped does not count.
+std::optional<SourcePartition> first_behind(const SyncRound& round,
+                                            const std::map<SourcePartition, Offset>& ends) {
+  for (const auto& [partition, end] : ends) {
+    const auto copied = round.copied_ends.find(partition);
+    if (round.topics.contains(partition.topic) &&
+        (copied == round.copied_ends.end() || copied->second < end))
+      return partition;
+  }
+  return std::nullopt;
+}
+
+Async<> refresh_copied_ends(SyncRound& round) {
+  const Catalog& catalog = round.context.catalog;
+  AWAIT_TRY(round.context.pause(kAwaitQueueRecordsMs));
+  auto asking = round.context.ask_leaders({.partitions = linked_partitions(catalog, round.link)});
+  const std::vector<wire::CopyReport> reports = co_await asking;
+  for (const wire::CopyReport& one : reports) {
+    if (one.end < 0 || catalog.topic(one.where.topic) == nullptr) continue;
+    const auto known = round.copied_ends.find(source_partition(catalog, one.where));
+    if (known != round.copied_ends.end() && round.topics.contains(known->first.topic))
+      known->second = {static_cast<uint64_t>(one.end)};
+  }
+  co_return {};
+}
+
+void note_local_queues(SyncRound& round, const SourceState& state) {
+  const Catalog& catalog = round.context.catalog;
+  std::set<std::string> names;
+  for (const std::string& queue : queue_names(catalog)) {
+    if (!state.queues.contains(queue) && !round.is_promoted(LinkSubject::group(queue)) &&
+        std::ranges::any_of(topics_of_queue(catalog, queue),
+                            [&](const std::string& topic) { return round.topics.contains(topic); }))
+      names.insert(queue);
+  }
+  add_link_names(round.findings.notes,
+                 "these queues read copied topics, and the source does not show them", names);
+}
+
+}  // namespace
+
+Async<> WholeQueues::capture(SyncRound& round) {
+  fresh_.reset();
+  if (round.serves_state != true) co_return {};
+  kafka::LinkStateRequest request{{round.topics.begin(), round.topics.end()}};
+  request.topics.insert(request.topics.end(), round.promoted.begin(), round.promoted.end());
+  AWAIT_ASSIGN(SourceState state, read_source_state(round.client, std::move(request)));
+  fresh_ = {std::move(state)};
+  for (const auto& [name, queue] : fresh_->state.queues) {
+    if (round.is_promoted(LinkSubject::group(name)) || (queue.deliveries.empty() && !queue.problem))
+      continue;
+    const Result<uint64_t> digest = digest_of_queue(round, queue);
+    round.check("queue " + name, digest, LinkSubject::group(name));
+    if (digest.ok()) fresh_->digests[name] = *digest;
+  }
+  co_return {};
+}
+
+void WholeQueues::list_queues(SyncRound& round, const Capture& capture) {
+  for (const auto& [name, digest] : capture.digests) {
+    // A queue that the listing of groups has missed may have members.
+    FollowedGroup& group = round.groups.try_emplace(name, FollowedGroup{true, true}).first->second;
+    round.positions[name] = group.digest = digest;
+    const SourceState::Queue& queue = capture.state.queues.at(name);
+    for (const auto& [partition, delivery] : queue.deliveries) group.topics.insert(partition.topic);
+    if (!queue.has_configs)
+      round.gap("not copied: the configs of queue " + name +
+                ", which need DescribeConfigs on the group");
+  }
+  note_local_queues(round, capture.state);
+  std::erase_if(copied_,
+                [&](const auto& one) { return !capture.state.queues.contains(one.first); });
+}
+
+Async<> WholeQueues::follow(SyncRound& round) {
+  std::optional<Capture> fresh = std::exchange(fresh_, std::nullopt);
+  if (!fresh) co_return {};
+  list_queues(round, *fresh);
+  const std::map<std::string, uint64_t> digests = fresh->digests;
+  if (digests.empty()) held_.reset();
+  if (round.is_plan || digests.empty()) co_return {};
+  fresh->ends = round.source_ends;
+  fresh->since = round.context.turn.now;
+  if (fresh->ends.size() < partitions_at_source(*round.view, round.topics).size()) fresh.reset();
+  AWAIT_TRY(apply_reached(round, std::move(fresh)));
+  for (const auto& [name, digest] : digests) {
+    const GroupUse& use = copied_[name].use;
+    round.groups.at(name).is_behind = !use.is_used_here && use.copied_digest != digest;
+    if (use.is_used_here || use.copied_digest) settle_group(round, name, use);
+  }
+  co_return {};
+}
+
+// Under traffic, the copies never reach the newest ends, but soon those of the held state.
+Async<> WholeQueues::apply_reached(SyncRound& round, std::optional<Capture> fresh) {
+  if (fresh && first_behind(round, fresh->ends)) AWAIT_TRY(refresh_copied_ends(round));
+  if (fresh && !first_behind(round, fresh->ends)) held_ = std::exchange(fresh, std::nullopt);
+  if (!held_) held_ = std::exchange(fresh, std::nullopt);
+  if (!held_) co_return {};
+  if (const auto behind = first_behind(round, held_->ends)) {
+    if (round.context.turn.now >= held_->since.plus_ms(kLongQueueWaitMs) ||
+        std::ranges::any_of(held_->digests, [&](const auto& one) {
+          return !is_queue(round.context.catalog, one.first);
+        }))
+      round.note("the queues are not copied, or have an old state, until topic " + behind->topic +
+                 " has caught up");
+    co_return {};
+  }
+  const Capture reached = *std::exchange(held_, std::move(fresh));
+  AWAIT_TRY(apply(round, reached));
+  co_return {};
+}
+
+Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
+  const Catalog& catalog = round.context.catalog;
+  LinkScope scope;
+  for (const auto& [name, digest] : capture.digests) {
+    if (!is_queue(catalog, name)) copied_.erase(name);
+    if (copied_[name].use.is_used_here || round.is_promoted(LinkSubject::group(name))) continue;
+    scope.groups.insert(name);
+    if (capture.state.queues.at(name).has_configs) scope.queue_configs.insert(name);
+  }
+  AWAIT_TRY(apply_image(round, capture.state.image, scope, apply_queues));
+  AWAIT_TRY(round.context.confirm_catalog());
+  std::vector<std::string> names;
+  TaskGroup<> copies(kQueuesAtOnce);
+  for (const auto& one : capture.digests) {
+    if (!is_queue(catalog, one.first) || round.is_promoted(LinkSubject::group(one.first))) continue;
+    names.push_back(one.first);
+    copies.add([&] { return copy_jobs(round, capture, one.first); });
+  }
+  for (const std::string& name : names) {
+    auto copying = copies.next();
+    const Result<void> copied = co_await copying;
+    round.check("queue " + name, copied, LinkSubject::group(name));
+  }
+  AWAIT_TRY(apply_image(round, capture.state.image, scope, apply_jobs));
+  co_return {};
+}
+
+// An item without a delivery only asks whether a worker has taken the partition over.
+Async<> WholeQueues::copy_jobs(SyncRound& round, const Capture& capture, std::string name) {
+  const Catalog& catalog = round.context.catalog;
+  Copied& copied = copied_[name];
+  wire::QueueOffsetsRequest request{.queue = name,
+                                    .catalog_index = catalog.applied().value,
+                                    .copied_by = parse_decimal<uint64_t>(round.link.id).value_or(0),
+                                    .keeps_finished = round.progress().queues.contains(name)};
+  const uint64_t link = request.copied_by;
+  std::vector<std::pair<SourcePartition, uint64_t>> sent;
+  size_t largest = 1;
+  bool is_whole = true;
+  for (const auto& [partition, delivery] : capture.state.queues.at(name).deliveries) {
+    const CatalogTopic* topic = round.target_of(partition.topic);
+    if (topic == nullptr || !round.copied_ends.contains(partition) ||
+        !find_subscription(catalog, name, topic->id)) {
+      is_whole = false;
+      continue;
+    }
+    const uint64_t hash = wire::queue_hash(delivery);
+    request.items.push_back({{topic->id, static_cast<uint32_t>(partition.index)}});
+    if (!copied.use.is_used_here && copied.deliveries[partition] != hash)
+      request.items.back().delivery = delivery;
+    largest = std::max(largest, request.items.back().delivery.size());
+    sent.emplace_back(partition, copied.use.is_used_here ? 0 : hash);
+  }
+  const RouteLimits limits{
+      kCopyJobsMs, kCopyJobsMs, true,
+      std::clamp<size_t>(kDeliveryBytesPerRequest / largest, 1, wire::kMaxQueueItems)};
+  auto asking =
+      round.context.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), limits);
+  const auto items = co_await asking;
+  Result<void> result;
+  bool is_taken_over = false;
+  for (size_t i = 0; i < items.size(); ++i) {
+    const bool is_copy = !items[i].error && items[i].copied_by == link;
+    if (items[i].error) result = to_error(*items[i].error);
+    is_taken_over |= is_copy && items[i].is_taken_over;
+    copied.deliveries[sent[i].first] = is_copy ? sent[i].second : 0;
+    is_whole &= is_copy && sent[i].second != 0;
+  }
+  if (result.ok() || is_taken_over) copied.use.is_used_here = is_taken_over;
+  if (!copied.use.is_used_here)
+    copied.use.copied_digest = is_whole ? std::optional(capture.digests.at(name)) : std::nullopt;
+  co_return result;
+}
+
+}  // namespace strandlog::broker
