@@ -194,13 +194,16 @@ strandlog_library(broker
     link/local_groups.cc
     link/log_comparison.cc
     link/partition_copy.cc
+    link/promotion.cc
     link/queue_sync.cc
     link/reversal.cc
     link/source_access.cc
+    link/source_changes.cc
     link/source_client.cc
     link/source_groups.cc
     link/source_state.cc
     link/source_topics.cc
+    link/source_watch.cc
     link/topic_release.cc
     link/topic_sync.cc
     link/whole_queues.cc

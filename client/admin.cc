@@ -246,7 +246,9 @@ Result<LinkDescription> Admin::promote_link(const std::string& name, const Promo
              .verification = spec.verification,
              .quiet_ms =
                  static_cast<uint32_t>(std::clamp<int64_t>(spec.quiet.count(), 0, UINT32_MAX)),
-             .ignores_groups = spec.ignores_groups});
+             .ignores_groups = spec.ignores_groups,
+             .promoted_topics = spec.topics,
+             .promoted_groups = spec.groups});
 }
 Result<LinkDescription> Admin::fail_over_link(const std::string& name, bool dry_run) {
   return AdminCore(impl_->runtime, timeouts(impl_->config))

@@ -143,7 +143,13 @@ struct ChangeTexts {
   Texts operator()(const wire::LinkRequest& request) const {
     constexpr std::array kVerbs = {"", "create", "reverse", "", "promote", "fail over", "delete"};
     const std::string verb = kVerbs.at(static_cast<size_t>(request.action));
-    return verb.empty() || request.dry_run ? Texts() : Texts{verb + " link " + request.name};
+    if (verb.empty() || request.dry_run) return {};
+    Texts texts;
+    for (const std::string& topic : request.promoted_topics)
+      texts.push_back("promote topic " + topic + " of link " + request.name);
+    for (const std::string& group : request.promoted_groups)
+      texts.push_back("promote group " + group + " of link " + request.name);
+    return texts.empty() ? Texts{verb + " link " + request.name} : texts;
   }
   Texts operator()(const wire::RepairRequest& request) const {
     using Action = wire::RepairRequest::Action;

@@ -94,7 +94,7 @@ Async<> GroupSync::follow(SyncRound& round) {
   }
   std::vector<Due> due;
   for (const auto& [name, source] : groups) {
-    if (!round.is_plan && round.is_promoted(LinkSubject::group(name))) {
+    if (round.is_promoted(LinkSubject::group(name))) {
       watch_promoted_group(round, name, source);
       continue;
     }

@@ -38,8 +38,8 @@ void LedLinks::scan() {
   for (const auto& [uid, replica] : context_.replicas.all()) {
     const CatalogTopic* topic =
         replica.leads() ? context_.catalog.topic(replica.spec.topic) : nullptr;
-    const LinkRow* row = topic ? link_of(context_.catalog, *topic) : nullptr;
-    if (row == nullptr || !row->is_copying()) continue;
+    const LinkRow* row = topic ? copying_link_of(context_.catalog, *topic) : nullptr;
+    if (row == nullptr) continue;
     if (!replica.group->committed_in_term()) {
       scanned_catalog_ = {};
       continue;

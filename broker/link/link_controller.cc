@@ -212,20 +212,25 @@ Async<wire::LinkStatus> LinkController::verify(LinkRow link, uint64_t verificati
 
 Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest request) {
   if (link.state == LinkRow::State::kFailedOver) co_return link_has_ended(link);
+  if (wire::needs_link_owners(request))
+    CO_TRY(require_feature_level(context_.catalog, kLevelLinkOwners, "a promotion by name"));
   if (!link.is_copying()) {
     AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
     co_return status;
   }
   const std::shared_ptr<LinkSync> sync = sync_of(link);
-  AWAIT_ASSIGN(LinkSync::Readiness ready, sync->prepare_promotion(request));
-  if (request.dry_run || !ready.blockers.empty()) co_return ready.status;
-  AWAIT_TRY(context_.change_row(plan_promoted_ends(link.name, ready.ends)));
-  LinkRow promoted = link;
-  promoted.state = LinkRow::State::kPromoted;
-  promoted.since_ms = context_.turn.wall_ms;
-  AWAIT_TRY(store(link, promoted));
-  ready.status.state = "promoting";
-  co_return ready.status;
+  LinkLock rounds = sync->lock();
+  AWAIT_TRY(rounds.acquire(context_));
+  AWAIT_ASSIGN(Promotion promotion, sync->prepare_promotion(request));
+  if (request.dry_run || !promotion.is_ready) co_return promotion.status;
+  LinkRow next = link;
+  if (promotion.is_whole) {
+    next.state = LinkRow::State::kPromoted;
+    next.since_ms = context_.turn.wall_ms;
+    promotion.status.state = "promoting";
+  }
+  AWAIT_TRY(store(link, next, std::move(promotion.changes)));
+  co_return promotion.status;
 }
 
 Async<wire::LinkStatus> LinkController::fail_over(LinkRow link, bool dry_run) {

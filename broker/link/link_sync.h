@@ -3,8 +3,8 @@
 
 #include "broker/link/access_sync.h"
 #include "broker/link/group_sync.h"
-#include "broker/link/link_rules.h"
 #include "broker/link/link_status.h"
+#include "broker/link/promotion.h"
 #include "broker/link/topic_sync.h"
 #include "broker/link/whole_queues.h"
 
@@ -14,12 +14,6 @@ namespace strandlog::broker {
 /// it watches the source for late writes.
 class LinkSync {
  public:
-  struct Readiness {
-    wire::LinkStatus status;
-    std::vector<PromotionBlocker> blockers;  ///< `status` has them as its `waits`
-    std::map<TopicId, uint64_t> ends;  ///< see LinkProgress
-  };
-
   LinkSync(LinkContext& context, LinkRow link)
       : context_(context), link_(std::move(link)), client_(context, link_.source, link_.cluster) {}
 
@@ -30,19 +24,18 @@ class LinkSync {
   void add_to(wire::LinkStatus& status) const;
   /// A round has given the link all of its topics.
   bool has_topics() const { return has_topics_; }
+  /// No round begins while the caller holds it.
+  LinkLock lock() { return LinkLock(is_locked_); }
   /// Copies the last offsets and configs, and finds out whether a promotion could lose anything.
-  Async<Readiness> prepare_promotion(wire::LinkRequest request);
+  /// The caller must hold the lock() until it has stored the result.
+  Async<Promotion> prepare_promotion(wire::LinkRequest request);
 
  private:
   Async<> run_routine();
   Async<> run(SyncRound& round, uint64_t verification);
   Async<> follow(SyncRound& round, uint64_t verification);
-  void note_changes(const SyncRound& round);
   Async<> keep_findings(SyncRound& round);
-  PromotionFacts promotion_facts(const SyncRound& round, const wire::LinkRequest& request) const;
-  void explain(const PromotionBlocker& blocker, const PromotionFacts& facts, const SyncRound& round,
-               wire::LinkStatus& status) const;
-  Async<> watch_late_writes();
+  Async<> watch_late_writes(SyncRound& round);
 
   LinkContext& context_;
   const LinkRow link_;
@@ -58,10 +51,9 @@ class LinkSync {
   LinkFindings findings_ = progress_of_link(context_.catalog, link_.name).findings;
   std::vector<std::string> problems_;
   std::optional<Time> failing_since_;
-  std::map<SourcePartition, Offset> source_ends_;
-  std::map<std::string, uint64_t> positions_;
-  Time changed_at_ = context_.turn.now;
-  std::string change_ = "the source has not been watched for long enough";
+  std::vector<std::string> late_writes_;
+  std::set<std::string> followed_groups_;
+  SourceChanges changes_;
 
   std::optional<Async<>> routine_;
 };

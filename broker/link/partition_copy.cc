@@ -41,9 +41,9 @@ PartitionCopy::PartitionCopy(LinkContext& context, const LinkRow& link, const Re
       complete_ms_(context.catalog.topic(where_.topic)->created_ms) {}
 
 Replica* PartitionCopy::replica() const {
-  const LinkRow* link = find_link(context_.catalog, link_.name);
-  const bool is_wanted = link && link->id == link_.id && link->is_copying() &&
-                         is_linked_by(context_.catalog.topic(where_.topic), link_);
+  const CatalogTopic* topic = context_.catalog.topic(where_.topic);
+  const LinkRow* link = topic ? copying_link_of(context_.catalog, *topic) : nullptr;
+  const bool is_wanted = link != nullptr && link->id == link_.id;
   return is_wanted ? context_.led(uid_, term_) : nullptr;
 }
 

@@ -132,11 +132,14 @@ struct SyncRound {
     const LinkRow* now = find_link(context.catalog, link.name);
     return now != nullptr && *now == link;
   }
-  const LinkProgress& progress() const { return progress_of_link(context.catalog, link.name); }
+  /// A new link has none, although an earlier one of its name may have.
+  const LinkProgress& progress() const {
+    return progress_of_link(context.catalog, link.id.empty() ? link.id : link.name);
+  }
   /// By name, so it no longer follows the source.
   bool is_promoted(const LinkSubject& subject) const {
     if (subject.kind == LinkSubject::Kind::kTopic) return progress().topics.contains(subject.name);
-    return subject.kind == LinkSubject::Kind::kGroup &&
+    return subject.kind == LinkSubject::Kind::kGroup && !link.id.empty() &&
            is_group_promoted(context.catalog, link, subject.name);
   }
   /// Like copy_of(), but also for a topic that was promoted by name.

@@ -66,8 +66,10 @@ Async<> record_copied_ends(LinkContext& context, TopicId id, std::vector<Offset>
 
 Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   if (context.catalog.topic(id) == nullptr) co_return {};
-  const bool is_complete = link.state == LinkRow::State::kPromoted &&
-                           progress_of_link(context.catalog, link.name).ends.contains(id);
+  const LinkProgress& progress = progress_of_link(context.catalog, link.name);
+  const bool is_complete =
+      (link.state == LinkRow::State::kPromoted && progress.ends.contains(id)) ||
+      std::ranges::any_of(progress.topics, [&](const auto& one) { return one.second.id == id; });
   AWAIT_ASSIGN(const auto reports, final_reports(context, id));
   std::vector<Offset> ends;
   ends.reserve(reports.size());
@@ -91,9 +93,8 @@ Async<> release_linked_topics(LinkContext& context) {
   TaskGroup<> releases(kReleasesAtOnce);
   std::map<std::string, LinkRow> ended;
   for (const auto& one : context.catalog.topics()) {
-    if (!is_linked(one.second)) continue;
+    if (!is_linked(one.second) || copying_link_of(context.catalog, one.second)) continue;
     const LinkRow* link = link_of(context.catalog, one.second);
-    if (link != nullptr && link->is_copying()) continue;
     const LinkRow& row = link ? ended.try_emplace(link->id, *link).first->second : ended[""];
     releases.add([&context, id = one.first, &row] { return release_topic(context, id, row); });
   }

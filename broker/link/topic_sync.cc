@@ -85,6 +85,10 @@ void TopicSync::choose(SyncRound& round) {
   size_t in_turn = 0;
   for (const auto& [name, topic] : round.view->topics) {
     const CatalogTopic* copy = round.context.catalog.topic_named(name);
+    if (round.is_promoted(LinkSubject::topic(name))) {
+      if (round.target_of(name) != nullptr) round.promoted.insert(name);
+      continue;
+    }
     if (!is_linked_by(copy, round.link) || CopyState::of(*copy).stopped_at) continue;
     if (const auto same = round.view->check_original(*copy); !same.ok()) {
       if (!is_retriable(same.error().code)) round.gap("topic " + name + ": " + same.error().text);
@@ -103,7 +107,7 @@ void TopicSync::choose(SyncRound& round) {
     if (!topic.is_internal && matches_glob(kBrokersOwnTopics, name))
       round.note("not copied: topic " + name + ", which belongs to the source's brokers");
     if (is_linked_by(round.context.catalog.topic_named(name), round.link) ||
-        !link_selects(round.link, name, topic))
+        !link_selects(round.link, name, topic) || round.is_promoted(LinkSubject::topic(name)))
       continue;
     const Result<void> possible =
         round.adopted.contains(name) ? Result<void>() : check_new_copy(round, name, topic);
@@ -112,6 +116,8 @@ void TopicSync::choose(SyncRound& round) {
     round.topics.insert(name);
     due_.push_back(name);
   }
+  add_link_names(round.findings.notes, "these topics were promoted, and no longer follow",
+                 round.promoted);
 }
 
 Async<> TopicSync::follow_topics(SyncRound& round) {
@@ -184,6 +190,10 @@ Async<> TopicSync::follow_partitions(SyncRound& round, uint64_t verification) {
     if (report.source_end < report.end) continue;
     partitions.push_back(source_partition(catalog, report.where));
     round.copied_ends[partitions.back()] = {static_cast<uint64_t>(report.end)};
+  }
+  for (const auto& [name, topic] : round.progress().topics) {
+    for (int32_t i = 0; round.promoted.contains(name) && i < std::ssize(topic.ends); ++i)
+      round.copied_ends[{name, i}] = topic.ends[i];
   }
   AWAIT_TRY(copy_log_starts(round, std::move(partitions)));
   co_return {};

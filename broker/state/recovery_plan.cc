@@ -255,7 +255,7 @@ class RecoveryEffects {
       for_each_partition(*topic,
                          [&](const wire::TopicPartition& where) { has_lost |= is_lost(where); });
       if (!has_lost || is_internal_topic(topic->name)) continue;
-      if (const LinkRow* link = link_of(catalog_, *topic); link != nullptr && link->is_copying())
+      if (const LinkRow* link = copying_link_of(catalog_, *topic))
         plan_.note(effects::kChanged, "topic", topic->name,
                    "link " + link->name +
                        " cannot go on copying it, because its offsets jump: delete it, and it is "

@@ -107,5 +107,86 @@ TEST(LinkOwners, ALocalWorkerEndsTheLinksHoldOnAQueue) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+wire::LinkRequest promotion_of(std::vector<std::string> topics, std::vector<std::string> groups) {
+  return {.action = LinkAction::kPromote,
+          .quiet_ms = 3000,
+          .promoted_topics = std::move(topics),
+          .promoted_groups = std::move(groups)};
+}
+
+void promote_by_name(SmallLink& story, const wire::LinkRequest& request) {
+  story.repeat(story.west, request, [](const auto& link) { return link.waits.empty(); });
+  story.west.run_ms(2000);
+}
+
+TEST(LinkOwners, APromotedTopicIsWritableWhileItsGroupsAndTheOtherTopicsFollow) {
+  SmallLink story;
+  story.append({"a", "b"});
+  commit_offset(story.east, "left", 1);
+  for (SimCluster* cluster : {&story.west, &story.east})
+    ASSERT_TRUE(cluster->admin().create_topic({"unrelated", 1, 0, {}}).ok());
+  story.settle();
+  wire::LinkRequest request = promotion_of({"pl*"}, {});
+  request.dry_run = true;
+  EXPECT_THAT(story.ask(story.west, request).notes, has_line("their offsets keep following: left"));
+
+  promote_by_name(story, promotion_of({"pl*"}, {}));
+
+  EXPECT_EQ(story.put(story.west, "plain", "k", "new").value(), 3);
+  EXPECT_FALSE(story.put(story.west, "keyed", "k", "refused").ok());
+  story.append({"late"});
+  commit_offset(story.east, "left", 4);
+  story.restart_copy();
+  story.expect_reason(story.west, "topic plain has grown by 1 offset at the source");
+  story.expect(offset_of(story.west, "left") == 3, "a group skips the record that is at 3 here");
+  story.reach(story.west, LinkAction::kFailOver, "failed-over");
+  EXPECT_EQ(story.put(story.west, "plain", "k", "next").value(), 4);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+TEST(LinkOwners, APromotionByNameDecidesOnlyForItsGroup) {
+  SmallLink story;
+  story.append({"a", "b"});
+  for (const char* group : {"billing", "stray"}) commit_offset(story.east, group, 1);
+  story.settle();
+  for (const char* group : {"billing", "stray"}) {
+    commit_offset(story.west, group, 3);
+    commit_offset(story.east, group, 2);
+  }
+
+  promote_by_name(story, promotion_of({}, {"billing"}));
+
+  story.settle();
+  EXPECT_THAT(story.preview_promotion().waits,
+              testing::ElementsAre(testing::HasSubstr("group stray")));
+  EXPECT_EQ(offset_of(story.west, "billing"), 3);
+  wire::LinkRequest typo = promotion_of({}, {"biling"});
+  typo.name = "l";
+  EXPECT_EQ(story.west.admin().link(typo).error().code, client::Code::kNotFound);
+}
+
+TEST(LinkOwners, AGroupIsNotPromotedBeforeTheCopyHasReachedIt) {
+  SmallLink story;
+  bool is_starved = true;
+  story.script.rewrite<kafka::FetchRequest>([&](const auto&, auto& response) {
+    for (auto& topic : response.topics) {
+      if (is_starved) topic.partitions.at(0).records = {};
+    }
+  });
+  story.append({"a"});
+  commit_offset(story.east, "billing", 2);
+  story.settle();
+  EXPECT_THAT(story.ask(story.west, promotion_of({}, {"billing"})).waits,
+              has_line("has not reached the position of group billing"));
+
+  is_starved = false;
+  promote_by_name(story, promotion_of({}, {"billing"}));
+
+  commit_offset(story.east, "billing", 0);
+  story.expect_reason(story.west, "billing was promoted, but is used at the source again");
+  EXPECT_EQ(offset_of(story.west, "billing"), 2);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim

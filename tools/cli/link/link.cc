@@ -60,14 +60,36 @@ Result<Exit> verify_link(Invocation& invocation) {
   return link.problems.empty() ? Exit::kDone : Exit::kPartial;
 }
 
-template <Result<client::LinkDescription> (LinkSteps::*End)(bool)>
-Result<Exit> end_link(Invocation& invocation) {
-  ASSIGN(auto client, invocation.connect());
-  LinkSteps steps(invocation, client.admin());
-  ASSIGN(const auto link, (steps.*End)(!invocation.values.flag("yes")));
+Result<Exit> report_end(Invocation& invocation, const client::LinkDescription& link) {
   invocation.print(link_report(link));
-  if (link.state == "copying") invocation.note("nothing was changed: add --yes");
+  if (link.state == "copying")
+    invocation.note(
+        invocation.values.flag("yes")
+            ? "promoted: start their clients with this cluster's address; the link copies the rest"
+            : "nothing was changed: add --yes");
   return Exit::kDone;
+}
+
+Result<Exit> promote_link(Invocation& invocation) {
+  const OptionValues& values = invocation.values;
+  client::PromotionSpec spec;
+  for (const auto& [option, patterns] :
+       {std::pair("topics", &spec.topics), {"groups", &spec.groups}}) {
+    if (!values.has(option)) continue;
+    *patterns = values.list(option);
+    if (patterns->empty())
+      return Error{Code::kInvalidArgument, std::string("--") + option + " is empty"};
+  }
+  ASSIGN(auto client, invocation.connect());
+  ASSIGN(const auto link, LinkSteps(invocation, client.admin()).promote(!values.flag("yes"), spec));
+  return report_end(invocation, link);
+}
+
+Result<Exit> fail_over_link(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  ASSIGN(const auto link,
+         LinkSteps(invocation, client.admin()).fail_over(!invocation.values.flag("yes")));
+  return report_end(invocation, link);
 }
 
 Result<Exit> delete_link(Invocation& invocation) {
@@ -121,12 +143,23 @@ std::vector<Command> link_commands() {
        .handler = verify_link},
       {.path = "link promote",
        .summary = "wait until the source is quiet and copied, and make the topics writable",
-       .options = with_promotion_options({yes}),
+       .options = with_promotion_options(
+           {yes,
+            {.name = "topics",
+             .type = OptionType::kList,
+             .unit = "GLOB,…",
+             .help = "promote only these topics, and go on copying the rest"},
+            {.name = "groups",
+             .type = OptionType::kList,
+             .unit = "GLOB,…",
+             .help = "promote only these groups and queues, and go on copying the rest"}}),
        .positionals = {name},
-       .examples = {"strandlog link promote primary --yes"},
+       .examples = {"strandlog link promote primary --yes",
+                    "strandlog link promote kafka --topics invoices --groups billing --yes"},
        .json = kLinkJson,
-       .exits = asking({missing, {Exit::kConflict, "the link has failed over"}}),
-       .handler = end_link<&LinkSteps::promote>},
+       .exits = asking({{Exit::kNotFound, "there is no such link, or a pattern matches nothing"},
+                        {Exit::kConflict, "the link has failed over"}}),
+       .handler = promote_link},
       {.path = "link failover",
        .summary = "make the topics writable without the source, and say what may be missing",
        .options = with_link_patience({yes}),
@@ -134,7 +167,7 @@ std::vector<Command> link_commands() {
        .examples = {"strandlog link failover primary --yes"},
        .json = kLinkJson,
        .exits = asking({missing, {Exit::kConflict, "the link was promoted"}}),
-       .handler = end_link<&LinkSteps::fail_over>},
+       .handler = fail_over_link},
       {.path = "link reverse",
        .summary = "on the old source: make its topics copies of the cluster that has taken over",
        .options = with_link_options({yes}),

@@ -1,5 +1,7 @@
 #include "tools/cli/link/link_steps.h"
 
+#include <fnmatch.h>
+
 #include "base/quantity_text.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/waiting.h"
@@ -154,9 +156,10 @@ Result<void> LinkSteps::check_equal(const Link& link) {
 }
 
 // It waits with dry runs, so that the audit log has only real attempts.
-Result<LinkSteps::Link> LinkSteps::promote(bool dry_run) {
-  const client::PromotionSpec spec{invocation_.values.duration("quiet-for"),
-                                   invocation_.values.flag("ignore-groups"), verification_};
+Result<LinkSteps::Link> LinkSteps::promote(bool dry_run, client::PromotionSpec spec) {
+  spec.quiet = invocation_.values.duration("quiet-for");
+  spec.ignores_groups = invocation_.values.flag("ignore-groups");
+  spec.verification = verification_;
   ASSIGN(const Link present, lift(admin_.describe_link(name_)));
   if (dry_run || present.state == "promoted") return lift(admin_.promote_link(name_, spec, true));
   const auto attempt = [&] {
@@ -169,7 +172,7 @@ Result<LinkSteps::Link> LinkSteps::promote(bool dry_run) {
                       : "waiting: " + first_of_lines(link.waits);
          }));
   TRY(check_equal(last));
-  ASSIGN(Link promoted, await_release());
+  ASSIGN(Link promoted, await_release(spec));
   promoted.notes = last.notes;
   promoted.verification = last.verification;
   return promoted;
@@ -180,15 +183,20 @@ Result<LinkSteps::Link> LinkSteps::fail_over(bool dry_run) {
   return dry_run || !begun.ok() ? begun : await_release();
 }
 
-Result<LinkSteps::Link> LinkSteps::await_release() {
-  return repeat([this] { return admin_.describe_link(name_); },
-                [](const Link& link) {
-                  return link.topics.empty()
-                             ? ""
-                             : with_problem(
-                                   "making " + counted(link.topics.size(), "topic") + " writable",
-                                   link);
-                });
+Result<LinkSteps::Link> LinkSteps::await_release(const client::PromotionSpec& spec) {
+  const auto is_awaited = [&](const Link::Topic& topic) {
+    return (spec.topics.empty() && spec.groups.empty()) ||
+           std::ranges::any_of(spec.topics, [&](const std::string& pattern) {
+             return fnmatch(pattern.c_str(), topic.name.c_str(), 0) == 0;
+           });
+  };
+  return repeat(
+      [this] { return admin_.describe_link(name_); },
+      [&](const Link& link) {
+        const auto left = static_cast<size_t>(std::ranges::count_if(link.topics, is_awaited));
+        return left == 0 ? ""
+                         : with_problem("making " + counted(left, "topic") + " writable", link);
+      });
 }
 
 }  // namespace strandlog::tools

@@ -28,7 +28,7 @@ class LinkSteps {
   Result<Link> verify(bool resumes = false);
   /// With `dry_run`, it only says what the promotion would wait for. After verify(), it also
   /// verifies the records that have come since.
-  Result<Link> promote(bool dry_run);
+  Result<Link> promote(bool dry_run, client::PromotionSpec spec = {});
   Result<Link> fail_over(bool dry_run);
 
   /// kCorruption with the differences.
@@ -38,7 +38,8 @@ class LinkSteps {
   /// Repeats `ask` until `pending` has no text for its result. Each new text is progress.
   Result<Link> repeat(const std::function<client::Result<Link>()>& ask,
                       const std::function<std::string(const Link&)>& pending);
-  Result<Link> await_release();
+  /// Of the topics that match, or of all.
+  Result<Link> await_release(const client::PromotionSpec& spec = {});
 
   const Invocation& invocation_;
   client::Admin admin_;

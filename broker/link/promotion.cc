@@ -1,0 +1,273 @@
+#include "broker/link/promotion.h"
+
+#include <fnmatch.h>
+
+#include "base/quantity_text.h"
+#include "broker/link/link_status.h"
+#include "broker/space/room.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kMaxPromotionPatterns = 1000, kMaxPromotedByName = 10'000;
+
+bool matches_name(const std::string& pattern, const std::string& name) {
+  return pattern == name || fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+}
+
+/// What a promotion covers, apart from what was promoted before.
+struct PromotionScope {
+  bool is_whole = true;
+  std::set<std::string> topics = {}, groups = {};
+  bool has_unlisted_groups = false;  ///< a pattern may match groups that the round has not seen
+
+  bool covers(const LinkSubject& subject) const {
+    if (is_whole || subject.kind == LinkSubject::Kind::kLink) return true;
+    if (subject.kind == LinkSubject::Kind::kTopic) return topics.contains(subject.name);
+    return subject.name.empty() ? has_unlisted_groups : groups.contains(subject.name);
+  }
+};
+
+/// Adds the candidates that match. kNotFound if a pattern matches neither one of those nor a
+/// promoted name.
+Result<void> match_names(const std::vector<std::string>& patterns,
+                         const std::set<std::string>& candidates,
+                         const std::set<std::string>& promoted, const std::string& kind,
+                         std::set<std::string>& matched) {
+  Result<void> result;
+  for (const std::string& pattern : patterns) {
+    const auto matches = [&](const std::string& name) { return matches_name(pattern, name); };
+    std::ranges::copy_if(candidates, std::inserter(matched, matched.end()), matches);
+    if (std::ranges::none_of(candidates, matches) && std::ranges::none_of(promoted, matches))
+      result = Error{
+          Code::kNotFound,
+          std::string("the link has no ").append(kind).append(" that matches ").append(pattern)};
+  }
+  return result;
+}
+
+Result<PromotionScope> scope_of_request(const SyncRound& round, const wire::LinkRequest& request) {
+  PromotionScope scope{request.promoted_topics.empty() && request.promoted_groups.empty()};
+  if (request.promoted_topics.size() + request.promoted_groups.size() > kMaxPromotionPatterns)
+    return Error{Code::kTooLarge, "a promotion can have at most 1000 patterns"};
+  std::set<std::string> topics, groups, promoted_topics, promoted_groups;
+  for (const auto& [name, id] : round.context.catalog.topic_names()) {
+    if (round.copy_of(name) != nullptr) topics.insert(name);
+  }
+  for (const auto& [name, group] : round.groups) groups.insert(name);
+  for (const auto& [name, topic] : round.progress().topics) promoted_topics.insert(name);
+  for (const auto& [name, moved] : round.progress().groups) {
+    if (round.is_promoted(LinkSubject::group(name))) promoted_groups.insert(name);
+  }
+  const auto found_topics =
+      match_names(request.promoted_topics, topics, promoted_topics, "topic", scope.topics);
+  const auto found_groups =
+      match_names(request.promoted_groups, groups, promoted_groups, "group", scope.groups);
+  const bool has_all_groups =
+      std::ranges::count(round.failures, LinkSubject::group(), &LinkObstacle::subject) == 0;
+  if (std::ranges::count(round.failures, LinkSubject{}, &LinkObstacle::subject) == 0) {
+    if (!found_topics.ok()) return found_topics.error();
+    if (has_all_groups && !found_groups.ok()) return found_groups.error();
+  }
+  if (!has_all_groups && !request.promoted_groups.empty()) scope.has_unlisted_groups = true;
+  if (scope.topics.size() + scope.groups.size() > kMaxPromotedByName)
+    return Error{Code::kTooLarge, "a promotion can name at most 10000 topics and groups"};
+  return scope;
+}
+
+class PromotionPlanner {
+ public:
+  PromotionPlanner(const SyncRound& round, const wire::LinkRequest& request, PromotionScope scope)
+      : round_(round), request_(request), scope_(std::move(scope)) {
+    for (const wire::CopyReport& report : round.reports) {
+      const CatalogTopic* topic = catalog_.topic(report.where.topic);
+      if (topic != nullptr && covers_topic(topic->name)) reports_.push_back(report);
+    }
+  }
+
+  Promotion plan(const SourceChanges& changes) {
+    Promotion promotion{summarize_link(catalog_, round_.link, reports_), scope_.is_whole};
+    wire::LinkStatus& status = promotion.status;
+    for (const LinkObstacle& failure : round_.failures) {
+      if (scope_.covers(failure.subject)) add_link_line(status.problems, failure.text);
+    }
+    for (const std::string& problem : status.problems) add_link_line(status.waits, problem);
+    find_doubts();
+    change_ = changes.since(round_.context.turn.now.plus_ms(-int64_t{request_.quiet_ms}),
+                            [this](const LinkSubject& subject) { return scope_.covers(subject); });
+    const PromotionFacts facts = gather_facts();
+    const std::vector<PromotionBlocker> blockers = promotion_blockers(facts);
+    for (const PromotionBlocker& blocker : blockers) explain(blocker, facts, status.waits);
+    add_notes(status.notes);
+    promotion.is_ready = blockers.empty();
+    if (promotion.is_ready) promotion.changes = scope_.is_whole ? end_link() : promote_by_name();
+    return promotion;
+  }
+
+ private:
+  bool covers_topic(const std::string& name) const {
+    return round_.copy_of(name) != nullptr && scope_.covers(LinkSubject::topic(name));
+  }
+
+  // An offset past the source's own end, or past a promoted topic's, is never reached.
+  bool may_reach(const SourcePartition& partition) const {
+    const auto copied = round_.copied_ends.find(partition),
+               end = round_.source_ends.find(partition);
+    return round_.topics.contains(partition.topic) &&
+           (copied == round_.copied_ends.end() || end == round_.source_ends.end() ||
+            copied->second < end->second);
+  }
+
+  void find_doubts() {
+    for (const LinkObstacle& doubt : round_.doubts) {
+      if (scope_.is_whole ||
+          (doubt.subject.kind == LinkSubject::Kind::kGroup && scope_.covers(doubt.subject)))
+        add_link_line(doubts_, doubt.text);
+    }
+    for (const auto& [name, group] : round_.groups) {
+      if (scope_.is_whole ? group.topics.empty() : !scope_.groups.contains(name)) continue;
+      const std::string subject = (group.is_queue ? "queue " : "group ") + name;
+      if (group.has_members)
+        add_link_line(doubts_, "group " + name + " has members at the source: stop them");
+      if (group.owner == GroupOwner::kBoth && scope_.is_whole)
+        add_link_line(doubts_, group.conflict);
+      const bool is_capped =
+          !scope_.is_whole &&
+          std::ranges::any_of(group.capped, [this](const auto& one) { return may_reach(one); });
+      if (group.is_behind || is_capped)
+        add_link_line(doubts_, "the copy has not reached the position of " + subject + ": wait");
+    }
+  }
+
+  PromotionFacts gather_facts() const {
+    PromotionFacts facts{
+        .has_failed_step = std::ranges::any_of(
+            round_.failures, [this](const auto& one) { return scope_.covers(one.subject); }),
+        .is_source_quiet = !change_,
+        .has_doubtful_groups = !doubts_.empty() && !request_.ignores_groups,
+        .wants_verification = request_.verification != 0};
+    for (const auto& [partition, end] : round_.source_ends)
+      facts.partitions_at_source += scope_.covers(LinkSubject::topic(partition.topic)) ? 1 : 0;
+    for (const auto& [id, topic] : catalog_.topics())
+      facts.linked_partitions +=
+          is_linked(topic) && covers_topic(topic.name) ? topic.partitions.size() : 0;
+    for (const auto& [id, broker] : catalog_.brokers()) {
+      const wire::SpaceReport* space = round_.context.health.space(id);
+      if (space && space->used > capacity_of(*space) && (scope_.is_whole || !scope_.topics.empty()))
+        facts.over_budget.push_back(id);
+    }
+    for (const wire::CopyReport& report : reports_) {
+      const auto end = round_.source_ends.find(source_partition(catalog_, report.where));
+      facts.partitions.push_back(
+          {report, end == round_.source_ends.end() ? std::nullopt : std::optional(end->second),
+           CopyState::of(*catalog_.topic(report.where.topic)).is_unverified});
+    }
+    return facts;
+  }
+
+  void explain(const PromotionBlocker& blocker, const PromotionFacts& facts,
+               std::vector<std::string>& waits) const {
+    using enum PromotionBlocker::Reason;
+    const auto add = [&](const std::string& line) { add_link_line(waits, line); };
+    const auto report = [&] { return facts.partitions.at(blocker.subject).report; };
+    const auto name = [&] { return source_partition(catalog_, report().where); };
+    switch (blocker.reason) {
+      case kFailedStep:
+      case kCopyProblem:
+      case kUnverified:
+        return;  // the status has these lines already
+      case kSourceChanging:
+        return add(change_.value_or(""));
+      case kDoubtfulGroups:
+        for (const std::string& doubt : doubts_) add(doubt + ", or add --ignore-groups");
+        return;
+      case kOverBudget:
+        return add(name_of(facts.over_budget.at(blocker.subject)) +
+                   " is above its disk.budget, which would delete records of the promoted topics: "
+                   "raise it");
+      case kBehind:
+        return add("topic " + name().topic +
+                   " is behind the source, or has an open transaction there");
+      case kVerifying:
+        return add("verifying " + name().text() + ": compared " +
+                   counted(report().verified_records, "record"));
+      case kPartitionsChanged:
+        return add("the link's partitions have just changed");
+    }
+  }
+
+  void add_notes(std::vector<std::string>& notes) const {
+    std::set<std::string> promoted, left, with_others, disputed;
+    for (const auto& [name, group] : round_.groups) {
+      if (scope_.groups.contains(name)) {
+        promoted.insert(name);
+        if (group.has_other_topics) with_others.insert(name);
+        if (group.owner == GroupOwner::kBoth) disputed.insert(name);
+      } else if (group.owner != GroupOwner::kThisCluster &&
+                 std::ranges::any_of(
+                     group.topics, [&](const auto& one) { return scope_.topics.contains(one); })) {
+        left.insert(name);
+      }
+    }
+    add_link_names(notes, "the promotion covers these groups", promoted);
+    add_link_names(notes, "these groups have advanced on both sides, and keep their positions here",
+                   disputed);
+    add_link_names(notes, "these groups also have offsets in topics that the link does not copy",
+                   with_others);
+    add_link_names(notes,
+                   "these groups stay at the source, where they get no new records of the promoted "
+                   "topics; their offsets keep following",
+                   left);
+    for (const wire::CopyReport& report : reports_) {
+      if (report.expiring > 0)
+        add_link_line(notes, "within a day of the promotion, retention deletes the oldest " +
+                                 counted(report.expiring, "offset") + " of " +
+                                 source_partition(catalog_, report.where).text());
+    }
+  }
+
+  std::vector<wire::ChangeConfigs> end_link() const {
+    std::map<TopicId, uint64_t> ends;
+    for (const wire::CopyReport& report : reports_)
+      ends[report.where.topic] += static_cast<uint64_t>(report.end);
+    std::map<std::string, MovedGroup> groups;
+    for (const auto& [name, group] : round_.groups) {
+      if (!group.topics.empty() && stores_link_owners(catalog_))
+        groups[name] = {MovedGroup::Reason::kLinkPromoted, group.digest};
+    }
+    return {plan_promoted_ends(round_.link.name, ends),
+            plan_moved_groups(round_.link.name, groups)};
+  }
+
+  std::vector<wire::ChangeConfigs> promote_by_name() const {
+    std::map<std::string, PromotedTopic> topics;
+    for (const wire::CopyReport& report : reports_) {
+      const PromotedTopic first{report.where.topic, round_.context.turn.wall_ms};
+      topics.try_emplace(catalog_.topic(first.id)->name, first)
+          .first->second.ends.push_back({static_cast<uint64_t>(report.end)});
+    }
+    std::map<std::string, MovedGroup> groups;
+    for (const std::string& name : scope_.groups)
+      groups[name] = {MovedGroup::Reason::kPromoted, round_.groups.at(name).digest};
+    return {plan_moved_groups(round_.link.name, groups),
+            plan_promoted_topics(round_.link.name, topics)};
+  }
+
+  const SyncRound& round_;
+  const wire::LinkRequest& request_;
+  const Catalog& catalog_ = round_.context.catalog;
+  const PromotionScope scope_;
+  CopyReports reports_;  ///< of the topics in the scope
+  std::vector<std::string> doubts_;
+  std::optional<std::string> change_;
+};
+
+}  // namespace
+
+Result<Promotion> plan_promotion(const SyncRound& round, const wire::LinkRequest& request,
+                                 const SourceChanges& changes) {
+  ASSIGN(PromotionScope scope, scope_of_request(round, request));
+  return PromotionPlanner(round, request, std::move(scope)).plan(changes);
+}
+
+}  // namespace strandlog::broker
