@@ -206,6 +206,7 @@ strandlog_library(broker
     link/source_watch.cc
     link/topic_release.cc
     link/topic_sync.cc
+    link/unread_holds.cc
     link/whole_queues.cc
     log/fetch_sessions.cc
     log/gap_index.cc

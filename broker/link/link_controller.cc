@@ -5,11 +5,12 @@
 #include "broker/link/access_sync.h"
 #include "broker/link/link_plan.h"
 #include "broker/link/topic_release.h"
+#include "broker/link/unread_holds.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr int64_t kReleaseCheckMs = 250;
+constexpr int64_t kReleaseCheckMs = 250, kHoldCheckMs = 15'000;
 
 std::optional<LinkRow> stored_link(const Catalog& catalog, const std::string& name) {
   const LinkRow* link = find_link(catalog, name);
@@ -40,6 +41,10 @@ std::vector<wire::ChangeConfigs> plan_returned_groups(const Catalog& catalog, co
 void LinkController::tick() {
   follow_rows();
   for (const auto& [name, sync] : syncs_) sync->tick();
+  if (context_.turn.now >= next_hold_check_ && (!checking_holds_ || checking_holds_->is_done())) {
+    next_hold_check_ = context_.turn.now.plus_ms(kHoldCheckMs);
+    checking_holds_.emplace(release_read_holds(context_));
+  }
   if (releasing_ && releasing_->is_done()) {
     if (!releasing_->take().ok()) released_catalog_ = {};
     releasing_.reset();

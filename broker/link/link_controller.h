@@ -36,8 +36,8 @@ class LinkController {
   uint64_t last_verification_ = 0;
   std::map<std::string, std::shared_ptr<LinkSync>> syncs_;
   Index followed_catalog_, released_catalog_;
-  Time next_release_;
-  std::optional<Async<>> releasing_;
+  Time next_release_, next_hold_check_;
+  std::optional<Async<>> releasing_, checking_holds_;
 };
 
 }  // namespace strandlog::broker

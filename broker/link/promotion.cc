@@ -218,11 +218,17 @@ class PromotionPlanner {
                    "these groups stay at the source, where they get no new records of the promoted "
                    "topics; their offsets keep following",
                    left);
+    const int64_t hold_ms = round_.context.config.links.unread_retention_ms;
+    const std::string when = stores_link_owners(catalog_)
+                                 ? "once its groups have read them, or after " +
+                                       fixed(static_cast<double>(hold_ms) / 3'600'000, 1) +
+                                       " hours (link.unread.retention)"
+                                 : "within a day of the promotion";
     for (const wire::CopyReport& report : reports_) {
       if (report.expiring > 0)
-        add_link_line(notes, "within a day of the promotion, retention deletes the oldest " +
-                                 counted(report.expiring, "offset") + " of " +
-                                 source_partition(catalog_, report.where).text());
+        add_link_line(notes, "retention deletes the oldest " + counted(report.expiring, "offset") +
+                                 " of " + source_partition(catalog_, report.where).text() + " " +
+                                 when);
     }
   }
 

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "broker/catalog/backup_rows.h"
 #include "broker/common/task_group.h"
+#include "broker/link/unread_holds.h"
 #include "broker/state/topic_state.h"
 
 namespace strandlog::broker {
@@ -26,8 +27,8 @@ Async<std::vector<wire::CopyReport>> final_reports(LinkContext& context, TopicId
   co_return reports;
 }
 
-// The source's segments end elsewhere, so it may have kept expired records that a group has yet to
-// read.
+// The source's segments end elsewhere, so it may have kept expired records for a reader
+// without a group.
 Async<> delay_expiry(LinkContext& context, TopicId id) {
   const CatalogTopic* topic = context.catalog.topic(id);
   const int64_t retention_ms =
@@ -76,6 +77,7 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   for (const wire::CopyReport& one : reports) ends.push_back({static_cast<uint64_t>(one.end)});
   if (std::ranges::max(reports, {}, &wire::CopyReport::expiring).expiring > 0)
     AWAIT_TRY(delay_expiry(context, id));
+  AWAIT_TRY(hold_unread(context, id, ends));
   AWAIT_TRY(record_copied_ends(context, id, ends));
   if (!is_complete && !is_mutant(Mutant::kFailoverReusesOffsets))
     AWAIT_TRY(prepare_jump(context, id, link, std::move(ends)));

@@ -18,7 +18,8 @@ void follow_topic_expiry(TrimGate& gate, const Catalog& catalog, const BrokerCon
     ExpiryRule rule;
     const CatalogTopic* topic = catalog.topic(replica.spec.topic);
     if (topic == nullptr) return rule;
-    if (!is_linked(*topic))
+    const UnreadHold* hold = unread_hold(catalog, topic->id);
+    if (!is_linked(*topic) && (hold == nullptr || !hold->ends.contains(replica.spec.partition)))
       rule = configured_retention(catalog.settings_of(*topic, config.id), config);
     rule.is_paused = is_expiry_paused(catalog, topic->id, turn.wall_ms);
     if (const CatalogPartition* partition = catalog.partition({topic->id, replica.spec.partition});

@@ -53,5 +53,37 @@ TEST(LinkState, ADrillThereAndBackLeavesTheConfigsAsTheyWere) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkState, UnreadRecordsOutliveASizeLimitUntilTheyAreReadOrTheTimeHasPassed) {
+  for (const bool is_read : {true, false}) {
+    SmallLink story({}, {}, [](broker::BrokerConfig& config, bool is_east) {
+      config.links.unread_retention_ms = 200'000;
+      if (is_east) config.store.segment_bytes = 4u << 20;  // as Kafka's, far above the limit
+    });
+    story.script.rewrite<kafka::DescribeConfigsRequest>([](const auto&, auto& response) {
+      for (auto& topic : response.resources)
+        topic.configs.push_back({.name = "retention.bytes", .value = "1000", .source = 1});
+    });
+    for (int i = 0; i < 20; ++i) {
+      std::string value;
+      while (value.size() < 40'000) value += std::to_string(story.dice.next());
+      story.append({value});
+    }
+    ASSERT_TRUE(story.east.admin().set_offsets("nightly", {{{"plain", 0}, 1}}).ok());
+    story.reach(story.west, LinkAction::kPromote, "promoted");
+    story.reach(story.west, LinkAction::kDelete, "promoted");
+    const auto start_after = [&](int64_t ms) {
+      story.west.run_ms(ms);
+      return story.west.admin().describe_topic("plain")->partitions.at(0).start;
+    };
+
+    EXPECT_EQ(start_after(60'000), 0);
+    ASSERT_TRUE(
+        story.west.admin().set_offsets("nightly", {{{"plain", 0}, is_read ? 21 : 20}}).ok());
+    EXPECT_EQ(start_after(40'000) > 0, is_read);
+    EXPECT_GT(start_after(140'000), 0);
+    EXPECT_THAT(story.violations(), testing::IsEmpty());
+  }
+}
+
 }  // namespace
 }  // namespace strandlog::sim
