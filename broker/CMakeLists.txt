@@ -178,6 +178,7 @@ strandlog_library(broker
     kafka/transactions_api.cc
     link/access_sync.cc
     link/copied_entries.cc
+    link/empty_topics.cc
     link/fetched_batch.cc
     link/group_owners.cc
     link/group_sync.cc

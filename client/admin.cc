@@ -225,7 +225,8 @@ Result<LinkDescription> Admin::create_link(const LinkSpec& spec, bool dry_run) {
              .copies_quotas = spec.copies_quotas,
              .copies_users = spec.copies_users,
              .copies_certificates = spec.copies_certificates,
-             .accepts_empty_tails = spec.accepts_empty_tails});
+             .accepts_empty_tails = spec.accepts_empty_tails,
+             .adopted = spec.adopted});
 }
 Result<std::vector<LinkDescription>> Admin::list_links() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).links({});

@@ -168,7 +168,8 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   const bool reverses = request.action == wire::LinkRequest::Action::kReverse;
   const auto existing = stored_link(context_.catalog, request.name);
   CO_ASSIGN(LinkRow link, requested_link(context_, request));
-  if (link == existing && (!link.is_copying() || (!reverses && !request.dry_run))) {
+  if (link == existing &&
+      (!link.is_copying() || (!reverses && !request.dry_run && request.adopted.empty()))) {
     AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
     co_return status;
   }
@@ -182,7 +183,7 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   }
   link.cluster = (*view)->cluster;
   SyncRound round{context_, client, link, true, true, *view};
-  AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, reverses));
+  AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, request));
   if (request.dry_run || !plan.problems.empty()) co_return plan;
   std::vector<wire::ChangeConfigs> claims;
   if (reverses && link.id.empty()) {
@@ -193,6 +194,7 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   for (const std::string& name : round.adopted) {
     CopyState copy = new_copy(link, round.view->topics.at(name));
     copy.is_unverified = round.unverified.contains(name);
+    if (round.empty.contains(name)) copy.adopted_ms = context_.turn.wall_ms;
     AWAIT_TRY(context_.call(wire::AlterTopicRequest{name, copy.configs(), {}}));
   }
   plan.state = "copying";

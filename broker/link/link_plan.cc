@@ -4,6 +4,7 @@
 #include "base/quantity_text.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/link/access_sync.h"
+#include "broker/link/empty_topics.h"
 #include "broker/link/group_sync.h"
 #include "broker/link/link_status.h"
 #include "broker/link/reversal.h"
@@ -118,7 +119,9 @@ void note_lack_of_room(SyncRound& round, const wire::LinkStatus& plan) {
                               : std::min<size_t>(3, context.catalog.brokers().size());
   uint64_t needed = 0, room = 0;
   for (const wire::LinkedTopic& topic : plan.topics)
-    needed += context.catalog.topic_named(topic.name) ? 0 : topic.bytes * copies;
+    needed += context.catalog.topic_named(topic.name) && !round.empty.contains(topic.name)
+                  ? 0
+                  : topic.bytes * copies;
   for (const auto& [id, broker] : context.catalog.brokers()) {
     const wire::SpaceReport* space = context.health.space(id);
     if (space == nullptr) return;
@@ -219,7 +222,8 @@ Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkReque
   return link;
 }
 
-Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
+Async<wire::LinkStatus> plan_link(SyncRound& round, wire::LinkRequest request) {
+  CO_ASSIGN(const std::string adopted, joined_patterns(request.adopted, ""));
   if (round.view->cluster == round.context.broker_state.cluster.text())
     co_return Error{Code::kConflict, "source " + round.link.source + " is this cluster itself"};
   wire::LinkStatus plan{round.link.name, round.link.source, "planned", {.lag = 0}};
@@ -230,7 +234,9 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses) {
   AWAIT_TRY(reach_from_all_brokers(round));
   if (round.failures.empty()) {
     const std::string source = "source " + round.link.source;
-    if (reverses) AWAIT_TRY(round.attempt(source, find_adoptable(round)));
+    if (request.action == wire::LinkRequest::Action::kReverse)
+      AWAIT_TRY(round.attempt(source, find_adoptable(round)));
+    if (!adopted.empty()) AWAIT_TRY(find_empty_topics(round, adopted));
     topics.choose(round);
     AWAIT_TRY(round.attempt(source, round.probe_state()));
     note_unmatched_patterns(round);

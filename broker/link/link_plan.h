@@ -9,8 +9,8 @@ namespace strandlog::broker {
 Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkRequest& request);
 
 /// Tries the source from every broker, and lists what the link would copy and leave behind. The
-/// round needs its `view`. The link may be stored unless the plan has problems. For a reversal,
-/// it sets the round's `adopted`.
-Async<wire::LinkStatus> plan_link(SyncRound& round, bool reverses);
+/// round needs its `view`. The link may be stored unless the plan has problems. It sets the
+/// round's `adopted`.
+Async<wire::LinkStatus> plan_link(SyncRound& round, wire::LinkRequest request);
 
 }  // namespace strandlog::broker

@@ -210,8 +210,9 @@ Async<> PartitionCopy::take_start(Offset asked, Offset start) {
   if (start <= end) co_return {};
   CopiedEntries copied(end);
   // An older topic's log is empty because the source's was: a first fetch would have left a gap.
-  const bool is_new =
-      context_.turn.wall_ms < context_.catalog.topic(where_.topic)->created_ms + kFirstFetchMs;
+  const CatalogTopic& topic = *context_.catalog.topic(where_.topic);
+  const bool is_new = context_.turn.wall_ms <
+                      CopyState::of(topic).adopted_ms.value_or(topic.created_ms) + kFirstFetchMs;
   if (end == Offset{} && source_end_ < 0 && is_new) {
     copied.add_gap(start);
   } else {

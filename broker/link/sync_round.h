@@ -54,8 +54,10 @@ struct SyncRound {
   std::set<std::string> topics = {};
   /// Those that were promoted by name. The groups that are left at the source still follow in them.
   std::set<std::string> promoted = {};
-  /// Existing topics that a reversal would make copies.
+  /// Existing topics that the plan would make copies.
   std::set<std::string> adopted = {};
+  /// Those of them that were never written.
+  std::set<std::string> empty = {};
   /// Those of them whose last record cannot be compared. A write during the reversal would not
   /// show.
   std::set<std::string> unverified = {};

@@ -15,12 +15,6 @@ constexpr const char* kBrokersOwnTopics =
     "canary*,_redpanda.*,_confluent-metrics,_confluent-telemetry-metrics,_confluent_balancer_*,__"
     "CruiseControlMetrics,strimzi.cruisecontrol.*";
 
-bool matches_glob(const std::string& patterns, const std::string& name) {
-  return std::ranges::any_of(split_list(patterns), [&](const std::string& pattern) {
-    return fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
-  });
-}
-
 Result<void> check_new_copy(const SyncRound& round, const std::string& name,
                             const SourceView::Topic& topic) {
   TRY(check_source(topic.error));
@@ -31,7 +25,8 @@ Result<void> check_new_copy(const SyncRound& round, const std::string& name,
     return Error{Code::kTooLarge, "it has too many partitions"};
   if (round.context.catalog.topic_named(name))
     return Error{Code::kConflict,
-                 "it exists here already: delete it, or leave it out with --exclude"};
+                 "it exists here already: delete it, leave it out with --exclude, or add --adopt "
+                 "if it was never written"};
   return {};
 }
 
@@ -68,6 +63,12 @@ Async<> copy_log_starts(SyncRound& round, std::vector<SourcePartition> partition
 }
 
 }  // namespace
+
+bool matches_glob(const std::string& patterns, const std::string& name) {
+  return std::ranges::any_of(split_list(patterns), [&](const std::string& pattern) {
+    return fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+  });
+}
 
 bool link_selects(const LinkRow& link, const std::string& name, const SourceView::Topic& topic) {
   return !topic.is_internal && !matches_glob(kBrokersOwnTopics, name) &&

@@ -8,6 +8,8 @@ namespace strandlog::broker {
 
 constexpr size_t kMaxLinkedTopics = 10'000;
 
+/// `patterns` are separated by commas.
+bool matches_glob(const std::string& patterns, const std::string& name);
 /// Whether the link's patterns choose it, and it does not belong to the source's brokers.
 bool link_selects(const LinkRow& link, const std::string& name, const SourceView::Topic& topic);
 /// Its configs make a topic a copy of this one.

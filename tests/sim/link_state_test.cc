@@ -85,5 +85,29 @@ TEST(LinkState, UnreadRecordsOutliveASizeLimitUntilTheyAreReadOrTheTimeHasPassed
   }
 }
 
+TEST(LinkState, OnlyARequestAdoptsATopicAndOnlyOneThatWasNeverWritten) {
+  SmallLink story;
+  for (const char* topic : {"empty", "written"}) {
+    ASSERT_TRUE(story.west.admin().create_topic({topic, 1, 0, {{"retention.ms", "5"}}}).ok());
+    ASSERT_TRUE(story.east.admin().create_topic({topic, 2, 0, {}}).ok());
+    ASSERT_TRUE(story.put(story.east, topic, "k", "theirs").ok());
+  }
+  ASSERT_TRUE(story.put(story.west, "written", "k", "ours").ok());
+  story.settle();
+  EXPECT_THAT(story.ask(story.west, {}).problems, has_line("topic empty: it exists here already"));
+
+  wire::LinkRequest request{.action = LinkAction::kCreate, .adopted = {"*"}};
+  EXPECT_THAT(story.ask(story.west, request).problems, has_line("written cannot be adopted"));
+  request.excluded = {"written"};
+  EXPECT_THAT(story.ask(story.west, request).notes, has_line("take the source's configs: empty"));
+
+  story.settle();
+  EXPECT_THAT(own_configs(story.west, "empty"), testing::IsEmpty());
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  EXPECT_EQ(story.west.admin().describe_topic("empty")->partitions.size(), 2U);
+  EXPECT_EQ(story.put(story.west, "empty", "k", "next").value(), 1);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim

@@ -26,6 +26,8 @@ struct LinkSpec {
   bool copies_certificates = false;  ///< with `copies_users`: their logins by client certificate
   /// In compacted topics, last offsets for which the source keeps returning nothing become gaps.
   bool accepts_empty_tails = false;
+  /// Glob patterns of topics that exist here and were never written. This call makes them copies.
+  std::vector<std::string> adopted = {};
 };
 
 struct PromotionSpec {

@@ -54,6 +54,10 @@ OptionTable with_link_options(OptionTable options) {
        {.name = "certificates",
         .type = OptionType::kBool,
         .help = "with --users: let them log in with this cluster's client certificates too"},
+       {.name = "adopt",
+        .type = OptionType::kList,
+        .unit = "GLOB,…",
+        .help = "copy into these topics, which exist here and were never written"},
        {.name = "accept-empty-tails",
         .type = OptionType::kBool,
         .help = "in compacted topics, pass last offsets for which the source keeps returning "
@@ -112,6 +116,7 @@ Result<LinkSteps::Link> LinkSteps::create(bool dry_run, bool reverses) {
   spec.copies_quotas = values.flag("quotas");
   spec.copies_users = values.flag("users");
   spec.copies_certificates = values.flag("certificates");
+  if (values.has("adopt")) spec.adopted = values.list("adopt");
   spec.accepts_empty_tails = values.flag("accept-empty-tails");
   return lift(admin_.create_link(spec, dry_run));
 }
