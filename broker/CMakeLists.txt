@@ -179,6 +179,7 @@ strandlog_library(broker
     link/access_sync.cc
     link/copied_entries.cc
     link/empty_topics.cc
+    link/end_comparison.cc
     link/fetched_batch.cc
     link/group_owners.cc
     link/group_sync.cc

@@ -2,7 +2,6 @@
 
 #include "broker/common/task_group.h"
 #include "broker/link/link_status.h"
-#include "broker/link/reversal.h"
 #include "broker/partition/retention.h"
 #include "broker/view/topic_expiry.h"
 
@@ -10,7 +9,8 @@ namespace strandlog::broker {
 namespace {
 
 constexpr int64_t kLinkScanMs = 200, kLinkMeasureMs = 1000, kAwaitLinkCatalogMs = 1000;
-constexpr size_t kEndsComparedAtOnce = 8;
+constexpr int64_t kLinkCleanupMs = 60'000;
+constexpr size_t kBrokersReachedAtOnce = 16;
 
 uint64_t offsets_past_retention(const LinkContext& context, const Replica& leader) {
   const ExpiryRule rule =
@@ -24,6 +24,10 @@ uint64_t offsets_past_retention(const LinkContext& context, const Replica& leade
 }  // namespace
 
 void LedLinks::tick() {
+  if (context_.turn.now >= next_cleanup_) {
+    next_cleanup_ = context_.turn.now.plus_ms(kLinkCleanupMs);
+    ends_.forget_old();
+  }
   if (links_.empty() && context_.metrics.links.empty() && links_of(context_.catalog).empty())
     return;
   if (scanned_catalog_ != context_.catalog.applied() && context_.turn.now >= next_scan_) scan();
@@ -121,26 +125,14 @@ Async<> LedLinks::ask_source(const wire::LinkStepRequest& request,
       topics.insert(topic->name);
   }
   AWAIT_ASSIGN(const SharedView view, client.describe(std::move(topics)));
-  if (request.step == wire::LinkStepRequest::Step::kReach) {
-    for (const std::string& address : view->brokers)
-      AWAIT_TRY(client.call(address, kafka::ApiVersionsRequest{}, 0, 0));
+  if (request.step == wire::LinkStepRequest::Step::kCompareEnds) {
+    AWAIT_TRY(ends_.run(client, view, reports));
+    co_return {};
   }
-  TaskGroup<bool> comparisons(kEndsComparedAtOnce);
-  for (const wire::CopyReport& one : reports)
-    comparisons.add([&] { return compare_log_ends(context_, client, view, one.where); });
-  for (wire::CopyReport& one : reports) {
-    auto comparing = comparisons.next();
-    const auto compared = co_await comparing;
-    // Without an end, the controller could not compare the topic's digest.
-    if (one.end < 0) continue;
-    one.is_checked = compared.ok() && *compared;
-    one.needs_verification = compared.ok() && !*compared;
-    one.has_diverged = !compared.ok() && compared.error().code == Code::kConflict;
-    one.problem = compared.ok() ? "" : compared.error().text;
-    if (one.needs_verification)
-      one.problem =
-          "its last record was deleted on one side, and the source may lack some of this topic";
-  }
+  TaskGroup<kafka::ApiVersionsResponse> calls(kBrokersReachedAtOnce);
+  for (const std::string& address : view->brokers)
+    calls.add([&] { return client.call(address, kafka::ApiVersionsRequest{}, 0, 0); });
+  while (!calls.empty()) AWAIT_TRY(calls.next());
   co_return {};
 }
 

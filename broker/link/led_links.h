@@ -1,6 +1,7 @@
 // LedLinks: the linked partitions that this broker leads.
 #pragma once
 
+#include "broker/link/end_comparison.h"
 #include "broker/link/link_fetcher.h"
 #include "broker/link/link_verifier.h"
 
@@ -34,8 +35,9 @@ class LedLinks {
 
   LinkContext& context_;
   std::map<std::string, Link> links_;  ///< by ID
+  EndComparison ends_{context_};
   Index scanned_catalog_;
-  Time next_scan_, next_measurement_;
+  Time next_scan_, next_measurement_, next_cleanup_;
 };
 
 }  // namespace strandlog::broker

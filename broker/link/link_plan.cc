@@ -236,6 +236,11 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, wire::LinkRequest request) {
     const std::string source = "source " + round.link.source;
     if (request.action == wire::LinkRequest::Action::kReverse)
       AWAIT_TRY(round.attempt(source, find_adoptable(round)));
+    if (!round.unfinished.empty()) {
+      plan.problems = round.problems();
+      plan.waits = {round.unfinished};
+      co_return plan;
+    }
     if (!adopted.empty()) AWAIT_TRY(find_empty_topics(round, adopted));
     topics.choose(round);
     AWAIT_TRY(round.attempt(source, round.probe_state()));

@@ -10,8 +10,6 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr int32_t kLastRecordWaitMs = 1000;
-
 /// The topics that still end where the source's link has stopped copying them.
 std::set<TopicId> fully_copied_topics(const SyncRound& round, const SourceConfigs& configs) {
   std::map<TopicId, std::vector<Offset>> ends;
@@ -62,43 +60,6 @@ void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
 
 }  // namespace
 
-Async<bool> compare_log_ends(LinkContext& context, SourceClient& client, SharedView view,
-                             wire::TopicPartition where) {
-  const Replica* leader = context.locator.leading(where).replica;
-  if (!leader || !leader->group->committed_in_term())
-    co_return Error{Code::kNoLeader, "its leader here is changing"};
-  const Offset end = leader->stored->next_offset;
-  if (leader->stable().end != end)
-    co_return Error{Code::kBusy, "it is being written here, or has an open transaction"};
-  const bool is_empty = context.replicas.log_start(*leader) >= end;
-  SourceClient::Wanted wanted{source_partition(context.catalog, where), {}, {}};
-  CO_ASSIGN(wanted.leader, view->leader_of(wanted.partition));
-  const Error longer{Code::kConflict, "it has records that the source lacks"};
-  auto listing = client.list_offsets(view, std::vector(1, wanted.partition), SourceClient::kLatest);
-  const auto ends = co_await listing;
-  if (ends.error) co_return *ends.error;
-  if (const Offset theirs = ends.found.at(wanted.partition); theirs < end)
-    co_return Error{longer.code, longer.text + ", from offset " + std::to_string(theirs.value)};
-  if (is_empty) co_return true;
-  wanted.from = end.previous();
-  AWAIT_ASSIGN(const OffsetContent ours, context.own_content(where, wanted.from));
-  AWAIT_ASSIGN(const auto fetched, client.fetch(std::vector(1, wanted), 1, kLastRecordWaitMs));
-  OffsetContent theirs;
-  if (const auto& one = fetched.partitions.front();
-      one.error != kafka::ErrorCode::kOffsetOutOfRange) {
-    CO_TRY(check_source(one.error));
-    CO_ASSIGN(const auto batches, fetched_batches(one, wanted.from));
-    if (batches.empty()) co_return Error{Code::kBusy, "the source has returned no record"};
-    CO_ASSIGN(theirs, OffsetContent::at(wanted.from, batches.front()));
-    if (theirs.kind == OffsetContent::Kind::kSkipped && !context.compacts(where.topic))
-      co_return Error{longer.code, longer.text + ", from offset " +
-                                       std::to_string(batches.front().begin().value)};
-  }
-  const OffsetContent::Match match = ours.match(theirs, context.compacts(where.topic));
-  if (match == OffsetContent::Match::kDifferent) co_return longer;
-  co_return match == OffsetContent::Match::kEqual;
-}
-
 Async<> find_adoptable(SyncRound& round) {
   const Catalog& catalog = round.context.catalog;
   wire::LinkStepRequest request{.step = wire::LinkStepRequest::Step::kCompareEnds,
@@ -125,6 +86,13 @@ Async<> find_adoptable(SyncRound& round) {
   }
   auto asking = round.context.ask_leaders(std::move(request));
   round.reports = co_await asking;
+  if (const auto left = std::ranges::count_if(round.reports, &wire::CopyReport::is_pending);
+      left > 0) {
+    round.unfinished =
+        "the ends of " + counted(static_cast<size_t>(left), "partition") + " are not compared yet";
+    round.fail(round.unfinished + ": repeat the command");
+    co_return {};
+  }
   add_reversal_problems(round, fully_copied_topics(round, configs));
   if (!round.adopted.empty())
     round.note("this makes " + counted(round.adopted.size(), "existing topic") +

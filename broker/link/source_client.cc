@@ -6,7 +6,6 @@ namespace {
 constexpr int64_t kSourceCallMs = 300'000;  // the network gives up sooner unless bytes arrive
 constexpr int32_t kMaxSourceThrottleMs = 30'000, kListOffsetsMs = 10'000;
 constexpr int16_t kMetadataWithoutCreation = 4, kMetadataWithReliableEpochs = 9;
-constexpr uint32_t kMinPartitionFetchBytes = 1u << 20;
 constexpr size_t kMaxSourceBrokers = 200, kMaxSourceNameBytes = 255;
 
 std::string fetch_name(const SourceClient::Wanted& wanted, bool uses_ids) {
@@ -220,7 +219,7 @@ Task<SourceClient::Offsets> SourceClient::list_offsets(SharedView view,
 }
 
 Async<SourceClient::Fetched> SourceClient::fetch(std::vector<Wanted> wanted, uint32_t max_bytes,
-                                                 int32_t max_wait_ms) {
+                                                 int32_t max_wait_ms, uint32_t partition_bytes) {
   constexpr kafka::Api kApi = kafka::FetchRequest::kApi;
   const std::string address = wanted.front().leader.address;
   const auto highest = static_cast<int16_t>(std::ranges::all_of(wanted, has_topic_id)
@@ -232,7 +231,7 @@ Async<SourceClient::Fetched> SourceClient::fetch(std::vector<Wanted> wanted, uin
                               .max_bytes = static_cast<int32_t>(max_bytes),
                               .isolation_level = 1};
   const auto each =
-      static_cast<int32_t>(std::max<size_t>(max_bytes / wanted.size(), kMinPartitionFetchBytes));
+      static_cast<int32_t>(std::max<size_t>(max_bytes / wanted.size(), partition_bytes));
   std::map<SourcePartition, size_t> places;
   for (const Wanted& one : wanted) {
     const std::string name = fetch_name(one, version >= kApi.first_version_with_ids);

@@ -102,8 +102,10 @@ class SourceClient {
   Async<SharedView> describe(std::optional<std::set<std::string>> topics);
   Task<Offsets> list_offsets(SharedView view, std::vector<SourcePartition> partitions,
                              int64_t which);
-  /// Committed records, from one leader.
-  Async<Fetched> fetch(std::vector<Wanted> wanted, uint32_t max_bytes, int32_t max_wait_ms);
+  /// Committed records, from one leader. Each partition may take its share of `max_bytes`, and at
+  /// least `partition_bytes`.
+  Async<Fetched> fetch(std::vector<Wanted> wanted, uint32_t max_bytes, int32_t max_wait_ms,
+                       uint32_t partition_bytes = 1u << 20);
 
  private:
   static constexpr const char* kClientId = "strandlog-link";

@@ -76,6 +76,8 @@ struct SyncRound {
   std::vector<LinkObstacle> doubts = {};
   /// A step has failed for a passing reason, so the findings may lack some that still hold.
   bool is_partial = false;
+  /// A step has run out of time, and a later round continues it.
+  std::string unfinished = {};
   LinkFindings findings = {};
 
   void note(const std::string& line) { add_link_line(findings.notes, line); }

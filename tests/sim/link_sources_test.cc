@@ -175,5 +175,64 @@ TEST(LinkSources, APlanSaysWhichSizesItDoesNotKnow) {
   EXPECT_THAT(plan().notes, has_line("does not tell the whole size"));
 }
 
+/// In virtual milliseconds: of the promotion, and of the reversal.
+std::pair<int64_t, int64_t> switch_over(int64_t latency_ms) {
+  constexpr int kPartitions = 200, kGroups = 600;
+  SmallLink story([](SmallLink& early) {
+    EXPECT_TRUE(early.east.admin().create_topic({"wide", kPartitions, 0, {}}).ok());
+    early.run(early.east, [](client::Client& client) {
+      auto producer = client.producer({}).value();
+      for (int i = 0; i < kPartitions; ++i)
+        EXPECT_TRUE(producer.send({"wide", i, {}, "v", {}, {}}).ok());
+      EXPECT_TRUE(producer.flush(std::chrono::seconds(60)).ok());
+    });
+    for (int i = 0; i < kGroups; ++i)
+      EXPECT_TRUE(early.east.admin()
+                      .set_offsets("g" + std::to_string(i), {{{"wide", i % kPartitions}, 1}})
+                      .ok());
+  });
+  story.script.latency_ms = latency_ms;
+  story.settle();
+  const auto time_of = [&](SimCluster& cluster, LinkAction action, const char* state) {
+    const Time began = cluster.schedule().now();
+    EXPECT_EQ(story.reach(cluster, action, state).groups, kGroups);
+    return (cluster.schedule().now().us - began.us) / 1000;
+  };
+  const int64_t promotion_ms = time_of(story.west, LinkAction::kPromote, "promoted");
+  return {promotion_ms, time_of(story.east, LinkAction::kReverse, "copying")};
+}
+
+TEST(LinkSources, DistanceCostsNoRoundTripForEachPartitionOrGroup) {
+  const auto near = switch_over(0), far = switch_over(150);
+  EXPECT_LT(far.first - near.first, 6000);
+  EXPECT_LT(far.second - near.second, 6000);
+}
+
+TEST(LinkSources, AReversalThatRunsOutOfTimeContinues) {
+  constexpr int kPartitions = 30;
+  SmallLink story([](SmallLink& early) {
+    EXPECT_TRUE(early.east.admin().create_topic({"wide", kPartitions, 0, {}}).ok());
+    early.run(early.east, [](client::Client& client) {
+      for (int i = 0; i < kPartitions; ++i)
+        EXPECT_TRUE(client.producer({})->send_sync({"wide", i, {}, "v", {}, {}}).ok());
+    });
+  });
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  story.script.latency_ms = 1000;
+  story.script.rewrite<kafka::FetchRequest>([](const auto&, auto& response) {
+    bool has_room = true;  // for one batch, as if each were huge
+    for (auto& topic : response.topics) {
+      for (auto& partition : topic.partitions) {
+        if (!std::exchange(has_room, false)) partition.records = {};
+      }
+    }
+  });
+
+  const auto first = story.ask(story.east, {LinkAction::kReverse});
+  EXPECT_EQ(first.state, "planned");
+  EXPECT_THAT(first.waits, has_line("are not compared yet"));
+  EXPECT_EQ(story.ask(story.east, {LinkAction::kReverse}).state, "copying");
+}
+
 }  // namespace
 }  // namespace strandlog::sim

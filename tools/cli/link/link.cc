@@ -170,7 +170,7 @@ std::vector<Command> link_commands() {
        .handler = fail_over_link},
       {.path = "link reverse",
        .summary = "on the old source: make its topics copies of the cluster that has taken over",
-       .options = with_link_options({yes}),
+       .options = with_link_patience(with_link_options({yes})),
        .positionals = {name},
        .examples = {"strandlog link reverse standby --yes"},
        .json = kLinkJson,

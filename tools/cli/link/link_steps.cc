@@ -118,7 +118,12 @@ Result<LinkSteps::Link> LinkSteps::create(bool dry_run, bool reverses) {
   spec.copies_certificates = values.flag("certificates");
   if (values.has("adopt")) spec.adopted = values.list("adopt");
   spec.accepts_empty_tails = values.flag("accept-empty-tails");
-  return lift(admin_.create_link(spec, dry_run));
+  auto first = lift(admin_.create_link(spec, dry_run));
+  const auto unfinished = [](const Link& link) {
+    return link.state == "planned" && !link.waits.empty() ? link.waits.front() : "";
+  };
+  if (!reverses || !first.ok() || unfinished(*first).empty()) return first;
+  return repeat([&] { return admin_.create_link(spec, dry_run); }, unfinished);
 }
 
 Result<void> LinkSteps::await_copy() {
