@@ -221,11 +221,12 @@ Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest 
   if (link.state == LinkRow::State::kFailedOver) co_return link_has_ended(link);
   if (wire::needs_link_owners(request))
     CO_TRY(require_feature_level(context_.catalog, kLevelLinkOwners, "a promotion by name"));
+  const std::shared_ptr<LinkSync> sync = sync_of(link);
   if (!link.is_copying()) {
     AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
+    if (request.dry_run && status.topics.empty()) AWAIT_TRY(sync->compare_with_source(status));
     co_return status;
   }
-  const std::shared_ptr<LinkSync> sync = sync_of(link);
   LinkLock rounds = sync->lock();
   AWAIT_TRY(rounds.acquire(context_));
   AWAIT_ASSIGN(Promotion promotion, sync->prepare_promotion(request));

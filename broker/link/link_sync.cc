@@ -126,6 +126,24 @@ Async<Promotion> LinkSync::prepare_promotion(wire::LinkRequest request) {
   co_return promotion;
 }
 
+Async<> LinkSync::compare_with_source(wire::LinkStatus& status) {
+  SyncRound round{context_, client_, link_, true, true};
+  auto describing = client_.describe(std::nullopt);
+  const auto view = co_await describing;
+  round.check("source " + link_.source, view);
+  if (view.ok()) {
+    round.view = *view;
+    AWAIT_TRY(round.attempt("source " + link_.source, watch_late_writes(round)));
+  }
+  AWAIT_ASSIGN(const auto differences, find_unmigrated(round));
+  for (const std::string& line : differences) add_link_line(status.problems, line);
+  for (const std::string& line : late_writes_) add_link_line(status.problems, line);
+  for (const std::string& line : round.problems())
+    add_link_line(status.notes, "not compared: " + line);
+  status.verification.is_complete = round.failures.empty();
+  co_return {};
+}
+
 Async<> LinkSync::watch_late_writes(SyncRound& round) {
   AWAIT_ASSIGN(late_writes_, find_late_writes(round));
   co_return {};

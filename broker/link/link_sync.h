@@ -29,6 +29,9 @@ class LinkSync {
   /// Copies the last offsets and configs, and finds out whether a promotion could lose anything.
   /// The caller must hold the lock() until it has stored the result.
   Async<Promotion> prepare_promotion(wire::LinkRequest request);
+  /// For a promoted link: adds how the source now differs from this cluster. If the source has
+  /// responded, the status's verification is complete.
+  Async<> compare_with_source(wire::LinkStatus& status);
 
  private:
   Async<> run_routine();

@@ -69,4 +69,38 @@ Async<std::vector<std::string>> find_late_writes(SyncRound& round) {
   co_return lines;
 }
 
+Async<std::vector<std::string>> find_unmigrated(SyncRound& round) {
+  const std::string advice =
+      ": to migrate again, delete link " + round.link.name + " and its topics here";
+  std::vector<std::string> lines;
+  if (!round.view) {
+    if (!has_promoted_topics(round)) lines.push_back("promoted topics were deleted here" + advice);
+    co_return lines;
+  }
+  std::set<std::string> missing, advanced;
+  for (const auto& [name, topic] : round.view->topics) {
+    const CatalogTopic* own = round.context.catalog.topic_named(name);
+    const bool is_by_name = round.progress().topics.contains(name);
+    if (own != nullptr &&
+        (round.progress().ends.contains(own->id) || round.target_of(name) != nullptr)) {
+      round.promoted.insert(name);
+    } else if (is_by_name ||
+               (!has_promoted_topics(round) && link_selects(round.link, name, topic))) {
+      missing.insert(name);
+    }
+  }
+  add_link_names(lines, "this cluster lacks the source's records of these topics", missing);
+  auto reading = read_source_groups(round);
+  const SourceGroups groups = co_await reading;
+  const auto& promoted = round.progress().groups;
+  for (const auto& [name, group] : groups) {
+    if (!group.positions.empty() && !promoted.empty() &&
+        (!promoted.contains(name) || promoted.at(name).digest != group.digest))
+      advanced.insert(name);
+  }
+  add_link_names(lines, "these groups have committed at the source since the promotion", advanced);
+  if (!lines.empty()) lines.back() += advice;
+  co_return lines;
+}
+
 }  // namespace strandlog::broker

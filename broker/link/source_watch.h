@@ -12,4 +12,8 @@ constexpr int64_t kWatchLateWritesMs = 7 * int64_t{86'400'000};
 /// `view`. After a reversal, the source grows as a copy, which does not count.
 Async<std::vector<std::string>> find_late_writes(SyncRound& round);
 
+/// For a promoted link: the source's topics that this cluster lacks, and the groups that have
+/// committed there since. Without a `view`, it tells only of topics that were deleted here.
+Async<std::vector<std::string>> find_unmigrated(SyncRound& round);
+
 }  // namespace strandlog::broker

@@ -109,5 +109,24 @@ TEST(LinkState, OnlyARequestAdoptsATopicAndOnlyOneThatWasNeverWritten) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkState, APromotedLinkIsComparedWithItsSourceOnRequest) {
+  SmallLink story;
+  ASSERT_TRUE(story.east.admin().set_offsets("readers", {{{"keyed", 0}, 0}}).ok());
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  EXPECT_TRUE(story.preview_promotion().verification.is_complete);
+  EXPECT_THAT(story.preview_promotion().problems, testing::IsEmpty());
+
+  ASSERT_TRUE(story.west.admin().delete_topic("plain").ok());
+  ASSERT_TRUE(story.east.admin().set_offsets("readers", {{{"keyed", 0}, 1}}).ok());
+  EXPECT_THAT(story.preview_promotion().problems, has_line("records of these topics: plain"));
+  EXPECT_THAT(story.preview_promotion().problems, has_line("since the promotion: readers"));
+  story.west.expect_healthy();
+
+  story.is_cut = true;
+  EXPECT_FALSE(story.preview_promotion().verification.is_complete);
+  EXPECT_THAT(story.preview_promotion().problems, has_line("promoted topics were deleted here"));
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim

@@ -51,6 +51,7 @@ struct LinkDescription {
   };
   struct Verification {
     uint64_t id = 0;
+    /// After a dry run of promote_link() for a promoted link: the source could be compared.
     bool is_complete = false;
     uint64_t partitions = 0, records = 0;
     std::vector<std::string> differences;

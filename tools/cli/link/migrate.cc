@@ -35,12 +35,21 @@ Result<Exit> migrate(Invocation& invocation) {
     TRY(LinkSteps::check_equal(link));
     invocation.note("the copy is verified so far: stop the source's producers and consumers now");
   }
+  const bool was_promoted = link.state == "promoted";
   ASSIGN(link, steps.promote(false));
   if (link.verification.partitions > 0)
     invocation.note("verified " + counted(link.verification.records, "record"));
   invocation.print(link_report(link));
-  invocation.note("the topics are writable: start the clients with this cluster's address");
-  return link.problems.empty() ? Exit::kDone : Exit::kPartial;
+  if (!link.problems.empty()) {
+    print_warning(
+        "this cluster differs from the source: see the problems before you start clients");
+    return Exit::kPartial;
+  }
+  invocation.note(
+      was_promoted && !link.verification.is_complete
+          ? "the link was promoted earlier, and the source cannot be compared with this cluster now"
+          : "the topics are writable: start the clients with this cluster's address");
+  return Exit::kDone;
 }
 
 }  // namespace
@@ -57,9 +66,11 @@ std::vector<Command> migrate_commands() {
        .positionals = {{.name = "NAME", .help = "the link, and by default its source"}},
        .examples = {"strandlog migrate kafka", "strandlog migrate kafka --exclude 'tmp-*' --yes"},
        .json = kLinkJson,
-       .exits = asking({{Exit::kConflict, "the plan has problems"},
-                        {Exit::kPartial, "the source was written after the promotion"},
-                        {Exit::kCorruption, "the copy differs from the source"}}),
+       .exits = asking(
+           {{Exit::kConflict, "the plan has problems"},
+            {Exit::kPartial,
+             "the source has records or offsets that this cluster lacks since the promotion"},
+            {Exit::kCorruption, "the copy differs from the source"}}),
        .handler = migrate}};
 }
 
