@@ -259,6 +259,8 @@ def rules_in(path: str, signature: str) -> dict[str, Checks]:
 
 def kafka_rules() -> dict[str, Checks]:
     rules = rules_in("broker/kafka/access_screen.cc", r"\brule\(\s*kafka::(\w+?)")
+    for name in re.findall(r"\nprivate api (\w+)", source("wire/kafka/protocol.txt")):
+        del rules[name]
     require_count(len(rules), len(kafka_apis()), "access rules of Kafka requests")
     return rules
 
