@@ -51,7 +51,8 @@ Async<GroupUse> copy_group(SyncRound& round, std::string group,
       return true;
     }
     needs_change |= !is_equal;
-    return is_equal && have->metadata == wanted.metadata && have->time_ms > old_ms;
+    return is_equal && have->metadata == wanted.metadata && have->time_ms > old_ms &&
+           have->leader_epoch == wire::CommittedOffset::kCopied;
   });
   AWAIT_ASSIGN(const bool is_committed, commit_copies(round, group, std::move(offsets)));
   use.is_used_here |= !is_committed;
