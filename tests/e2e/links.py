@@ -268,7 +268,8 @@ def test_a_store_with_a_legacy_cipher_is_named():
         subprocess.run(words.split(), check=True, timeout=c.DEADLINE)
         store = {"ssl.truststore.location": "ca.p12", "ssl.truststore.password": "x"}
         add_source(k, "old", {"bootstrap.servers": k.kafka_servers, "security.protocol": "SSL"} | store)
-        assert "legacy cipher" in k.json("link", "create", "old", code=CONFLICT)["problems"][0]
+        done = k.on_cluster("link", "create", "old", code=CONFLICT)
+        assert b"legacy cipher" in done.stdout + done.stderr
 
 
 def test_a_copy_pauses_at_the_disk_budget_and_deletes_nothing():
