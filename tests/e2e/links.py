@@ -216,8 +216,10 @@ def test_logins_are_verified_reloaded_and_kept_secret():
             c.require(secure.PASSWORD[:9].encode() not in file.read_bytes(), f"{file} has the password")
 
 
-def test_a_queue_follows_its_source():
-    with c.Cluster(1) as old, with_sources(1) as new:
+@pytest.mark.parametrize("is_current", [True, False], ids=["whole_queue", "queue_as_offset"])
+def test_a_queue_follows_its_source(is_current):
+    """Below feature level 21, a source shows only the offset of the first unfinished job."""
+    with c.Cluster(1, {} if is_current else {"feature.level.max": "20"}) as old, with_sources(1) as new:
 
         def await_queue(holds):
             def is_copied():
@@ -242,10 +244,14 @@ def test_a_queue_follows_its_source():
 
         work(old, "q", '[ "$(cat)" = 2 ]')
         old.on_cluster("queue", "redrive", "q")
-        says(new, "q would repeat up to 1 finished job", "link", "promote", "old")
-        same(work(old, "q"), [b"1"])
+        preview = new.on_cluster("link", "promote", "old").stdout
+        if is_current:
+            assert b"would repeat" not in preview
+        else:
+            assert b"q would repeat up to 1 finished job" in preview
+            assert work(old, "q") == [b"1"]
         new.on_cluster("link", "promote", "old", "--yes", "--quiet-for=0")
-        same(work(new, "q"), [])
+        assert work(new, "q") == ([b"1"] if is_current else [])
 
 
 def test_a_stopped_topic_does_not_keep_a_broker_from_restarting():
