@@ -22,7 +22,7 @@ from queue_steps import work
 
 pytestmark = pytest.mark.sanitizers
 
-CONFLICT, POLICY_VIOLATION = 6, 44
+CONFLICT, PARTIAL, POLICY_VIOLATION = 6, 7, 44
 
 
 def refuses_every_change(k, topic):
@@ -98,6 +98,27 @@ def test_a_migration_is_planned_interrupted_and_repeated():
         same(new.partitions("later")[0]["end"], 2)
         new.on_cluster("link", "delete", "old")
         await_health(new)
+
+
+def test_migrate_notices_that_a_rehearsal_was_deleted():
+    with c.Cluster(1) as old, with_sources(1) as new:
+        old.on_cluster("topic", "create", "orders")
+        web.produce(old, "orders", b"1\n")
+        add_source(new, "old", old.kafka_servers)
+        migrate = ("migrate", "old", "--yes", "--quiet-for=0")
+        says(new, "start the clients", *migrate)
+        new.on_cluster("topic", "delete", "orders")
+
+        done = new.on_cluster(*migrate, "--timeout=30s", code=None)
+        said = (done.stdout + done.stderr).decode()
+        assert done.returncode == PARTIAL, said
+        assert "start the clients" not in said
+        assert "lacks the source's records of these topics: orders" in said
+        assert "delete link old" in said
+
+        new.on_cluster("link", "delete", "old")
+        says(new, "start the clients", *migrate)
+        assert new.on_cluster("cat", "orders").stdout == b"1\n"
 
 
 def test_a_standby_shows_its_lag_fails_over_and_is_reversed():
