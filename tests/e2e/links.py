@@ -237,6 +237,49 @@ def test_logins_are_verified_reloaded_and_kept_secret():
             c.require(secure.PASSWORD[:9].encode() not in file.read_bytes(), f"{file} has the password")
 
 
+@contextlib.contextmanager
+def secure_pair(east_settings, west_settings):
+    """Each can read the other as the user `mover`. East has a topic, without which it gives no users."""
+    with (
+        with_sources(1, east_settings, secure=True) as east,
+        with_sources(1, west_settings, secure=True) as west,
+    ):
+        for name, source, copy in (("east", east, west), ("west", west, east)):
+            rights = ("read,describe-configs --topic=*", "describe --group=*", "describe --cluster")
+            secure.create_user(source, "mover", *rights)
+            add_source(copy, name, secure.kafka_settings(source, "mover"))
+        east.on_cluster("topic", "create", "t")
+        yield east, west
+
+
+def users_of(k):
+    return {one["user"] for one in k.json("user", "list")}
+
+
+def test_users_need_consent_and_a_verified_source():
+    with secure_pair({}, {}) as (east, west):
+        secure.create_user(east, "app")
+        create = ("link", "create", "east", "--users")
+        says(west, "set link.export.users.to = mover", *create, code=CONFLICT)
+
+        east.dev("kill", 1)
+        east.env["STRANDLOG_LINK_EXPORT_USERS_TO"] = "mover"
+        east.dev("start", 1)
+        await_health(east)
+        password = secure.admin_password(secure.keys_of(east))
+        add_source(west, "admin", secure.kafka_settings(east, "admin", password))
+        says(west, "set link.export.users.to = admin", "link", "create", "admin", "--users", code=CONFLICT)
+        unchecked = {"ssl.endpoint.identification.algorithm": "none"}
+        add_source(west, "unchecked", secure.kafka_settings(east, "mover") | unchecked)
+        west.on_cluster("link", "create", "unchecked", "--dry-run")
+        says(west, "host name", "link", "create", "unchecked", "--users", code=CONFLICT)
+        assert west.json("link", "status") == []
+        assert users_of(west) == {"admin", "mover"}
+
+        west.on_cluster(*create)
+        c.wait_for("the user is copied", lambda: "app" in users_of(west))
+
+
 @pytest.mark.parametrize("is_current", [True, False], ids=["whole_queue", "queue_as_offset"])
 def test_a_queue_follows_its_source(is_current):
     """Below feature level 21, a source shows only the offset of the first unfinished job."""
