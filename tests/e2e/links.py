@@ -4,6 +4,7 @@
 import contextlib
 import json
 import pathlib
+import re
 import socket
 import subprocess
 
@@ -23,6 +24,7 @@ from queue_steps import work
 pytestmark = pytest.mark.sanitizers
 
 CONFLICT, PARTIAL, POLICY_VIOLATION = 6, 7, 44
+EXPORTS_USERS = {"link.export.users.to": "mover"}
 
 
 def refuses_every_change(k, topic):
@@ -256,6 +258,23 @@ def users_of(k):
     return {one["user"] for one in k.json("user", "list")}
 
 
+def set_password(k, user, password):
+    k.on_cluster("user", "alter", user, "--password-file", pki.write(k, "password", password.encode()))
+
+
+def logs_in(k, user, password=secure.PASSWORD):
+    status, text = secure.request(k, "/api/v1/session", secure.basic(user, password))
+    return status == 200 and json.loads(text)["user"] == user
+
+
+def await_finding(k, link, pattern):
+    def is_shown():
+        status = k.json("link", "status", link)
+        return any(re.search(pattern, line) for line in status["notes"] + status["problems"])
+
+    c.wait_for(f"the link says: {pattern}", is_shown)
+
+
 def test_users_need_consent_and_a_verified_source():
     with secure_pair({}, {}) as (east, west):
         secure.create_user(east, "app")
@@ -278,6 +297,38 @@ def test_users_need_consent_and_a_verified_source():
 
         west.on_cluster(*create)
         c.wait_for("the user is copied", lambda: "app" in users_of(west))
+
+
+def test_users_follow_but_take_over_no_local_name():
+    with secure_pair(EXPORTS_USERS, {"super.users": "User:root"}) as (east, west):
+        for user in ("app", "root", "granted", "twin"):
+            secure.create_user(east, user)
+        west.on_cluster("acl", "create", "granted", "all", "--cluster")
+        secure.create_user(west, "twin")
+        set_password(west, "twin", "the local password")
+        west.on_cluster("link", "create", "east", "--users")
+        c.wait_for("a user is copied", lambda: "app" in users_of(west))
+        assert logs_in(west, "app")
+        await_finding(west, "east", "privileges of this cluster: granted; root")
+        await_finding(west, "east", "do not follow.*twin")
+
+        set_password(east, "app", "the second password")
+        secure.create_user(east, "later")
+        c.wait_for("a new user follows", lambda: "later" in users_of(west))
+        assert logs_in(west, "later")
+        assert logs_in(west, "app", "the second password")
+        assert not logs_in(west, "app")
+        client = confluent_kafka.Producer(secure.kafka_settings(west, "app", "the second password"))
+        assert client.list_topics(timeout=c.DEADLINE).brokers
+        assert not logs_in(west, "twin")
+
+        for user in ("twin", "app"):
+            east.on_cluster("user", "delete", user)
+        c.wait_for("a deletion follows", lambda: "app" not in users_of(west))
+        assert not logs_in(west, "app", "the second password")
+        assert logs_in(west, "twin", "the local password")
+        assert not logs_in(west, "root") and not logs_in(west, "granted")
+        assert users_of(west) == {"admin", "later", "mover", "twin"}
 
 
 @pytest.mark.parametrize("is_current", [True, False], ids=["whole_queue", "queue_as_offset"])
