@@ -331,6 +331,32 @@ def test_users_follow_but_take_over_no_local_name():
         assert users_of(west) == {"admin", "later", "mover", "twin"}
 
 
+def test_certificate_logins_follow_only_on_request(tmp_path):
+    authority = pki.Certificate("CN=authority")
+    own = pki.Certificate("CN=app", authority, [pki.LOOPBACK])
+    (tmp_path / "ca.pem").write_bytes(authority.pem)
+    (tmp_path / "app.pem").write_bytes(own.pem + own.key_pem())
+    trust = {"ssl.ca.location": str(tmp_path / "ca.pem")}
+
+    def certificate_logs_in(k):
+        status, text = secure.request(k, "/api/v1/session", certificate=tmp_path / "app.pem")
+        return status == 200 and json.loads(text).get("user") == "app"
+
+    with secure_pair(EXPORTS_USERS | trust, trust) as (east, west):
+        secure.create_user(east, "app", flags=["--certificate"])
+        assert certificate_logs_in(east)
+        says(west, "without --certificates", "link", "create", "east", "--users")
+        c.wait_for("the user is copied", lambda: "app" in users_of(west))
+        assert logs_in(west, "app")
+        assert not certificate_logs_in(west)
+
+        west.on_cluster("link", "create", "east", "--users", "--certificates")
+        c.wait_for("the certificate logs in", lambda: certificate_logs_in(west))
+        east.on_cluster("user", "alter", "app", "--revoke-certificate")
+        c.wait_for("the revocation follows", lambda: not certificate_logs_in(west))
+        assert logs_in(west, "app")
+
+
 @pytest.mark.parametrize("is_current", [True, False], ids=["whole_queue", "queue_as_offset"])
 def test_a_queue_follows_its_source(is_current):
     """Below feature level 21, a source shows only the offset of the first unfinished job."""
