@@ -357,6 +357,21 @@ def test_certificate_logins_follow_only_on_request(tmp_path):
         assert logs_in(west, "app")
 
 
+def test_a_reversal_brings_a_changed_password_back():
+    with secure_pair(EXPORTS_USERS, EXPORTS_USERS) as (east, west):
+        secure.create_user(east, "app")
+        west.on_cluster("link", "create", "east", "--users")
+        c.wait_for("the user is copied", lambda: "app" in users_of(west))
+        west.on_cluster("link", "promote", "east", "--yes", "--quiet-for=0")
+        set_password(west, "app", "the second password")
+        secure.create_user(west, "later")
+
+        east.on_cluster("link", "reverse", "west", "--users", "--yes")
+        c.wait_for("a new user comes back", lambda: "later" in users_of(east))
+        assert logs_in(east, "app", "the second password")
+        assert not logs_in(east, "app")
+
+
 @pytest.mark.parametrize("is_current", [True, False], ids=["whole_queue", "queue_as_offset"])
 def test_a_queue_follows_its_source(is_current):
     """Below feature level 21, a source shows only the offset of the first unfinished job."""
