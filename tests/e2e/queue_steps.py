@@ -1,5 +1,7 @@
 """Steps that tests of queues share."""
 
+import pathlib
+
 import cluster as c
 
 
@@ -12,6 +14,18 @@ def work(k, name, script="cat; echo", *flags):
     return k.on_cluster(
         "queue", "work", name, "--until-empty", *flags, "--", "sh", "-c", script
     ).stdout.split()
+
+
+def work_until(k, name, last):
+    """Runs jobs up to the one with this value, and returns their values. Scheduled jobs stay."""
+    output = pathlib.Path(k.path("jobs"))
+    with output.open("wb") as file:
+        worker = k.launch("-s", k.servers, "queue", "work", name, "--", "sh", "-c", "cat; echo", stdout=file)
+    c.wait_for(f"job {last.decode()} runs", lambda: last in output.read_bytes().split(), quietly=True)
+    c.wait_for("it is finished", lambda: counts(k, name)["in_flight"] == 0, quietly=True)
+    worker.terminate()
+    worker.wait(c.DEADLINE)
+    return output.read_bytes().split()
 
 
 def counts(k, name="q"):

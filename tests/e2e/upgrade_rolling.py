@@ -14,8 +14,9 @@ import cases
 import cluster as c
 import pytest
 from daemons import Daemons
-from link_steps import add_source, with_sources
+from link_steps import add_source, await_copy, with_sources
 from log_model import Log
+from queue_steps import counts, work_until
 
 pytestmark = pytest.mark.standalone
 
@@ -144,6 +145,74 @@ def test_old_client_reads_a_migrated_topic_or_is_told():
                 c.require(done.stdout == source.on_cluster("cat", topic).stdout, done.stdout)
             else:
                 c.require(b"cannot read" in done.stderr, done.stderr)
+
+
+def start_linked(k, programs):
+    """Anonymous clients can manage ACLs in the mode prepare."""
+    if not os.path.exists(k.path("keys")):
+        k.run("security", "init", k.path("keys"), "-n", "1")
+    k.start(1, "--listen.kafka", k.kafka_servers, "--link.sources.dir", k.work, "--security.mode", "prepare",
+            "--security.dir", k.path("keys/broker-1"), programs=programs)
+    k.wait_healthy()
+
+
+@pytest.mark.parametrize("first", ["standby", "source"])
+def test_a_link_of_the_old_release_continues(first):
+    with OldClient() as source, OldClient() as standby:
+        if source.run("help", "link", code=None).returncode != 0:
+            raise c.Skipped("the old release has no links")
+
+        def await_state(offset, users):
+            await_copy(source, standby, "t")
+            c.wait_for("the group is copied",
+                       lambda: standby.on_cluster("offsets", "get", "g", code=None).returncode == 0)
+            c.wait_for("the offset follows",
+                       lambda: standby.json("offsets", "get", "g")[0]["offset"] == offset)
+            c.wait_for("the ACLs follow",
+                       lambda: {acl["user"] for acl in standby.json("acl", "list")} == users)
+
+        def overrides(k):
+            settings = k.json("topic", "describe", "t")["settings"]
+            return {name: value for name, value in settings.items() if not name.startswith("link.")}
+
+        for k in (source, standby):
+            start_linked(k, OLD)
+        source.on_cluster("topic", "create", "t", "--config=max.message.bytes=500000")
+        source.on_cluster("queue", "create", "q", "--topic=t")
+        source.produce("t", b"scheduled", "-H", "strandlog-not-before=99999999999999")
+        source.produce("t", b"1\n2\n3\n")
+        assert work_until(source, "q", b"3") == [b"1", b"2", b"3"]
+        source.on_cluster("offsets", "set", "g", "t", "--to=2", "--yes")
+        for user in ("kept", "revoked"):
+            source.on_cluster("acl", "create", user, "read", "--topic=t")
+        add_source(standby, "source", source.kafka_servers)
+        standby.on_cluster("link", "create", "source", "--acls")
+        await_state(2, {"kept", "revoked"})
+        c.wait_for("the queue is copied", lambda: standby.json("queue", "list"))
+        print(f"   the old release's overrides: {len(overrides(standby))}", flush=True)
+
+        for offset, k in enumerate((standby, source) if first == "standby" else (source, standby), 3):
+            k.stop()
+            start_linked(k, c.BIN)
+            c.wait_for("the level rises", lambda k=k: k.levels()[0] == [k.levels()[1]])
+            source.produce("t", b"%d" % (offset + 1))
+            source.on_cluster("offsets", "set", "g", "t", f"--to={offset}", "--yes")
+            await_state(offset, {"kept", "revoked"})
+        source.on_cluster("acl", "delete", "revoked", "read", "--topic=t")
+        source.on_cluster("acl", "create", "added", "read", "--topic=t")
+        await_state(4, {"kept", "added"})
+        c.wait_for("the defaults go", lambda: overrides(standby) == {"max.message.bytes": "500000"})
+
+        assert work_until(source, "q", b"5") == [b"4", b"5"]
+        source.produce("t", b"open")
+        await_copy(source, standby, "t")
+        unfinished = {"waiting": 1, "in_flight": 0, "delayed": 1}.items()
+        c.wait_for("the jobs follow", lambda: counts(standby).items() >= unfinished)
+        source.stop()
+        assert standby.json("link", "failover", "source", "--yes")["state"] == "failed-over"
+        standby.produce("t", b"new")
+        assert work_until(standby, "q", b"new") == [b"open", b"new"]
+        assert counts(standby)["delayed"] == 1
 
 
 def compact_with_each_leader(k):
