@@ -61,17 +61,59 @@ Async<> refresh_copied_ends(SyncRound& round) {
   co_return {};
 }
 
-void note_local_queues(SyncRound& round, const SourceState& state) {
+/// Whether the link has brought all of its state here, and nobody has changed that.
+Async<bool> is_unchanged_copy(SyncRound& round, std::string queue) {
+  const uint64_t link = parse_decimal<uint64_t>(round.link.id).value_or(0);
+  wire::QueueOffsetsRequest request{.queue = queue, .copied_by = link};
+  for (const std::string& name : topics_of_queue(round.context.catalog, queue)) {
+    const CatalogTopic* topic = round.copy_of(name);
+    if (topic == nullptr) co_return false;
+    for (uint32_t i = 0; i < topic->partitions.size(); ++i)
+      request.items.push_back({{topic->id, i}});
+  }
+  auto asking = round.context.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), {});
+  const auto items = co_await asking;
+  co_return std::ranges::all_of(items, [&](const auto& item) {
+    return !item.error && item.copied_by == link && !item.is_taken_over;
+  });
+}
+
+// The source also hides a queue that its user may not describe, but then refuses to locate it.
+Async<bool> follow_queue_deletion(SyncRound& round, std::string queue) {
+  constexpr int16_t kLastLookupOfOneQueue = 3;
+  AWAIT_ASSIGN(const bool is_copy, is_unchanged_copy(round, queue));
+  if (!is_copy) co_return false;
+  AWAIT_ASSIGN(const auto found,
+               round.client.call(round.client.any_broker(), kafka::FindCoordinatorRequest{queue}, 0,
+                                 kLastLookupOfOneQueue));
+  CO_TRY(check_source(found.error));
+  CO_TRY(round.check_current());
+  const wire::AlterQueueRequest request{queue, wire::AlterQueueRequest::Action::kDeleteWithConfigs};
+  AWAIT_TRY(round.context.ask_coordinator<wire::DoneAnswer>(queue, request));
+  co_return true;
+}
+
+Async<> follow_queue_deletions(SyncRound& round, const SourceState& state) {
   const Catalog& catalog = round.context.catalog;
-  std::set<std::string> names;
-  for (const std::string& queue : queue_names(catalog)) {
-    if (!state.queues.contains(queue) && !round.is_promoted(LinkSubject::group(queue)) &&
-        std::ranges::any_of(topics_of_queue(catalog, queue),
-                            [&](const std::string& topic) { return round.topics.contains(topic); }))
-      names.insert(queue);
+  const std::vector<std::string> queues = queue_names(catalog);
+  std::set<std::string> kept;
+  for (const std::string& queue : queues) {
+    if (state.queues.contains(queue) || round.is_promoted(LinkSubject::group(queue)) ||
+        std::ranges::none_of(topics_of_queue(catalog, queue), [&](const std::string& topic) {
+          return round.topics.contains(topic);
+        }))
+      continue;
+    auto deleting = follow_queue_deletion(round, queue);
+    const Result<bool> deleted = co_await deleting;
+    if (!deleted.ok() || !*deleted) kept.insert(queue);
+    if (!deleted.ok() && deleted.error().code == Code::kDenied) {
+      round.gap("queue " + queue + ": " + deleted.error().text);
+      round.doubt_group(queue, "queue " + queue + " is no longer visible at the source");
+    }
   }
   add_link_names(round.findings.notes,
-                 "these queues read copied topics, and the source does not show them", names);
+                 "these queues read copied topics, and the source does not show them", kept);
+  co_return {};
 }
 
 }  // namespace
@@ -104,7 +146,9 @@ void WholeQueues::list_queues(SyncRound& round, const Capture& capture) {
       round.gap("not copied: the configs of queue " + name +
                 ", which need DescribeConfigs on the group");
   }
-  note_local_queues(round, capture.state);
+  if (held_)
+    std::erase_if(held_->digests,
+                  [&](const auto& one) { return !capture.state.queues.contains(one.first); });
   std::erase_if(copied_,
                 [&](const auto& one) { return !capture.state.queues.contains(one.first); });
 }
@@ -113,6 +157,7 @@ Async<> WholeQueues::follow(SyncRound& round) {
   std::optional<Capture> fresh = std::exchange(fresh_, std::nullopt);
   if (!fresh) co_return {};
   list_queues(round, *fresh);
+  if (!round.is_plan) AWAIT_TRY(follow_queue_deletions(round, fresh->state));
   const std::map<std::string, uint64_t> digests = fresh->digests;
   if (digests.empty()) held_.reset();
   if (round.is_plan || digests.empty()) co_return {};
