@@ -127,6 +127,7 @@ strandlog_test(sim_test
     link_owners_test.cc
     recovered_commits_test.cc
     state_cluster.cc
+    state_links_test.cc
     state_model.cc
     state_moves_test.cc
     state_recovery_test.cc

@@ -54,26 +54,26 @@ const client::StatePlan::Effect* find_effect(const client::StatePlan& plan,
   return found == plan.effects.end() ? nullptr : &*found;
 }
 
-StateModel::StateModel(StateCluster& world, SimBucket& bucket, Dice dice)
-    : world_(world), bucket_(bucket), dice_(std::move(dice)) {
+StateModel::StateModel(StateCluster& world, SimBucket* bucket, Dice dice)
+    : world_(&world), bucket_(bucket), dice_(std::move(dice)) {
   create_topic("orders", {{"retention.bytes", "100000"}, {"max.message.bytes", "50000"}});
   for (const char* name : {"jobs", "letters", "spare0"}) create_topic(name);
-  world_.insist("create the queue", [&] {
-    return world_.cluster.admin()
+  world_->insist("create the queue", [&] {
+    return world_->cluster.admin()
         .create_queue(
             {"work",
              {"jobs"},
              {{"share.auto.offset.reset", "earliest"}, {wire::kDeadLetterTopic, "letters"}}})
         .ok();
   });
-  world_.create_point();
+  if (bucket_ != nullptr) world_->create_point();
   change_everything(false);
 }
 
 void StateModel::create_topic(const std::string& name,
                               const std::map<std::string, std::string>& settings) {
-  world_.insist("create " + name, [&] {
-    return world_.cluster.admin().create_topic({name, 1, 0, settings}).ok();
+  world_->insist("create " + name, [&] {
+    return world_->cluster.admin().create_topic({name, 1, 0, settings}).ok();
   });
   std::string& configs = facts_[{"topic", name, "configs"}];
   for (const auto& [config, value] : settings)
@@ -83,14 +83,14 @@ void StateModel::create_topic(const std::string& name,
 }
 
 void StateModel::delete_topic(const std::string& name) {
-  world_.insist("delete " + name, [&] { return world_.cluster.admin().delete_topic(name).ok(); });
+  world_->insist("delete " + name, [&] { return world_->cluster.admin().delete_topic(name).ok(); });
   std::erase_if(
       facts_, [&](const auto& one) { return one.first.kind == "topic" && one.first.name == name; });
 }
 
 void StateModel::set_configs(const StateFact& fact, wire::ConfigEntity entity,
                              const std::string& name, int value) {
-  world_.ask(wire::ChangeConfigs{std::move(entity), {{name, std::to_string(value)}}});
+  world_->ask(wire::ChangeConfigs{std::move(entity), {{name, std::to_string(value)}}});
   facts_[fact] = name + "=" + std::to_string(value) + " ";
 }
 
@@ -126,54 +126,54 @@ void StateModel::change_everything(bool adds_topic) {
     std::swap(changes[dice_.below(left)], changes[left - 1]);
     changes[left - 1]();
   }
-  world_.cluster.run_ms(2000);
+  world_->cluster.run_ms(2000);
 }
 
 // The second round lifts the size limit, and then writes more than it had allowed.
 void StateModel::change_topics(bool adds_topic) {
-  auto admin = world_.cluster.admin();
+  auto admin = world_->cluster.admin();
   if (round_ == 1) {
     delete_topic("spare0");
     create_topic("spare1");
   } else {
-    world_.insist("lift the limit", [&] {
+    world_->insist("lift the limit", [&] {
       return admin.alter_topic({"orders", {{"retention.bytes", "-1"}}, {"max.message.bytes"}}).ok();
     });
     facts_[{"topic", "orders", "configs"}] = "retention.bytes=-1 ";
     const std::string back = numbered_name("spare", round_ % 2),
                       gone = numbered_name("spare", 1 - round_ % 2);
-    world_.insist("undelete " + back, [&] { return admin.undelete_topic(back, "").ok(); });
+    world_->insist("undelete " + back, [&] { return admin.undelete_topic(back, "").ok(); });
     for (const char* what : {"configs", "partitions", "replicas"})
       facts_[{"topic", back, what}] = facts_[{"topic", gone, what}];
     delete_topic(gone);
   }
   if (adds_topic) {
     create_topic("late");
-    world_.produce("late", 0, 3);
-    world_.insist("add a partition", [&] {
+    world_->produce("late", 0, 3);
+    world_->insist("add a partition", [&] {
       return admin.alter_topic({"letters", {}, {}, 2}).ok();
     });
     facts_[{"topic", "letters", "partitions"}] = "2";
   }
   const int count = round_ == 1 ? 20 : 400 + static_cast<int>(dice_.below(50));
-  world_.produce("orders", std::exchange(orders_, orders_ + count), count);
+  world_->produce("orders", std::exchange(orders_, orders_ + count), count);
 }
 
 void StateModel::change_log_start() {
   order_start_ += 1 + static_cast<int>(dice_.below(4));
-  const wire::SetLogStartRequest request{{{{world_.catalog().topic_named("orders")->id, 0},
+  const wire::SetLogStartRequest request{{{{world_->catalog().topic_named("orders")->id, 0},
                                            Offset{static_cast<uint64_t>(order_start_)}}}};
-  world_.cluster.broker(1).start_operation(
+  world_->cluster.broker(1).start_operation(
       [&](const broker::Router& router) { return set_log_start(router, request); });
-  world_.cluster.run_ms(1000);
+  world_->cluster.run_ms(1000);
   facts_[{"topic", "orders", "start"}] = std::to_string(order_start_);
 }
 
 // The offsets fall as often as they rise, and stay within the first transaction.
 void StateModel::change_groups() {
-  auto admin = world_.cluster.admin();
+  auto admin = world_->cluster.admin();
   const auto commit = [&](const std::string& group, int64_t offset) {
-    world_.insist("commit", [&] {
+    world_->insist("commit", [&] {
       return admin.set_offsets(group, {{{"orders", 0}, offset}}).ok();
     });
     facts_[{"group", group, "offset"}] = std::to_string(offset);
@@ -184,7 +184,7 @@ void StateModel::change_groups() {
   commit(numbered_name("audit", round_), 12 + round_);
   if (round_ == 1) return;
   const std::string old = numbered_name("audit", round_ - 1);
-  world_.insist("delete a group", [&] { return admin.delete_group(old).ok(); });
+  world_->insist("delete a group", [&] { return admin.delete_group(old).ok(); });
   facts_.erase({"group", old, "offset"});
 }
 
@@ -207,7 +207,7 @@ void StateModel::change_access() {
     change.users[0].removed_keys = {key_named(numbered_name("alice", round_ - 1))};
     change.users.push_back({kDelete, {old_user}});
   }
-  world_.ask(wire::AlterAccessRequest{change});
+  world_->ask(wire::AlterAccessRequest{change});
   std::erase_if(facts_, [](const auto& one) { return one.first.kind == "access"; });
   facts_[{"access", "alice", "keys"}] = alices.text();
   facts_[{"access", "alice", "quota"}] = std::to_string(1000 * round_);
@@ -217,35 +217,35 @@ void StateModel::change_access() {
 }
 
 void StateModel::change_queues() {
-  auto admin = world_.cluster.admin();
+  auto admin = world_->cluster.admin();
   const auto send = [&](client::Client& client, int count, bool is_scheduled) {
     auto producer = client.producer({}).value();
     for (int i = 0; i < count; ++i, ++jobs_) {
       client::Record job{"jobs", 0, {}, std::to_string(jobs_), {}, {}};
       if (is_scheduled) job.headers.push_back({client::kNotBeforeHeader, "2099-01-01T00:00:00Z"});
-      world_.expect(producer.send_sync(job).ok(), "cannot send a job");
+      world_->expect(producer.send_sync(job).ok(), "cannot send a job");
       if (!is_scheduled) waiting_jobs_.insert(jobs_);
     }
     scheduled_jobs_ += is_scheduled ? count : 0;
   };
-  world_.run([&](client::Client& client) {
+  world_->run([&](client::Client& client) {
     send(client, 4 + static_cast<int>(dice_.below(5)), false);
     send(client, 2, true);
     const auto accepts = [](int number) { return number % 3 != 0; };
-    world_.expect(work_off(client, accepts) == waiting_jobs_, "the queue delivers other jobs");
+    world_->expect(work_off(client, accepts) == waiting_jobs_, "the queue delivers other jobs");
     for (const int number : std::exchange(waiting_jobs_, {})) dead_jobs_ += accepts(number) ? 0 : 1;
   });
-  world_.run([&](client::Client& client) { send(client, 3, false); });
+  world_->run([&](client::Client& client) { send(client, 3, false); });
   const std::string limit = std::to_string(3 + round_);
   const std::string other = numbered_name("other", round_),
                     old = numbered_name("other", round_ - 1);
-  world_.insist("alter the queue", [&] {
+  world_->insist("alter the queue", [&] {
     return admin.alter_queue({"work", {{wire::kQueueDeliveryLimit, limit}}}).ok();
   });
-  world_.insist("create a queue", [&] {
+  world_->insist("create a queue", [&] {
     return admin.create_queue({other, {"jobs"}, {{wire::kQueueDeliveryLimit, limit}}}).ok();
   });
-  if (round_ > 1) world_.insist("delete a queue", [&] { return admin.delete_queue(old).ok(); });
+  if (round_ > 1) world_->insist("delete a queue", [&] { return admin.delete_queue(old).ok(); });
   facts_.erase({"queue", old, "limit"});
   facts_[{"queue", other, "limit"}] = facts_[{"queue", "work", "limit"}] = limit;
   facts_[{"queue", "work", "dead"}] = std::to_string(dead_jobs_);
@@ -255,9 +255,10 @@ void StateModel::change_queues() {
 // The first round begins two links, and the second ends one.
 void StateModel::change_links_and_archives() {
   using enum wire::LinkRequest::Action;
-  auto admin = world_.cluster.admin();
+  if (bucket_ == nullptr) return;
+  auto admin = world_->cluster.admin();
   const auto link = [&](const wire::LinkRequest& request) {
-    world_.insist("change link " + request.name, [&] { return admin.link(request).ok(); });
+    world_->insist("change link " + request.name, [&] { return admin.link(request).ok(); });
   };
   if (round_ == 1) {
     link({.action = kCreate, .name = "ending", .topics = {"copied"}});
@@ -270,12 +271,12 @@ void StateModel::change_links_and_archives() {
     return store::Archive{StateCluster::kUrl, std::string(32, static_cast<char>('a' + round))};
   };
   const store::Archive added = archive_of(round_), old = archive_of(round_ - 1);
-  bucket_.objects[added.owners() + store::sortable(1)] = Bytes::copy("claim");
-  world_.ask(
+  bucket_->objects[added.owners() + store::sortable(1)] = Bytes::copy("claim");
+  world_->ask(
       wire::BackupRequest{.action = wire::BackupRequest::Action::kAdopt, .archive = added.id});
   facts_[{"archive", added.id, "adopted"}] = "yes";
   if (facts_.erase({"archive", old.id, "adopted"}) > 0)
-    world_.ask(
+    world_->ask(
         wire::BackupRequest{.action = wire::BackupRequest::Action::kDisown, .archive = old.id});
 }
 

@@ -61,8 +61,11 @@ class StateCluster {
 /// It keeps its facts from the changes that it makes, and never reads them from the cluster.
 class StateModel {
  public:
-  /// Creates one of everything.
-  StateModel(StateCluster& world, SimBucket& bucket, Dice dice);
+  /// Creates one of everything. Without a bucket, it leaves out links and archives.
+  StateModel(StateCluster& world, SimBucket* bucket, Dice dice);
+
+  /// The applications and the operator now use this cluster.
+  void move_to(StateCluster& world) { world_ = &world; }
 
   /// Changes every kind of state. With `adds_topic`, it also creates a topic, and grows another.
   void change_everything(bool adds_topic);
@@ -87,8 +90,8 @@ class StateModel {
   void change_queues();
   void change_links_and_archives();
 
-  StateCluster& world_;
-  SimBucket& bucket_;
+  StateCluster* world_;
+  SimBucket* bucket_;
   Dice dice_;
   StateFacts facts_;
   int round_ = 0;

@@ -18,7 +18,7 @@ class StateMoves : public testing::TestWithParam<uint64_t> {
     source_.come_to_life();
     source_.run_ms(3000);
     CHECK(source_.admin().create_topic({"copied", 1, 0, {}}).ok());
-    model.emplace(world, *bucket, Dice(GetParam()));
+    model.emplace(world, bucket.get(), Dice(GetParam()));
     world.create_point();
     world.cluster.run_ms(2000);
   }
