@@ -4,6 +4,7 @@ strandlog_test(broker_test
     api/native_listener_test.cc
     api/readiness_test.cc
     backup/archive_expiry_test.cc
+    state/followed_access_test.cc
     state/state_kinds_test.cc
     balance/plans_test.cc
     catalog/access_tables_test.cc

@@ -73,7 +73,8 @@ TEST(StateTables, TheRowsOfOtherArchivesKeepTheirStoredForm) {
 
 TEST(StateTables, TheRowsOfALinkKeepTheirStoredForm) {
   constexpr auto kLink = wire::ConfigEntity::Kind::kLink;
-  std::vector changes = {plan_acl_claims("l", {5, UINT64_MAX}, {}), plan_acl_claims("l", {}, {5}),
+  std::vector changes = {plan_claims("l", &LinkProgress::acls, {{5, {}}, {UINT64_MAX, {}}}, {}),
+                         plan_claims("l", &LinkProgress::acls, {}, {5}),
                          plan_queue_digest(Catalog(), "l", "q", "9"),
                          plan_promoted_ends("l", {{TopicId{}, 12}})};
   const Catalog catalog = catalog_with_rows(changes);
