@@ -30,7 +30,7 @@ target_compile_definitions(fuzz_replay_test PRIVATE
 if(TARGET wire_samples)
   add_executable(make_fuzz_corpus EXCLUDE_FROM_ALL make_corpus.cc seeds.cc)
   target_link_libraries(make_fuzz_corpus PRIVATE strandlog_flags strandlog_wire strandlog_kafka_codec wire_samples
-    strandlog_archive fuzz_world)
+    strandlog_archive fuzz_entries)
 endif()
 
 if(STRANDLOG_FUZZ)

@@ -14,6 +14,8 @@ void feed_credentials(ByteView input) {
     CHECK(text.ends_with(plain->password));
   if (const auto rules = wire::PrincipalRules::parse(text); rules.ok())
     CHECK(!rules->apply("CN=app,O=Example") || text.find("RULE:") != std::string_view::npos);
+  if (const auto user = wire::PrincipalRules().user_of_subject(std::string(text)))
+    CHECK(user->size() < text.size());
   if (const auto bearer = security::parse_bearer(text); bearer.ok())
     CHECK(text.find(bearer->token) != std::string_view::npos);
   const wire::TokenRule rule{"i", {"a"}};

@@ -2,6 +2,7 @@
 #include "tests/fuzz/seeds.h"
 
 #include "base/record_batch.h"
+#include "broker/queue/delivery_state.h"
 #include "store/archive/restore_point.h"
 #include "store/format/segment_format.h"
 #include "store/memory/segment_reference.h"
@@ -190,6 +191,17 @@ void add_kafka_requests(std::vector<Seed>& seeds) {
   });
 }
 
+void add_link_state(std::vector<Seed>& seeds) {
+  const kafka::LinkStateResponse page{
+      .queues = {
+          {.name = "q",
+           .partitions = {{.delivery = broker::export_delivery(broker::DeliveryState({3}))}}}}};
+  Bytes8 seed{UINT8_MAX, 0, 0};
+  const Bytes frame = kafka::encode_response<kafka::LinkStateRequest>(page, 0, 0).at(0);
+  seed.insert(seed.end(), frame.data() + sizeof(int32_t), frame.data() + frame.size());
+  seeds.push_back({"source_response", std::move(seed)});
+}
+
 void add_options(std::vector<Seed>& seeds) {
   std::string zero(1, '\0'), end("\xff");
   std::string flags = "--data.dir=/x y" + zero + "-Hk=v" + zero + "-H" + zero + "l=w,z" + zero +
@@ -287,6 +299,7 @@ std::vector<Seed> more_seeds() {
   add_entries(seeds);
   add_options(seeds);
   add_kafka_requests(seeds);
+  add_link_state(seeds);
   add_http_targets(seeds);
   add_credentials(seeds);
   add_log_states(seeds);

@@ -5,6 +5,7 @@
 #include "base/security/scram.h"
 #include "broker/link/copied_entries.h"
 #include "broker/link/log_comparison.h"
+#include "broker/queue/delivery_state.h"
 #include "tests/fuzz/entries.h"
 #include "tests/fuzz/input.h"
 #include "wire/kafka/codec.h"
@@ -50,21 +51,35 @@ void copy_and_compare(kafka::FetchResponse::Partition fetched, Offset from) {
   CHECK(comparison.difference().empty());
 }
 
+// Its image is a restore point, which the target "archive" covers.
+void read_link_state(const kafka::LinkStateResponse& page) {
+  for (const auto& queue : page.queues) {
+    for (const auto& partition : queue.partitions) {
+      const auto state = broker::import_delivery(partition.delivery);
+      if (state.ok()) CHECK(state->extent() >= state->start());
+    }
+  }
+}
+
 }  // namespace
 
-// The input is an API key, a version, an offset and a response.
+// The input is an API key, a version, an offset and a response. The key 255 stands for LinkState.
 void feed_source_response(ByteView input) {
   Input fields(input);
   const int16_t key = fields.byte(), version = fields.byte();
   const Offset from{fields.byte()};
   kafka::AllRequests::for_each([&]<class Request>(std::type_identity<Request>) {
-    if (key != Request::kApi.key || !Request::kApi.serves(version)) return;
+    if (key != (Request::kApi.is_private() ? UINT8_MAX : Request::kApi.key) ||
+        !Request::kApi.serves(version))
+      return;
     const auto response = kafka::decode_response<Request>(Bytes::copy(fields.rest()), version, 0);
     if (!response.ok()) return;
     if constexpr (std::is_same_v<Request, kafka::FetchRequest>) {
       for (const auto& topic : response->topics) {
         for (const auto& partition : topic.partitions) copy_and_compare(partition, from);
       }
+    } else if constexpr (std::is_same_v<Request, kafka::LinkStateRequest>) {
+      read_link_state(*response);
     } else if constexpr (std::is_same_v<Request, kafka::SaslAuthenticateRequest>) {
       security::ScramClient client(security::Hash::kSha256, "user", "n");
       (void)client.prove(response->token, "password").ok();

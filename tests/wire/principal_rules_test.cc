@@ -8,6 +8,16 @@
 namespace strandlog::wire {
 namespace {
 
+TEST(PrincipalRules, ASubjectWithoutARuleStandsForItsOnlyCommonName) {
+  const PrincipalRules rules =
+      PrincipalRules::parse("RULE:^CN=(.*),OU=ops$/$1-ops/,DEFAULT").value();
+  EXPECT_EQ(rules.user_of_subject("CN=a,OU=ops"), "a-ops");
+  EXPECT_EQ(rules.user_of_subject("O=x\\,CN=y,CN=Shop\\, Inc.+UID=7"), "Shop, Inc.");
+  EXPECT_EQ(rules.user_of_subject("CN=a,CN=b"), std::nullopt);
+  EXPECT_EQ(rules.user_of_subject("OU=a\\"), std::nullopt);
+  EXPECT_EQ(PrincipalRules::parse("RULE:^x$/y/")->user_of_subject("CN=a"), std::nullopt);
+}
+
 TEST(PrincipalRules, TheFirstRuleThatMatchesTheWholeNameApplies) {
   const auto rules =
       PrincipalRules::parse(
