@@ -1,6 +1,7 @@
 // SyncRound: one pass of the controller over a link, and what it has found.
 #pragma once
 
+#include "base/decimal.h"
 #include "broker/link/link_rules.h"
 #include "broker/link/source_state.h"
 
@@ -114,6 +115,11 @@ struct SyncRound {
     }
     AWAIT_ASSIGN(serves_state, serves_link_state(client, view, topics));
     co_return {};
+  }
+  /// As the state of a queue names the link.
+  uint64_t link_number() const { return parse_decimal<uint64_t>(link.id).value_or(0); }
+  bool is_taken_over(const wire::QueueOffsetsAnswer::Item& queue) const {
+    return queue.is_taken_over && queue.copied_by == link_number();
   }
   bool has_groups_in(const std::string& topic) const {
     return topics.contains(topic) || promoted.contains(topic);

@@ -1,6 +1,5 @@
 #include "broker/link/whole_queues.h"
 
-#include "base/decimal.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/task_group.h"
 #include "broker/link/group_owners.h"
@@ -61,20 +60,36 @@ Async<> refresh_copied_ends(SyncRound& round) {
   co_return {};
 }
 
-/// Whether the link has brought all of its state here, and nobody has changed that.
-Async<bool> is_unchanged_copy(SyncRound& round, std::string queue) {
-  const uint64_t link = parse_decimal<uint64_t>(round.link.id).value_or(0);
-  wire::QueueOffsetsRequest request{.queue = queue, .copied_by = link};
+/// Of its partitions in the link's topics.
+Task<std::vector<wire::QueueOffsetsAnswer::Item>> ask_origins(SyncRound& round, std::string queue) {
+  wire::QueueOffsetsRequest request{.queue = queue, .copied_by = round.link_number()};
   for (const std::string& name : topics_of_queue(round.context.catalog, queue)) {
-    const CatalogTopic* topic = round.copy_of(name);
-    if (topic == nullptr) co_return false;
-    for (uint32_t i = 0; i < topic->partitions.size(); ++i)
+    const CatalogTopic* topic = round.target_of(name);
+    for (uint32_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i)
       request.items.push_back({{topic->id, i}});
   }
   auto asking = round.context.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), {});
+  auto items = co_await asking;
+  co_return items;
+}
+
+/// Whether the link has brought all of its state here, and nobody has changed that.
+Async<bool> is_unchanged_copy(SyncRound& round, std::string queue) {
+  if (std::ranges::any_of(topics_of_queue(round.context.catalog, queue),
+                          [&](const auto& topic) { return round.copy_of(topic) == nullptr; }))
+    co_return false;
+  auto asking = ask_origins(round, queue);
   const auto items = co_await asking;
   co_return std::ranges::all_of(items, [&](const auto& item) {
-    return !item.error && item.copied_by == link && !item.is_taken_over;
+    return !item.error && item.copied_by == round.link_number() && !item.is_taken_over;
+  });
+}
+
+bool reads_local_topic(const SyncRound& round, const std::string& queue) {
+  const Catalog& catalog = round.context.catalog;
+  return std::ranges::any_of(topics_of_queue(catalog, queue), [&](const std::string& name) {
+    const CatalogTopic* topic = catalog.topic_named(name);
+    return topic != nullptr && !is_linked(*topic) && round.target_of(name) == nullptr;
   });
 }
 
@@ -193,15 +208,39 @@ Async<> WholeQueues::apply_reached(SyncRound& round, std::optional<Capture> fres
   co_return {};
 }
 
+// Before its first copy, a controller does not know whose configs a queue has.
+Async<> WholeQueues::find_local_use(SyncRound& round, const Capture& capture) {
+  for (const auto& one : capture.digests) {
+    const bool exists = is_queue(round.context.catalog, one.first);
+    if (!exists) copied_.erase(one.first);
+    if (!exists || !copied_[one.first].deliveries.empty() ||
+        round.is_promoted(LinkSubject::group(one.first)))
+      continue;
+    auto asking = ask_origins(round, one.first);
+    const auto items = co_await asking;
+    copied_[one.first].use.is_used_here =
+        std::ranges::any_of(items, [&](const auto& item) { return round.is_taken_over(item); });
+  }
+  co_return {};
+}
+
 Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
   const Catalog& catalog = round.context.catalog;
+  AWAIT_TRY(find_local_use(round, capture));
   LinkScope scope;
+  std::set<std::string> shared;
   for (const auto& [name, digest] : capture.digests) {
-    if (!is_queue(catalog, name)) copied_.erase(name);
     if (copied_[name].use.is_used_here || round.is_promoted(LinkSubject::group(name))) continue;
     scope.groups.insert(name);
-    if (capture.state.queues.at(name).has_configs) scope.queue_configs.insert(name);
+    if (reads_local_topic(round, name)) {
+      shared.insert(name);
+    } else if (capture.state.queues.at(name).has_configs) {
+      scope.queue_configs.insert(name);
+    }
   }
+  add_link_names(round.findings.notes,
+                 "these queues keep their configs, because they read topics of this cluster",
+                 shared);
   AWAIT_TRY(apply_image(round, capture.state.image, scope, apply_queues));
   AWAIT_TRY(round.context.confirm_catalog());
   std::vector<std::string> names;
@@ -226,7 +265,7 @@ Async<> WholeQueues::copy_jobs(SyncRound& round, const Capture& capture, std::st
   Copied& copied = copied_[name];
   wire::QueueOffsetsRequest request{.queue = name,
                                     .catalog_index = catalog.applied().value,
-                                    .copied_by = parse_decimal<uint64_t>(round.link.id).value_or(0),
+                                    .copied_by = round.link_number(),
                                     .keeps_finished = round.progress().queues.contains(name)};
   const uint64_t link = request.copied_by;
   std::vector<std::pair<SourcePartition, uint64_t>> sent;

@@ -161,8 +161,8 @@ QueueReader& QueuePartition::create(const Replica& replica, const std::string& q
     // Their dead letters say that the queue keeps them.
     for (const auto& range : old->second.window().state().dead_jobs.within({{}, state.start()}))
       state.dead_jobs.add(range);
-    old->second.take_over();
     state.origin = old->second.window().state().origin;
+    state.origin.is_taken_over = state.origin.link != 0;
   } else if (subscription && spec_.partition >= subscription->partitions &&
              context_.catalog.feature_level() >= kLevelSafeQueues) {
     // All its jobs are later than the growth that has added it.

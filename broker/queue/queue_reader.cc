@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/decimal.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
@@ -31,7 +32,7 @@ QueueReader::QueueReader(QueueContext& context, const store::ReplicaSpec& spec, 
       window_(std::move(loaded.state), queue_rule_of(context.catalog, name_), time()),
       cache_(context, spec, name_),
       dead_letters_(context, spec, name_, id_, window_, cache_, log) {
-  read_retention();
+  read_topic();
 }
 
 QueueTime QueueReader::time() const {
@@ -50,21 +51,28 @@ bool QueueReader::follows_link() const {
 }
 
 void QueueReader::take_over() {
-  if (!window_.state().origin.is_unchanged_copy()) return;
-  window_.set_origin({window_.state().origin.link, true});
+  const QueueOrigin taken{topic_link_ != 0 ? topic_link_ : window_.state().origin.link, true};
+  if (taken.link == 0 || window_.state().origin == taken) return;
+  window_.set_origin(taken);
   is_new = true;
 }
 
 void QueueReader::set_rule(QueueRule rule) {
   if (rule.reads_committed != window_.rule().reads_committed) cache_.clear();
   window_.set_rule(std::move(rule));
-  read_retention();
+  read_topic();
 }
 
-void QueueReader::read_retention() {
-  if (const CatalogTopic* topic = context_.catalog.topic(spec_.topic))
-    retention_ms_ =
-        retention_of(context_.catalog.settings_of(*topic, context_.config.id), kRetentionMs);
+void QueueReader::read_topic() {
+  const Catalog& catalog = context_.catalog;
+  const CatalogTopic* topic = catalog.topic(spec_.topic);
+  if (topic == nullptr) return;
+  retention_ms_ = retention_of(catalog.settings_of(*topic, context_.config.id), kRetentionMs);
+  topic_link_ = 0;
+  for (const auto& [name, link] : links_of(catalog)) {
+    if (stores_link_owners(catalog) && link.is_copying() && is_link_target(catalog, topic, link))
+      topic_link_ = parse_decimal<uint64_t>(link.id).value_or(0);
+  }
 }
 
 void QueueReader::suspend() {

@@ -70,7 +70,7 @@ class QueueReader {
   QueueTime time() const;
   /// A link still replaces the state, so its source writes the letters and reports the losses.
   bool follows_link() const;
-  void read_retention();
+  void read_topic();
   void update_limits();
   void report_losses(const Replica& replica);
   void report_deaths();
@@ -102,6 +102,7 @@ class QueueReader {
   } rest_;
   size_t queues_ = 1;
   std::optional<int64_t> retention_ms_;  ///< of the topic; nothing: the broker's setting
+  uint64_t topic_link_ = 0;              ///< the link whose queues follow in the topic
   size_t demand_ = 0;                    ///< records, of the last fetch; 0 a while after it
   Time demand_ends_;
   DeliveryWindow::Member reserved_ = 0;

@@ -188,5 +188,21 @@ TEST(LinkOwners, AGroupIsNotPromotedBeforeTheCopyHasReachedIt) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkOwners, AQueueThatWasUsedHereBeforeItsFirstCopyKeepsItsJobsAndConfigs) {
+  SmallLink story;
+  story.append({"a"});
+  story.settle();
+  ASSERT_TRUE(
+      story.west.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "earliest"}}}).ok());
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("first", "a"));
+
+  create_queue(story);
+  story.settle();
+
+  EXPECT_THAT(work_queue(story, story.west), testing::IsEmpty());
+  EXPECT_NE(broker::queue_rule_of(catalog_of(story.west), "q").dead_letter_topic, "letters");
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
