@@ -109,6 +109,9 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
   } else {
     change = plan_queue_digest(context.catalog, round.link.name, request.queue, shape);
   }
+  std::erase_if(starts, [&](const auto& one) {
+    return round.is_taken_over(states[one.where]) && states[one.where].start >= one.offset;
+  });
   if (!round.is_current()) co_return {};
   request.resets = true;
   AWAIT_TRY(local_queue_states(context, request, std::move(starts)));

@@ -204,5 +204,29 @@ TEST(LinkOwners, AQueueThatWasUsedHereBeforeItsFirstCopyKeepsItsJobsAndConfigs) 
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkOwners, AShareGroupThatWasUsedHereDoesNotMoveBack) {
+  SmallLink story([](SmallLink& link) {
+    link.disguise_source();
+    link.script.rewrite<kafka::DescribeConfigsRequest>([](const auto&, auto& response) {
+      for (auto& topic : response.resources)
+        std::erase_if(topic.configs,
+                      [](const auto& one) { return one.name == broker::kLinkServesState; });
+    });
+    create_queue(link);
+  });
+  EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("first"));
+  story.append({"a"});
+  story.settle();
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("a"));
+
+  ASSERT_TRUE(story.east.admin().delete_queue("q").ok());
+  ASSERT_TRUE(
+      story.east.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "earliest"}}}).ok());
+  story.settle();
+
+  EXPECT_THAT(work_queue(story, story.west), testing::IsEmpty());
+  EXPECT_THAT(story.ask(story.west, {}).notes, has_line("copied without its dead jobs"));
+}
+
 }  // namespace
 }  // namespace strandlog::sim
