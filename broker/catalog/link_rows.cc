@@ -158,6 +158,11 @@ wire::ChangeConfigs plan_queue_digest(const Catalog& catalog, const std::string&
   return change;
 }
 
+wire::ChangeConfigs plan_forgotten_queues(const std::string& link,
+                                          std::vector<std::string> queues) {
+  return {link_entity(link, "/queues"), {}, std::move(queues)};
+}
+
 wire::ChangeConfigs plan_promoted_ends(const std::string& link,
                                        const std::map<TopicId, uint64_t>& ends) {
   wire::ChangeConfigs change{link_entity(link, "/ends")};

@@ -62,6 +62,7 @@ wire::ChangeConfigs plan_link_findings(const std::string& link, const LinkFindin
 /// It also drops the digests of deleted queues.
 wire::ChangeConfigs plan_queue_digest(const Catalog& catalog, const std::string& link,
                                       const std::string& queue, std::string digest);
+wire::ChangeConfigs plan_forgotten_queues(const std::string& link, std::vector<std::string> queues);
 wire::ChangeConfigs plan_promoted_ends(const std::string& link,
                                        const std::map<TopicId, uint64_t>& ends);
 /// A command that changes nothing, and commits after all earlier ones.

@@ -208,6 +208,24 @@ Async<> WholeQueues::apply_reached(SyncRound& round, std::optional<Capture> fres
   co_return {};
 }
 
+// The mark says that a start offset here comes from the source. A new subscription's does not.
+Async<> WholeQueues::forget_start_offsets(SyncRound& round, const Capture& capture) {
+  const Catalog& catalog = round.context.catalog;
+  std::vector<std::string> queues;
+  for (const auto& one : round.progress().queues) {
+    const std::string& name = one.first;
+    const auto queue = capture.state.queues.find(name);
+    const auto is_new = [&](const auto& delivery) {
+      const CatalogTopic* topic = round.target_of(delivery.first.topic);
+      return topic != nullptr && !find_subscription(catalog, name, topic->id);
+    };
+    if (queue == capture.state.queues.end() ||
+        std::ranges::any_of(queue->second.deliveries, is_new))
+      queues.push_back(name);
+  }
+  return round.context.change_row(plan_forgotten_queues(round.link.name, std::move(queues)));
+}
+
 // Before its first copy, a controller does not know whose configs a queue has.
 Async<> WholeQueues::find_local_use(SyncRound& round, const Capture& capture) {
   for (const auto& one : capture.digests) {
@@ -226,6 +244,7 @@ Async<> WholeQueues::find_local_use(SyncRound& round, const Capture& capture) {
 
 Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
   const Catalog& catalog = round.context.catalog;
+  AWAIT_TRY(forget_start_offsets(round, capture));
   AWAIT_TRY(find_local_use(round, capture));
   LinkScope scope;
   std::set<std::string> shared;

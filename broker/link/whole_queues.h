@@ -28,6 +28,7 @@ class WholeQueues {
 
   void list_queues(SyncRound& round, const Capture& capture);
   Async<> apply_reached(SyncRound& round, std::optional<Capture> fresh);
+  static Async<> forget_start_offsets(SyncRound& round, const Capture& capture);
   Async<> find_local_use(SyncRound& round, const Capture& capture);
   Async<> apply(SyncRound& round, const Capture& capture);
   Async<> copy_jobs(SyncRound& round, const Capture& capture, std::string name);
