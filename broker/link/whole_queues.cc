@@ -161,6 +161,16 @@ void WholeQueues::list_queues(SyncRound& round, const Capture& capture) {
       round.gap("not copied: the configs of queue " + name +
                 ", which need DescribeConfigs on the group");
   }
+  // One that the source has created since the capture is missing only once.
+  const std::set<std::string> missed_before = std::exchange(missed_, {});
+  for (const auto& [name, group] : round.groups) {
+    if (!group.is_queue || capture.state.queues.contains(name) || round.topics.empty()) continue;
+    const std::string why =
+        "queue " + name + " is not copied: the source's user needs Describe on it";
+    missed_.insert(name);
+    round.doubt_group(name, why);
+    if (round.is_plan || missed_before.contains(name)) round.gap(why);
+  }
   if (held_)
     std::erase_if(held_->digests,
                   [&](const auto& one) { return !capture.state.queues.contains(one.first); });
@@ -195,12 +205,14 @@ Async<> WholeQueues::apply_reached(SyncRound& round, std::optional<Capture> fres
   if (!held_) held_ = std::exchange(fresh, std::nullopt);
   if (!held_) co_return {};
   if (const auto behind = first_behind(round, held_->ends)) {
-    if (round.context.turn.now >= held_->since.plus_ms(kLongQueueWaitMs) ||
-        std::ranges::any_of(held_->digests, [&](const auto& one) {
+    const std::string until = " until topic " + behind->topic + " has caught up";
+    if (std::ranges::any_of(held_->digests, [&](const auto& one) {
           return !is_queue(round.context.catalog, one.first);
-        }))
-      round.note("the queues are not copied, or have an old state, until topic " + behind->topic +
-                 " has caught up");
+        })) {
+      round.note("the queues are not copied, or have an old state," + until);
+    } else if (round.context.turn.now >= held_->since.plus_ms(kLongQueueWaitMs)) {
+      round.gap("the queues have an old state" + until);
+    }
     co_return {};
   }
   const Capture reached = *std::exchange(held_, std::move(fresh));

@@ -35,6 +35,7 @@ class WholeQueues {
 
   std::optional<Capture> fresh_, held_;
   std::map<std::string, Copied> copied_;
+  std::set<std::string> missed_;  ///< listed by the source, but not in its last state
 };
 
 }  // namespace strandlog::broker

@@ -78,6 +78,7 @@ TEST(LinkOwners, AQueueWaitsForTheRecordsThatItsJobsMayHaveWritten) {
   EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("first", "bad"));
   story.west.run_ms(80'000);
 
+  story.expect_reason(story.west, "the queues have an old state");
   EXPECT_THAT(story.reach(story.west, LinkAction::kFailOver, "failed-over").notes,
               has_line("until topic letters has caught up"));
   EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("first", "bad"));
@@ -226,6 +227,18 @@ TEST(LinkOwners, AShareGroupThatWasUsedHereDoesNotMoveBack) {
 
   EXPECT_THAT(work_queue(story, story.west), testing::IsEmpty());
   EXPECT_THAT(story.ask(story.west, {}).notes, has_line("copied without its dead jobs"));
+}
+
+TEST(LinkOwners, AListedQueueWhoseStateTheSourceHidesIsReported) {
+  SmallLink story([](SmallLink& link) {
+    link.script.rewrite<kafka::LinkStateRequest>(
+        [](const auto&, auto& page) { page.queues.clear(); });
+    create_queue(link);
+  });
+
+  story.expect_reason(story.west, "queue q is not copied");
+  EXPECT_FALSE(story.may_promote());
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
 }  // namespace
