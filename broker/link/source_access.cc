@@ -6,6 +6,7 @@
 namespace strandlog::broker {
 namespace {
 
+constexpr size_t kMaxQuotaClientId = 255;
 constexpr size_t kMaxLinkedAcls = 10'000;
 
 bool is_certificate_subject(const std::string& name) {
@@ -124,7 +125,7 @@ Result<void> add_source_quotas(SyncRound& round, const kafka::DescribeClientQuot
                                SourceAccess& access) {
   using Kind = wire::ConfigEntity::Kind;
   TRY(check_source(listed.error));
-  std::set<std::string> principals{""}, omitted;
+  std::set<std::string> principals{""}, omitted, invalid;
   std::vector<std::pair<std::map<std::string, std::string>, SettingMap>> quotas;
   for (size_t i = 0; listed.entries && i < listed.entries->size(); ++i) {
     auto& [names, rates] = quotas.emplace_back();
@@ -137,7 +138,10 @@ Result<void> add_source_quotas(SyncRound& round, const kafka::DescribeClientQuot
     const bool has_user = names.contains("user"), has_client = names.contains("client-id");
     const std::string& user = users.of(names["user"]);
     if (rates.empty() || users.is_shared(user)) continue;
-    if (has_client) {
+    if (names["client-id"].size() > kMaxQuotaClientId ||
+        (!user.empty() && !security::check_user_name(user).ok())) {
+      invalid.insert(names["user"] + "/" + names["client-id"].substr(0, kMaxQuotaClientId));
+    } else if (has_client) {
       access.image.configs.apply(
           {{has_user ? Kind::kUserClient : Kind::kClient, names["client-id"], user}, rates});
     } else if (has_user) {
@@ -146,6 +150,8 @@ Result<void> add_source_quotas(SyncRound& round, const kafka::DescribeClientQuot
     }
   }
   add_link_names(round.findings.notes, "not copied: the quotas of these kinds", omitted);
+  add_link_names(round.findings.gaps,
+                 "these quotas are not copied, because their names are invalid here", invalid);
   access.scope.has_quotas = true;
   return {};
 }

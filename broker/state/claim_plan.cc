@@ -48,6 +48,8 @@ ClaimPlan::Verdict ClaimPlan::decide(uint64_t key, uint64_t at_source, uint64_t 
   } else {
     confirmed_[key] = {at_source};
   }
+  // A later command may fail in every round, and a pending claim would then undo a revocation.
+  if (here == at_source && here != 0 && claim && claim->applied != here) announced_[key] = {here};
   if (here == at_source) return Verdict::kEqual;
   announced_[key] = stores_link_owners(catalog_) ? Claim{here, at_source} : Claim{};
   return Verdict::kChange;

@@ -121,8 +121,8 @@ class AccessFollower {
     for (const ClaimPlan* plan : plans) changes_.add_all(plan->announcements());
     add_commands(std::move(ended_logins_));
     add_commands(plan_equal_access(wanted_, present_));
-    changes_.add_all(std::move(client_quotas_));
     add_commands(std::move(new_logins_));
+    changes_.add_all(std::move(client_quotas_));
     for (const ClaimPlan* plan : plans) changes_.add_all(plan->confirmations());
   }
 

@@ -107,5 +107,20 @@ TEST(FollowedAccess, NoUserTakesALocalNameOrItsPrivileges) {
                                                    {"new", password_of("new", 2).added}}));
 }
 
+TEST(FollowedAccess, ARevocationStaysAlthoughNoRoundReachesItsEnd) {
+  LinkedAccess link;
+  const security::Acl acl{.user = "a", .name = "t"};
+  link.change_source({.added_acls = {acl}});
+  link.run_round(0, 2);
+  ASSERT_TRUE(link.here().acls().contains(acl));
+  link.change_source({.quotas = {{"a", 1}}});
+  link.run_round(0, 1);
+
+  link.apply(wire::ChangeAccess{.removed_acls = {acl}});
+  link.run_round();
+
+  EXPECT_FALSE(link.here().acls().contains(acl));
+}
+
 }  // namespace
 }  // namespace strandlog::broker
