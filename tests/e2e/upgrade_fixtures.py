@@ -25,9 +25,11 @@ import kafka_wire as wire
 import link_steps
 import pytest
 import secure
+import web
 from daemons import Daemons
 from kafka_requests import BROKER, GROUP, alter, batch, create, described, fetch_offsets
 from log_model import Log
+from queue_steps import counts, work_until
 
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures")
 # The fixtures grow older, and must not expire.
@@ -43,6 +45,8 @@ SETTINGS = (
     "--offsets.retention",
     "3650d",
     "--delete.grace",
+    "3650d",
+    "--link.unread.retention",
     "3650d",
 )
 TOPIC_SETTINGS = {"max.message.bytes": "500000", "retention.ms": "-1"}
@@ -363,7 +367,53 @@ def add_link(k, programs):
         link_steps.add_source(k, "old", source.kafka_servers)
         k.on_cluster("link", "create", "old")
         link_steps.await_copy(source, k, "linked")
+        add_link_owners(source, k)
         k.on_cluster("link", "promote", "old")  # without --yes, it only copies the offsets
+
+
+def add_link_owners(source, k):
+    """Feature level 21: a copied queue, and a promoted topic that a promoted group has not read."""
+    for topic in ("tasks", "held"):
+        source.on_cluster("topic", "create", topic, "--config=retention.ms=-1")
+    source.on_cluster("queue", "create", "copied", "--topic=tasks")
+    web.produce(source, "tasks", b"never", "-H", "strandlog-not-before=99999999999999")
+    web.produce(source, "tasks", b"finished")
+    work_until(source, "copied", b"finished")
+    web.produce(source, "tasks", b"waiting")
+    web.produce(source, "held", b"0\n1\n2\n")
+    source.on_cluster("offsets", "set", "early", "held", "--to=1", "--yes")
+    for topic in ("tasks", "held"):
+        link_steps.await_copy(source, k, topic)
+    c.wait_for("the queue is copied", lambda: "copied" in [one["queue"] for one in k.json("queue", "list")])
+    check_copied_queue(k)
+    k.on_cluster("link", "promote", "old", "--topics=held", "--groups=early", "--yes", "--quiet-for=0")
+
+
+def check_copied_queue(k):
+    expected = {"waiting": 1, "in_flight": 0, "delayed": 1}.items()
+    c.wait_for("the copied queue has its jobs", lambda: counts(k, "copied").items() >= expected)
+
+
+def check_link_owners(k, appended):
+    """The promoted topic takes records before the link's failover, and does not jump after it."""
+    assert k.json("link", "status", "old")["state"] == ("failed-over" if appended else "copying")
+    k.produce("held", b"%d" % (3 + appended))
+    assert k.lines("held", "-f", r"%o:%v\n") == [b"%d:%d" % (i, i) for i in range(4 + appended)]
+    assert k.json("offsets", "get", "early")[0]["offset"] == 1
+    check_copied_queue(k)
+
+
+def finish_copied_work(k):
+    """The finished job does not run again, and retention waits for the group."""
+    assert work_until(k, "copied", b"waiting") == [b"waiting"]
+    k.on_cluster("topic", "set", "held", "retention.ms=1")
+    k.on_cluster("topic", "create", "unheld", "--config=retention.ms=1")
+    for end in (1, 2):  # so a whole pass of retention has seen the config of held
+        k.produce("unheld", b"expires")
+        c.wait_for("retention runs", lambda end=end: k.partitions("unheld")[0]["start"] == end)
+    assert k.partitions("held")[0]["start"] == 0
+    k.on_cluster("offsets", "set", "early", "held", "--to=3", "--yes")
+    c.wait_for("the hold ends", lambda: k.partitions("held")[0]["start"] > 0)
 
 
 def check_link(k):
@@ -444,6 +494,7 @@ def check_contents(k, appended, level):
         "__groups": 1,
         "__pinned": 9,
         "cut": 3,
+        "held": 21,
         "jobs": 11,
         "keyed": 1,
         "large": 4,
@@ -453,9 +504,12 @@ def check_contents(k, appended, level):
         "restored": 12,
         "steps": 8,
         "table": 7,
+        "tasks": 21,
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 21:
+        check_link_owners(k, appended)
     if level >= 20:
         c.require(k.json("restore", "status", "--repairs")["state"] == "paused", "repairs are not paused")
     if level >= 18:
@@ -510,13 +564,17 @@ def test_opens(path):
         flags = []
         if level >= 13:
             flags = ["--archive.url=file://" + shutil.copytree(f"{k.data(1)}/archive", k.path("archive"))]
+        if level >= 21:
+            flags.append("--retention.check.interval=200ms")
         for appended in (0, 1):  # the second start reads what the first one wrote
             start(k, *flags)
             k.wait_healthy()
             check_contents(k, appended, level)
             k.produce("long", record(RECORDS + appended) + b"\n")
+            if level >= 21 and appended:
+                finish_copied_work(k)
             k.stop()
-        k.verified(1, "long")
+        assert k.verified(1, "long")[1] >= RECORDS - TRIMMED
 
 
 if __name__ == "__main__":
