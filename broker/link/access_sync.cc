@@ -3,6 +3,7 @@
 #include "base/quantity_text.h"
 #include "broker/common/kafka_acls.h"
 #include "broker/link/image_apply.h"
+#include "broker/link/local_groups.h"
 #include "broker/link/source_state.h"
 #include "broker/state/access_state.h"
 #include "broker/state/followed_access.h"
@@ -15,6 +16,35 @@ constexpr int64_t kSurveyAccessMs = 60'000;
 Result<void> check_has_security(const SyncRound& round) {
   if (round.context.config.security.is_on()) return {};
   return Error{Code::kConflict, "this cluster has no security"};
+}
+
+bool covers_any(const security::Acl& acl, const std::set<std::string>& names) {
+  const auto next = names.lower_bound(acl.name);
+  return next != names.end() && (acl.is_prefix ? next->starts_with(acl.name) : *next == acl.name);
+}
+
+// The link that has promoted such a group may be deleted, and its claims with it.
+Async<> spare_own_groups(SyncRound& round, SourceAccess& access) {
+  std::vector<security::Acl> missing;
+  for (const security::Acl& acl : access.image.access.acls()) {
+    if (acl.resource == security::Resource::kGroup && !acl.is_deny &&
+        !covers_any(acl, access.scope.groups) &&
+        !round.context.catalog.access().acls().contains(acl))
+      missing.push_back(acl);
+  }
+  if (missing.empty()) co_return {};
+  auto finding = find_own_groups(round, access.scope.groups);
+  const Result<std::set<std::string>> own = co_await finding;
+  std::set<std::string> spared;
+  for (const security::Acl& acl : missing) {
+    if (own.ok() && !covers_any(acl, *own)) continue;
+    access.scope.undecided.insert(acl);
+    spared.insert(acl.text());
+  }
+  if (!own.ok()) co_return own.error();
+  add_link_names(round.findings.notes, "not copied, because this cluster owns these groups", spared,
+                 "; ");
+  co_return {};
 }
 
 Async<> read_acls(SyncRound& round, SourceAccess& access) {
@@ -155,6 +185,7 @@ Async<> AccessSync::follow(SyncRound& round, std::set<std::string> groups) {
   if (!round.is_plan) AWAIT_TRY(lock.acquire(round.context));
   SourceAccess access{{}, {.topics = round.topics, .groups = std::move(groups)}};
   if (link.copies_acls) AWAIT_TRY(round.attempt("ACLs", read_acls(round, access)));
+  AWAIT_TRY(round.attempt("ACLs", spare_own_groups(round, access)));
   if (link.copies_users) AWAIT_TRY(round.attempt("users", read_users(round, access)));
   if (link.copies_quotas) AWAIT_TRY(round.attempt("quotas", read_quotas(round, access)));
   // A new login must not lack its denials.

@@ -65,6 +65,17 @@ Async<LocalOffsets> read_local_offsets(LinkContext& context, std::vector<std::st
   co_return offsets;
 }
 
+Async<std::set<std::string>> find_own_groups(SyncRound& round,
+                                             const std::set<std::string>& followed) {
+  AWAIT_ASSIGN(const auto groups, list_local_groups(round.context));
+  std::vector<std::string> names;
+  for (const auto& [name, group] : groups) {
+    if (!followed.contains(name)) names.push_back(name);
+  }
+  AWAIT_ASSIGN(const LocalOffsets all, read_local_offsets(round.context, std::move(names)));
+  co_return select_own_groups(round, all, followed);
+}
+
 Async<bool> commit_copies(SyncRound& round, std::string group,
                           std::vector<wire::CommittedOffset> offsets, bool removes) {
   while (!offsets.empty()) {

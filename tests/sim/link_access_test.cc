@@ -174,5 +174,22 @@ TEST(LinkAccess, UsersNeedALoginOverTls) {
               has_line("users: the link must log in at the source, over TLS"));
 }
 
+TEST(LinkAccess, ARevokedGrantOnAPromotedGroupStaysRevokedAfterItsLinkIsDeleted) {
+  const security::Acl acl{.user = "app", .resource = security::Resource::kGroup, .name = "billing"};
+  SecureLink story({acl});
+  ASSERT_TRUE(story.east.admin().set_offsets("billing", {{{"plain", 0}, 1}}).ok());
+  story.reach(story.west, LinkAction::kPromote, "promoted");
+  story.reach(story.west, LinkAction::kDelete, "promoted");
+  ASSERT_TRUE(has_acl(story.west, acl));
+  change_access(story.west, {.removed_acls = {acl}});
+
+  ASSERT_TRUE(story.east.admin().create_topic({"rest", 1, 0, {}}).ok());
+  story.ask(story.west, {.action = LinkAction::kCreate, .topics = {"rest"}, .copies_acls = true});
+  story.settle();
+
+  EXPECT_FALSE(has_acl(story.west, acl));
+  EXPECT_THAT(story.ask(story.west, {}).notes, has_line("this cluster owns these groups"));
+}
+
 }  // namespace
 }  // namespace strandlog::sim
