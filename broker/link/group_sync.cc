@@ -127,9 +127,12 @@ std::optional<GroupSync::Due> GroupSync::plan(SyncRound& round, const std::strin
     const auto end = round.copied_ends.find(partition);
     const CatalogTopic* topic = round.target_of(partition.topic);
     const bool is_copied = topic != nullptr && end != round.copied_ends.end();
-    if (!is_copied || position.offset > end->second) group.capped.push_back(partition);
-    if (!is_copied) continue;
+    if (!is_copied) {
+      group.capped[partition] = std::nullopt;
+      continue;
+    }
     const Offset offset = std::min(position.offset, end->second);
+    if (offset < position.offset) group.capped[partition] = offset;
     due.offsets.push_back({{topic->id, static_cast<uint32_t>(partition.index)},
                            offset,
                            position.metadata,

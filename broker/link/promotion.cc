@@ -110,12 +110,10 @@ class PromotionPlanner {
   }
 
   // An offset past the source's own end, or past a promoted topic's, is never reached.
-  bool may_reach(const SourcePartition& partition) const {
-    const auto copied = round_.copied_ends.find(partition),
-               end = round_.source_ends.find(partition);
+  bool may_pass(const SourcePartition& partition, std::optional<Offset> offset) const {
+    const auto end = round_.source_ends.find(partition);
     return round_.topics.contains(partition.topic) &&
-           (copied == round_.copied_ends.end() || end == round_.source_ends.end() ||
-            copied->second < end->second);
+           (!offset || end == round_.source_ends.end() || *offset < end->second);
   }
 
   void find_doubts() {
@@ -131,9 +129,9 @@ class PromotionPlanner {
         add_link_line(doubts_, "group " + name + " has members at the source: stop them");
       if (group.owner == GroupOwner::kBoth && scope_.is_whole)
         add_link_line(doubts_, group.conflict);
-      const bool is_capped =
-          !scope_.is_whole &&
-          std::ranges::any_of(group.capped, [this](const auto& one) { return may_reach(one); });
+      const bool is_capped = std::ranges::any_of(group.capped, [this](const auto& one) {
+        return !scope_.is_whole && may_pass(one.first, one.second);
+      });
       if (group.is_behind || is_capped)
         add_link_line(doubts_, "the copy has not reached the position of " + subject + ": wait");
     }

@@ -37,7 +37,8 @@ struct FollowedGroup {
   bool has_other_topics = false;
   std::optional<GroupOwner> owner = {};      ///< nothing if the round has failed to find out
   std::string conflict = {};                 ///< with kBoth, for people
-  std::vector<SourcePartition> capped = {};  ///< its offset there is past the copy's end
+  /// Where its offset is past the copy's end, with the offset that it got here instead.
+  std::map<SourcePartition, std::optional<Offset>> capped = {};
   bool is_behind = false;                    ///< the queue's newest state is not copied yet
 };
 
