@@ -100,6 +100,7 @@ Async<> GroupSync::follow(SyncRound& round) {
       continue;
     }
     round.groups[name] = {source.is_queue(), source.has_members != false, source.digest};
+    round.groups[name].other_topics = source.other_topics;
     check_group(round, name, source.read);
     if (source.positions.empty()) continue;
     if (auto one = plan(round, name, source, local[name].used_ms)) due.push_back(std::move(*one));
@@ -120,7 +121,6 @@ std::optional<GroupSync::Due> GroupSync::plan(SyncRound& round, const std::strin
                " uses the Streams protocol: set group.protocol=classic for this cluster");
   round.positions[name] = digest_of_positions(source.positions);
   FollowedGroup& group = round.groups.at(name);
-  group.has_other_topics = source.has_other_topics;
   Due due{.name = name, .source = source, .used_ms = used_ms};
   for (const auto& [partition, position] : source.positions) {
     group.topics.insert(partition.topic);

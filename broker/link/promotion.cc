@@ -4,6 +4,7 @@
 
 #include "base/quantity_text.h"
 #include "broker/link/link_status.h"
+#include "broker/link/topic_sync.h"
 #include "broker/space/room.h"
 
 namespace strandlog::broker {
@@ -116,6 +117,16 @@ class PromotionPlanner {
            (!offset || end == round_.source_ends.end() || *offset < end->second);
   }
 
+  const std::string* find_uncopied(const std::set<std::string>& topics) const {
+    for (const std::string& name : topics) {
+      const auto topic = round_.view->topics.find(name);
+      if (topic != round_.view->topics.end() && link_selects(round_.link, name, topic->second) &&
+          !round_.is_promoted(LinkSubject::topic(name)))
+        return &name;
+    }
+    return nullptr;
+  }
+
   void find_doubts() {
     for (const LinkObstacle& doubt : round_.doubts) {
       if (scope_.is_whole ||
@@ -129,6 +140,9 @@ class PromotionPlanner {
         add_link_line(doubts_, "group " + name + " has members at the source: stop them");
       if (group.owner == GroupOwner::kBoth && scope_.is_whole)
         add_link_line(doubts_, group.conflict);
+      if (const std::string* topic = scope_.is_whole ? nullptr : find_uncopied(group.other_topics))
+        add_link_line(doubts_, subject + " has offsets in topic " + *topic +
+                                   ", which the link selects but does not copy");
       const bool is_capped = std::ranges::any_of(group.capped, [this](const auto& one) {
         return !scope_.is_whole && may_pass(one.first, one.second);
       });
@@ -199,7 +213,7 @@ class PromotionPlanner {
     for (const auto& [name, group] : round_.groups) {
       if (scope_.groups.contains(name)) {
         promoted.insert(name);
-        if (group.has_other_topics) with_others.insert(name);
+        if (!group.other_topics.empty()) with_others.insert(name);
         if (group.owner == GroupOwner::kBoth) disputed.insert(name);
       } else if (group.owner != GroupOwner::kThisCluster &&
                  std::ranges::any_of(

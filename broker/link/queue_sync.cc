@@ -129,8 +129,10 @@ Async<> read_source_queue(SyncRound& round, std::string name, SourceGroup& queue
   for (const auto& group : response.groups) {
     CO_TRY(check_source(group.error));
     for (const auto& topic : group.topics) {
-      queue.has_other_topics |= !round.has_groups_in(topic.name);
-      if (!round.has_groups_in(topic.name)) continue;
+      if (!round.has_groups_in(topic.name)) {
+        queue.other_topics.insert(topic.name);
+        continue;
+      }
       for (const auto& one : topic.partitions) {
         CO_TRY(check_source(one.error));
         if (one.start < 0) continue;

@@ -28,9 +28,10 @@ Result<void> take_offsets(const SyncRound& round, kafka::ErrorCode error,
     }
   }
   group.digest = digest_of_positions(all);
-  group.has_other_topics = std::erase_if(all, [&](const auto& one) {
-                             return !round.has_groups_in(one.first.topic);
-                           }) > 0;
+  for (const auto& [partition, position] : all) {
+    if (!round.has_groups_in(partition.topic)) group.other_topics.insert(partition.topic);
+  }
+  std::erase_if(all, [&](const auto& one) { return group.other_topics.contains(one.first.topic); });
   group.positions = std::move(all);
   return {};
 }

@@ -19,7 +19,7 @@ struct SourceGroup {
   Result<void> read = {};          ///< of its positions
   SourcePositions positions = {};  ///< in the topics for which groups follow
   uint64_t digest = 0;             ///< of its offsets in all topics; 0: it has none
-  bool has_other_topics = false;
+  std::set<std::string> other_topics = {};
 
   bool is_queue() const { return protocol_type == "share"; }
 };

@@ -34,7 +34,7 @@ struct FollowedGroup {
   bool has_members = false;           ///< at the source
   uint64_t digest = 0;                ///< of its whole position at the source
   std::set<std::string> topics = {};  ///< those of the link in which it has a position
-  bool has_other_topics = false;
+  std::set<std::string> other_topics = {};
   std::optional<GroupOwner> owner = {};      ///< nothing if the round has failed to find out
   std::string conflict = {};                 ///< with kBoth, for people
   /// Where its offset is past the copy's end, with the offset that it got here instead.

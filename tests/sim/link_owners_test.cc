@@ -241,5 +241,21 @@ TEST(LinkOwners, AListedQueueWhoseStateTheSourceHidesIsReported) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkOwners, AGroupIsNotPromotedWhileOneOfItsTopicsIsNotCopied) {
+  SmallLink story;
+  for (SimCluster* cluster : {&story.west, &story.east})
+    ASSERT_TRUE(cluster->admin().create_topic({"refunds", 1, 0, {}}).ok());
+  for (const char* topic : {"plain", "refunds"}) commit_offset(story.east, "billing", 0, topic);
+  story.settle();
+  EXPECT_THAT(story.ask(story.west, promotion_of({}, {"billing"})).waits,
+              has_line("group billing has offsets in topic refunds"));
+
+  ASSERT_TRUE(story.west.admin().delete_topic("refunds").ok());
+  promote_by_name(story, promotion_of({}, {"billing"}));
+
+  EXPECT_EQ(offset_of(story.west, "billing", "refunds"), 0);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
