@@ -136,9 +136,10 @@ wire::ChangeConfigs plan_moved_groups(const std::string& link,
                                       const std::map<std::string, MovedGroup>& set,
                                       std::vector<std::string> removed) {
   wire::ChangeConfigs change{link_entity(link, "/groups"), {}, std::move(removed)};
-  for (const auto& [name, group] : set)
-    change.set[name] =
-        std::to_string(static_cast<int>(group.reason)) + "," + std::to_string(group.digest);
+  for (const auto& [name, group] : set) {
+    std::string& text = change.set[name] = std::to_string(static_cast<int>(group.reason));
+    for (const uint64_t hash : group.digest) text += "," + std::to_string(hash);
+  }
   return change;
 }
 

@@ -148,14 +148,15 @@ class RowDecoder {
     return all;
   }
 
-  // The value is "REASON,DIGEST".
+  // The value is "REASON,HASH,HASH,...".
   std::map<std::string, MovedGroup> moved_groups() {
     std::map<std::string, MovedGroup> all;
     for (const auto& [name, value] : row_) {
       const auto fields = parse_numbers(value);
-      if (fields && fields->size() == 2 &&
+      if (fields && !fields->empty() &&
           fields->front() <= static_cast<uint64_t>(MovedGroup::Reason::kLinkPromoted)) {
-        all[name] = {static_cast<MovedGroup::Reason>(fields->front()), fields->back()};
+        all[name] = {static_cast<MovedGroup::Reason>(fields->front()),
+                     {fields->begin() + 1, fields->end()}};
       } else {
         malformed_key_ = name;
       }

@@ -2,6 +2,7 @@
 // DynamicConfigs.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <optional>
@@ -130,6 +131,13 @@ struct PromotedTopic {
   bool operator==(const PromotedTopic&) const = default;
 };
 
+/// Of a group's position at a link's source: one hash for each topic.
+using GroupDigest = std::set<uint64_t>;
+/// The loss of a topic or of expired offsets is no progress.
+inline bool has_advanced(const GroupDigest& earlier, const GroupDigest& now) {
+  return !std::ranges::includes(earlier, now);
+}
+
 /// A group or queue that this cluster owns.
 struct MovedGroup {
   enum class Reason {
@@ -138,7 +146,7 @@ struct MovedGroup {
     kLinkPromoted = 2,  ///< it counts only once the link has ended
   };
   Reason reason = Reason::kUsedHere;
-  uint64_t digest = 0;  ///< of its position at the source at that time
+  GroupDigest digest = {};  ///< at that time
   bool operator==(const MovedGroup&) const = default;
 };
 

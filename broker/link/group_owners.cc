@@ -30,7 +30,8 @@ Async<> store_group_owners(SyncRound& round) {
   for (const auto& [name, group] : round.groups) {
     const MovedGroup mark{MovedGroup::Reason::kUsedHere, group.digest};
     if (group.owner == GroupOwner::kThisCluster &&
-        !(stored.contains(name) && stored.at(name) == mark))
+        (!stored.contains(name) || stored.at(name).reason != mark.reason ||
+         has_advanced(stored.at(name).digest, mark.digest)))
       moved[name] = mark;
   }
   for (const auto& [name, mark] : stored) {

@@ -75,8 +75,8 @@ Async<> read_queue_starts(SyncRound& round, SourceGroups& groups) {
 }
 
 void watch_promoted_group(SyncRound& round, const std::string& name, const SourceGroup& source) {
-  const bool has_committed = !source.is_queue() && source.digest != 0 &&
-                             source.digest != round.progress().groups.at(name).digest;
+  const bool has_committed =
+      !source.is_queue() && has_advanced(round.progress().groups.at(name).digest, source.digest);
   if (has_committed || source.has_members == true)
     round.gap("group " + name +
               " was promoted, but is used at the source again: stop its consumers there, and "

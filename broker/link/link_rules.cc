@@ -28,9 +28,11 @@ std::vector<PromotionBlocker> promotion_blockers(const PromotionFacts& facts) {
   return blockers;
 }
 
-GroupOwner judge_group(const GroupUse& use, std::optional<uint64_t> moved_digest, uint64_t digest) {
+GroupOwner judge_group(const GroupUse& use, const std::optional<GroupDigest>& moved_digest,
+                       const GroupDigest& digest) {
   if (!use.is_used_here) return GroupOwner::kSource;
-  const bool has_stood_still = (moved_digest ? moved_digest : use.copied_digest) == digest;
+  const std::optional<GroupDigest>& earlier = moved_digest ? moved_digest : use.copied_digest;
+  const bool has_stood_still = earlier && !has_advanced(*earlier, digest);
   return use.matches_source || has_stood_still ? GroupOwner::kThisCluster : GroupOwner::kBoth;
 }
 

@@ -52,7 +52,7 @@ struct GroupUse {
   bool is_used_here = false;    ///< a consumer here has changed it, or keeps the link from doing so
   bool matches_source = false;  ///< although it is used here
   /// Of the source's position that was last copied whole. A new controller does not know it.
-  std::optional<uint64_t> copied_digest = {};
+  std::optional<GroupDigest> copied_digest = {};
 };
 
 enum class GroupOwner {
@@ -62,7 +62,8 @@ enum class GroupOwner {
 };
 
 /// `moved_digest` is the source's position when the group was first found to have moved.
-GroupOwner judge_group(const GroupUse& use, std::optional<uint64_t> moved_digest, uint64_t digest);
+GroupOwner judge_group(const GroupUse& use, const std::optional<GroupDigest>& moved_digest,
+                       const GroupDigest& digest);
 
 enum class ReversalVerdict {
   kContinues,          ///< its last record is the source's

@@ -145,7 +145,7 @@ Async<> read_source_queue(SyncRound& round, std::string name, SourceGroup& queue
       }
     }
   }
-  queue.digest = digest_of_positions(positions);
+  queue.digest = digest_by_topic(positions);
   queue.positions = std::move(positions);
   co_return {};
 }

@@ -27,7 +27,7 @@ Result<void> take_offsets(const SyncRound& round, kafka::ErrorCode error,
       TRY(check_source(one.error));
     }
   }
-  group.digest = digest_of_positions(all);
+  group.digest = digest_by_topic(all);
   for (const auto& [partition, position] : all) {
     if (!round.has_groups_in(partition.topic)) group.other_topics.insert(partition.topic);
   }
@@ -156,6 +156,18 @@ uint64_t digest_of_positions(const SourcePositions& positions) {
   for (const auto& [partition, position] : positions)
     digest = wire::queue_hash(std::to_string(digest) + " " + partition.text() + " " +
                               std::to_string(position.offset.value));
+  return digest;
+}
+
+// The digest is stored, so the topics of a large group share their hashes.
+GroupDigest digest_by_topic(const SourcePositions& positions) {
+  constexpr size_t kMaxHashes = 32;
+  std::map<uint64_t, SourcePositions> topics, folded;
+  for (const auto& one : positions) topics[wire::queue_hash(one.first.topic)].insert(one);
+  for (auto& [hash, some] : topics)
+    folded[topics.size() > kMaxHashes ? hash % kMaxHashes : hash].merge(some);
+  GroupDigest digest;
+  for (const auto& [hash, some] : folded) digest.insert(digest_of_positions(some));
   return digest;
 }
 

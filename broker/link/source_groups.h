@@ -18,7 +18,7 @@ struct SourceGroup {
   std::optional<bool> has_members = {};
   Result<void> read = {};          ///< of its positions
   SourcePositions positions = {};  ///< in the topics for which groups follow
-  uint64_t digest = 0;             ///< of its offsets in all topics; 0: it has none
+  GroupDigest digest = {};         ///< of its offsets in all topics
   std::set<std::string> other_topics = {};
 
   bool is_queue() const { return protocol_type == "share"; }
@@ -32,5 +32,6 @@ Async<> read_source_group(SyncRound& round, std::string name, SourceGroup& group
 
 /// Of the offsets alone. 0 for none.
 uint64_t digest_of_positions(const SourcePositions& positions);
+GroupDigest digest_by_topic(const SourcePositions& positions);
 
 }  // namespace strandlog::broker

@@ -95,7 +95,7 @@ Async<std::vector<std::string>> find_unmigrated(SyncRound& round) {
   const auto& promoted = round.progress().groups;
   for (const auto& [name, group] : groups) {
     if (!group.positions.empty() && !promoted.empty() &&
-        (!promoted.contains(name) || promoted.at(name).digest != group.digest))
+        (!promoted.contains(name) || has_advanced(promoted.at(name).digest, group.digest)))
       advanced.insert(name);
   }
   add_link_names(lines, "these groups have committed at the source since the promotion", advanced);

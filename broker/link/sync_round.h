@@ -32,7 +32,7 @@ struct LinkObstacle {
 struct FollowedGroup {
   bool is_queue = false;
   bool has_members = false;           ///< at the source
-  uint64_t digest = 0;                ///< of its whole position at the source
+  GroupDigest digest = {};            ///< of its whole position at the source
   std::set<std::string> topics = {};  ///< those of the link in which it has a position
   std::set<std::string> other_topics = {};
   std::optional<GroupOwner> owner = {};      ///< nothing if the round has failed to find out

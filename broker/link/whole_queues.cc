@@ -154,7 +154,8 @@ void WholeQueues::list_queues(SyncRound& round, const Capture& capture) {
   for (const auto& [name, digest] : capture.digests) {
     // A queue that the listing of groups has missed may have members.
     FollowedGroup& group = round.groups.try_emplace(name, FollowedGroup{true, true}).first->second;
-    round.positions[name] = group.digest = digest;
+    round.positions[name] = digest;
+    group.digest = {digest};
     const SourceState::Queue& queue = capture.state.queues.at(name);
     for (const auto& [partition, delivery] : queue.deliveries) group.topics.insert(partition.topic);
     if (!queue.has_configs)
@@ -192,7 +193,7 @@ Async<> WholeQueues::follow(SyncRound& round) {
   AWAIT_TRY(apply_reached(round, std::move(fresh)));
   for (const auto& [name, digest] : digests) {
     const GroupUse& use = copied_[name].use;
-    round.groups.at(name).is_behind = !use.is_used_here && use.copied_digest != digest;
+    round.groups.at(name).is_behind = !use.is_used_here && use.copied_digest != GroupDigest{digest};
     if (use.is_used_here || use.copied_digest) settle_group(round, name, use);
   }
   co_return {};
@@ -333,7 +334,8 @@ Async<> WholeQueues::copy_jobs(SyncRound& round, const Capture& capture, std::st
   }
   if (result.ok() || is_taken_over) copied.use.is_used_here = is_taken_over;
   if (!copied.use.is_used_here)
-    copied.use.copied_digest = is_whole ? std::optional(capture.digests.at(name)) : std::nullopt;
+    copied.use.copied_digest =
+        is_whole ? std::optional(GroupDigest{capture.digests.at(name)}) : std::nullopt;
   co_return result;
 }
 

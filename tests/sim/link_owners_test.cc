@@ -257,5 +257,17 @@ TEST(LinkOwners, AGroupIsNotPromotedWhileOneOfItsTopicsIsNotCopied) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkOwners, DeletingAMovedTopicAtTheSourceIsNoProgressOfItsGroups) {
+  SmallLink story;
+  for (const char* topic : {"plain", "keyed"}) commit_offset(story.east, "billing", 1, topic);
+  promote_by_name(story, promotion_of({"plain"}, {"billing"}));
+
+  ASSERT_TRUE(story.east.admin().delete_topic("plain").ok());
+  story.settle();
+
+  story.west.expect_healthy();
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim

@@ -93,7 +93,7 @@ TEST(StateTables, TheRowsOfALinkKeepTheirStoredForm) {
 TEST(StateTables, TheOwnersOfALinkKeepTheirStoredForm) {
   LinkProgress progress{{{5, {0, 1}}}, {}, {}, {{6, {7}}}, {{8, {Claim::kLocal}}}};
   progress.topics["t"] = {TopicId{}, 9, {{10}, {0}}};
-  progress.groups["g"] = {MovedGroup::Reason::kPromoted, 11};
+  progress.groups["g"] = {MovedGroup::Reason::kPromoted, {11}};
   progress.findings = {{"a", "b"}, {"c"}, 12};
   DynamicConfigs configs;
   for (const auto& change :

@@ -79,13 +79,16 @@ TEST(LinkRules, AReversalTrustsAMissingLastRecordOnlyInAFullyCopiedTopic) {
 
 TEST(LinkRules, AGroupHasMovedOnlyIfTheSourceIsKnownToHaveStoodStill) {
   using enum GroupOwner;
-  EXPECT_EQ(judge_group({false, false, 1}, 1, 2), kSource);
-  EXPECT_EQ(judge_group({true, false, 1}, {}, 1), kThisCluster);
-  EXPECT_EQ(judge_group({true, false, {}}, 1, 1), kThisCluster);
-  EXPECT_EQ(judge_group({true, true, {}}, {}, 2), kThisCluster);
-  EXPECT_EQ(judge_group({true, false, 1}, {}, 2), kBoth);
-  EXPECT_EQ(judge_group({true, false, 2}, 1, 2), kBoth);
-  EXPECT_EQ(judge_group({true, false, {}}, {}, 1), kBoth);
+  const GroupDigest one{1}, two{2}, both{1, 2};
+  EXPECT_EQ(judge_group({false, false, one}, one, two), kSource);
+  EXPECT_EQ(judge_group({true, false, one}, {}, one), kThisCluster);
+  EXPECT_EQ(judge_group({true, false, {}}, one, one), kThisCluster);
+  EXPECT_EQ(judge_group({true, false, {}}, both, one), kThisCluster);
+  EXPECT_EQ(judge_group({true, true, {}}, {}, two), kThisCluster);
+  EXPECT_EQ(judge_group({true, false, one}, {}, two), kBoth);
+  EXPECT_EQ(judge_group({true, false, one}, {}, both), kBoth);
+  EXPECT_EQ(judge_group({true, false, two}, one, two), kBoth);
+  EXPECT_EQ(judge_group({true, false, {}}, {}, one), kBoth);
 }
 
 TEST(LinkRules, ALinkEndsOnce) {
