@@ -224,7 +224,8 @@ Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest 
   const std::shared_ptr<LinkSync> sync = sync_of(link);
   if (!link.is_copying()) {
     AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
-    if (request.dry_run && status.topics.empty()) AWAIT_TRY(sync->compare_with_source(status));
+    if (request.dry_run && status.topics.empty())
+      AWAIT_TRY(sync->compare_with_source(status, request.ignores_groups));
     co_return status;
   }
   LinkLock rounds = sync->lock();

@@ -126,7 +126,7 @@ Async<Promotion> LinkSync::prepare_promotion(wire::LinkRequest request) {
   co_return promotion;
 }
 
-Async<> LinkSync::compare_with_source(wire::LinkStatus& status) {
+Async<> LinkSync::compare_with_source(wire::LinkStatus& status, bool ignores_groups) {
   SyncRound round{context_, client_, link_, true, true};
   auto describing = client_.describe(std::nullopt);
   const auto view = co_await describing;
@@ -135,7 +135,7 @@ Async<> LinkSync::compare_with_source(wire::LinkStatus& status) {
     round.view = *view;
     AWAIT_TRY(round.attempt("source " + link_.source, watch_late_writes(round)));
   }
-  AWAIT_ASSIGN(const auto differences, find_unmigrated(round));
+  AWAIT_ASSIGN(const auto differences, find_unmigrated(round, ignores_groups));
   for (const std::string& line : differences) add_link_line(status.problems, line);
   for (const std::string& line : late_writes_) add_link_line(status.problems, line);
   for (const std::string& line : round.problems())

@@ -31,7 +31,7 @@ class LinkSync {
   Async<Promotion> prepare_promotion(wire::LinkRequest request);
   /// For a promoted link: adds how the source now differs from this cluster. If the source has
   /// responded, the status's verification is complete.
-  Async<> compare_with_source(wire::LinkStatus& status);
+  Async<> compare_with_source(wire::LinkStatus& status, bool ignores_groups);
 
  private:
   Async<> run_routine();

@@ -69,7 +69,7 @@ Async<std::vector<std::string>> find_late_writes(SyncRound& round) {
   co_return lines;
 }
 
-Async<std::vector<std::string>> find_unmigrated(SyncRound& round) {
+Async<std::vector<std::string>> find_unmigrated(SyncRound& round, bool ignores_groups) {
   const std::string advice =
       ": to migrate again, delete link " + round.link.name + " and its topics here";
   std::vector<std::string> lines;
@@ -90,6 +90,8 @@ Async<std::vector<std::string>> find_unmigrated(SyncRound& round) {
     }
   }
   add_link_names(lines, "this cluster lacks the source's records of these topics", missing);
+  if (!lines.empty()) lines.back() += advice;
+  if (ignores_groups) co_return lines;
   auto reading = read_source_groups(round);
   const SourceGroups groups = co_await reading;
   const auto& promoted = round.progress().groups;
@@ -99,7 +101,6 @@ Async<std::vector<std::string>> find_unmigrated(SyncRound& round) {
       advanced.insert(name);
   }
   add_link_names(lines, "these groups have committed at the source since the promotion", advanced);
-  if (!lines.empty()) lines.back() += advice;
   co_return lines;
 }
 

@@ -14,6 +14,6 @@ Async<std::vector<std::string>> find_late_writes(SyncRound& round);
 
 /// For a promoted link: the source's topics that this cluster lacks, and the groups that have
 /// committed there since. Without a `view`, it tells only of topics that were deleted here.
-Async<std::vector<std::string>> find_unmigrated(SyncRound& round);
+Async<std::vector<std::string>> find_unmigrated(SyncRound& round, bool ignores_groups);
 
 }  // namespace strandlog::broker

@@ -120,6 +120,11 @@ TEST(LinkState, APromotedLinkIsComparedWithItsSourceOnRequest) {
   ASSERT_TRUE(story.east.admin().set_offsets("readers", {{{"keyed", 0}, 1}}).ok());
   EXPECT_THAT(story.preview_promotion().problems, has_line("records of these topics: plain"));
   EXPECT_THAT(story.preview_promotion().problems, has_line("since the promotion: readers"));
+  EXPECT_THAT(story
+                  .ask(story.west,
+                       {.action = LinkAction::kPromote, .dry_run = true, .ignores_groups = true})
+                  .problems,
+              testing::Not(has_line("readers")));
   story.west.expect_healthy();
 
   story.is_cut = true;

@@ -37,6 +37,10 @@ Result<Exit> migrate(Invocation& invocation) {
   }
   const bool was_promoted = link.state == "promoted";
   ASSIGN(link, steps.promote(false));
+  if (!was_promoted) {  // a client may have come back to the source during the release
+    ASSIGN(const auto compared, steps.promote(true));
+    link.problems = compared.problems;
+  }
   if (link.verification.partitions > 0)
     invocation.note("verified " + counted(link.verification.records, "record"));
   invocation.print(link_report(link));
