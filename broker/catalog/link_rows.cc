@@ -54,6 +54,10 @@ wire::AlterTopicRequest plan_verified_topic(const CatalogTopic& topic) {
   return {topic.name, {}, {kLinkUnverified}};
 }
 
+wire::AlterTopicRequest plan_resumed_topic(const CatalogTopic& topic) {
+  return {topic.name, {}, {kLinkStopped}};
+}
+
 wire::AlterTopicRequest plan_released_topic(const CatalogTopic& topic) {
   wire::AlterTopicRequest request{topic.name, {}, {}};
   for (const auto& [name, value] : topic.settings) {

@@ -28,6 +28,7 @@ struct CopyState {
   SettingMap configs() const;
 };
 wire::AlterTopicRequest plan_verified_topic(const CatalogTopic& topic);
+wire::AlterTopicRequest plan_resumed_topic(const CatalogTopic& topic);
 /// Removes the link's configs, which makes the topic writable.
 wire::AlterTopicRequest plan_released_topic(const CatalogTopic& topic);
 

@@ -3,6 +3,7 @@
 #include "broker/catalog/feature_level.h"
 #include "broker/common/event_kinds.h"
 #include "broker/link/access_sync.h"
+#include "broker/link/empty_topics.h"
 #include "broker/link/link_plan.h"
 #include "broker/link/topic_release.h"
 #include "broker/link/unread_holds.h"
@@ -192,11 +193,12 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   }
   AWAIT_ASSIGN(link, store(existing, link, std::move(claims)));
   for (const std::string& name : round.adopted) {
+    if (round.empty.contains(name)) continue;
     CopyState copy = new_copy(link, round.view->topics.at(name));
     copy.is_unverified = round.unverified.contains(name);
-    if (round.empty.contains(name)) copy.adopted_ms = context_.turn.wall_ms;
     AWAIT_TRY(context_.call(wire::AlterTopicRequest{name, copy.configs(), {}}));
   }
+  AWAIT_TRY(adopt_empty_topics(round, link));
   plan.state = "copying";
   co_return plan;
 }

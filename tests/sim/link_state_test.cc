@@ -133,5 +133,24 @@ TEST(LinkState, APromotedLinkIsComparedWithItsSourceOnRequest) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkState, ATopicThatIsWrittenDuringItsAdoptionStaysThisClusters) {
+  SmallLink story;
+  for (SimCluster* cluster : {&story.west, &story.east})
+    ASSERT_TRUE(cluster->admin().create_topic({"raced", 1, 0, {}}).ok());
+  story.script.latency_ms = 300;
+  bool is_planning = false;
+  story.script.rewrite<kafka::DescribeLogDirsRequest>(
+      [&](const auto&, auto&) { is_planning = true; });
+  // The plan measures the source after its check of the topic, and outlives this request.
+  const wire::LinkRequest request{.action = LinkAction::kCreate, .name = "l", .adopted = {"*"}};
+  while (!is_planning) (void)story.west.port().ask_any(request, 200, 200);
+
+  ASSERT_EQ(story.put(story.west, "raced", "k", "ours").value(), 0);
+  story.west.run_ms(60'000);
+
+  EXPECT_EQ(story.put(story.west, "raced", "k", "more").value(), 1);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
