@@ -5,6 +5,7 @@
 #include "broker/link/access_sync.h"
 #include "broker/link/empty_topics.h"
 #include "broker/link/link_plan.h"
+#include "broker/link/reversal.h"
 #include "broker/link/topic_release.h"
 #include "broker/link/unread_holds.h"
 
@@ -22,19 +23,6 @@ Error link_has_ended(const LinkRow& link) {
   return {Code::kConflict,
           "link " + link.name +
               (link.state == LinkRow::State::kPromoted ? " was promoted" : " has failed over")};
-}
-
-/// After a reversal, the groups that earlier links have promoted belong to the source again.
-std::vector<wire::ChangeConfigs> plan_returned_groups(const Catalog& catalog, const LinkRow& link) {
-  std::vector<wire::ChangeConfigs> changes;
-  for (const auto& [name, other] : links_of(catalog)) {
-    if (other.cluster != link.cluster || other.is_copying()) continue;
-    std::vector<std::string> groups;
-    for (const auto& [group, moved] : progress_of_link(catalog, name).groups)
-      groups.push_back(group);
-    changes.push_back(plan_moved_groups(name, {}, std::move(groups)));
-  }
-  return changes;
 }
 
 }  // namespace
@@ -189,7 +177,10 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   std::vector<wire::ChangeConfigs> claims;
   if (reverses && link.id.empty()) {
     AWAIT_ASSIGN(claims, read_reversed_claims(round));
-    std::ranges::move(plan_returned_groups(context_.catalog, link), std::back_inserter(claims));
+  }
+  if (reverses) {
+    AWAIT_ASSIGN(auto returned, plan_returned_owners(round));
+    std::ranges::move(returned, std::back_inserter(claims));
   }
   AWAIT_ASSIGN(link, store(existing, link, std::move(claims)));
   for (const std::string& name : round.adopted) {

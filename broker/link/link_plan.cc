@@ -235,7 +235,7 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, wire::LinkRequest request) {
   if (round.failures.empty()) {
     const std::string source = "source " + round.link.source;
     if (request.action == wire::LinkRequest::Action::kReverse)
-      AWAIT_TRY(round.attempt(source, find_adoptable(round)));
+      AWAIT_TRY(round.attempt(source, find_adoptable(round, adopted)));
     if (!round.unfinished.empty()) {
       plan.problems = round.problems();
       plan.waits = {round.unfinished};

@@ -2,9 +2,11 @@
 
 #include "base/mutant.h"
 #include "base/quantity_text.h"
+#include "broker/catalog/queue_registry.h"
 #include "broker/link/fetched_batch.h"
 #include "broker/link/link_rules.h"
 #include "broker/link/link_status.h"
+#include "broker/link/local_groups.h"
 #include "broker/link/topic_sync.h"
 
 namespace strandlog::broker {
@@ -60,20 +62,27 @@ void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
 
 }  // namespace
 
-Async<> find_adoptable(SyncRound& round) {
+Async<> find_adoptable(SyncRound& round, std::string patterns) {
   const Catalog& catalog = round.context.catalog;
   wire::LinkStepRequest request{.step = wire::LinkStepRequest::Step::kCompareEnds,
                                 .source = round.link.source,
                                 .cluster = round.view->cluster};
+  std::set<std::string> kept;
   for (const auto& [name, topic] : round.view->topics) {
     const CatalogTopic* own = catalog.topic_named(name);
     if (own == nullptr || is_linked(*own) || is_internal_topic(name) ||
         !link_selects(round.link, name, topic))
       continue;
+    if (round.is_promoted(LinkSubject::topic(name)) && !matches_glob(patterns, name)) {
+      kept.insert(name);
+      continue;
+    }
     round.adopted.insert(name);
     for (uint32_t i = 0; i < own->partitions.size(); ++i)
       request.partitions.push_back({own->id, i});
   }
+  add_link_names(round.findings.notes,
+                 "these promoted topics stay writable, unless --adopt names them", kept);
   const std::vector<std::string> keys{kLinkId, kLinkCopied};
   AWAIT_ASSIGN(
       const auto configs,
@@ -98,6 +107,32 @@ Async<> find_adoptable(SyncRound& round) {
     round.note("this makes " + counted(round.adopted.size(), "existing topic") +
                " read-only, and replaces the groups' offsets in them");
   co_return {};
+}
+
+Async<std::vector<wire::ChangeConfigs>> plan_returned_owners(SyncRound& round) {
+  const Catalog& catalog = round.context.catalog;
+  std::vector<wire::ChangeConfigs> changes;
+  if (round.link.id.empty()) {
+    for (const auto& [name, other] : links_of(catalog)) {
+      if (other.cluster != round.link.cluster || other.is_copying()) continue;
+      std::vector<std::string> groups;
+      for (const auto& [group, moved] : progress_of_link(catalog, name).groups)
+        groups.push_back(group);
+      changes.push_back(plan_moved_groups(name, {}, std::move(groups)));
+    }
+    co_return changes;
+  }
+  AWAIT_ASSIGN(const auto present, list_local_groups(round.context));
+  std::vector<std::string> topics, groups;
+  for (const auto& [name, moved] : round.progress().groups) {
+    if (!present.contains(name) && !is_queue(catalog, name)) groups.push_back(name);
+  }
+  for (const std::string& name : round.adopted) {
+    if (round.is_promoted(LinkSubject::topic(name))) topics.push_back(name);
+  }
+  changes.push_back(plan_moved_groups(round.link.name, {}, std::move(groups)));
+  changes.push_back(plan_promoted_topics(round.link.name, {}, std::move(topics)));
+  co_return changes;
 }
 
 }  // namespace strandlog::broker

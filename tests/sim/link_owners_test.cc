@@ -269,5 +269,27 @@ TEST(LinkOwners, DeletingAMovedTopicAtTheSourceIsNoProgressOfItsGroups) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkOwners, AReversalUndoesAPromotionByNameUnlessTheTopicWasWrittenHere) {
+  SmallLink story;
+  commit_offset(story.east, "billing", 1);
+  promote_by_name(story, promotion_of({"*"}, {"billing"}));
+  ASSERT_TRUE(story.put(story.west, "keyed", "b", "ours").ok());
+  story.append({"a"});
+  commit_offset(story.east, "billing", 2);
+  EXPECT_THAT(story.ask(story.west, {.action = LinkAction::kReverse}).notes,
+              has_line("unless --adopt names them: keyed plain"));
+  EXPECT_THAT(story.ask(story.west, {.action = LinkAction::kReverse, .adopted = {"*"}}).problems,
+              has_line("keyed"));
+
+  ASSERT_TRUE(story.west.admin().delete_group("billing").ok());
+  story.ask(story.west, {.action = LinkAction::kReverse, .adopted = {"plain"}});
+  story.settle();
+
+  EXPECT_FALSE(story.put(story.west, "plain", "k", "refused").ok());
+  EXPECT_TRUE(story.put(story.west, "keyed", "b", "more").ok());
+  EXPECT_EQ(offset_of(story.west, "billing"), 2);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
