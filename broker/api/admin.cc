@@ -276,6 +276,9 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
   if (const CatalogTopic* topic = catalog_.topic(where.topic);
       topic && (is_being_restored(*topic) || is_expiry_paused(catalog_, topic->id, turn_.wall_ms)))
     item.holds.push_back({"restore", item.start});
+  if (const UnreadHold* hold = unread_hold(catalog_, where.topic);
+      hold && hold->ends.contains(where.partition))
+    item.holds.push_back({"unread", item.start});
   if (located.replica) {
     item.replicas = conditions(*here, *partition);
   } else {

@@ -80,17 +80,24 @@ Async<> release_read_holds(LinkContext& context) {
       if (catalog.topic(topic) != nullptr && !is_linked(*catalog.topic(topic))) holds[topic] = hold;
     }
   }
+  // Their end must not depend on the groups' coordinators.
+  for (auto one = holds.begin(); one != holds.end();) {
+    if (context.turn.wall_ms < one->second.since_ms + context.config.links.unread_retention_ms) {
+      ++one;
+      continue;
+    }
+    AWAIT_TRY(context.call(plan_unread_hold(catalog, one->first, {})));
+    one = holds.erase(one);
+  }
   if (holds.empty()) co_return {};
   ReadPositions positions;
   AWAIT_TRY(add_group_positions(context, holds, positions));
   AWAIT_TRY(add_queue_positions(context, holds, positions));
   for (const auto& one : holds) {
     UnreadHold left = one.second;
-    const bool has_expired =
-        context.turn.wall_ms >= left.since_ms + context.config.links.unread_retention_ms;
     std::erase_if(left.ends, [&](const auto& end) {
       const auto lowest = positions.find({one.first, end.first});
-      return has_expired || lowest == positions.end() || lowest->second >= end.second;
+      return lowest == positions.end() || lowest->second >= end.second;
     });
     const UnreadHold* stored = unread_hold(catalog, one.first);
     if (stored != nullptr && *stored == one.second && left != one.second)

@@ -76,10 +76,11 @@ TEST(LinkState, UnreadRecordsOutliveASizeLimitUntilTheyAreReadOrTheTimeHasPassed
       return story.west.admin().describe_topic("plain")->partitions.at(0).start;
     };
 
-    EXPECT_EQ(start_after(60'000), 0);
+    story.expect(start_after(60'000) == 0, "retention has deleted unread records");
+    EXPECT_EQ(story.west.admin().describe_topic("plain")->partitions.at(0).holds.size(), 1U);
     ASSERT_TRUE(
         story.west.admin().set_offsets("nightly", {{{"plain", 0}, is_read ? 21 : 20}}).ok());
-    EXPECT_EQ(start_after(40'000) > 0, is_read);
+    story.expect((start_after(40'000) > 0) == is_read, "retention does not follow the group");
     EXPECT_GT(start_after(140'000), 0);
     EXPECT_THAT(story.violations(), testing::IsEmpty());
   }
