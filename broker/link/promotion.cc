@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 
 #include "base/quantity_text.h"
+#include "broker/catalog/queue_registry.h"
 #include "broker/link/link_status.h"
 #include "broker/link/topic_sync.h"
 #include "broker/space/room.h"
@@ -208,12 +209,18 @@ class PromotionPlanner {
     }
   }
 
+  bool has_linked_letters(const std::string& queue) const {
+    const std::string topic = queue_rule_of(catalog_, queue).dead_letter_topic;
+    return round_.copy_of(topic) != nullptr && !scope_.topics.contains(topic);
+  }
+
   void add_notes(std::vector<std::string>& notes) const {
-    std::set<std::string> promoted, left, with_others, disputed;
+    std::set<std::string> promoted, left, with_others, disputed, blocked;
     for (const auto& [name, group] : round_.groups) {
       if (scope_.groups.contains(name)) {
         promoted.insert(name);
         if (!group.other_topics.empty()) with_others.insert(name);
+        if (group.is_queue && has_linked_letters(name)) blocked.insert(name);
         if (group.owner == GroupOwner::kBoth) disputed.insert(name);
       } else if (group.owner != GroupOwner::kThisCluster &&
                  std::ranges::any_of(
@@ -224,6 +231,9 @@ class PromotionPlanner {
     add_link_names(notes, "the promotion covers these groups", promoted);
     add_link_names(notes, "these groups have advanced on both sides, and keep their positions here",
                    disputed);
+    add_link_names(notes,
+                   "promote the dead-letter topics of these queues too, or their failed jobs wait",
+                   blocked);
     add_link_names(notes, "these groups also have offsets in topics that the link does not copy",
                    with_others);
     add_link_names(notes,

@@ -291,5 +291,17 @@ TEST(LinkOwners, AReversalUndoesAPromotionByNameUnlessTheTopicWasWrittenHere) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkOwners, ThePromotionOfAQueueNamesItsReadOnlyDeadLetterTopic) {
+  SmallLink story(create_queue);
+  story.settle();
+
+  for (const std::string topic : {"plain", "letters"}) {
+    wire::LinkRequest request = promotion_of({topic}, {"q"});
+    request.dry_run = true;
+    EXPECT_EQ(testing::Value(story.ask(story.west, request).notes, has_line("dead-letter topics")),
+              topic == "plain");
+  }
+}
+
 }  // namespace
 }  // namespace strandlog::sim
