@@ -38,6 +38,10 @@ Result<void> match_names(const std::vector<std::string>& patterns,
                          std::set<std::string>& matched) {
   Result<void> result;
   for (const std::string& pattern : patterns) {
+    if (candidates.contains(pattern)) {
+      matched.insert(pattern);
+      continue;
+    }
     const auto matches = [&](const std::string& name) { return matches_name(pattern, name); };
     std::ranges::copy_if(candidates, std::inserter(matched, matched.end()), matches);
     if (std::ranges::none_of(candidates, matches) && std::ranges::none_of(promoted, matches))

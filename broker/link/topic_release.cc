@@ -68,9 +68,10 @@ Async<> record_copied_ends(LinkContext& context, TopicId id, std::vector<Offset>
 Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   if (context.catalog.topic(id) == nullptr) co_return {};
   const LinkProgress& progress = progress_of_link(context.catalog, link.name);
+  const auto promoted = progress.topics.find(context.catalog.topic(id)->name);
   const bool is_complete =
       (link.state == LinkRow::State::kPromoted && progress.ends.contains(id)) ||
-      std::ranges::any_of(progress.topics, [&](const auto& one) { return one.second.id == id; });
+      (promoted != progress.topics.end() && promoted->second.id == id);
   AWAIT_ASSIGN(const auto reports, final_reports(context, id));
   std::vector<Offset> ends;
   ends.reserve(reports.size());

@@ -76,12 +76,14 @@ Result<void> add_link_image(std::string_view page, StateImage& image) {
   for (const auto& [entity, values] : more.configs.rows()) image.configs.apply({entity, values});
   for (const auto& [name, user] : more.access.users()) image.access.add(user);
   for (const auto& [name, quota] : more.access.quotas()) image.access.add(quota);
+  std::map<TopicId, size_t> places;
+  for (size_t i = 0; i < image.topics.size(); ++i) places[image.topics[i].id] = i;
   for (store::TopicPoint& topic : more.topics) {
-    const auto known = std::ranges::find(image.topics, topic.id, &store::TopicPoint::id);
-    if (known == image.topics.end()) {
+    if (const auto known = places.find(topic.id); known == places.end()) {
       image.topics.push_back(std::move(topic));
     } else {
-      std::ranges::move(topic.former_queues, std::back_inserter(known->former_queues));
+      std::ranges::move(topic.former_queues,
+                        std::back_inserter(image.topics[known->second].former_queues));
     }
   }
   return {};
