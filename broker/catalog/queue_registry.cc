@@ -166,6 +166,17 @@ wire::ChangeConfigs with_subscription_ids(wire::ChangeConfigs change, const Sett
   return change;
 }
 
+wire::ChangeConfigs copy_subscriptions(const Catalog& catalog, const std::string& queue,
+                                       const std::function<bool(const CatalogTopic&)>& choose) {
+  wire::ChangeConfigs copy{queue_entity(queue)};
+  for (const auto& [key, value] : catalog.configs().of(copy.entity)) {
+    const auto id = StateTables::topic_of_key(key);
+    const CatalogTopic* topic = id ? catalog.topic(*id) : nullptr;
+    if (topic != nullptr && choose(*topic)) copy.set[key] = value;
+  }
+  return copy;
+}
+
 wire::ChangeConfigs with_topic_ids(wire::ChangeConfigs row,
                                    const std::map<TopicId, TopicId>& new_ids) {
   for (auto& [topic, value] : row.set) value = value.substr(0, value.rfind(','));

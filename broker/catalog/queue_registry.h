@@ -4,6 +4,7 @@
 // and applying it adds its index. The key "/" keeps a queue without topics in existence.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -56,6 +57,9 @@ Result<void> check_subscriptions(const Catalog& catalog, const wire::ChangeConfi
 wire::ChangeConfigs with_subscription_ids(wire::ChangeConfigs change, const SettingMap& row,
                                           Index index);
 
+/// The command that creates the queue's row with its subscriptions to the chosen topics.
+wire::ChangeConfigs copy_subscriptions(const Catalog& catalog, const std::string& queue,
+                                       const std::function<bool(const CatalogTopic&)>& choose);
 /// The command that recreates a stored row after a restore has given its topics new IDs.
 wire::ChangeConfigs with_topic_ids(wire::ChangeConfigs row,
                                    const std::map<TopicId, TopicId>& new_ids);

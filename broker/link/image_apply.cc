@@ -67,7 +67,7 @@ Async<> apply_image(SyncRound& round, const StateImage& image, LinkScope scope,
     auto running = run_command(round.context, std::move(command));
     const Result<void> result = co_await running;
     if (result.ok()) continue;
-    if (subject.kind == LinkSubject::Kind::kLink) co_return result;
+    if (subject.kind == LinkSubject::Kind::kAll) co_return result;
     round.check(subject, result);
     failed.insert(subject);
   }

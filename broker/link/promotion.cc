@@ -24,7 +24,7 @@ struct PromotionScope {
   bool has_unlisted_groups = false;  ///< a pattern may match groups that the round has not seen
 
   bool covers(const LinkSubject& subject) const {
-    if (is_whole || subject.kind == LinkSubject::Kind::kLink) return true;
+    if (is_whole || subject.kind == LinkSubject::Kind::kAll) return true;
     if (subject.kind == LinkSubject::Kind::kTopic) return topics.contains(subject.name);
     return subject.name.empty() ? has_unlisted_groups : groups.contains(subject.name);
   }

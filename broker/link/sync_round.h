@@ -10,8 +10,8 @@ namespace strandlog::broker {
 /// What a failure or a doubt is about. A promotion by name ignores those of other topics and
 /// groups.
 struct LinkSubject {
-  enum class Kind { kLink, kTopic, kGroup };
-  Kind kind = Kind::kLink;
+  enum class Kind { kAll, kTopic, kGroup };
+  Kind kind = Kind::kAll;
   std::string name = {};  ///< empty: any group, or partitions whose own checks show it
   auto operator<=>(const LinkSubject&) const = default;  // NOLINT(modernize-use-nullptr)
 

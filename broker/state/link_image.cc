@@ -10,15 +10,11 @@ namespace {
 void capture_linked_queues(const Catalog& catalog, const LinkImageScope& scope, StateImage& image) {
   std::set<TopicId> topics;
   for (const std::string& queue : scope.queues) {
-    const SettingMap& row = catalog.configs().of(queue_entity(queue));
-    wire::ChangeConfigs visible{queue_entity(queue)};
-    for (const auto& [key, value] : row) {
-      const auto id = StateTables::topic_of_key(key);
-      const CatalogTopic* topic = id ? catalog.topic(*id) : nullptr;
-      if (topic == nullptr || !scope.topics.contains(topic->name)) continue;
-      visible.set[key] = value;
-      topics.insert(topic->id);
-    }
+    const wire::ChangeConfigs visible =
+        copy_subscriptions(catalog, queue, [&](const CatalogTopic& topic) {
+          if (scope.topics.contains(topic.name)) topics.insert(topic.id);
+          return topics.contains(topic.id);
+        });
     image.configs.apply(visible);
     const wire::ConfigEntity group{wire::ConfigEntity::Kind::kGroup, queue};
     if (!visible.set.empty() && scope.queue_configs.contains(queue))
