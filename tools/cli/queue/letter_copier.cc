@@ -133,15 +133,18 @@ Result<LetterCopier::Records> LetterCopier::read(client::Consumer& consumer,
 }
 
 Result<LetterCopier::Records> LetterCopier::read_original(const client::TopicPartition& where,
-                                                          int64_t offset, int64_t died_ms) {
+                                                          int64_t offset,
+                                                          std::optional<int64_t> died_ms) {
   client::ConsumerConfig config;
   config.isolation_level = client::IsolationLevel::kReadUncommitted;
   config.max_partition_fetch_bytes = 4096;
   ASSIGN(auto consumer, lift(client_.consumer(config)));
   // A record that is younger than the letter belongs to a new topic of the same name.
-  TRY(lift(consumer.assign({{where, client::Position::at_time(died_ms + 1)}})));
-  ASSIGN(const int64_t first_younger, lift(consumer.position(where)));
-  if (offset >= first_younger) return Records();
+  if (died_ms) {
+    TRY(lift(consumer.assign({{where, client::Position::at_time(*died_ms + 1)}})));
+    ASSIGN(const int64_t first_younger, lift(consumer.position(where)));
+    if (offset >= first_younger) return Records();
+  }
   TRY(lift(consumer.assign({{where, client::Position::at(offset)}})));
   int64_t next = offset;
   auto records = read(consumer, where, next, 1);
@@ -184,10 +187,13 @@ Result<bool> LetterCopier::needs_copy(const client::ConsumedRecord& letter, cons
   if (kept_by.starts_with(topic))
     return kept_by != topic + std::to_string(partition->second.subscription);
   const client::QueueDescription::Partition& state = partition->second;
-  if (std::ranges::count(state.former_ids, kept_by) > 0 && job.second < state.former_end)
-    return false;
-  // A restored topic has a new ID too. If it has the record, it has the queue's state with it.
-  ASSIGN(const Records original, read_original(job.first, job.second, letter.timestamp_ms));
+  const bool is_former = std::ranges::count(state.former_ids, kept_by) > 0;
+  if (is_former && job.second < state.former_end) return false;
+  // A restored or linked topic has a new ID too. If it has the record, it has the queue's state
+  // with it. A link's records can be younger than their letters, because it appends them later.
+  ASSIGN(const Records original,
+         read_original(job.first, job.second,
+                       is_former ? std::nullopt : std::optional(letter.timestamp_ms)));
   return original.empty();
 }
 

@@ -34,9 +34,9 @@ class LetterCopier {
   /// Advances `next`, or fails.
   Result<Records> read(client::Consumer& consumer, const client::TopicPartition& where,
                        int64_t& next, size_t count) const;
-  /// Empty if the record is gone.
+  /// Empty if the record is gone. Without `died_ms`, the caller knows that the topic is the same.
   Result<Records> read_original(const client::TopicPartition& where, int64_t offset,
-                                int64_t died_ms);
+                                std::optional<int64_t> died_ms);
   Result<void> check_skipping(const std::string& topic);
   Result<void> check_copying(const std::string& topic);
   Result<bool> needs_copy(const client::ConsumedRecord& letter, const Job& job);
