@@ -13,6 +13,7 @@ namespace {
 
 constexpr size_t kQueuesAtOnce = 16, kDeliveryBytesPerRequest = 4u << 20;
 constexpr int64_t kAwaitQueueRecordsMs = 300, kLongQueueWaitMs = 60'000, kCopyJobsMs = 3000;
+constexpr int64_t kAwaitTransactionsMs = 4000;
 
 /// A partition in which nothing has happened does not count, so that a new one changes nothing.
 Result<uint64_t> digest_of_queue(const SyncRound& round, const SourceState::Queue& queue) {
@@ -44,6 +45,28 @@ std::optional<SourcePartition> first_behind(const SyncRound& round,
       return partition;
   }
   return std::nullopt;
+}
+
+/// Lowers the ends of the copies that have all the records which an open transaction lets them
+/// have.
+void skip_open_transactions(SyncRound& round, std::map<SourcePartition, Offset>& ends) {
+  const Catalog& catalog = round.context.catalog;
+  std::set<std::string> topics;
+  for (const wire::CopyReport& one : round.reports) {
+    if (one.unstable == 0 || !one.is_checked || !one.problem.empty() ||
+        one.end + static_cast<int64_t>(one.unstable) < one.source_end ||
+        catalog.topic(one.where.topic) == nullptr)
+      continue;
+    const auto end = ends.find(source_partition(catalog, one.where));
+    const Offset copied{static_cast<uint64_t>(one.end)};
+    if (end == ends.end() || end->second <= copied) continue;
+    end->second = copied;
+    topics.insert(end->first.topic);
+  }
+  add_link_names(round.findings.notes,
+                 "after a failover, finished jobs can lack what they wrote behind the open "
+                 "transactions of these topics",
+                 topics);
 }
 
 Async<> refresh_copied_ends(SyncRound& round) {
@@ -205,6 +228,8 @@ Async<> WholeQueues::apply_reached(SyncRound& round, std::optional<Capture> fres
   if (fresh && !first_behind(round, fresh->ends)) held_ = std::exchange(fresh, std::nullopt);
   if (!held_) held_ = std::exchange(fresh, std::nullopt);
   if (!held_) co_return {};
+  if (round.context.turn.now >= held_->since.plus_ms(kAwaitTransactionsMs))
+    skip_open_transactions(round, held_->ends);
   if (const auto behind = first_behind(round, held_->ends)) {
     const std::string until = " until topic " + behind->topic + " has caught up";
     if (std::ranges::any_of(held_->digests, [&](const auto& one) {

@@ -303,5 +303,26 @@ TEST(LinkOwners, ThePromotionOfAQueueNamesItsReadOnlyDeadLetterTopic) {
   }
 }
 
+TEST(LinkOwners, ALongTransactionInAnotherTopicDoesNotHoldAQueueBack) {
+  SmallLink story;
+  ClientProcess writer(story.east, story.dice.fork(), 100);
+  writer.start([](ClientProcess& self) {
+    auto producer = self.client.producer({.transactional_id = "open"}).value();
+    EXPECT_TRUE(producer.init_transactions().ok() && producer.begin_transaction().ok() &&
+                producer.send_sync({"keyed", 0, "k", "open", {}, {}}).ok());
+    self.runtime->pause(50'000);
+  });
+  story.east.run_ms(2000);
+  create_queue(story);
+  EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("first"));
+  story.append({"a"});
+  story.west.run_ms(20'000);
+
+  EXPECT_THAT(story.reach(story.west, LinkAction::kFailOver, "failed-over").notes,
+              has_line("behind the open transactions of these topics: keyed"));
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("a"));
+  story.east.run_ms(50'000);
+}
+
 }  // namespace
 }  // namespace strandlog::sim
