@@ -181,6 +181,15 @@ void WholeQueues::list_queues(SyncRound& round, const Capture& capture) {
     group.digest = {digest};
     const SourceState::Queue& queue = capture.state.queues.at(name);
     for (const auto& [partition, delivery] : queue.deliveries) group.topics.insert(partition.topic);
+    const std::string letters =
+        queue_rule_of(capture.state.image.configs.of({wire::ConfigEntity::Kind::kGroup, name}))
+            .dead_letter_topic;
+    if (!letters.empty() && !round.has_groups_in(letters) &&
+        round.context.catalog.topic_named(letters) == nullptr)
+      round.gap(std::string("queue ")
+                    .append(name)
+                    .append(" lacks its dead-letter topic: copy or create topic ")
+                    .append(letters));
     if (!queue.has_configs)
       round.gap("not copied: the configs of queue " + name +
                 ", which need DescribeConfigs on the group");

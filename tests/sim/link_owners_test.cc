@@ -324,5 +324,15 @@ TEST(LinkOwners, ALongTransactionInAnotherTopicDoesNotHoldAQueueBack) {
   story.east.run_ms(50'000);
 }
 
+TEST(LinkOwners, AQueueWhoseDeadLetterTopicIsLeftOutIsReported) {
+  SmallLink story(create_queue, {.excluded = {"letters"}});
+  story.expect_reason(story.west, "queue q lacks its dead-letter topic");
+
+  ASSERT_TRUE(story.west.admin().create_topic({"letters", 1, 0, {}}).ok());
+
+  story.west.expect_healthy();
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace strandlog::sim
