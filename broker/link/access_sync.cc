@@ -7,6 +7,7 @@
 #include "broker/link/source_state.h"
 #include "broker/state/access_state.h"
 #include "broker/state/followed_access.h"
+#include "wire/link/waits.h"
 
 namespace strandlog::broker {
 namespace {
@@ -226,10 +227,9 @@ Async<> note_hidden_groups(SyncRound& round) {
   auto asking = describe_source_acls(round.client);
   const auto acls = co_await asking;
   if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
-    round.doubts.push_back(
-        {{},
-         std::string("the source may hide groups: its user needs Describe on the cluster") +
-             kSourceRightsAdvice});
+    round.doubts.push_back({{},
+                            std::string(wire::kHiddenGroupsWait) +
+                                ": its user needs Describe on the cluster" + kSourceRightsAdvice});
   co_return {};
 }
 

@@ -5,6 +5,7 @@
 #include "base/quantity_text.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/waiting.h"
+#include "wire/link/waits.h"
 
 namespace strandlog::tools {
 namespace {
@@ -186,6 +187,18 @@ Result<LinkSteps::Link> LinkSteps::promote(bool dry_run, client::PromotionSpec s
   promoted.notes = last.notes;
   promoted.verification = last.verification;
   return promoted;
+}
+
+Result<void> LinkSteps::await_rights() {
+  if (invocation_.values.flag("ignore-groups")) return {};
+  TRY(repeat([this] { return admin_.promote_link(name_, {}, true); },
+             [](const Link& link) {
+               for (const std::string& line : link.waits) {
+                 if (line.starts_with(wire::kHiddenGroupsWait)) return "waiting: " + line;
+               }
+               return std::string();
+             }));
+  return {};
 }
 
 Result<LinkSteps::Link> LinkSteps::fail_over(bool dry_run) {

@@ -24,6 +24,8 @@ class LinkSteps {
   Result<Link> create(bool dry_run, bool reverses = false);
   /// Until the copy is at most a few seconds behind.
   Result<void> await_copy();
+  /// Until the source shows all its groups, unless the operator ignores them.
+  Result<void> await_rights();
   /// With `resumes`, the leaders keep what an earlier verification has compared.
   Result<Link> verify(bool resumes = false);
   /// With `dry_run`, it only says what the promotion would wait for. After verify(), it also

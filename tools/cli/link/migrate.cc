@@ -33,6 +33,7 @@ Result<Exit> migrate(Invocation& invocation) {
     TRY(steps.await_copy());
     ASSIGN(link, steps.verify(true));
     TRY(LinkSteps::check_equal(link));
+    TRY(steps.await_rights());
     invocation.note("the copy is verified so far: stop the source's producers and consumers now");
   }
   const bool was_promoted = link.state == "promoted";
