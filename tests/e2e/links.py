@@ -410,6 +410,37 @@ def test_a_queue_follows_its_source(is_current):
         assert work(new, "q") == ([b"1"] if is_current else [])
 
 
+def test_a_dead_job_is_redriven_once_after_a_promotion():
+    with c.Cluster(1) as old, with_sources(1) as new:
+        old.on_cluster("topic", "create", "t")
+        old.on_cluster("queue", "create", "q", "--topic=t", "--max-deliveries=1", "--dead-letter-topic=dead")
+        web.produce(old, "t", b"1\n")
+        work(old, "q", "false")
+        c.wait_for("the letter is written", lambda: old.on_cluster("cat", "dead").stdout)
+        add_source(new, "old", old.kafka_servers)
+        new.on_cluster("link", "create", "old")
+        new.on_cluster("link", "promote", "old", "--yes", "--quiet-for=0")
+
+        new.on_cluster("queue", "redrive", "q")
+
+        assert work(new, "q") == [b"1"]
+
+
+def test_migrate_asks_for_a_missing_right_before_it_asks_to_stop_the_clients():
+    with with_sources(1, secure=True) as old, with_sources(1) as new:
+        old.on_cluster("topic", "create", "t")
+        secure.create_user(old, "mover", "read,describe-configs --topic=*")
+        add_source(new, "old", secure.kafka_settings(old, "mover"))
+        new.on_cluster("link", "create", "old")
+        new.on_cluster("link", "verify", "old")
+
+        done = new.on_cluster("migrate", "old", "--yes", "--wait-timeout=5s", code=None)
+
+        assert done.returncode != 0
+        assert b"stop the source's" not in done.stderr + done.stdout
+        assert b"the source may hide groups" in done.stderr
+
+
 def test_a_stopped_topic_does_not_keep_a_broker_from_restarting():
     with c.Cluster(1) as old, with_sources() as new:
         old.on_cluster("topic", "create", "t")
