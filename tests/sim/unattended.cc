@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "broker/api/inspector.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {
