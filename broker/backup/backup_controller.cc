@@ -11,6 +11,7 @@ constexpr int kPointsPerSweep = 12;
 // An election or a new topic fails an attempt, and is no cause for an alarm.
 constexpr int kQuietFailures = 4;
 constexpr int64_t kFirstPointRetryMs = 250;
+constexpr int64_t kFirstSweepRetryMs = 5000;
 constexpr int kMaxRetryDoublings = 7;
 constexpr int64_t kRestoreRetryMs = 500;
 constexpr int64_t kLookForLeadersMs = 5000, kLookAgainMs = 300'000;
@@ -70,6 +71,11 @@ bool BackupController::is_point_urgent() {
   const ArchiveRow& row = context_.row();
   if (point_error_ || (context_.identity.is_enforced() && row.url != context_.config.archive.url))
     return true;
+  // A sweep follows a restore point, and health shows its failure until one succeeds.
+  if (retry_sweep_at_ && context_.turn.now >= *retry_sweep_at_) {
+    retry_sweep_at_.reset();
+    return true;
+  }
   if (row.old.empty() || context_.turn.now < look_for_leaders_at_) return false;
   // That knowledge can be stale, and must not cause one restore point after another.
   const bool seems_whole = have_all_leaders(context_);
@@ -85,6 +91,10 @@ void BackupController::finish_sweep(const Result<ArchiveAudit::Findings>& result
     context_.reporter.tell(events::kBackupFailed, {kv("why", error->text)});
   if (error) points_until_sweep_ = 0;
   sweep_error_ = error;
+  retry_sweep_at_.reset();
+  sweep_failures_ = result.ok() ? 0 : sweep_failures_ + 1;
+  if (sweep_failures_ > 0 && sweep_failures_ <= kMaxRetryDoublings)
+    retry_sweep_at_ = context_.turn.now.plus_ms(kFirstSweepRetryMs << (sweep_failures_ - 1));
 }
 
 Async<> BackupController::replace_archive(std::string id) {

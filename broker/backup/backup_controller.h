@@ -47,6 +47,8 @@ class BackupController {
   std::optional<Async<ArchiveAudit::Findings>> sweeping_;
   std::optional<Error> sweep_error_;
   int points_until_sweep_ = 0;
+  int sweep_failures_ = 0;
+  std::optional<Time> retry_sweep_at_;
   bool has_lost_object_ = false;
 
   wire::BackupAnswer::Restore progress_;

@@ -1,6 +1,7 @@
 // Backups through faults of brokers and of the bucket. These tests must notice mutants 55 to 60.
 #include <gtest/gtest.h>
 
+#include "broker/catalog/backup_rows.h"
 #include "tests/sim/backup_story.h"
 #include "tests/sim/bank_workload.h"
 
@@ -159,6 +160,28 @@ TEST(Backup, WaitsForTheFeatureLevel) {
   EXPECT_EQ(story.cluster.admin().backup({wire::BackupRequest::Action::kCreate}).error().code,
             client::Code::kUnsupported);
   EXPECT_TRUE(story.bucket.objects.empty());
+}
+
+TEST(Backup, AFailedSweepIsRepeatedBeforeTheNextInterval) {
+  BackupStory story(with_backups(kNoBackupDueMs, 2 * kNoBackupDueMs));
+  story.send(0, 10);
+  story.checker.create_point();
+  story.wait_ms(5000);
+  const auto point = [&] {
+    return broker::ArchiveRow::of(story.cluster.broker(1).shard().catalog()).point;
+  };
+  const auto earlier = point();
+  ASSERT_TRUE(story.cluster.admin().backup({wire::BackupRequest::Action::kCreate}).ok());
+  ASSERT_TRUE(story.cluster.wait_for(60'000, [&] { return point() > earlier; }));
+  story.bucket.is_down = true;
+  ASSERT_TRUE(
+      story.cluster.wait_for(60'000, [&] { return story.all_events("backup-failed") > 0; }));
+
+  story.bucket.is_down = false;
+  story.wait_ms(6000);
+
+  story.cluster.expect_healthy();
+  EXPECT_EQ(story.cluster.violations(), std::vector<std::string>());
 }
 
 }  // namespace
