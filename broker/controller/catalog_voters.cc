@@ -68,7 +68,8 @@ std::optional<VoterChange> plan_voter_change(const Catalog& catalog, const View&
   const bool has_too_many = sound.size() > std::max(kFewestVoters, catalog_voters_wanted(brokers));
   const wire::CatalogReplica goes = std::ranges::max(sound, {}, [&](const auto& voter) {
     return std::tuple(replicas_in_rack(catalog, *own, voter.broker, voter.uid),
-                      catalog.wanted(voter.broker), view.is_slow(voter.broker), voter.broker);
+                      catalog.wanted(voter.broker), view.is_slow(voter.broker),
+                      voter.broker != view.controller, voter.broker);
   });
   if (has_too_many) {
     return VoterChange{goes,

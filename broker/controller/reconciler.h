@@ -48,6 +48,7 @@ struct View {
   std::function<bool(BrokerId)> is_failing = [](BrokerId) { return false; };
   /// An operator has moved it, less than balance.hold ago.
   std::function<bool(const CatalogPartition&)> is_held = [](const auto&) { return false; };
+  BrokerId controller = {};
   bool may_repair = false;     ///< see repairs.h
   bool may_rearrange = false;  ///< likewise
   /// Is called for a move that is an automatic repair. It may still have to wait for its turn.

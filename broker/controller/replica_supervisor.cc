@@ -94,6 +94,7 @@ View ReplicaSupervisor::view() const {
     const wire::LeaderNotice* leader = locator_.leader_of(partition.group);
     return leader != nullptr && std::ranges::count(leader->out_of_sync, replica.uid) == 0;
   };
+  view.controller = config_.id;
   view.is_slow = [this](BrokerId id) { return health_.disks().is_slow(id); };
   view.is_stalled = [this](BrokerId id) {
     return health_.disks().is_stalled(id) || is_failing(id);

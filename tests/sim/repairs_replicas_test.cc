@@ -49,6 +49,21 @@ TEST(CatalogVoters, ShrinkToThreeAndNoFurther) {
   run.expect_redundancy();
 }
 
+TEST(CatalogVoters, TheControllerStaysWhenTheyShrink) {
+  Unattended run({.brokers = 5});
+  for (size_t leader = run.leader(""); leader != 5; leader = run.leader("")) {
+    run.broker(leader).kill();
+    run.start(leader);
+    run.expect_redundancy();
+  }
+
+  run.broker(1).kill();
+  run.expect_redundancy();
+
+  EXPECT_EQ(run.holders("").size(), 3U);
+  EXPECT_EQ(run.leader(""), 5U);
+}
+
 TEST(CatalogVoters, StayWhileABrokerIsOnlyAway) {
   Unattended run(
       {.brokers = 5, .configure = [](auto& config) { config.replace_after_ms = 600'000; }});
