@@ -6,7 +6,6 @@ import concurrent.futures
 import contextlib
 import pathlib
 import random
-import re
 import shlex
 import struct
 import subprocess
@@ -25,7 +24,7 @@ import kafka_wire as wire
 import peer_systems
 import pki
 from cluster import await_health, same
-from link_steps import add_source, dump, says, with_sources
+from link_steps import add_source, dump, says, shell_blocks, with_sources
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 TOPICS = {
@@ -336,10 +335,6 @@ def test_under_traffic_and_crashes():
             same(collections.Counter(records + read(k.kafka_servers, lag)), collections.Counter(everything))
             c.report(f"{read.__name__} switches without a skip or a repeat, at a lag of", lag, "records")
         await_health(k)
-
-
-def shell_blocks(page):
-    return re.findall(r"^ *```sh\n(.*?)^ *```", pathlib.Path(c.ROOT, page).read_text(), re.M | re.S)
 
 
 def test_guide_locks_nobody_out():

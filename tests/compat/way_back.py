@@ -23,8 +23,7 @@ import secure
 from cluster import same
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
-from link_steps import add_source, with_sources
-from migration import shell_blocks
+from link_steps import add_source, shell_blocks, with_sources
 
 PYTHONS = {"debian": "/usr/bin", "current": os.path.join(c.ROOT, "build-compat/venv/bin")}
 TOPICS = {"orders": 2, "payments": 1, "stock": 1}  # those of the runbook

@@ -9,6 +9,10 @@ import cluster as c
 import pki
 
 
+def shell_blocks(page):
+    return re.findall(r"^ *```sh\n(.*?)^ *```", pathlib.Path(c.ROOT, page).read_text(), re.M | re.S)
+
+
 def with_sources(*arguments, **options):
     """A cluster that looks for the files of its sources in its own directory."""
     k = c.Cluster(*arguments, **options)
