@@ -1,5 +1,6 @@
 #include "broker/link/access_sync.h"
 
+#include "base/link_waits.h"
 #include "base/quantity_text.h"
 #include "broker/common/kafka_acls.h"
 #include "broker/link/image_apply.h"
@@ -7,7 +8,6 @@
 #include "broker/link/source_state.h"
 #include "broker/state/access_state.h"
 #include "broker/state/followed_access.h"
-#include "wire/link/waits.h"
 
 namespace strandlog::broker {
 namespace {
@@ -228,7 +228,7 @@ Async<> note_hidden_groups(SyncRound& round) {
   const auto acls = co_await asking;
   if (acls.ok() && acls->error == kafka::ErrorCode::kClusterAuthorizationFailed)
     round.doubts.push_back({{},
-                            std::string(wire::kHiddenGroupsWait) +
+                            std::string(kHiddenGroupsWait) +
                                 ": its user needs Describe on the cluster" + kSourceRightsAdvice});
   co_return {};
 }

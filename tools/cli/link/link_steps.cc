@@ -2,10 +2,10 @@
 
 #include <fnmatch.h>
 
+#include "base/link_waits.h"
 #include "base/quantity_text.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/waiting.h"
-#include "wire/link/waits.h"
 
 namespace strandlog::tools {
 namespace {
@@ -194,7 +194,7 @@ Result<void> LinkSteps::await_rights() {
   TRY(repeat([this] { return admin_.promote_link(name_, {}, true); },
              [](const Link& link) {
                for (const std::string& line : link.waits) {
-                 if (line.starts_with(wire::kHiddenGroupsWait)) return "waiting: " + line;
+                 if (line.starts_with(kHiddenGroupsWait)) return "waiting: " + line;
                }
                return std::string();
              }));
