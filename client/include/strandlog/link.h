@@ -35,7 +35,7 @@ struct PromotionSpec {
   std::chrono::milliseconds quiet{10'000};
   bool ignores_groups = false;  ///< with members at the source, or other offsets here
   uint64_t verification = 0;    ///< not 0: this one must have compared every record
-  /// Glob patterns. With any, only what they match is promoted and checked, and the link goes on
+  /// Glob patterns. With any, only what they match is promoted and checked, and the link keeps
   /// copying the rest. They need feature level 21.
   std::vector<std::string> topics = {}, groups = {};
 };
