@@ -386,8 +386,8 @@ Error DeliveryWindow::lacks_lock(Offset offset) {
 }
 
 Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement>& all,
-                                         Member member,
-                                         std::vector<wire::Acknowledgement>* unheld) {
+                                         Member member, std::vector<wire::Acknowledgement>* unheld,
+                                         bool leaves) {
   using Kind = wire::Acknowledgement::Kind;
   ASSIGN(auto missing, find_unheld(all, member));
   if (unheld != nullptr) {
@@ -407,6 +407,8 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
         next = accept_run(std::prev(next), first.plus(count));
       } else if (kind == Kind::kReject) {
         give_up(slots_.find(offset), DeliveryRange::Status::kRejected);
+      } else if (kind == Kind::kRelease && leaves && rule_.counts_failures) {
+        abandon(slots_.find(offset), held, false);
       } else {  // also a gap: the record exists, so its client has failed to read it
         const auto slot = slots_.find(offset);
         if (rule_.counts_failures) slot->second.abandons = 0;

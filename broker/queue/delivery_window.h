@@ -114,8 +114,11 @@ class DeliveryWindow {
   /// Changes nothing after an error: kInvalidArgument, kConflict if the member lacks a lock, or
   /// kBusy until its stored locks have been read.
   /// With `unheld`, the records without a lock are listed there instead.
+  /// Some clients release all that they have fetched when they close. So if the queue counts only
+  /// failures, a member that `leaves` abandons the jobs that it releases.
   Result<void> acknowledge(const std::vector<wire::Acknowledgement>& all, Member member,
-                           std::vector<wire::Acknowledgement>* unheld = nullptr);
+                           std::vector<wire::Acknowledgement>* unheld = nullptr,
+                           bool leaves = false);
   static Error lacks_lock(Offset offset);
   /// The member has left without acknowledging its records.
   void release_all(Member member);

@@ -155,7 +155,8 @@ void QueueFetches::acknowledge(Pending& pending, const wire::QueueFetchRequest::
       DeliveryWindow& window = reader->window();
       pending.is_late |= is_lenient && window.reclaim(asked.acknowledgements, pending.member);
       applied = window.acknowledge(asked.acknowledgements, pending.member,
-                                   pending.request.skips_unheld || is_lenient ? &unheld : nullptr);
+                                   pending.request.skips_unheld || is_lenient ? &unheld : nullptr,
+                                   pending.request.leaves);
       pending.is_late |= is_lenient && !unheld.empty();
     }
     if (applied.ok()) item.barrier = led.queues->log().barrier();

@@ -137,6 +137,21 @@ def test_deploys_use_up_no_attempts():
         same((queue["waiting"], queue["dead"]), (94, 0))
 
 
+@pytest.mark.parametrize("api", ["ShareAcknowledge", "ShareFetch"])
+def test_only_the_releases_of_a_closing_request_are_no_failures(api):
+    with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
+        declare(k, "--max-deliveries=1")
+        web.produce(k, "t", b"job\n" * 10, "--compression=none")
+        member = Member(connection, "closing")
+        same(member.fetch(10), [(0, 9, 1)])
+        same(member.acknowledge((0, 0, [RELEASE])), 0)
+        member.epoch = -2  # the next request closes the session
+        last = [(1, 1, [ACCEPT]), (2, 2, [REJECT]), (3, 8, [RELEASE])]
+        same(member.in_session(api, last)["acknowledge_error"], 0)
+        queue = k.json("queue", "describe", "g")
+        same((queue["waiting"], queue["dead"]), (7, 2))
+
+
 def test_a_late_accept_counts_and_halves_the_next_batch():
     with c.Cluster(1) as k, wire.Connection(k, 1) as connection:
         declare(k, "--lock-timeout=1s")
