@@ -73,7 +73,9 @@ constexpr uint32_t kLevelStateImage = 19;
 constexpr uint32_t kLevelRepairs = 20;
 /// Links store who owns each topic, group, ACL, user and quota, and copy the whole state of queues.
 constexpr uint32_t kLevelLinkOwners = 21;
-constexpr uint32_t kSupportedFeatureLevel = 21;
+/// The state of a queue has a schedule in place of parked spans, and delays that workers chose.
+constexpr uint32_t kLevelJobIndexes = 22;
+constexpr uint32_t kSupportedFeatureLevel = 22;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

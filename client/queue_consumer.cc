@@ -27,7 +27,7 @@ AckFailures fail_all(const Acknowledgements& all, const Error& error) {
 bool ends_a_job(const Acknowledgements& all) {
   return std::ranges::any_of(all, [](const auto& partition) {
     return std::ranges::any_of(partition.second,
-                               [](const auto& one) { return one.second != AckKind::kRenew; });
+                               [](const auto& one) { return one.second.kind != AckKind::kRenew; });
   });
 }
 
@@ -53,7 +53,9 @@ class STRANDLOG_HIDDEN QueueConsumer::Impl : private CorePart {
   }
 
   Result<std::vector<Job>> poll(size_t max_jobs, milliseconds wait);
-  void acknowledge(const Job& job, AckKind kind) { unsent_[job.where][job.offset] = kind; }
+  void acknowledge(const Job& job, AckKind kind, std::optional<uint64_t> delay_ms = {}) {
+    unsent_[job.where][job.offset] = {kind, delay_ms};
+  }
   AckFailures commit();
   void commit_async(const Acknowledger::Done& done);
   AckFailures close(milliseconds timeout);
@@ -361,6 +363,9 @@ Result<std::vector<Job>> QueueConsumer::poll(size_t max_jobs, milliseconds wait)
 }
 void QueueConsumer::accept(const Job& job) { impl_->acknowledge(job, AckKind::kAccept); }
 void QueueConsumer::release(const Job& job) { impl_->acknowledge(job, AckKind::kRelease); }
+void QueueConsumer::release_after(const Job& job, milliseconds delay) {
+  impl_->acknowledge(job, AckKind::kRelease, std::max<int64_t>(delay.count(), 0));
+}
 void QueueConsumer::reject(const Job& job) { impl_->acknowledge(job, AckKind::kReject); }
 void QueueConsumer::renew(const Job& job) { impl_->acknowledge(job, AckKind::kRenew); }
 std::vector<FailedAcknowledgement> QueueConsumer::commit() { return impl_->commit(); }

@@ -87,7 +87,7 @@ void DeliveryWindow::store(const Slot& slot, DeliveryRange::Status status, int64
                            Member member) {
   const Offset offset = slot.record.offset;
   change({offset, offset.plus(1), status, slot.deliveries, retry_at_ms, member, slot.excused,
-          state_.is_extended ? slot.abandons : uint8_t{0}});
+          state_.is_extended ? slot.abandons : uint8_t{0}, slot.has_own_delay && retry_at_ms != 0});
 }
 
 QueueUpdate DeliveryWindow::changes(const std::string& queue, Index id) const {
@@ -193,11 +193,15 @@ void DeliveryWindow::remove(Slots::iterator slot) {
   }
 }
 
-void DeliveryWindow::retry(Slots::iterator slot, int64_t max_delay_ms) {
+void DeliveryWindow::retry(Slots::iterator slot, int64_t max_delay_ms,
+                           std::optional<uint64_t> own_delay_ms) {
   Slot& failed = slot->second;
   if (failed.failures() >= rule_.delivery_limit)
     return give_up(slot, DeliveryRange::Status::kExhausted);
-  const int64_t delay_ms = std::min(rule_.retry_delay_ms(failed.failures()), max_delay_ms);
+  const int64_t delay_ms =
+      own_delay_ms ? static_cast<int64_t>(std::min(*own_delay_ms, wire::kMaxReleaseDelayMs))
+                   : std::min(rule_.retry_delay_ms(failed.failures()), max_delay_ms);
+  failed.has_own_delay = own_delay_ms && stores_own_delays_;
   failed.retry_at = time_.now.plus_ms(delay_ms);
   store(failed, DeliveryRange::Status::kRetry,
         delay_ms == 0 ? 0 : std::max<int64_t>(time_.wall_ms + delay_ms, 0));
@@ -334,7 +338,7 @@ bool DeliveryWindow::reclaim(const std::vector<wire::Acknowledgement>& all, Memb
   if (!has_late_holders_) return false;
   bool has_any = false;
   Offset end;
-  for (const auto& [first, count, kind] : all) {
+  for (const auto& [first, count, kind, delay_ms] : all) {
     if (first < end || first.value > INT64_MAX) break;  // acknowledge() refuses it
     end = first.plus(count);
     for (auto at = slots_.lower_bound(first); at != slots_.end() && at->first < end; ++at) {
@@ -357,7 +361,7 @@ Result<std::vector<wire::Acknowledgement>> DeliveryWindow::find_unheld(
   using Kind = wire::Acknowledgement::Kind;
   std::vector<wire::Acknowledgement> unheld;
   Offset end;
-  for (const auto& [first, count, kind] : all) {
+  for (const auto& [first, count, kind, delay_ms] : all) {
     if (count == 0 || first < end || first.value > INT64_MAX)
       return Error{Code::kInvalidArgument, "acknowledgements must ascend and must not overlap"};
     if (kind == Kind::kRenew && !rule_.may_renew)
@@ -395,7 +399,7 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
   } else if (!missing.empty()) {
     return lacks_lock(missing.front().first);
   }
-  for (const auto& [first, count, kind] : all) {
+  for (const auto& [first, count, kind, delay_ms] : all) {
     auto next = locks_.lower_bound(first);
     while (next != locks_.end() && next->first < first.plus(count)) {
       const auto [offset, held] = *next++;
@@ -412,7 +416,7 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
       } else {  // also a gap: the record exists, so its client has failed to read it
         const auto slot = slots_.find(offset);
         if (rule_.counts_failures) slot->second.abandons = 0;
-        retry(slot, INT64_MAX);
+        retry(slot, INT64_MAX, kind == Kind::kRelease ? delay_ms : std::nullopt);
       }
     }
   }

@@ -54,6 +54,8 @@ class DeliveryWindow {
   void set_limits(const Limits& limits);
   /// Lets it park jobs and keep dead ones. Requires feature level 15.
   void extend();
+  /// Lets the next leader know which delays a worker has chosen. Requires feature level 22.
+  void store_own_delays() { stores_own_delays_ = true; }
   /// Forgets all that is not in state(), as a new leader would.
   void rewind();
   /// Ends the locks and delays whose time has come. The other calls use this time too.
@@ -183,6 +185,7 @@ class DeliveryWindow {
     Place place = Place::kBehindKey;
     bool has_turn = true;  ///< one slot of each key has it
     bool was_excused = false;
+    bool has_own_delay = false;
 
     uint16_t failures() const { return deliveries - excused; }
   };
@@ -209,7 +212,7 @@ class DeliveryWindow {
   Locks::iterator accept_run(Locks::iterator held, Offset end);
   /// Requires that it has left its place.
   void remove(Slots::iterator slot);
-  void retry(Slots::iterator slot, int64_t max_delay_ms);
+  void retry(Slots::iterator slot, int64_t max_delay_ms, std::optional<uint64_t> own_delay_ms = {});
   void abandon(Slots::iterator slot, Lock held, bool has_expired);
   void give_up(Slots::iterator slot, DeliveryRange::Status why);
   void hold_dead(Offset offset);
@@ -254,6 +257,7 @@ class DeliveryWindow {
   bool has_late_holders_ = false;  ///< a lock has expired in this term
   Time first_expiry_{INT64_MAX};   ///< no lock expires earlier, or is due to be stored
   Endings endings_;
+  bool stores_own_delays_ = false;
   std::vector<DeliveryRange> changes_;
   bool has_new_counts_ = false;  ///< the state's `forgotten`, `partitions` or `growths`
 };

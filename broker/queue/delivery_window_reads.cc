@@ -36,9 +36,10 @@ void DeliveryWindow::rewind() {
     unloaded_.add({std::exchange(cursor_, range.end), range.begin});
     if (range.status == DeliveryRange::Status::kDone) continue;
     // The previous leader's clock may have been wrong.
-    const int64_t wait_ms =
-        std::clamp<int64_t>(range.retry_at_ms - time_.wall_ms, 0,
-                            rule_.retry_delay_ms(range.deliveries - range.excused));
+    const int64_t longest_ms = range.has_own_delay
+                                   ? int64_t{wire::kMaxReleaseDelayMs}
+                                   : rule_.retry_delay_ms(range.deliveries - range.excused);
+    const int64_t wait_ms = std::clamp<int64_t>(range.retry_at_ms - time_.wall_ms, 0, longest_ms);
     unloaded_.add({range.begin, range.end, time_.now.plus_ms(wait_ms), range.retry_at_ms,
                    range.status != DeliveryRange::Status::kRetry});
   }
@@ -56,7 +57,8 @@ void DeliveryWindow::unload_retries() {
     Slot& slot = at->second;
     const int64_t stored_ms = state_.find(at->first)->retry_at_ms;
     const int64_t retry_at_ms =
-        rounded_retry_time(stored_ms, rule_.retry_delay_ms(slot.failures()));
+        rounded_retry_time(stored_ms, slot.has_own_delay ? stored_ms - time_.wall_ms
+                                                         : rule_.retry_delay_ms(slot.failures()));
     if (retry_at_ms != stored_ms) store(slot, DeliveryRange::Status::kRetry, retry_at_ms);
     unloaded_.add({at->first, at->first.plus(1), slot.retry_at.plus_ms(retry_at_ms - stored_ms),
                    retry_at_ms});
@@ -225,6 +227,7 @@ void DeliveryWindow::load(const QueuedRecord& record, Time retry_at) {
   slot.deliveries = known->deliveries;
   slot.excused = known->excused;
   slot.abandons = known->abandons;
+  slot.has_own_delay = known->has_own_delay;
   if (known->is_dying()) return give_up(added, known->status);
   if (known->status != DeliveryRange::Status::kLocked) return enqueue(slot);
   inheritors_.insert(known->member);

@@ -91,6 +91,7 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   local_start_ = replica.has_remote() ? replica.stored->start.offset : Offset{};
   if (context_.turn.now >= demand_ends_) demand_ = 0;
   if (context_.catalog.feature_level() >= kLevelSafeQueues) window_.extend();
+  if (context_.catalog.feature_level() >= kLevelJobIndexes) window_.store_own_delays();
   window_.set_time(time());
   const bool is_copy = follows_link();
   if (is_copy) {

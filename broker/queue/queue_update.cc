@@ -9,13 +9,15 @@ namespace {
 
 constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2, kCopiedUpdate = 4;
 constexpr uint8_t kKeylessSpan = 1, kSpanPrecedesKeyed = 2;
+constexpr uint8_t kStatusWithOwnDelay = 6;
 
 Error malformed_queue_entry() { return {Code::kCorruption, "malformed delivery state"}; }
 
 void write_delivery_range(store::FieldWriter& writer, const QueueUpdate& update,
                           const DeliveryRange& range) {
   writer.varint(range.begin.value - update.start.value);
-  writer.varint(range.end.value - range.begin.value).number(static_cast<uint8_t>(range.status));
+  writer.varint(range.end.value - range.begin.value);
+  writer.number(range.has_own_delay ? kStatusWithOwnDelay : static_cast<uint8_t>(range.status));
   if (range.status == DeliveryRange::Status::kDone) return;
   writer.varint(range.deliveries).varint(static_cast<uint64_t>(range.retry_at_ms));
   if (range.status == DeliveryRange::Status::kLocked) writer.number(range.member);
@@ -104,9 +106,11 @@ class UpdateReader {
     using Status = DeliveryRange::Status;
     const auto [begin, end] = offsets();
     is_valid_ &= begin < end;
-    const Status last = is_extended ? Status::kUnreadableTime : Status::kLocked;
-    DeliveryRange range{start.plus(begin.value), start.plus(end.value),
-                        static_cast<Status>(byte(static_cast<uint8_t>(last)))};
+    const uint8_t status =
+        byte(is_extended ? kStatusWithOwnDelay : static_cast<uint8_t>(Status::kLocked));
+    DeliveryRange range{start.plus(begin.value), start.plus(end.value)};
+    range.has_own_delay = status == kStatusWithOwnDelay;
+    range.status = range.has_own_delay ? Status::kRetry : static_cast<Status>(status);
     if (range.status == Status::kDone) return range;
     range.deliveries = static_cast<uint16_t>(number(INT16_MAX - 1));
     range.retry_at_ms = time();

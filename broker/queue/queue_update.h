@@ -30,6 +30,7 @@ struct DeliveryRange {
   // Only an extended update has these.
   uint16_t excused = 0;  ///< deliveries that were no failure of the job
   uint8_t abandons = 0;  ///< deliveries in a row that ended without an acknowledgement
+  bool has_own_delay = false;  ///< with kRetry, from feature level 22: a worker chose the time
   bool operator==(const DeliveryRange&) const = default;
 
   /// The records wait for the dead-letter topic.
@@ -38,8 +39,8 @@ struct DeliveryRange {
            status == Status::kUnreadableTime;
   }
   bool is_continued_by(const DeliveryRange& next) const {
-    return next ==
-           DeliveryRange{end, next.end, status, deliveries, retry_at_ms, member, excused, abandons};
+    return next == DeliveryRange{end,    next.end, status,   deliveries,   retry_at_ms,
+                                 member, excused,  abandons, has_own_delay};
   }
 };
 

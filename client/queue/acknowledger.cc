@@ -7,12 +7,12 @@ namespace {
 
 constexpr int64_t kRetryAcknowledgementMs = 40;
 
-void extend(std::vector<wire::Acknowledgement>& ranges, Offset offset, AckKind kind) {
-  if (!ranges.empty() && ranges.back().kind == kind &&
+void extend(std::vector<wire::Acknowledgement>& ranges, Offset offset, const JobAck& ack) {
+  if (!ranges.empty() && ranges.back().kind == ack.kind && ranges.back().delay_ms == ack.delay_ms &&
       ranges.back().first.plus(ranges.back().count) == offset) {
     ++ranges.back().count;
   } else {
-    ranges.push_back({offset, 1, kind});
+    ranges.push_back({offset, 1, ack.kind, ack.delay_ms});
   }
 }
 
@@ -52,11 +52,11 @@ uint64_t Acknowledger::commit(const Acknowledgements& all, Time deadline, Done d
   for (const auto& [where, kinds] : all) {
     unsent_.insert(where);
     Entries& pending = partitions_[where].pending;
-    for (const auto& [offset, kind] : kinds) {
+    for (const auto& [offset, ack] : kinds) {
       Entry& entry =
-          pending.try_emplace(pending.end(), offset, Entry{kind, number, number, deadline})->second;
+          pending.try_emplace(pending.end(), offset, Entry{ack, number, number, deadline})->second;
       if (entry.first_commit == number) ++open_[number];
-      entry.replace_by({kind, number, number, deadline});
+      entry.replace_by({ack, number, number, deadline});
     }
   }
   return number;
@@ -118,7 +118,7 @@ void Acknowledger::send(Time now, const std::string& address,
     request.items.push_back({partition.id});
     for (const auto& [offset, entry] : partition.sent) {
       extend(request.items.back().acknowledgements, Offset{static_cast<uint64_t>(offset)},
-             entry.kind);
+             entry.ack);
       deadline = std::min(deadline, entry.deadline);
     }
   }

@@ -9,7 +9,11 @@
 namespace strandlog::client {
 
 using AckKind = wire::Acknowledgement::Kind;
-using Acknowledgements = std::map<TopicPartition, std::map<int64_t, AckKind>>;
+struct JobAck {
+  AckKind kind = AckKind::kAccept;
+  std::optional<uint64_t> delay_ms = {};  ///< of a release
+};
+using Acknowledgements = std::map<TopicPartition, std::map<int64_t, JobAck>>;
 using AckFailures = std::vector<FailedAcknowledgement>;
 
 /// A partition has one request in flight, so a slow leader delays no other's acknowledgements.
@@ -37,15 +41,15 @@ class Acknowledger : public CorePart {
 
  private:
   struct Entry {
-    AckKind kind = AckKind::kAccept;
+    JobAck ack;
     uint64_t first_commit = 0, last_commit = 0;  ///< they differ if it has replaced another
     Time deadline;
     bool may_count = false;
 
     /// The end of a job gets its whole time, however long a renewal has been failing.
     void replace_by(const Entry& later) {
-      if (kind == AckKind::kRenew && later.kind != kind) deadline = later.deadline;
-      kind = later.kind;
+      if (ack.kind == AckKind::kRenew && later.ack.kind != ack.kind) deadline = later.deadline;
+      ack = later.ack;
       last_commit = later.last_commit;
     }
   };

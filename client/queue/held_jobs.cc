@@ -56,7 +56,8 @@ std::vector<Job> HeldJobs::take(Time now, size_t count, Acknowledgements& renewa
   std::vector<Job> jobs;
   for (; jobs.size() < count && !waiting_.empty(); waiting_.pop_front()) {
     const Job& job = jobs.emplace_back(std::move(waiting_.front()));
-    if (now > locked_at_.plus_ms(lock_ms_ / 50)) renewals[job.where][job.offset] = AckKind::kRenew;
+    if (now > locked_at_.plus_ms(lock_ms_ / 50))
+      renewals[job.where][job.offset] = {AckKind::kRenew};
   }
   return jobs;
 }
@@ -64,8 +65,8 @@ std::vector<Job> HeldJobs::take(Time now, size_t count, Acknowledgements& renewa
 void HeldJobs::acknowledge(Time now, const Acknowledgements& all) {
   for (const auto& [where, kinds] : all) {
     auto& ends = lock_ends_[where];
-    for (const auto& [offset, kind] : kinds) {
-      if (kind == AckKind::kRenew) {
+    for (const auto& [offset, ack] : kinds) {
+      if (ack.kind == AckKind::kRenew) {
         ends[offset] = now.plus_ms(lock_ms_);
       } else {
         ends.erase(offset);
@@ -89,7 +90,7 @@ Acknowledgements HeldJobs::renew(Time now) {
   if (now < next_renewal()) return renewals;
   if (now >= std::min(fetched_at_.plus_ms(kLongestUnpolledMs), locked_at_.plus_ms(lock_ms_)))
     waiting_.clear();
-  for (const Job& job : waiting_) renewals[job.where][job.offset] = AckKind::kRenew;
+  for (const Job& job : waiting_) renewals[job.where][job.offset] = {AckKind::kRenew};
   locked_at_ = now;
   acknowledge(now, renewals);
   return renewals;

@@ -141,7 +141,8 @@ void QueueWorkload::handle(client::QueueConsumer& queue, const std::vector<clien
     Fate& fate = fate_of(job);
     if (dice_.percent(2)) continue;  // its lock expires
     if (dice_.percent(fate.is_poison ? 85 : 10)) {
-      queue.release(job);
+      job.offset % 2 == 0 ? queue.release(job)
+                          : queue.release_after(job, client::milliseconds(700));
       released[{job.where, job.offset}] = &fate;
       continue;
     }

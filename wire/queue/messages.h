@@ -45,6 +45,7 @@ constexpr const char* kDeadLetterHeaders = "__dlq.errors.";
 constexpr size_t kMaxQueueItems = 4096;
 constexpr size_t kMaxQueueTopics = 1000;
 constexpr uint32_t kMaxListedJobs = 10'000;
+constexpr uint64_t kMaxReleaseDelayMs = uint64_t{365} * 86'400'000;
 constexpr size_t kMaxJobRanges = 200'000;  ///< in one request or response
 
 /// FNV-1a of a member ID or a key. It is stored, so every build must compute the same.
@@ -62,6 +63,8 @@ struct Acknowledgement {
   Offset first;
   uint32_t count = 1;
   Kind kind = Kind::kAccept;
+  /// With kRelease: it replaces the queue's retry delay, up to kMaxReleaseDelayMs.
+  std::optional<uint64_t> delay_ms = {};
   bool operator==(const Acknowledgement&) const = default;
 };
 

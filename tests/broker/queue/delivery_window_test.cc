@@ -308,5 +308,31 @@ TEST(QueueRule, ParsesDurations) {
     EXPECT_FALSE(age(bad)) << bad;
 }
 
+TEST_F(DeliveryWindowTest, AWorkersOwnDelayReplacesTheRetryDelayAtEveryLeader) {
+  const SettingMap configs = {{wire::kQueueRetryDelays, "1000"}, {wire::kQueueDeliveryLimit, "2"}};
+  open(configs, {0, 0, 0});
+  window_.store_own_delays();
+  take();
+  ASSERT_TRUE(
+      window_
+          .acknowledge(
+              {{{0}, 1, kRelease, 0}, {{1}, 1, kRelease, 60'000}, {{2}, 1, kRelease, UINT64_MAX}},
+              1)
+          .ok());
+  EXPECT_EQ(take(), Offsets{0});
+  ASSERT_TRUE(window_.acknowledge({{{0}, 1, kRelease, 0}}, 1).ok());
+  EXPECT_EQ(window_.state().dead, 1U);
+
+  window_ = DeliveryWindow(import_delivery(export_delivery(window_.state())).value(), {}, {});
+  open(configs, {0, 0, 0});
+  wait(59'999);
+  EXPECT_EQ(take(), Offsets{});
+  wait(1);
+  EXPECT_EQ(take(), Offsets{1});
+  ASSERT_TRUE(acknowledge(1, kAccept));
+  wait(wire::kMaxReleaseDelayMs - 60'000);
+  EXPECT_EQ(take(), Offsets{2});
+}
+
 }  // namespace
 }  // namespace strandlog::broker
