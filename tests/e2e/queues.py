@@ -2,6 +2,7 @@
 """The queue commands, and what the HTTP port shows of a queue."""
 
 import base64
+import datetime
 import json
 import os
 import pathlib
@@ -56,6 +57,46 @@ def test_failed_jobs_are_retried_and_die_and_return():
         same(work(k, "q"), [b"bad"] * 3)
         same(len(k.on_cluster("cat", "q").stdout.split()), 6)
         same(len(work(k, "other")), 6)
+
+
+def test_a_command_gets_headers_only_on_request():
+    with c.Cluster(1) as k:
+        create(k, "q")
+        headers = ("trace-id=old", "Trace.ID=$(a)=b", "big=" + "x" * 4097, "größe=7")
+        for options, wanted in (((), b"|||"), (("--headers",), b"$(a)=b|7||1")):
+            web.produce(k, "q", b"job\n", *(word for one in headers for word in ("-H", one)))
+            names = ("HEADER_TRACE_ID", "HEADER_GR____E", "HEADER_BIG", "OMITTED_HEADERS")
+            script = 'echo "' + "|".join(f"$STRANDLOG_JOB_{name}" for name in names) + '"'
+            same(work(k, "q", script, *options), [wanted])
+
+
+def test_a_command_rejects_its_job_only_on_request():
+    with c.Cluster(1) as k:
+        create(k, "q", "--max-deliveries=2", "--retry-delays=0")
+        for options, wanted in (((), b"64 64 65 65"), (("--reject-status=65",), b"64 64 65")):
+            web.produce(k, "q", b"64\n65\n")
+            same(sorted(work(k, "q", "code=$(cat); echo $code; exit $code", *options)), wanted.split())
+        same(k.json("queue", "describe", "q")["dead"], 4)
+
+
+def test_a_command_chooses_a_delay_that_outlives_the_leader():
+    with c.Cluster(1) as k:
+        create(k, "q", "--retry-delays=1h")
+        web.produce(k, "q", b"0\n30d\nsoon\n")
+        script = "[ $STRANDLOG_JOB_DELIVERIES = 2 ] || { cat >&3; exit 1; }"
+        worker = k.launch("-s", k.servers, "queue", "work", "q", "--delay-from-fd3", "--", "sh", "-c", script)
+
+        def hours():
+            times = [one["until"] for one in k.json("queue", "jobs", "q") if one["until"]]
+            seconds = [datetime.datetime.fromisoformat(one).timestamp() for one in times]
+            return [round((one - time.time()) / 3600) for one in seconds]
+
+        c.wait_for("two jobs wait for their delays", lambda: hours() == [720, 1])
+        worker.terminate()
+        worker.wait(c.DEADLINE)
+        k.dev("kill", 1)
+        k.dev("start", 1)
+        same(hours(), [720, 1])
 
 
 def test_a_slow_job_keeps_its_lock_and_its_key():

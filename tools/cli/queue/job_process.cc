@@ -6,24 +6,58 @@
 #include <unistd.h>
 
 #include <array>
+#include <cctype>
 #include <csignal>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <sstream>
+
+#include "base/option_types.h"
 
 namespace strandlog::tools {
 namespace {
 
-std::vector<std::string> job_environment(const client::Job& job) {
-  constexpr size_t kMaxKeyBytes = 4096;
+bool fits_a_variable(const std::optional<std::string>& text) {
+  constexpr size_t kMaxVariableBytes = 4096;
+  return text && text->size() <= kMaxVariableBytes && text->find('\0') == std::string::npos;
+}
+
+// A job must not be able to exceed the kernel's limit on the environment, which would stop the
+// worker.
+void add_header_variables(const client::Job& job, std::vector<std::string>& variables) {
+  constexpr size_t kMaxHeaderBytes = 64u << 10;
+  std::map<std::string, const client::Header*> last;
+  for (const client::Header& header : job.headers) {
+    std::string name = "STRANDLOG_JOB_HEADER_";
+    for (const unsigned char letter : header.key)
+      name +=
+          letter < 128 && std::isalnum(letter) != 0 ? static_cast<char>(std::toupper(letter)) : '_';
+    last[name] = &header;
+  }
+  size_t bytes = 0, omitted = 0;
+  for (const auto& [name, header] : last) {
+    if (!header->value) continue;
+    const size_t size = name.size() + header->value->size();
+    if (fits_a_variable(header->value) && bytes + size <= kMaxHeaderBytes) {
+      bytes += size;
+      variables.push_back(name + "=" + *header->value);
+    } else {
+      ++omitted;
+    }
+  }
+  variables.push_back("STRANDLOG_JOB_OMITTED_HEADERS=" + std::to_string(omitted));
+}
+
+std::vector<std::string> job_environment(const client::Job& job, bool passes_headers) {
   std::vector<std::string> variables = {
       "STRANDLOG_JOB_TOPIC=" + job.where.topic,
       "STRANDLOG_JOB_PARTITION=" + std::to_string(job.where.partition),
       "STRANDLOG_JOB_OFFSET=" + std::to_string(job.offset),
       "STRANDLOG_JOB_DELIVERIES=" + std::to_string(job.deliveries)};
-  if (job.key && job.key->size() <= kMaxKeyBytes && job.key->find('\0') == std::string::npos)
-    variables.push_back("STRANDLOG_JOB_KEY=" + *job.key);
+  if (fits_a_variable(job.key)) variables.push_back("STRANDLOG_JOB_KEY=" + *job.key);
+  if (passes_headers) add_header_variables(job, variables);
   for (char** one = environ; *one != nullptr; ++one) {
     if (!std::string_view(*one).starts_with("STRANDLOG_JOB_")) variables.emplace_back(*one);
   }
@@ -71,9 +105,29 @@ Result<std::string> find_program(const std::string& name) {
       "\"" + name + "\" is not an executable file; for a shell command, write: -- sh -c '…'"};
 }
 
+Result<DelayFile> DelayFile::create() {
+  const int fd = memfd_create("delay", MFD_CLOEXEC);
+  if (FILE* file = fd < 0 ? nullptr : fdopen(fd, "r")) return DelayFile(file);
+  const std::string why = std::strerror(errno);
+  if (fd >= 0) close(fd);
+  return Error{Code::kIo, "cannot create a file for the job's delay: " + why};
+}
+
+Result<std::optional<client::milliseconds>> DelayFile::read() const {
+  std::array<char, 64> bytes{};
+  const auto size =
+      static_cast<size_t>(std::max<ssize_t>(pread(fd(), bytes.data(), bytes.size(), 0), 0));
+  const std::string_view text = trimmed({bytes.data(), size});
+  if (text.empty()) return std::optional<client::milliseconds>();
+  const std::optional<int64_t> ms = parse_duration_ms(text, "s");
+  if (!ms || *ms < 0 || size == bytes.size())
+    return Error{Code::kInvalidArgument, "its delay is not a duration such as 90s or 2h"};
+  return std::optional(client::milliseconds(*ms));
+}
+
 // A file in memory takes a job of any size, whether the process reads it or not.
 Result<pid_t> start_job(const std::string& program, std::vector<std::string> arguments,
-                        const client::Job& job) {
+                        const client::Job& job, const JobExtras& extras) {
   const std::string_view value = job.value ? std::string_view(*job.value) : "";
   const int input = memfd_create("job", MFD_CLOEXEC);
   int error = input < 0 ? errno : 0;
@@ -84,6 +138,8 @@ Result<pid_t> start_job(const std::string& program, std::vector<std::string> arg
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
+    if (extras.delay != nullptr)
+      posix_spawn_file_actions_adddup2(&actions, extras.delay->fd(), DelayFile::kDescriptor);
     posix_spawnattr_t attributes;
     posix_spawnattr_init(&attributes);
     sigset_t ignored_here;
@@ -91,7 +147,7 @@ Result<pid_t> start_job(const std::string& program, std::vector<std::string> arg
     sigaddset(&ignored_here, SIGPIPE);
     posix_spawnattr_setsigdefault(&attributes, &ignored_here);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    std::vector<std::string> variables = job_environment(job);
+    std::vector<std::string> variables = job_environment(job, extras.passes_headers);
     error = posix_spawn(&process, program.c_str(), &actions, &attributes,
                         null_terminated(arguments).data(), null_terminated(variables).data());
     posix_spawnattr_destroy(&attributes);
@@ -102,13 +158,14 @@ Result<pid_t> start_job(const std::string& program, std::vector<std::string> arg
   return process;
 }
 
-std::optional<std::string> failure_of_job(pid_t process) {
+std::optional<JobEnd> end_of_job(pid_t process) {
   int status = 0;
   const pid_t ended = waitpid(process, &status, WNOHANG);
   if (ended == 0) return std::nullopt;
-  if (ended < 0) return "an unknown exit status";
-  if (WIFSIGNALED(status)) return "signal " + std::to_string(WTERMSIG(status));
-  return WEXITSTATUS(status) == 0 ? "" : "exit status " + std::to_string(WEXITSTATUS(status));
+  if (ended < 0) return JobEnd{"an unknown exit status"};
+  if (WIFSIGNALED(status)) return JobEnd{"signal " + std::to_string(WTERMSIG(status))};
+  const int code = WEXITSTATUS(status);
+  return JobEnd{code == 0 ? "" : "exit status " + std::to_string(code), code};
 }
 
 }  // namespace strandlog::tools

@@ -57,6 +57,7 @@ class JobRunner {
     bool is_held = true;
     Clock::time_point started = renewed;
     std::optional<Clock::time_point> stopped = {};  ///< when it got SIGTERM
+    std::optional<DelayFile> delay = {};
   };
   static constexpr std::chrono::seconds kKillAfter{10};
 
@@ -92,10 +93,16 @@ class JobRunner {
       return {};
     }
     const std::vector<std::string>& words = invocation_.positionals;
-    ASSIGN(const pid_t process, start_job(program_, {words.begin() + 1, words.end()}, job));
+    std::optional<DelayFile> delay;
+    if (invocation_.values.flag("delay-from-fd3")) {
+      ASSIGN(delay, DelayFile::create());
+    }
+    const JobExtras extras{invocation_.values.flag("headers"), delay ? &*delay : nullptr};
+    ASSIGN(const pid_t process, start_job(program_, {words.begin() + 1, words.end()}, job, extras));
     guardian_.watch(process);
     job.value.reset();
     running_.push_back({std::move(job), process, last_start_, last_start_});
+    running_.back().delay = std::move(delay);
     return {};
   }
 
@@ -112,14 +119,14 @@ class JobRunner {
     kill(-one.process, SIGTERM);
   }
 
-  /// Like failure_of_job(). A job that was stopped has failed, and leaves no process behind.
-  std::optional<std::string> check_process(Running& one) const {
-    const std::optional<std::string> failure = failure_of_job(one.process);
-    if (one.stopped && (failure || Clock::now() >= *one.stopped + kKillAfter))
+  /// Like end_of_job(). A job that was stopped has failed, and leaves no process behind.
+  std::optional<JobEnd> check_process(Running& one) const {
+    const std::optional<JobEnd> end = end_of_job(one.process);
+    if (one.stopped && (end || Clock::now() >= *one.stopped + kKillAfter))
       kill(-one.process, SIGKILL);
-    if (failure) {
+    if (end) {
       guardian_.forget(one.process);
-      return one.stopped ? "a timeout" : failure;
+      return one.stopped ? JobEnd{"a timeout"} : end;
     }
     const OptionValues& values = invocation_.values;
     if (values.has("job-timeout") && Clock::now() >= one.started + values.duration("job-timeout"))
@@ -129,9 +136,9 @@ class JobRunner {
 
   /// True if its process has ended.
   bool acknowledge(Running& one) {
-    const std::optional<std::string> failure = check_process(one);
-    if (!one.is_held) return failure.has_value();
-    if (!failure) {
+    const std::optional<JobEnd> end = check_process(one);
+    if (!one.is_held) return end.has_value();
+    if (!end) {
       // Renewing often also tells soon that a lock is gone.
       const auto interval = std::min(one.job.lock_timeout / 4, client::milliseconds(1000));
       if (Clock::now() < one.renewed + interval) return false;
@@ -140,17 +147,36 @@ class JobRunner {
       queue_.renew(one.job);
       return false;
     }
-    ++(failure->empty() ? succeeded_ : failed_);
-    if (failure->empty()) {
-      queue_.accept(one.job);
-    } else {
-      invocation_.out->look();  // the job may have failed because nobody reads its output
-      // A supervisor may signal the jobs together with the worker. Closing hands them back.
-      if (!is_stopping() || one.stopped) queue_.release(one.job);
-      invocation_.note(job_name(one.job.where, one.job.offset) + " failed with " + *failure +
-                       " in delivery " + std::to_string(one.job.deliveries));
-    }
+    ++(end->failure.empty() ? succeeded_ : failed_);
+    end->failure.empty() ? queue_.accept(one.job) : fail(one, *end);
     return true;
+  }
+
+  void fail(const Running& one, const JobEnd& end) {
+    invocation_.out->look();  // the job may have failed because nobody reads its output
+    const std::string name = job_name(one.job.where, one.job.offset);
+    const OptionValues& values = invocation_.values;
+    const bool is_rejected =
+        values.has("reject-status") && end.status == values.integer("reject-status");
+    if (is_rejected) {
+      queue_.reject(one.job);
+    } else if (const auto delay = chosen_delay(one, name)) {
+      queue_.release_after(one.job, *delay);
+    } else if (!is_stopping() || one.stopped) {
+      // A supervisor may signal the jobs together with the worker. Closing hands them back.
+      queue_.release(one.job);
+    }
+    invocation_.note(name + (is_rejected ? " was rejected with " : " failed with ") + end.failure +
+                     " in delivery " + std::to_string(one.job.deliveries));
+  }
+
+  static std::optional<client::milliseconds> chosen_delay(const Running& one,
+                                                          const std::string& name) {
+    if (!one.delay) return std::nullopt;
+    const auto delay = one.delay->read();
+    if (delay.ok()) return *delay;
+    print_warning(name + " gets the queue's retry delay: " + delay.error().text);
+    return std::nullopt;
   }
 
   // Another worker gets a job whose lock has ended, and then the later jobs of its key.
@@ -225,7 +251,20 @@ Command queue_work_command() {
                    .help = "a job that runs longer gets SIGTERM, 10 s later SIGKILL, and fails"},
                   {.name = "until-empty",
                    .type = OptionType::kBool,
-                   .help = "exit when no job is waiting, delayed, or in flight on any worker"}},
+                   .help = "exit when no job is waiting, delayed, or in flight on any worker"},
+                  {.name = "headers",
+                   .type = OptionType::kBool,
+                   .help =
+                       "pass each header as a variable: trace-id as STRANDLOG_JOB_HEADER_TRACE_ID"},
+                  {.name = "reject-status",
+                   .type = OptionType::kInteger,
+                   .min = 1,
+                   .max = 255,
+                   .help = "this exit status rejects the job, so it is dead without a retry"},
+                  {.name = "delay-from-fd3",
+                   .type = OptionType::kBool,
+                   .help = "a command that fails may write its retry delay, such as 90s, to file "
+                           "descriptor 3"}},
       .positionals = {{.name = "NAME", .help = "the queue"},
                       {.name = "COMMAND",
                        .help = "after --: a program and its arguments, run without a shell. Its "
