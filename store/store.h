@@ -196,6 +196,8 @@ struct ReadRequest {
   /// Its first entry, if that has records, also with a body that rotted: then it comes alone.
   bool takes_rot = false;
   bool is_for_one = false;  ///< nobody else will ask soon: the system need not remember it
+  /// From an offset: it reads few bytes beyond those that it returns, but in more operations.
+  bool is_exact = false;
 };
 
 /// What one message may carry bounds this, with room for others beside it.

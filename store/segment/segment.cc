@@ -121,6 +121,8 @@ uint64_t window_for(uint64_t max_bytes) {
 
 SegmentReader::SegmentReader(const SegmentFile& file, const SegmentIndex& index, const Wish& wish)
     : wish_(wish), walk_(file, start_of(index, wish), window_for(wish.max_bytes)) {
+  if (const auto* offset = std::get_if<Offset>(&wish.from); offset && wish.is_exact)
+    walk_.skip_below(*offset, wish.max_bytes);
   result_.first = Index{1};
 }
 

@@ -56,6 +56,7 @@ class SegmentReader {
     uint64_t max_bytes = 0;  ///< stop before exceeding it, but never before the first entry
     bool takes_rot = false;  ///< as in ReadRequest
     Index least = {};        ///< nothing below it, whatever its time: the log was trimmed
+    bool is_exact = false;   ///< as in ReadRequest
   };
   /// `index` must not be empty; an index or offset is not before the segment's first entry.
   SegmentReader(const SegmentFile& file, const SegmentIndex& index, const Wish& wish);

@@ -15,6 +15,8 @@ namespace {
 
 // No file is longer; sums below it do not wrap.
 constexpr uint64_t kMaxEnd = uint64_t{1} << 62;
+// It takes a header, or a few entries without records.
+constexpr uint64_t kProbeBytes = 512;
 
 }  // namespace
 
@@ -42,6 +44,11 @@ SegmentWalk::SegmentWalk(SegmentFile file, const SegmentPoint& from, uint64_t wi
   last = std::min(last, Index{UINT64_MAX - 1});
 }
 
+void SegmentWalk::skip_below(Offset offset, uint64_t bytes) {
+  target_ = {offset, std::min(bytes, kSegmentReadBytes)};
+  window_bytes_ = kProbeBytes;
+}
+
 Error SegmentWalk::damaged(const std::string& what) const {
   return {Code::kCorruption, file_.path + " at " + std::to_string(position_) + ", entry " +
                                  std::to_string(next_index_.value) + ": " + what};
@@ -49,6 +56,7 @@ Error SegmentWalk::damaged(const std::string& what) const {
 
 std::optional<ByteRange> SegmentWalk::wanted() const {
   if (finished()) return std::nullopt;
+  if (target_) return ByteRange{position_, std::max(window_bytes_, needed_)};
   uint64_t begin = page_down(position_);
   uint64_t end = std::max(begin + window_bytes_, page_up(position_ + needed_));
   // Even where the file should have ended, ask for the page: the answer says what is wrong.
@@ -61,6 +69,8 @@ void SegmentWalk::feed(uint64_t position, ByteView window) {
   file_ended_ = asked && position + window.size() < asked->position + asked->bytes;
   window_begin_ = position;
   window_ = window;
+  // Unless next() skips an entry, they are small, and probes would take too many reads.
+  if (target_) window_bytes_ = std::min(4 * window_bytes_, SegmentIndex::kDistance);
 }
 
 Result<std::optional<SegmentWalk::Entry>> SegmentWalk::needs(uint64_t bytes) {
@@ -120,6 +130,14 @@ Result<void> SegmentWalk::check_end() const {
   return {};
 }
 
+Result<void> SegmentWalk::pass(const EntryHeader& h) {
+  before_ = {h.index, h.term, h.next_offset(), h.chain, h.append_time_ms};
+  position_ += kEntryHeaderBytes + h.body_bytes;
+  next_index_ = next_index_.plus(1);
+  needed_ = 0;
+  return check_end();
+}
+
 Result<std::optional<SegmentWalk::Entry>> SegmentWalk::next() {
   while (!finished()) {
     if (position_ >= file_.range.end_position || file_.range.end_position > kMaxEnd) {
@@ -147,13 +165,15 @@ Result<std::optional<SegmentWalk::Entry>> SegmentWalk::next() {
       return damaged("it reaches beyond " + std::to_string(file_.range.end_position) +
                      ", where the entries should end");
     }
+    if (rest.size() < bytes && target_ && h.next_offset() <= target_->offset) {
+      if (bytes > kProbeBytes) window_bytes_ = kProbeBytes;
+      TRY(pass(h));
+      continue;
+    }
+    if (rest.size() < bytes && target_) window_bytes_ = target_->bytes;
     if (rest.size() < bytes) return needs(bytes);
     Entry entry{h, position_, rest.first(bytes)};
-    before_ = {h.index, h.term, h.next_offset(), h.chain, h.append_time_ms};
-    position_ += bytes;
-    next_index_ = next_index_.plus(1);
-    needed_ = 0;
-    TRY(check_end());
+    TRY(pass(h));
     return std::optional<Entry>(entry);
   }
   return std::optional<Entry>{};

@@ -25,7 +25,7 @@ SegmentFile segment_file(const ReplicaLog& log, const SegmentRange& range);
 /// Where the first entry of a segment begins.
 SegmentPoint first_point_of(const SegmentRange& range);
 
-/// [position, position + bytes) of a file; whole pages.
+/// [position, position + bytes) of a file; whole pages, except after skip_below().
 struct ByteRange {
   uint64_t position = 0;
   uint64_t bytes = 0;
@@ -46,6 +46,10 @@ class SegmentWalk {
 
   /// What the entry before `from` was, when known: the first one must continue it.
   void continue_from(const LogPoint& before) { before_ = before; }
+
+  /// From now on, it reads only the headers of large entries below this offset, and next() omits
+  /// them. It then reads `bytes`, or one entry. Its ranges are not whole pages.
+  void skip_below(Offset offset, uint64_t bytes);
 
   struct Entry {
     EntryHeader header;
@@ -93,6 +97,7 @@ class SegmentWalk {
   bool may_come_next(const EntryHeader& header) const;
   bool finished() const { return next_index_ > file_.range.end.index; }
   Result<std::optional<Entry>> needs(uint64_t bytes);
+  Result<void> pass(const EntryHeader& header);
 
   SegmentFile file_;
   uint64_t window_bytes_;
@@ -104,6 +109,11 @@ class SegmentWalk {
   ByteView window_;
   bool file_ended_ = false;
   std::optional<Gap> passing_;  ///< its end is not found yet
+  struct Target {
+    Offset offset;
+    uint64_t bytes = 0;
+  };
+  std::optional<Target> target_;
 };
 
 }  // namespace strandlog::store

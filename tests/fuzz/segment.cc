@@ -96,6 +96,7 @@ void check_read(FakeDisk& disk, const SegmentFile& file, const store::SegmentInd
                            input.number(2)};
   if (input.byte() % 2 == 1) wish.from = Offset{range.base_offset.value + input.number(2)};
   if (input.byte() % 2 == 1) wish.last = Index{range.first.value + input.byte()};
+  wish.is_exact = wish.max_bytes % 2 == 1;
   auto result = read(disk, file, index, wish);
   CHECK(result.ok() || !sound);
   if (!result.ok()) {

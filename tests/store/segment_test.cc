@@ -15,6 +15,7 @@ struct ReadOut {
   Result<void> status;
   ReadResult result;
   size_t reads = 0;
+  uint64_t read_bytes = 0;
   std::optional<DamagedEntries> damaged_body;
   std::vector<uint8_t> joined() const {
     std::vector<uint8_t> out;
@@ -35,6 +36,7 @@ ReadOut read(FakeDisk& disk, const SegmentFile& file, const SegmentIndex& index,
     auto got = disk.read(handle, range->position, window);
     window.resize(got.value());
     ++out.reads;
+    out.read_bytes += range->bytes;
     out.status = reader.take(Bytes::take(std::move(window)));
     if (!out.status.ok()) break;
   }
@@ -50,6 +52,25 @@ SegmentReader::Wish from_index(uint64_t index, uint64_t max_bytes = 1 << 20,
 }
 SegmentReader::Wish from_offset(uint64_t offset, uint64_t max_bytes = 1 << 20) {
   return {Offset{offset}, Index{UINT64_MAX}, max_bytes};
+}
+
+TEST(SegmentReader, AnExactReadCostsLittleMoreThanItsEntry) {
+  for (const size_t body_bytes : {100U, 16'000U, 100'000U}) {
+    LogBuilder log(test_group(9));
+    const size_t count = 2'000'000 / (body_bytes + 2000);
+    for (size_t i = 0; i < count; ++i) log.add(body_bytes).add(30, 0);
+    Written segment(log, 5);
+
+    for (size_t offset = 0; offset < count; ++offset) {
+      SegmentReader::Wish wish = from_offset(offset, 1);
+      wish.is_exact = true;
+      const ReadOut out = read(segment.bench.disk, segment.file, segment.index, wish);
+      ASSERT_EQ(out.joined(), log.run(2 * offset, 2 * offset));
+      EXPECT_LE(out.reads, 12U);
+      EXPECT_LE(out.read_bytes,
+                body_bytes > 100 ? body_bytes * 3 / 2 : 2 * SegmentIndex::kDistance);
+    }
+  }
 }
 
 TEST(SegmentScan, FindsEveryEntryThroughThePadding) {
