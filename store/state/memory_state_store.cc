@@ -85,6 +85,22 @@ Result<StatePage> MemoryStateStore::scan(std::string_view machine, std::string_v
   return page;
 }
 
+Result<std::vector<std::string>> MemoryStateStore::machines() const {
+  std::vector<std::string> names;
+  for (const auto& [name, machine] : machines_) {
+    if (machine.now.applied != Index{}) names.push_back(name);
+  }
+  return names;
+}
+
+uint64_t MemoryStateStore::size(std::string_view machine) const {
+  const Tables* tables = find(machine);
+  if (!tables) return 0;
+  uint64_t bytes = 0;
+  for (const auto& [key, value] : tables->rows) bytes += key.size() + value.size();
+  return bytes;
+}
+
 Result<void> MemoryStateStore::drop(std::string_view machine) {
   TRY(check_machine(machine));
   if (auto found = machines_.find(machine); found != machines_.end()) machines_.erase(found);

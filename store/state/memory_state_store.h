@@ -22,6 +22,8 @@ class MemoryStateStore final : public StateStore {
   Result<std::optional<Bytes>> get(std::string_view machine, std::string_view key) const override;
   Result<StatePage> scan(std::string_view machine, std::string_view prefix, std::string_view after,
                          size_t max_bytes) const override;
+  Result<std::vector<std::string>> machines() const override;
+  uint64_t size(std::string_view machine) const override;
   Result<void> drop(std::string_view machine) override;
   Result<void> flush() override;
   /// What a crash keeps is drawn anyway: nothing to do.

@@ -4,14 +4,17 @@
 #include <fcntl.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <rocksdb/filter_policy.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
+#include <rocksdb/table_properties.h>
 #include <rocksdb/threadpool.h>
 #include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
@@ -55,6 +58,37 @@ class OwnThreadEnv final : public rocksdb::EnvWrapper {
   std::unique_ptr<rocksdb::ThreadPool> pool_{rocksdb::NewThreadPool(1)};
 };
 
+/// RocksDB compacts when a level has grown, so it would keep erased rows while nothing is added.
+/// This marks the files that erase much, which takes their deletions down to the last level.
+class DeletionCounter final : public rocksdb::TablePropertiesCollector {
+ public:
+  struct Factory final : rocksdb::TablePropertiesCollectorFactory {
+    TablePropertiesCollector* CreateTablePropertiesCollector(Context) override {
+      return new DeletionCounter;
+    }
+    const char* Name() const override { return "DeletionCounter"; }
+  };
+
+  rocksdb::Status AddUserKey(const rocksdb::Slice&, const rocksdb::Slice&, rocksdb::EntryType type,
+                             rocksdb::SequenceNumber, uint64_t) override {
+    ++entries_;
+    deletions_ += type == rocksdb::kEntryDelete ? 1 : 0;
+    has_range_ |= type == rocksdb::kEntryRangeDeletion;
+    return {};
+  }
+  bool NeedCompact() const override {
+    return has_range_ || (deletions_ >= kManyDeletions && 4 * deletions_ >= entries_);
+  }
+  rocksdb::Status Finish(rocksdb::UserCollectedProperties*) override { return {}; }
+  rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
+  const char* Name() const override { return "DeletionCounter"; }
+
+ private:
+  static constexpr uint64_t kManyDeletions = 64;
+  uint64_t entries_ = 0, deletions_ = 0;
+  bool has_range_ = false;
+};
+
 // One column family: a memtable then holds a span of the writes of all machines in their order, so
 // what a flush leaves is a state that was there, without atomic_flush.
 rocksdb::Options options(rocksdb::Env& env) {
@@ -65,8 +99,8 @@ rocksdb::Options options(rocksdb::Env& env) {
   o.info_log = std::make_shared<NoDiary>();
   o.avoid_flush_during_shutdown = true;  // nothing becomes durable that nobody asked for
 
-  // Memory: two write buffers and the tables' indexes; nothing is cached.
-  o.write_buffer_size = 1u << 20;
+  // Memory: two write buffers and the tables' indexes and filters; nothing is cached.
+  o.write_buffer_size = 4u << 20;
   o.arena_block_size = 64u << 10;
   o.max_write_buffer_number = 2;
   o.allow_concurrent_memtable_write = false;
@@ -77,14 +111,17 @@ rocksdb::Options options(rocksdb::Env& env) {
   o.allow_fallocate = false;
   rocksdb::BlockBasedTableOptions table;
   table.no_block_cache = true;
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // most keys of jobs have no row
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   o.compression = rocksdb::kNoCompression;
 
   // Files: few, and none that grows for ever.
   o.target_file_size_base = 4u << 20;
+  o.target_file_size_multiplier = 4;
   o.max_bytes_for_level_base = 16u << 20;
   o.max_manifest_file_size = 1u << 20;
   o.manifest_preallocation_size = 16u << 10;
+  o.table_properties_collector_factories.push_back(std::make_shared<DeletionCounter::Factory>());
 
   // Threads: one that works, woken by work alone.
   o.max_background_jobs = 1;
@@ -331,6 +368,33 @@ Result<StatePage> RocksStateStore::scan(std::string_view machine, std::string_vi
   });
   if (!status.ok()) return failed("read", status);
   return page;
+}
+
+Result<std::vector<std::string>> RocksStateStore::machines() const {
+  std::vector<std::string> names;
+  const rocksdb::Status status = guarded([&] {
+    const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator({}));
+    for (it->SeekToFirst(); it->Valid(); it->Seek(key_of(names.back(), kEnd))) {
+      const std::string_view key = it->key().ToStringView();
+      names.emplace_back(key.substr(1, static_cast<uint8_t>(key[0])));
+    }
+    return it->status();
+  });
+  if (!status.ok()) return failed("read", status);
+  std::erase_if(names,
+                [this](const auto& name) { return std::ranges::count(discarded_, name) > 0; });
+  return names;
+}
+
+uint64_t RocksStateStore::size(std::string_view machine) const {
+  const std::string begin = key_of(machine, kApplied), end = key_of(machine, kEnd);
+  const rocksdb::Range range(begin, end);
+  rocksdb::SizeApproximationOptions how;
+  how.include_memtables = true;
+  uint64_t bytes = 0;
+  const rocksdb::Status status = guarded(
+      [&] { return db_->GetApproximateSizes(how, db_->DefaultColumnFamily(), &range, 1, &bytes); });
+  return status.ok() ? bytes : 0;
 }
 
 Result<void> RocksStateStore::drop(std::string_view machine) {

@@ -34,6 +34,8 @@ class RocksStateStore final : public StateStore {
   Result<std::optional<Bytes>> get(std::string_view machine, std::string_view key) const override;
   Result<StatePage> scan(std::string_view machine, std::string_view prefix, std::string_view after,
                          size_t max_bytes) const override;
+  Result<std::vector<std::string>> machines() const override;
+  uint64_t size(std::string_view machine) const override;
   Result<void> drop(std::string_view machine) override;
   void discard(std::string_view machine) override;
   Result<void> flush() override;

@@ -88,6 +88,11 @@ class StateStore {
   virtual Result<StatePage> scan(std::string_view machine, std::string_view prefix,
                                  std::string_view after, size_t max_bytes) const = 0;
 
+  /// The names of all machines that have applied something, in no particular order.
+  virtual Result<std::vector<std::string>> machines() const { return std::vector<std::string>(); }
+  /// An estimate of the space that the machine takes. Erased rows count until they are compacted.
+  virtual uint64_t size(std::string_view /*machine*/) const { return 0; }
+
   /// Forgets the machine, durably. Waits for the disk.
   virtual Result<void> drop(std::string_view machine) = 0;
   /// For a machine whose name is never used again: its rows go with a later flush. Does not wait.

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -197,6 +198,38 @@ TEST_F(RocksStateStoreTest, ManyStartsAndChangesLeaveFewSmallFiles) {
   for (const auto& file : fs::directory_iterator(path())) bytes += file.file_size();
   EXPECT_LT(files("").size(), 25u);
   EXPECT_LT(bytes, 1u << 20);
+}
+
+TEST_F(RocksStateStoreTest, ListsItsMachines) {
+  auto store = open(path()).store;
+  StateBatch batch;
+  batch.put("key", Bytes::copy("value"));
+  for (const char* name : {"b", "ab", "abc", "gone"})
+    ASSERT_TRUE(store->apply(name, Index{1}, batch).ok());
+  store->discard("gone");
+
+  EXPECT_THAT(store->machines().value(), testing::UnorderedElementsAre("b", "ab", "abc"));
+}
+
+TEST_F(RocksStateStoreTest, ErasedAndDiscardedRowsFreeTheirSpaceWithoutFurtherWrites) {
+  for (const bool discards : {false, true}) {
+    auto store = open(path()).store;
+    const std::string name = discards ? "discarded" : "erased";
+    StateBatch puts, erases;
+    for (int i = 0; i < 1000; ++i) {
+      puts.put("key" + std::to_string(i), Bytes::copy(std::string(2000, 'v')));
+      erases.erase("key" + std::to_string(i));
+    }
+    ASSERT_TRUE(store->apply(name, Index{1}, puts).ok() && store->flush().ok());
+    ASSERT_GT(store->size(name), 1'500'000U);
+
+    if (discards) store->discard(name);
+    ASSERT_TRUE(discards || store->apply(name, Index{2}, erases).ok());
+    ASSERT_TRUE(store->flush().ok());
+
+    for (int wait = 0; wait < 6000 && store->size(name) > 10'000; ++wait) usleep(10'000);
+    EXPECT_LE(store->size(name), 10'000U) << name;
+  }
 }
 
 }  // namespace
