@@ -210,6 +210,7 @@ strandlog_library(broker
     link/topic_sync.cc
     link/unread_holds.cc
     link/whole_queues.cc
+    log/entry_sizes.cc
     log/fetch_sessions.cc
     log/gap_index.cc
     log/partition_log.cc

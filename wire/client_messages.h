@@ -109,6 +109,9 @@ struct FetchRequest {
   bool may_park = false;
   uint64_t session = 0;  ///< of the last response; its parked partitions are part of this request
   bool reads_thinned = false;  ///< the client takes batches with fewer records than offsets
+  // Not on the wire, for queues:
+  bool is_exact = false;    ///< see PartitionLog::Query
+  bool may_follow = false;  ///< a follower serves what it knows to be committed
   bool operator==(const FetchRequest&) const = default;
 };
 

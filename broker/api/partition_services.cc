@@ -45,6 +45,7 @@ void PartitionServices::tick() {
   log.tick();
   time_index.tick();
   remote.cache.tick();
+  remote.sizes.tick();
   queues->tick();
 }
 
@@ -60,6 +61,7 @@ void PartitionServices::on_event(const ReplicaEvent& event, const Replica* repli
       if (leads) produce.advanced(*replica);
       if (leads || !replica || replica->has_follower_reads) fetch.advanced(event.uid);
       time_index.advanced(event.uid);
+      remote.sizes.advanced(event.uid);
       break;
     case Kind::kDurable:
       if (leads) produce.advanced(*replica);

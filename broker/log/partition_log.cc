@@ -43,6 +43,7 @@ PartitionLog::Location PartitionLog::locate(const Replica& replica, Offset offse
 PartitionLog::Outcome PartitionLog::read(const Replica& replica, const Query& query) {
   DiskRead begun{replicas_.new_ticket(), replica.spec.uid, query};
   store::ReadRequest request{begun.uid, query.from, query.last, query.max_bytes};
+  request.is_exact = query.is_exact;
   switch (locate(replica, query.from)) {
     case Location::kSkipped:
       if (!query.is_of_copy) {
@@ -73,9 +74,10 @@ PartitionLog::Outcome PartitionLog::read(const Replica& replica, const Query& qu
 }
 
 PartitionLog::Outcome PartitionLog::read_remote(const Replica& replica, const Query& query) {
-  auto run = remote_->read(
-      replica,
-      {.from = query.from, .max_bytes = query.max_bytes, .reads_ahead = query.reads_ahead});
+  auto run = remote_->read(replica, {.from = query.from,
+                                     .max_bytes = query.max_bytes,
+                                     .reads_ahead = query.reads_ahead,
+                                     .is_exact = query.is_exact});
   if (!run.ok()) return run.error().code == Code::kBusy ? Download{} : Download{run.error()};
   if (run->entries.empty())
     return Lost{run->end, "the records were corrupt on every replica before their upload"};

@@ -29,6 +29,7 @@ class PartitionLog {
     bool lists_aborted = false;
     bool reads_ahead = false;
     bool is_of_copy = false;  ///< what this replica cannot read is lost, whatever the others have
+    bool is_exact = false;  ///< it reads little more than it returns, from the disk or the archive
   };
 
   // ---- the outcomes of a read, besides an Error

@@ -14,12 +14,22 @@ constexpr uint64_t kMinSlotBytes = 4096, kMinPageCacheBytes = 1u << 20;
 constexpr size_t kPositionStepBytes = 64u << 10;
 // An object keeps its memory while it is being read, but not for longer than its turn.
 constexpr int64_t kObjectInUseMs = 1000, kObjectTurnMs = 10'000;
+constexpr int64_t kKeepRangeMs = 3000;
 constexpr int64_t kKeepUnusedMs = 30'000, kDownloadRetryMs = 1000, kReadEventMs = 60'000;
 
 int64_t retry_ms(int failures) { return failures <= kQuietDownloadFailures ? 0 : kDownloadRetryMs; }
 
 std::string url_of(const store::RemoteLog& log, const store::RemoteNode& node) {
   return store::folder_url(log.sources.at(node.source)) + node.name;
+}
+
+bool are_valid_entries(ByteView entries, const GroupId& group) {
+  do {
+    const auto entry = decode_entry(entries, group);
+    if (!entry.ok() || !check_kind_is_known(entry->header).ok()) return false;
+    entries = entries.subspan(entry->whole.size());
+  } while (!entries.empty());
+  return true;
 }
 
 std::map<Offset, size_t> positions_in(ByteView entries, const GroupId& group) {
@@ -47,13 +57,18 @@ RemoteCache::Slot RemoteCache::new_slot(const store::RemoteLog& log,
 }
 
 Result<RemoteCache::Content*> RemoteCache::get(const store::RemoteLog& log,
-                                               const store::RemoteNode& node, Uid reader) {
+                                               const store::RemoteNode& node, Uid reader,
+                                               store::ObjectRequest::Range range) {
   Pool& pool = node.level > 0 ? pages_ : data_;
-  const std::string url = url_of(log, node);
+  std::string url = url_of(log, node);
+  if (range.size > 0) url += " " + std::to_string(range.offset) + "+" + std::to_string(range.size);
   if (!pool.slots.contains(url)) {
     if (objects_ == nullptr || pool.waiting.size() >= kMaxWaitingDownloads)
       return Error{Code::kUnreachable, "too many reads are waiting for the archive: retry"};
-    pool.waiting.push_back(&pool.slots.emplace(url, new_slot(log, node)).first->second);
+    Slot& added = pool.slots.emplace(url, new_slot(log, node)).first->second;
+    added.request.range = range;
+    if (range.size > 0) added.bytes = std::max(range.size, kMinSlotBytes);
+    pool.waiting.push_back(&added);
     is_dirty_ = true;
   }
   Slot& slot = pool.slots.at(url);
@@ -73,6 +88,11 @@ Result<RemoteCache::Content*> RemoteCache::get(const store::RemoteLog& log,
   return Error{Code::kUnreachable,
                "these records are in the archive, which cannot be read now: see the "
                "remote-read-failed events"};
+}
+
+bool RemoteCache::has(const store::RemoteLog& log, const store::RemoteNode& node) const {
+  const auto slot = data_.slots.find(url_of(log, node));
+  return slot != data_.slots.end() && slot->second.state != Slot::State::kFailed;
 }
 
 void RemoteCache::read_ahead(const store::RemoteLog& log, const store::RemoteNode& node) {
@@ -129,7 +149,13 @@ void RemoteCache::start(Pool& pool, Slot& slot) {
   const auto parsed = std::make_shared<Content>();
   store::ObjectRequest request = slot.request;
   request.check = [check = slot.request.check, parsed, is_page = pool.has_pages,
+                   is_range = request.range.size > 0,
                    group = slot.group](ByteView bytes) -> Result<void> {
+    if (is_range) {  // the range may be wrong, so only the whole object can show a fault
+      parsed->is_corrupt = !are_valid_entries(bytes, group);
+      parsed->positions = {{Offset{}, 0}};
+      return {};
+    }
     TRY(check(bytes));
     if (is_page) parsed->children = store::decode_remote_nodes(bytes).value();
     if (!is_page) parsed->positions = positions_in(bytes, group);
@@ -179,7 +205,10 @@ void RemoteCache::tick() {
   may_slice();  // forgets what clients have received
   const Time now = context_.turn.now;
   const auto is_unused = [now](const Slot* slot) {
-    return slot->state != Slot::State::kLoading && now >= slot->used_at.plus_ms(kKeepUnusedMs);
+    const bool is_loaded_range =
+        slot->state == Slot::State::kLoaded && slot->request.range.size > 0;
+    return slot->state != Slot::State::kLoading &&
+           now >= slot->used_at.plus_ms(is_loaded_range ? kKeepRangeMs : kKeepUnusedMs);
   };
   for (Pool* pool : {&pages_, &data_}) {
     is_dirty_ |= !pool->slots.empty();

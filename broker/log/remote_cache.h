@@ -19,6 +19,8 @@ class RemoteCache {
     Bytes entries;
     std::map<Offset, size_t> positions;  ///< of some entries, by base offset
     bool is_read_to_end = false;         ///< it may be evicted at once
+    bool is_corrupt = false;             ///< a range that is not whole, valid entries
+    bool has_noted_sizes = false;
   };
 
   RemoteCache(const ShardContext& context, store::ObjectStore* objects)
@@ -26,7 +28,10 @@ class RemoteCache {
 
   /// Valid until run(), tick() or read_ahead(). kBusy while it is being downloaded, and
   /// kUnreachable after a failure. run() then names `reader` when it should ask again.
-  Result<Content*> get(const store::RemoteLog& log, const store::RemoteNode& node, Uid reader);
+  Result<Content*> get(const store::RemoteLog& log, const store::RemoteNode& node, Uid reader,
+                       store::ObjectRequest::Range range = {});
+  /// Whether the whole object is in memory, or on its way.
+  bool has(const store::RemoteLog& log, const store::RemoteNode& node) const;
   /// Only with memory that nobody waits for.
   void read_ahead(const store::RemoteLog& log, const store::RemoteNode& node);
   /// A slice keeps its whole object in memory until a client has received it. So readers must copy

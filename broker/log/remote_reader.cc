@@ -48,6 +48,29 @@ Result<Offset> RemoteReader::seek(const Replica& replica, Offset from,
   return node ? std::max(from, node->begin.offset) : local;
 }
 
+Result<RemoteCache::Content*> RemoteReader::content_of(const Replica& replica,
+                                                       const store::RemoteNode& node,
+                                                       const Query& query) {
+  const store::RemoteLog& log = *replica.stored->start.remote;
+  const GroupId& group = log.sources[node.source].group;
+  const Uid uid = replica.spec.uid;
+  const auto object =
+      query.is_exact && !cache.has(log, node) ? store::LogObject::parse(node.name) : std::nullopt;
+  const auto range =
+      object ? sizes.find(uid, group, *object, query.from, query.max_bytes) : std::nullopt;
+  if (range && range->offset <= node.size && range->size <= node.size - range->offset) {
+    ASSIGN(RemoteCache::Content* const part, cache.get(log, node, uid, *range));
+    if (!part->is_corrupt) {
+      const EntryHeader first = decode_entry_header(part->entries, group).value();
+      if (first.base_offset <= query.from && query.from < first.next_offset()) return part;
+    }
+  }
+  ASSIGN(RemoteCache::Content* const whole, cache.get(log, node, uid));
+  if (!whole->has_noted_sizes)
+    whole->has_noted_sizes = sizes.add_object(uid, group, whole->entries);
+  return whole;
+}
+
 Result<RemoteReader::Run> RemoteReader::read(const Replica& replica, const Query& query) {
   const store::RemoteLog& log = *replica.stored->start.remote;
   ASSIGN(const store::RemoteNode* node, find(replica, query.from));
@@ -56,13 +79,14 @@ Result<RemoteReader::Run> RemoteReader::read(const Replica& replica, const Query
   const Offset end = std::min(node->end.offset, replica.stored->start.offset);
   if (const auto name = store::LogObject::parse(node->name); name && name->is_lost)
     return Run{query.from, end};
-  ASSIGN(RemoteCache::Content* const content, cache.get(log, *node, replica.spec.uid));
+  ASSIGN(RemoteCache::Content* const content, content_of(replica, *node, query));
   const GroupId& group = log.sources[node->source].group;
   ByteView rest = content->entries.view().subspan(
       std::prev(content->positions.upper_bound(query.from))->second);
   Run run{query.from, query.from};
   ByteView taken;
   for (size_t size = 0; run.end < end; rest = rest.subspan(size)) {
+    if (rest.empty() && query.is_exact && !taken.empty()) break;
     if (rest.empty()) return Error{Code::kFaulty, "an object has less than its page says"};
     const EntryHeader header = decode_entry_header(rest, group).value();
     size = kEntryHeaderBytes + header.body_bytes;
@@ -89,7 +113,8 @@ Result<RemoteReader::Run> RemoteReader::read(const Replica& replica, const Query
     if (one.first < run.end && one.marker >= run.begin)
       run.aborted.push_back({one.producer, one.epoch, one.first, one.marker});
   }
-  content->is_read_to_end = run.end >= end;
+  content->is_read_to_end =
+      run.end >= end || (query.is_exact && content->entries.size() < node->size);
   if (query.reads_ahead) read_ahead(replica, end);
   return run;
 }

@@ -1,6 +1,7 @@
 // RemoteReader: reads the records of tiered partitions that are no longer local.
 #pragma once
 
+#include "broker/log/entry_sizes.h"
 #include "broker/log/remote_cache.h"
 
 namespace strandlog::broker {
@@ -13,6 +14,7 @@ class RemoteReader {
     uint64_t max_bytes = 1;  ///< the first entry may be larger
     int64_t min_appended_ms = INT64_MIN;
     bool reads_ahead = false;
+    bool is_exact = false;  ///< it downloads only these entries, if it knows where they are
   };
   struct Run {
     Offset begin, end;
@@ -22,7 +24,7 @@ class RemoteReader {
   };
 
   RemoteReader(const ShardContext& context, store::ObjectStore* objects)
-      : cache(context, objects) {}
+      : cache(context, objects), sizes(context) {}
 
   /// `from`, or the first offset of a later object that `wants` accepts, or the local start.
   Result<Offset> seek(const Replica& replica, Offset from, const store::NodeFilter& wants);
@@ -30,10 +32,14 @@ class RemoteReader {
   Result<Run> read(const Replica& replica, const Query& query);
 
   RemoteCache cache;
+  EntrySizes sizes;
 
  private:
   Result<const store::RemoteNode*> find(const Replica& replica, Offset from,
                                         const store::NodeFilter& wants = {});
+  /// The whole object, or a range of it that begins with the entry of `query.from`.
+  Result<RemoteCache::Content*> content_of(const Replica& replica, const store::RemoteNode& node,
+                                           const Query& query);
   void read_ahead(const Replica& replica, Offset from);
 };
 

@@ -169,7 +169,7 @@ bool Fetch::look(PendingFetch& pending, size_t index) {
   }
   Replica& replica = *located.replica;
   item.uid = replica.spec.uid;
-  if (!replica.leads()) replica.has_follower_reads = true;
+  if (!replica.leads() && !pending.request.may_follow) replica.has_follower_reads = true;
   const store::ReplicaState& state = *replica.stored;
   const wire::FetchRequest& request = pending.request;
   if (!request.of_copy && !replica.leads()) return look_at_follower(pending, index, replica);
@@ -242,8 +242,8 @@ Offset Fetch::end_for(const wire::FetchRequest& request, const Replica& replica)
 }
 
 PartitionLocator::Located Fetch::locate(const wire::FetchRequest& request, const Item& item) const {
-  return request.of_copy ? locator_.holding(item.asked.where)
-                         : locator_.serving(item.asked.where, request.rack);
+  return request.of_copy || request.may_follow ? locator_.holding(item.asked.where)
+                                               : locator_.serving(item.asked.where, request.rack);
 }
 
 bool Fetch::start_read(PendingFetch& pending, size_t index, Replica& replica) {
@@ -296,8 +296,9 @@ bool Fetch::start_read(PendingFetch& pending, size_t index, Replica& replica) {
                                      .last = upto,
                                      .max_bytes = bytes,
                                      .lists_aborted = pending.request.reads_committed,
-                                     .reads_ahead = true,
-                                     .is_of_copy = pending.request.of_copy});
+                                     .reads_ahead = !pending.request.is_exact,
+                                     .is_of_copy = pending.request.of_copy,
+                                     .is_exact = pending.request.is_exact});
   const auto* disk = std::get_if<PartitionLog::DiskRead>(&outcome);
   if (disk == nullptr) return keep(pending, item, std::move(outcome));
   item.reading = std::max(bytes, entry_bytes);
