@@ -250,6 +250,7 @@ strandlog_library(broker
     queue/queues.cc
     queue/record_cache.cc
     queue/record_chunk.cc
+    queue/schedule.cc
     queue/unloaded_jobs.cc
     repair/cut_logs.cc
     repair/mending.cc

@@ -225,7 +225,8 @@ Async<> LogReplay::restore_queues() {
     const auto subscription = find_subscription(context_.catalog, queue, replica_.spec.topic);
     if (!subscription) continue;
     if (state.is_extended)
-      CO_TRY(require_feature_level(context_.catalog, kLevelSafeQueues, "this backup's queues"));
+      CO_TRY(
+          require_feature_level(context_.catalog, state.feature_level(), "this backup's queues"));
     state.release_locks();
     state.origin = {};  // a restore drops links
     snapshot.push_back(state.whole(queue, subscription->id));

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/version.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -69,6 +71,8 @@ void DeliveryState::apply(const QueueUpdate& update) {
   spans.apply(extension.released_ms, extension.spans);
   for (const ParkedKey& key : extension.keys) keys.put(key);
   for (const DeadJobs::Change& change : extension.dead) dead_jobs.apply(change);
+  static_cast<ScheduleHead&>(schedule) = update.schedule;
+  for (const OffsetSet::Word& word : update.behind) schedule.behind.put(word);
   forget_changes();
 }
 
@@ -91,6 +95,8 @@ QueueUpdate DeliveryState::whole(const std::string& queue, Index id) const {
   for (const wire::JobRange& range : dead_jobs.ranges()) all.dead.push_back({range});
   all.dead_holds = dead_holds;
   update.extension = std::move(all);
+  update.schedule = schedule;
+  update.behind = schedule.behind.words();
   return update;
 }
 
@@ -101,6 +107,8 @@ QueueUpdate DeliveryState::changes(const std::string& queue, Index id,
     update.extension = QueueUpdate::Extension{
         spans.released_ms(), forgotten,      partitions,          growths,
         spans.changes(),     keys.changes(), dead_jobs.changes(), dead_holds};
+    update.schedule = schedule;
+    update.behind = schedule.behind.changes();
   }
   return update;
 }
@@ -113,11 +121,13 @@ void DeliveryState::forget_changes() {
   spans.forget_changes();
   keys.forget_changes();
   dead_jobs.forget_changes();
+  schedule.behind.forget_changes();
 }
 
 Offset DeliveryState::first_unfinished() const {
   Offset first = start_;
-  if (!spans.all().empty()) first = std::min(first, spans.all().begin()->first);
+  if (!active_spans().empty()) first = std::min(first, active_spans().begin()->first);
+  if (!schedule.is_empty()) first = std::min(first, schedule.begin);
   if (!keys.by_begin().empty()) first = std::min(first, keys.by_begin().begin()->first);
   return first;
 }
@@ -135,16 +145,27 @@ std::vector<DeliveryRange> DeliveryState::ranges() const {
 }
 
 Offset DeliveryState::extent() const {
-  Offset last = end();
+  Offset last = std::max(end(), schedule.end);
   for (const auto& [begin, span] : spans.all()) last = std::max(last, span.end);
   for (const auto& [hash, key] : keys.all()) last = std::max(last, key.end);
   for (const wire::JobRange& range : dead_jobs.ranges()) last = std::max(last, range.end);
   return last;
 }
 
+const std::map<Offset, ParkedSpan>& DeliveryState::active_spans() const {
+  static const std::map<Offset, ParkedSpan> kNone;
+  return schedule.id == 0 ? spans.all() : kNone;
+}
+
+uint32_t DeliveryState::feature_level() const {
+  const auto has_own_delay = [](const auto& one) { return one.second.has_own_delay; };
+  if (schedule.id != 0 || std::ranges::any_of(ranges_, has_own_delay)) return kLevelJobIndexes;
+  return is_extended ? kLevelSafeQueues : kLevelQueues;
+}
+
 uint64_t DeliveryState::progress_digest() const {
-  uint64_t finished = done_count(), deliveries = 0;
-  for (const auto& [begin, span] : spans.all()) finished -= span.count;
+  uint64_t finished = done_count() - schedule.count, deliveries = 0;
+  for (const auto& [begin, span] : active_spans()) finished -= span.count;
   for (const auto& [hash, key] : keys.all()) finished -= key.count;
   for (const auto& [range_end, range] : ranges_)
     deliveries += range.deliveries * (range.end.value - range.begin.value);

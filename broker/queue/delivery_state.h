@@ -38,10 +38,16 @@ class DeliveryState {
   uint64_t done_count() const { return start_.value + done_above_start_; }
   size_t range_count() const { return ranges_.size(); }
   /// The items that describe unfinished jobs.
-  size_t size() const { return ranges_.size() + spans.all().size() + keys.all().size(); }
+  size_t size() const {
+    return ranges_.size() + spans.all().size() + keys.all().size() + schedule.behind.word_count();
+  }
   std::vector<DeliveryRange> ranges() const;
   /// No part of it names this offset or a later one.
   Offset extent() const;
+  /// The spans, unless the schedule has taken over their jobs.
+  const std::map<Offset, ParkedSpan>& active_spans() const;
+  /// The lowest at which a cluster can store it.
+  uint32_t feature_level() const;
   /// It changes when jobs are delivered, finished or revived, but not when they are only added.
   uint64_t progress_digest() const;
 
@@ -50,6 +56,7 @@ class DeliveryState {
   /// Otherwise it is stored as below feature level 15, and the following parts are empty.
   bool is_extended = false;
   ParkedSpans spans;
+  Schedule schedule;  ///< from feature level 22
   ParkedKeys keys;
   DeadJobs dead_jobs;
   std::vector<DeadHold> dead_holds;

@@ -45,6 +45,20 @@ std::optional<int64_t> ParkedSpans::next_time_ms() const {
   return waiting_.empty() ? std::nullopt : std::optional(waiting_.begin()->first - kLeadMs);
 }
 
+bool ParkedSpans::has(const QueuedRecord& record) const {
+  const auto next = spans_.upper_bound(record.offset);
+  if (next == spans_.begin()) return false;
+  const ParkedSpan& span = std::prev(next)->second;
+  return record.offset < span.end && record.not_before_ms >= span.first_ms &&
+         !(span.is_keyless && record.key != 0);
+}
+
+std::optional<Offset> ParkedSpans::next_offset(Offset from) const {
+  const auto next = spans_.upper_bound(from);
+  if (next != spans_.begin() && from < std::prev(next)->second.end) return from;
+  return next == spans_.end() ? std::nullopt : std::optional(next->first);
+}
+
 std::optional<Offset> ParkedSpans::next_due(Offset from) const {
   const auto found = due_.lower_bound(from);
   return found == due_.end() ? std::nullopt : std::optional(*found);

@@ -1,4 +1,5 @@
-// ParkedSpans: the scheduled jobs that take no memory until they are due. Pure.
+// ParkedSpans: the scheduled jobs that take no memory until they are due, below feature
+// level 22. From there on, a Schedule takes over their jobs, and they only get shorter. Pure.
 #pragma once
 
 #include <map>
@@ -45,6 +46,11 @@ class ParkedSpans {
   /// For adjacent jobs that were first read below feature level 15. It parks those that are late,
   /// in a span that joins no neighbor, or parks none and returns false.
   bool park_apart(std::span<const QueuedRecord> records);
+
+  /// Whether the record is the job of a span.
+  bool has(const QueuedRecord& record) const;
+  /// The first offset from `from` on that is in a span.
+  std::optional<Offset> next_offset(Offset from) const;
 
   /// The first span from `from` on that must be read.
   std::optional<Offset> next_due(Offset from) const;

@@ -7,7 +7,7 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2, kCopiedUpdate = 4;
+constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2, kCopiedUpdate = 4, kScheduledUpdate = 8;
 constexpr uint8_t kKeylessSpan = 1, kSpanPrecedesKeyed = 2;
 constexpr uint8_t kStatusWithOwnDelay = 6;
 
@@ -55,6 +55,19 @@ void write_extension(store::FieldWriter& writer, const QueueUpdate::Extension& e
     writer.varint(hold.from.value).varint(static_cast<uint64_t>(hold.until_ms));
 }
 
+void write_schedule(store::FieldWriter& writer, const QueueUpdate& update) {
+  const ScheduleHead& head = update.schedule;
+  writer.number(head.id).number(head.copy_of).varint(head.begin.value).varint(head.end.value);
+  writer.varint(head.spans_end.value).varint(static_cast<uint64_t>(head.released.ms));
+  writer.varint(head.released.offset.value)
+      .varint(head.count)
+      .number<uint8_t>(head.is_ordered ? 1 : 0);
+  writer.varint(head.ordered_from.value)
+      .varint(head.max_unpacked_bytes)
+      .varint(update.behind.size());
+  for (const OffsetSet::Word& word : update.behind) writer.varint(word.number).number(word.bits);
+}
+
 /// After a malformed field, it reads no further list items.
 class UpdateReader {
  public:
@@ -65,7 +78,7 @@ class UpdateReader {
 
   QueueUpdate update() {
     QueueUpdate update{std::string(text_of(reader_.blob())), Index{reader_.varint()}, false, {}};
-    const uint8_t flags = byte(kWholeUpdate | kExtendedUpdate | kCopiedUpdate);
+    const uint8_t flags = byte(kWholeUpdate | kExtendedUpdate | kCopiedUpdate | kScheduledUpdate);
     update.is_whole = (flags & kWholeUpdate) != 0;
     update.start = Offset{number()};
     update.dead = reader_.varint();
@@ -75,6 +88,13 @@ class UpdateReader {
     if ((flags & kCopiedUpdate) != 0) {
       update.origin = {reader_.varint(), byte(1) != 0};
       is_valid_ &= update.is_whole && update.origin.link != 0;
+    }
+    if ((flags & kScheduledUpdate) != 0) {
+      update.schedule = schedule();
+      update.behind = list([this] {
+        return OffsetSet::Word{number(), reader_.number<uint64_t>()};
+      });
+      is_valid_ &= is_extended && update.schedule.id != 0;
     }
     return update;
   }
@@ -139,6 +159,19 @@ class UpdateReader {
     return {reader_.number<uint64_t>(), begin, end, count};
   }
 
+  ScheduleHead schedule() {
+    return {reader_.number<uint64_t>(),
+            reader_.number<uint64_t>(),
+            Offset{number()},
+            Offset{number()},
+            Offset{number()},
+            DuePosition{time(), Offset{number()}},
+            number(),
+            byte(1) != 0,
+            Offset{number()},
+            number(UINT32_MAX)};
+  }
+
   QueueUpdate::Extension extension() {
     const auto partitions = [this] { return static_cast<uint32_t>(number(UINT32_MAX)); };
     return {time(),
@@ -169,12 +202,14 @@ std::vector<uint8_t> encode_queue_updates(const std::vector<QueueUpdate>& update
     writer.blob(view_of(update.queue)).varint(update.id.value);
     writer.number<uint8_t>((update.is_whole ? kWholeUpdate : 0) |
                            (update.extension ? kExtendedUpdate : 0) |
-                           (update.origin.link != 0 ? kCopiedUpdate : 0));
+                           (update.origin.link != 0 ? kCopiedUpdate : 0) |
+                           (update.schedule.id != 0 ? kScheduledUpdate : 0));
     writer.varint(update.start.value).varint(update.dead).varint(update.ranges.size());
     for (const DeliveryRange& range : update.ranges) write_delivery_range(writer, update, range);
     if (update.extension) write_extension(writer, *update.extension);
     if (update.origin.link != 0)
       writer.varint(update.origin.link).number<uint8_t>(update.origin.is_taken_over ? 1 : 0);
+    if (update.schedule.id != 0) write_schedule(writer, update);
   }
   return writer.take();
 }

@@ -10,6 +10,7 @@
 #include "broker/queue/dead_jobs.h"
 #include "broker/queue/parked_keys.h"
 #include "broker/queue/parked_spans.h"
+#include "broker/queue/schedule.h"
 
 namespace strandlog::broker {
 
@@ -90,6 +91,9 @@ struct QueueUpdate {
   std::vector<DeliveryRange> ranges = {};  ///< a later one overrides an earlier one
   std::optional<Extension> extension = {};
   QueueOrigin origin = {};  ///< only in a whole update
+  /// From feature level 22, and only with an extension. An ID of 0 is not stored.
+  ScheduleHead schedule = {};
+  std::vector<OffsetSet::Word> behind = {};  ///< changes
   bool operator==(const QueueUpdate&) const = default;
 };
 

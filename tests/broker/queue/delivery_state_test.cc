@@ -146,5 +146,27 @@ TEST(DeliveryState, AnExportHasNeitherLocksNorAnOrigin) {
   EXPECT_FALSE(import_delivery("").ok());
 }
 
+TEST(DeliveryState, AScheduleIsStoredWithItsChanges) {
+  DeliveryState state(Offset{200}), stored;
+  state.is_extended = true;
+  static_cast<ScheduleHead&>(state.schedule) = {7,           8, {3},  {200}, {5},
+                                                {1000, {9}}, 4, true, {6},   1 << 20};
+  for (const uint64_t offset : {4U, 63U, 64U, 70U, 199U}) state.schedule.behind.insert({offset});
+  const auto store = [&](const QueueUpdate& update) {
+    stored.apply(decode_queue_updates(encode_queue_updates({update})).value().at(0));
+    state.forget_changes();
+  };
+  store(state.whole("q", {}));
+  state.schedule.behind.erase_below({65});
+  state.schedule.behind.erase({199});
+  state.schedule.begin = {65};
+  store(state.changes("q", {}, {}));
+
+  EXPECT_EQ(stored.whole("q", {}), state.whole("q", {}));
+  EXPECT_EQ(stored.schedule.behind.count(), 1U);
+  EXPECT_TRUE(stored.schedule.behind.contains({70}));
+  EXPECT_EQ(stored.first_unfinished(), Offset{65});
+}
+
 }  // namespace
 }  // namespace strandlog::broker
