@@ -238,6 +238,9 @@ strandlog_library(broker
     queue/delivery_window_admin.cc
     queue/delivery_window_reads.cc
     queue/growth_watch.cc
+    queue/job_index.cc
+    queue/job_index_rows.cc
+    queue/job_page.cc
     queue/not_before.cc
     queue/parked_spans.cc
     queue/queue_fetches.cc
